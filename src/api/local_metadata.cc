@@ -24,12 +24,20 @@ Result<void, Error> LocalMetadata::wait_synced(Nanoseconds timeout) {
 
 Result<void, Error> LocalMetadata::write(const swim::metadata::Key& key,
                                          std::optional<ConstBytes> value) {
-  (void)wait_synced(swim::metadata::kWriteSyncTimeout);  // the write reports a failure
   Result<void, Error> out;
-  const auto ran = with_store([&](swim::Agent& agent, Instant now) {
+  const auto apply = [&](swim::Agent& agent, Instant now) {
     const auto written = value ? agent.put(now, key, *value) : agent.erase(now, key);
     if (!written) out = Fail(swim::metadata::to_error(written.error(), key));
+  };
+  Nanoseconds delay{};
+  auto ran = with_store([&](swim::Agent& agent, Instant now) {
+    delay = agent.shared().write_delay(now);
+    if (delay == 0ns) apply(agent, now);
   });
+  if (delay > 0ns) {
+    (void)wait_synced(delay);
+    ran = with_store(apply);
+  }
   return ran ? out : ran;
 }
 

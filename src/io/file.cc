@@ -194,4 +194,6 @@ Result<LockFile, Error> LockFile::acquire(const std::filesystem::path& path) {
   return LockFile(std::move(fd));
 }
 
+void LockFile::unlock() const { ::flock(fd_.get(), LOCK_UN); }
+
 }  // namespace ginnel::io

@@ -55,6 +55,8 @@ class LockFile {
   // Errors: kAlreadyRunning (the message includes the holder's pid), kFile, kPermission.
   static Result<LockFile, Error> acquire(const std::filesystem::path& path);
   int fd() const { return fd_.get(); }
+  // Releases the lock early. The descriptor stays open.
+  void unlock() const;
 
  private:
   explicit LockFile(Fd fd) : fd_(std::move(fd)) {}

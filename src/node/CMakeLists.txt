@@ -46,7 +46,7 @@ ginnel_module(node
     core/directory_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
     endpoints/source_selector_test.cc forwarding/connector_test.cc gossip/cluster_test.cc
     gossip/gossip_link_test.cc gossip/gossip_test.cc gossip/hostile_gossip_test.cc
-    gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
+    gossip/local_tags_test.cc gossip/mesh_test.cc gossip/metadata_test.cc gossip/ring_test.cc
     hub_client/hub_address_cache_test.cc hub_client/hub_certificate_fetcher_test.cc
     hub_client/hub_client_test.cc hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc
     hub_client/peer_table_test.cc hub_client/table_test.cc hub_server/enrollment_server_test.cc

@@ -7,6 +7,7 @@
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/swim/metadata/store.h"
 #include "proto/wire/dns_settings.h"
 
 namespace ginnel::node {
@@ -32,11 +33,11 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
       .master = take("master"),
       .reserved_term = take("reserved-term"),
       .wg_clients = take("wg-clients"),
-      .kv_manifest = take("kv-manifest"),
       .subscribers = take("subscribers"),
       .policy_loss = take(kPolicyLossRecord),
       .election_status = static_cast<RecordStatus>(Reader(rows[kElectionStatusRecord]).u8())};
   for (const auto& [name, value] : rows) {
+    if (name.starts_with(swim::metadata::kRowPrefix)) out.metadata.emplace(name, value);
     auto record = name.starts_with(kRecordRowPrefix) ? records::parse_record(value) : nullptr;
     if (record) out.records.push_back(std::move(record));
   }
@@ -58,8 +59,8 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     if (name == "wg-clients" || name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
-    } else if (name == "kv-manifest" || name == "admin-head") {
-      restored = value;  // the backup has keys that were deleted since, and would fork the chain
+    } else if (name == "admin-head") {
+      restored = value;  // the backup would fork the chain
     } else if (name == "master") {
       const auto ours = raft::parse_quorum_certificate(value);
       const auto theirs = raft::parse_quorum_certificate(restored);

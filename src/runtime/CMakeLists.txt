@@ -8,6 +8,7 @@ ginnel_module(runtime
     local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc
     portmap/lan.cc portmap/report.cc portmap/router_link.cc setup/init.cc setup/join.cc
     setup/join_attempt.cc setup/node_directory.cc store/enrollment.cc store/key_file.cc
+    store/metadata_file.cc
     store/database.cc store/signing_key_file.cc store/state_paths.cc store/state_store.cc
   DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
     ginnel_runtime_forwarding nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE

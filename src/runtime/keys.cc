@@ -19,6 +19,7 @@
 #include "node/common/persistent_state.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
+#include "runtime/store/metadata_file.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::runtime {
@@ -27,7 +28,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view kKind = "ginnel node";
-constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;  // a hub's records and pins
+constexpr std::size_t kExportBytesMax = std::size_t{256} << 20;  // records, pins and metadata
 // In write order: enrollment.json is last, so its presence implies the rest.
 constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "session.key",
                                                        "session-next.key",   store::kRootKeyFile,
@@ -88,6 +89,27 @@ Result<void, Error> restore_records(const store::Database& database, store::Reco
   return database.replace(records);
 }
 
+Result<json, Error> export_metadata(const store::StatePaths& paths) {
+  const store::Database database(paths.state / store::kMetadataFile);
+  const auto snapshot = database.snapshot();
+  if (!snapshot) return Fail(snapshot.error());
+  if (snapshot->is_malformed || !snapshot->corrupt.empty()) {
+    return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
+                      "restart the hub, which then recovers it from the other nodes"});
+  }
+  json out = json::object();
+  for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);
+  return out;
+}
+
+// A readable replica on disk is newer than the backup's, so it stays.
+Result<void, Error> restore_metadata(const store::StatePaths& paths, const store::Records& rows) {
+  const store::Database database(paths.state / store::kMetadataFile);
+  const auto current = database.snapshot();
+  if (rows.empty() || (current && !current->records.empty())) return {};
+  return database.replace(rows);
+}
+
 std::string export_checksum(json document) {
   document.erase("checksum");
   const std::string text = document.dump();
@@ -112,6 +134,7 @@ struct NodeExport {
   std::string config;
   store::Records files;
   store::Records records;
+  store::Records metadata;
 };
 
 // Decodes everything, so that an invalid export is rejected before any state is erased.
@@ -123,10 +146,12 @@ Result<NodeExport, Error> decode_export(std::string_view text) {
     if (!files) return Fail(files.error());
     auto records = decode_values(document->at("records"));
     if (!records) return Fail(records.error());
+    auto metadata = decode_values(document->value("metadata", json::object()));
+    if (!metadata) return Fail(metadata.error());
     if (!files->contains("enrollment.json"))
       return Fail(invalid_export_error("enrollment.json is missing"));
     return NodeExport{document->at("config").get<std::string>(), *std::move(files),
-                      *std::move(records)};
+                      *std::move(records), *std::move(metadata)};
   } catch (const json::exception&) {
     return Fail(invalid_export_error("a required field is missing"));
   }
@@ -138,7 +163,7 @@ bool is_same_node(const store::StateStore& store, const store::Records& files) {
 }
 
 Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport exported) {
-  auto& [config_text, files, records] = exported;
+  auto& [config_text, files, records, metadata] = exported;
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   std::error_code ignored;
@@ -148,6 +173,7 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport
   }
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
+  if (auto restored = restore_metadata(paths, metadata); !restored) return Fail(restored.error());
   if (auto restored = restore_records(store->database(), std::move(records)); !restored)
     return Fail(restored.error());
   for (const std::string_view name : kExported) {
@@ -295,10 +321,13 @@ Result<std::string, Error> export_node(const store::StatePaths& paths) {
   if (export_files(*store).value_or(json()) != *files)
     return Fail(
         Error{Errc::kFile, "the node's certificate changed during the export", "try again"});
+  auto metadata = export_metadata(paths);
+  if (!metadata) return Fail(metadata.error());
   json document{{"v", store::Database::kSchemaVersion},
                 {"kind", kKind},
                 {"config", *config},
                 {"files", *files},
+                {"metadata", *std::move(metadata)},
                 {"records", *records}};
   document["checksum"] = export_checksum(document);
   return document.dump(1) + "\n";
@@ -314,6 +343,7 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
   if (!document) return Fail(document.error());
   std::error_code ignored;
   std::filesystem::remove(paths.state / store::kDatabaseFile, ignored);
+  std::filesystem::remove(paths.state / store::kMetadataFile, ignored);
   return write_node(paths, *std::move(document));
 }
 

@@ -2,7 +2,6 @@
 #include <cstdlib>
 
 #include "proto/swim/metadata/limits.h"
-#include "proto/swim/metadata/manifest.h"
 #include "proto/swim/metadata/metadata.h"
 
 using namespace ginnel;
@@ -14,13 +13,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const ByteVector bytes = std::visit([](const auto& m) { return metadata::encode(m); }, *parsed);
     if (!equal(bytes, input)) std::abort();
   }
-  const ByteVector manifest = metadata::Manifest::parse(input).write();
-  if (metadata::Manifest::parse(manifest).write() != manifest) std::abort();
+  if (const auto row = metadata::parse_row(input); row && !equal(encode(*row), input)) std::abort();
   Config config;
   config.name = "a";
   config.advertise = {Address::v4(0x7f000001), kDefaultPort};
   Swim swim(config, Rng::from_seed(1));
   metadata::Metadata metadata(swim, Rng::from_seed(2));
+  metadata.restore({}, {{"row", to_vector(input)}});
   metadata.start({});
   metadata.handle({}, UserMessage{to_vector(input), false, config.advertise});
   metadata.handle_timeout(Instant{} + 20s);

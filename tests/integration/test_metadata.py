@@ -1,14 +1,21 @@
-"""The `metadata` commands on three standalone gossip members."""
+"""The metadata store in real processes: standalone members, hubs and the library."""
+import asyncio
+import contextlib
 import functools
 import json
 import os
+import signal
+import sqlite3
 import subprocess
 import time
 
 import pytest
 
-from support.polling import TIMEOUT, wait_until
+from support.daemon import Daemon, start_hub, start_peer
+from support.polling import TIMEOUT, wait_for, wait_until
 from support.ports import free_port
+
+ANY_PORT = "127.0.0.1:0"
 
 
 class Member:
@@ -68,6 +75,7 @@ def test_values_replicate(members):
     a.fails("E_UNKNOWN_KEY", 5, "metadata", "read")
     b.ok("metadata", "publish", "hello")
     assert c.ok("metadata", "read", retry=True) == b"hello"
+    assert c.ok("metadata", "watch", "--published", "-n", "1") == b"put hello\n"
     keys = json.loads(a.ok("metadata", "ls", "--json"))["keys"]
     assert [k["key"] for k in keys] == ["big", "raw"], keys
     b.ok("metadata", "del", "raw")
@@ -110,3 +118,133 @@ def test_metadata_requires_the_ginnel_app(start_member):
     other = start_member("plain", "--app", "none")
     other.fails("E_WRONG_APP", 1, "metadata", "put", "k", "v")
     assert "--app ginnel" in other.call("metadata", "read").stderr.decode()
+
+
+def connect(directory):
+    return contextlib.closing(sqlite3.connect(f"file:{directory}/metadata.db?mode=rw", uri=True))
+
+
+def wait_until_saved(directory, rows):
+    def is_saved():
+        with connect(directory) as db:
+            return db.execute("SELECT count(*) FROM records").fetchone()[0] == rows
+
+    wait_for("the saved entries", lambda: os.path.exists(f"{directory}/metadata.db") and is_saved())
+
+
+def test_agent_with_a_directory_survives_a_kill(start_member):
+    member = start_member("saved", "--app", "ginnel")
+    member.ok("metadata", "put", "k", "shared")
+    member.ok("metadata", "put", "k", "own", "--own")
+    wait_until_saved(member.dir, 2)
+    member.process.kill()
+    member.process.wait()
+    member = start_member("saved", "--app", "ginnel")
+    assert member.ok("metadata", "get", "k") == b"shared"
+    assert member.ok("metadata", "get", "k", "--node", "saved") == b"own"
+
+
+def test_memberlist_saves_and_watches(api, workdir):
+    with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
+        with pytest.raises(api.GinnelError) as caught:
+            api.Memberlist("b", ANY_PORT, dir=workdir)
+        assert caught.value.name == "E_ALREADY_RUNNING"
+        member.publish("blob")
+        for key in ("kept", "deleted"):
+            member.metadata.put(key, "v")
+        member.metadata.delete("deleted")
+    with api.Memberlist("b", ANY_PORT, dir=workdir) as member:
+        assert isinstance(member.metadata, api.Metadata) and member.read() == b"blob"
+        seen = []
+        member.metadata.watch("", lambda value: seen.append((value.key, value.writer, value.deleted)))
+        wait_for("the current value", lambda: seen)
+        member.metadata.delete("kept")
+        wait_for("the deletion", lambda: len(seen) == 2)
+        assert seen == [("kept", "a", False), ("kept", "b", True)]
+
+
+def test_damaged_and_blocked_file_is_reported(api, workdir):
+    log = []
+    with open(f"{workdir}/metadata.db", "wb") as file:
+        file.write(b"damaged" * 1000)
+    with api.Memberlist("a", ANY_PORT, dir=workdir, log=lambda _, text: log.append(text)) as member:
+        assert "metadata.db.damaged" in log[0]
+        member.metadata.put("first", "v")
+        wait_until_saved(workdir, 1)
+        with connect(workdir) as db:
+            db.execute("BEGIN EXCLUSIVE")
+            member.metadata.put("second", "v")
+            member.metadata.put("third", "old")
+            wait_for("the report", lambda: any("metadata is not saved" in line for line in log))
+            member.metadata.put("third", "new")
+        wait_until_saved(workdir, 3)
+    with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
+        assert member.metadata.get("third").text == "new"
+
+
+def test_hub_keeps_a_departed_writers_keys_through_kill_and_restore(api, ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    with api.Node.join(hub.invite(1), "writer", f"{workdir}/writer") as writer:
+        for number in range(500):
+            writer.metadata.put(str(number), "v")
+    wait_until_saved(f"{hub.dir}/state", 500)
+    hub.stop(signal.SIGKILL)
+    hub.up()
+    assert hub.run("metadata", "get", "499") == "v"
+    hub.run("hub", "backup", f"{workdir}/backup")
+    hub.stop()
+    restored = Daemon(ginnel, f"{workdir}/restored")
+    restored.run("hub", "restore", f"{workdir}/backup")
+    restored.up()
+    assert len(json.loads(restored.run("metadata", "ls", "--json"))["keys"]) == 500
+
+
+@pytest.mark.parametrize("external", [False, True])
+def test_embedded_hub_saves_on_close(api, workdir, external):
+    with api.Node.create("hub", workdir, ANY_PORT, external=external) as node:
+        node.metadata.put("k", "v")
+        node.metadata.publish("blob")
+
+    async def read():
+        async with await api.aio.Node.open(workdir) as node:
+            return (await node.metadata.get("k")).text, (await anext(node.metadata.watch_published())).text
+
+    assert asyncio.run(read()) == ("v", "blob")
+
+
+def test_tombstone_limit_is_named(api, workdir):
+    with api.Node.create("hub", workdir, ANY_PORT, external=True) as node:
+        for number in range(16_384):
+            node.metadata.put(str(number), "v")
+            node.metadata.delete(str(number))
+        with pytest.raises(api.GinnelError, match="tombstones") as caught:
+            node.metadata.put("one more", "v")
+        assert caught.value.name == "E_LIMIT"
+
+
+def test_peer_writes_while_its_hub_is_down(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    peer = start_peer(ginnel, workdir, "peer", hub.invite(1))
+    hub.stop()
+    peer.stop()
+    peer.up()
+    peer.run("metadata", "put", "k", "v")
+    hub.up()
+    wait_for("the key", lambda: hub.call("metadata", "get", "k").stdout == "v")
+
+
+def test_wait_synced_reports_a_slow_clock(api, ginnel, skew_library, workdir):
+    hub = start_hub(ginnel, workdir)
+    peer = start_peer(ginnel, workdir, "peer", hub.invite(1))
+    peer.stop()
+    hub.stop()
+    # The hub moves ahead instead, so that the certificates are older than the peer's clock.
+    with open(f"{workdir}/skew", "w", encoding="ascii") as file:
+        file.write("600")
+    hub.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": f"{workdir}/skew"}
+    hub.up()
+    hub.run("metadata", "put", "recent", "v")
+    peer.up()
+    with api.Node.attach(peer.dir) as client, pytest.raises(api.GinnelError) as caught:
+        client.metadata.wait_synced(TIMEOUT)
+    assert caught.value.name == "E_CLOCK"

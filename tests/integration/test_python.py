@@ -130,7 +130,7 @@ def test_metadata_across_a_daemon_restart(api, ginnel, origin, workdir, exit_sta
     assert sorted(seen[3:]) == [("cfg/changed", "2"), ("cfg/removed", None)]
 
 
-def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_library, workdir):
+def test_daemon_waits_for_the_sync_and_checks_its_clock(api, hub, skew_library, workdir):
     hub.run("metadata", "put", "key", "configured")
     daemon = join(hub, "late")
     daemon.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": f"{workdir}/skew"}
@@ -141,6 +141,7 @@ def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_li
         with fails_with("E_TIMEOUT"):
             client.metadata.wait_synced(0.3)
         hub.stop(signal.SIGCONT)
+        client.metadata.wait_synced(TIMEOUT)
         put.result()
     with open(f"{workdir}/skew", "w", encoding="ascii") as file:
         file.write("3600")

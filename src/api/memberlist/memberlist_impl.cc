@@ -104,15 +104,34 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
     driver_ = std::make_unique<MemberEngine>(*bind, *transport_kind, options.receive_buffer_bytes);
   }
   if (auto done = driver_->open(*config, *std::move(keys), on_event); !done) return done;
+  if (auto done = open_directory(options.dir); !done) return done;
   driver_->enable_seeds({.retry = kSeedRetryInterval, .refresh = kSeedRefreshInterval}, {});
   driver_->agent().set_delegate(make_swim_delegate());
   if (auto done = driver_->start(); !done) return done;
-  driver_->loop().close_on_fork();
+  driver_->loop().close_on_fork(lock_ ? std::vector{lock_->fd()} : std::vector<int>());
   thread_.start(driver_->loop(), [this] {
     driver_->loop().run();
-    if (!is_forked()) driver_->stop();
+    if (is_forked()) return;
+    driver_->stop();
+    driver_->close_metadata();
+    if (lock_) lock_->unlock();
   });
   return {};
+}
+
+Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
+  if (path.empty()) return {};
+  std::error_code error;
+  const auto directory =
+      std::filesystem::absolute(path, error);  // the application may call chdir()
+  if (error) return Fail(Error{Errc::kFile, path + ": " + error.message(), ""});
+  if (auto created = io::make_directory(directory, 0700); !created) return created;
+  auto lock = io::LockFile::acquire(directory / kLockFile);
+  if (!lock) return Fail(lock.error());
+  lock_.emplace(*std::move(lock));
+  return driver_->open_metadata(directory, [this](const std::string& text) {
+    if (log_ && !released_) log_(LogLevel::kError, text);
+  });
 }
 
 // ---- threads ----

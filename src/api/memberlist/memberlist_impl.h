@@ -6,6 +6,7 @@
 
 #include "api/local_metadata.h"
 #include "api/memberlist/metadata_watchers.h"
+#include "io/file.h"
 #include "io/loop_thread.h"
 #include "runtime/gossip/member_driver.h"
 
@@ -54,6 +55,7 @@ class MemberlistImpl final : public api::LocalMetadata {
 
   explicit MemberlistImpl(Delegate delegate) : delegate_(std::move(delegate)) {}
   Result<void, Error> open(MemberlistOptions options);
+  Result<void, Error> open_directory(const std::string& path);
   bool is_forked() const { return driver_ && driver_->loop().is_forked(); }
   void handle(const swim::AgentEvent& event);
   void handle(const swim::Event& event);
@@ -68,6 +70,7 @@ class MemberlistImpl final : public api::LocalMetadata {
 
   Delegate delegate_;
   LogHandler log_;
+  std::optional<io::LockFile> lock_;  // of the directory
   std::unique_ptr<MemberDriver> driver_;
   io::LoopThread thread_;
 

@@ -123,6 +123,8 @@ Result<void, Error> read_addresses(const Arguments& arguments, gossip::Options& 
 Outcome run_gossip(Context& context, const Arguments& arguments) {
   gossip::Options options;
   options.socket = state_paths(context, arguments).socket;
+  const char* const dir = context.get_environment("GINNEL_DIR");
+  options.saves_metadata = !arguments.dir.empty() || (dir != nullptr && *dir != 0);
   options.key_file = arguments.get("--key-file");
   options.json = arguments.json;
   options.compress = !arguments.has("--no-compression");

@@ -88,7 +88,7 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
 }
 
 // Large enough for a hub's records and pins.
-constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;
+constexpr std::size_t kExportBytesMax = std::size_t{256} << 20;
 
 Outcome restore(Context& context, const Arguments& arguments) {
   const io::ReadOptions options{.bytes_max = kExportBytesMax, .secret = true};

@@ -23,8 +23,13 @@ using swim::metadata::Version;
 using swim::metadata::Watch;
 using swim::metadata::WriteError;
 
-// The server does not signal when a slow watcher has buffer space again.
-constexpr Nanoseconds kWatchRetryInterval = 200ms;
+// No event signals clock skew, or that a slow watcher has buffer space again.
+constexpr Nanoseconds kResumeInterval = 200ms;
+constexpr Nanoseconds kDefaultSyncTimeout = 18s;
+
+bool is_sync_pending(const swim::Agent& agent, Instant now) {
+  return !agent.shared().is_synced() && !agent.shared().is_skewed(now);
+}
 
 nlohmann::json entry_json(const Key& key, const Version& version) {
   nlohmann::json out = {{"v", 1},
@@ -63,9 +68,7 @@ class MetadataApi::Body {
     if (flag("own")) owner = agent_.swim().config().name;
     return {owner.empty() ? Keyspace::kShared : Keyspace::kMember, owner, text("key")};
   }
-  Nanoseconds timeout() const {
-    return seconds_at(json_, "timeout", swim::metadata::kWriteSyncTimeout);
-  }
+  Nanoseconds timeout() const { return seconds_at(json_, "timeout", kDefaultSyncTimeout); }
   std::optional<ByteVector> data() const { return get_data_or_empty(json_); }
 
  private:
@@ -91,14 +94,16 @@ bool MetadataApi::handle_request(const local_api::Request& request, const Respon
     responder.fail(local_api::malformed_request_error());
     return true;
   }
-  const bool needs_sync =
-      command == "put" || command == "publish" || command == "del" || command == "sync";
-  if (needs_sync && !body.flag("own") && !agent_.shared().is_synced() && held_.size() < kHeldMax) {
+  const Instant now = io::now();
+  Nanoseconds delay = command == "sync" ? body.timeout() : 0ns;
+  if (command == "put" || command == "publish" || command == "del")
+    delay = agent_.shared().write_delay(now);
+  if (delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax) {
     // Keeping the permit bounds the memory of large requests.
-    held_.push_back({io::now() + body.timeout(), responder,
-                     [this, command, body, responder, permit = request.permit] {
-                       dispatch(command, body, responder);
-                     }});
+    held_.push_back(
+        {now + delay, responder, [this, command, body, responder, permit = request.permit] {
+           dispatch(command, body, responder);
+         }});
     resume();
   } else {
     dispatch(command, body, responder);
@@ -113,8 +118,8 @@ void MetadataApi::dispatch(const std::string& command, const Body& body,
   if (command == "del") return del(body, responder);
   if (command == "ls") return list(body, responder);
   if (command == "sync") {
-    if (agent_.shared().is_synced()) return responder.ok(R"({"v":1})");
-    return responder.fail(swim::metadata::sync_timeout_error());
+    const auto synced = check_synced(agent_.shared(), io::now());
+    return synced ? responder.ok(R"({"v":1})") : responder.fail(synced.error());
   }
   if (command == "watch") return watch(body, responder);
   responder.fail(
@@ -195,16 +200,16 @@ void MetadataApi::resume() {
   std::optional<Instant> next;
   for (HeldRequest& held : std::exchange(held_, {})) {
     if (held.responder.cancelled()) continue;
-    if (agent_.shared().is_synced() || held.deadline <= now) {
+    if (!is_sync_pending(agent_, now) || held.deadline <= now) {
       held.run();
     } else {
-      next = earlier(next, held.deadline);
+      next = earlier(next, std::min(held.deadline, now + kResumeInterval));
       held_.push_back(std::move(held));
     }
   }
   std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.responder.cancelled(); });
   for (Watcher& watcher : watchers_) {
-    if (watcher.retry_at <= now && !flush(watcher)) watcher.retry_at = now + kWatchRetryInterval;
+    if (watcher.retry_at <= now && !flush(watcher)) watcher.retry_at = now + kResumeInterval;
     if (watcher.retry_at > now) next = earlier(next, watcher.retry_at);
   }
   loop_.set(alarm_, next);

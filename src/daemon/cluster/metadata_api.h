@@ -14,7 +14,7 @@ class MetadataApi {
  public:
   // Further watchers get E_WOULD_BLOCK.
   static constexpr std::size_t kWatchersMax = 256;
-  // Requests that wait for the first sync. Further ones fail without waiting.
+  // Requests that wait for the first sync. Further ones do not wait.
   static constexpr std::size_t kHeldMax = 64;
 
   MetadataApi(swim::Agent& agent, io::EventLoop& loop);

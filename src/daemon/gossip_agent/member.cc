@@ -77,6 +77,10 @@ Result<void, Error> Member::open() {
   auto opened = engine_.open(agent_config(options_), std::move(initial_keys),
                              [this](const swim::AgentEvent& event) { handle(event); });
   if (!opened) return opened;
+  if (options_.saves_metadata) {
+    const auto log = [](const std::string& text) { spdlog::error("{} [E_FILE]", text); };
+    if (auto done = engine_.open_metadata(options_.socket.parent_path(), log); !done) return done;
+  }
   open_joiner();
   events_ = std::make_unique<EventLog>(STDOUT_FILENO, options_.json);
   if (auto done = watch_signals(); !done) return done;
@@ -88,7 +92,7 @@ Result<void, Error> Member::open() {
 Result<void, Error> Member::lock_directory() {
   const auto directory = options_.socket.parent_path();
   if (auto created = io::make_directory(directory, 0755); !created) return Fail(created.error());
-  auto lock = io::LockFile::acquire(directory / "gossip.lock");
+  auto lock = io::LockFile::acquire(directory / kLockFile);
   if (!lock) return Fail(lock.error());
   lock_.emplace(*std::move(lock));
   return {};
@@ -134,6 +138,7 @@ Result<int, Error> Member::run() {
   if (auto started = engine_.start(); !started) return Fail(started.error());
   for (const std::string& address : options_.join) (void)engine_.seeds().add(address);
   engine_.loop().run();
+  engine_.close_metadata();
   const int output_errno = events_->output_error();
   if (!outcome_ || *outcome_ != 0 || output_errno == 0) return outcome_;
   return Fail(Error{Errc::kFile, std::string("standard output: ") + io::errno_text(output_errno),

@@ -19,6 +19,7 @@ enum class Preset : std::uint8_t { kLan, kWan, kLocal };
 
 struct Options {
   std::filesystem::path socket;  // control socket; its directory is created
+  bool saves_metadata = false;   // in that directory
   Endpoint bind;
   std::optional<Endpoint> advertise;
   std::vector<std::string> join;

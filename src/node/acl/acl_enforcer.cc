@@ -188,8 +188,11 @@ bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& serv
   if (!access_policy()) return true;
   const acl::Policy& rules = access_policy_->filter.policy();
   // No selector can match a name with spaces.
-  const acl::Principal from =
+  acl::Principal from =
       member.is_nil() ? acl::Principal{.name = "an unverified member"} : principal_of(member);
+  if (from.name.empty()) {  // a metadata entry can arrive after its writer has gone offline
+    if (const auto record = trust_.find_enrolled(member)) from = to_principal(*record);
+  }
   const auto set = rules.denied_by(from, {}, service);
   if (set) log_denial(now, from.text(), rules.explain(*set, from, {}, service));
   return !set;

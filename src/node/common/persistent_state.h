@@ -55,7 +55,7 @@ struct PersistentState {
   ByteVector master{};         // quorum certificate of the last Master
   ByteVector reserved_term{};  // hubs: upper bound on etcd's fencing tokens
   ByteVector wg_clients{};     // WgClientRegistry
-  ByteVector kv_manifest{};    // hubs: swim::metadata::Manifest
+  StoredRecords metadata{};    // hubs: swim::metadata::Rows
   ByteVector subscribers{};    // hubs: the Ids that ChannelDiscovery waits for
   ByteVector policy_loss{};    // PolicyLoss
   RecordStatus election_status = RecordStatus::kIntact;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "node/gossip/ring.h"
-#include "proto/swim/metadata/limits.h"
 
 namespace ginnel::node {
 namespace {
@@ -16,12 +15,8 @@ constexpr Nanoseconds kRefreshInterval = 2s;
 constexpr Nanoseconds kChangeBatchDelay = 50ms;
 // A hub gossips with a new session for this long before it has registered.
 constexpr Nanoseconds kRegistrationGrace = 2s;
-// Shared data is not persisted. A restarted hub waits this long for a node that still has it.
+// A restarted hub waits this long for a node with the metadata that was written in its absence.
 constexpr Nanoseconds kHubSyncGrace = 15s;
-static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
-// The manifest matters only for entries older than kRelayAgeMax, so it may lag behind the store.
-constexpr Nanoseconds kFirstManifestDelay = 60s;
-constexpr Nanoseconds kManifestInterval = 600s;
 
 MemberState to_public_state(swim::State state) {
   switch (state) {
@@ -51,23 +46,18 @@ struct MemberOfEvent {
 
 void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
-  if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
-  manifest_due_ = now + kFirstManifestDelay;
   const auto check = [this](Instant, const Id& id) { return admission_->verify(id); };
-  gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
-                                                     .identity = identity_,
-                                                     .config = *config_.gossip,
-                                                     .stored_tags = stored.tags,
-                                                     .wall = wall(now),
-                                                     .acl = acl_,
-                                                     .manifest = &manifest_,
-                                                     .check_certificate = check},
-                                     directory_, trust_.pins(), std::move(rng), now);
-}
-
-void GossipCluster::store_manifest(Instant now) {
-  manifest_due_ = now + kManifestInterval;
-  if (manifest_.update(agent()->shared().store())) out_.store("kv-manifest", manifest_.write());
+  gossip_ =
+      std::make_unique<Gossip>(Gossip::Options{.self = self_,
+                                               .identity = identity_,
+                                               .config = *config_.gossip,
+                                               .stored_tags = stored.tags,
+                                               .wall = wall(now),
+                                               .acl = acl_,
+                                               .trust = &trust_,
+                                               .saved = config_.hub ? &stored.metadata : nullptr,
+                                               .check_certificate = check},
+                               directory_, trust_.pins(), std::move(rng), now);
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.
@@ -228,7 +218,6 @@ void GossipCluster::drop_idle_sessions() {
 }
 
 void GossipCluster::handle_timeout(Instant now) {
-  if (gossip_ && config_.hub && now >= manifest_due_) store_manifest(now);
   if (!gossip_) return;
   const auto due = next_timeout();
   if (!due || *due > now) return;
@@ -242,6 +231,7 @@ void GossipCluster::handle_timeout(Instant now) {
 void GossipCluster::pump(Instant now) {
   if (!gossip_) return;
   gossip_->flush(now);
+  for (auto& [name, bytes] : agent()->take_unsaved()) out_.store(name, std::move(bytes));
   for (const Id& id : gossip_->take_pending_peers()) {
     if (Session* session = session_for(now, id)) wake(*session);
   }

@@ -85,7 +85,6 @@ class GossipCluster final : Component {
   std::vector<Id> dependents(Instant now);
   std::vector<Id> mesh_neighbors(Instant now) const;
   void track_stranded(Instant now, const Id& id);
-  void store_manifest(Instant now);
   void drop_idle_sessions();
   Session* session_for(Instant now, const Id& id);
 
@@ -97,8 +96,6 @@ class GossipCluster final : Component {
   Service<SharedStateAcl> acl_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
-  swim::metadata::Manifest manifest_;  // hubs only
-  Instant manifest_due_;
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;

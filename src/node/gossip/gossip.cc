@@ -59,13 +59,14 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       pins_(pins),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
-      authenticator_(directory, pins, options.identity, options.acl, options.manifest,
+      authenticator_(directory, pins, options.identity, options.acl, options.trust,
                      options.check_certificate),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {
   agent_.set_topology(this);
   agent_.set_clock(now, options.wall);
+  if (options.saved) agent_.restore(now, *options.saved);
   agent_.start(now);
 }
 

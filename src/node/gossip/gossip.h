@@ -50,8 +50,9 @@ class Gossip final : private swim::Topology {
     swim::Config config;            // name, address and packet size are overridden
     ByteVector stored_tags{};
     Wall wall{};
-    SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
-    const swim::metadata::Manifest* manifest = nullptr;         // likewise
+    SharedStateAcl* acl = nullptr;                // must outlive the Gossip; ignored by rename()
+    const TrustStore* trust = nullptr;            // likewise
+    const swim::metadata::Rows* saved = nullptr;  // null if this node does not save its replica
     GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.

@@ -5,6 +5,7 @@
 
 #include "crypto/sign.h"
 #include "node/core/services.h"
+#include "node/identity/trust_store.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -33,9 +34,8 @@ std::span<const GossipAuthRule> gossip_auth_rules() { return kGossipAuthRules; }
 // A new node cannot verify the entries of offline members or the leave of a revoked one, so it
 // trusts the hub for these.
 bool GossipAuthenticator::is_vouched_by_hub(const swim::Claim& claim) const {
-  const auto from = pins_.holder_of(claim.from.address);
   const bool may_vouch = claim.type == ClaimType::kMetadataEntry || claim.type == ClaimType::kLeave;
-  return may_vouch && from && from->is_hub();
+  return may_vouch && is_trusted(claim.from);
 }
 
 bool GossipAuthenticator::verify(Instant now, const swim::Claim& claim) {
@@ -76,7 +76,7 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
   if (!rule->relayable) return is_direct;
   // A signature must be valid even on a direct message, since we rebroadcast it.
   if (claim.signature.empty()) return is_direct;
-  const auto key = identity_key(member);
+  const auto key = identity_key(member, claim.type);
   // The first tags of a new member may come before its certificate.
   if (!key)
     return is_vouched_by_hub(claim) ||
@@ -93,19 +93,21 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
 // nodes once its writer is offline or has lost the permission.
 bool GossipAuthenticator::allow_remote_write(Instant now, const swim::metadata::Key& key,
                                              std::string_view writer, const Endpoint& from) {
-  const auto sender = pins_.holder_of(from.address);
-  if (sender && sender->is_hub()) return true;
+  if (is_trusted(from)) return true;
   return allow_write(now, pins_.holder_of_name(writer).value_or(Id()), key);
 }
 
 // A sender that may write the key gains nothing from a replay.
 bool GossipAuthenticator::is_current(Instant now, const swim::metadata::Key& key,
-                                     std::uint64_t time, const Endpoint& from) {
+                                     const Endpoint& from) {
+  if (is_trusted(from)) return true;
+  if (key.space == swim::metadata::Keyspace::kMember) return false;
+  return allow_write(now, pins_.holder_of(from.address).value_or(Id()), key);
+}
+
+bool GossipAuthenticator::is_trusted(const Endpoint& from) const {
   const auto sender = pins_.holder_of(from.address);
-  const bool is_from_hub = sender && sender->is_hub();
-  if (is_from_hub || key.space == swim::metadata::Keyspace::kMember) return is_from_hub;
-  return (manifest_ && manifest_->contains(key, time)) ||
-         allow_write(now, sender.value_or(Id()), key);
+  return sender && sender->is_hub();
 }
 
 // A member's own keyspace needs no rule: it holds the member's tags, and nobody else can write it.
@@ -116,10 +118,15 @@ bool GossipAuthenticator::allow_write(Instant now, const Id& writer,
   return acl_->allows(now, writer, {.kind = acl::Service::Kind::kMetadata, .resource = key.name});
 }
 
-std::optional<crypto::IdentityPublic> GossipAuthenticator::identity_key(const Id& member) const {
+std::optional<crypto::IdentityPublic> GossipAuthenticator::identity_key(const Id& member,
+                                                                        ClaimType type) const {
   if (member == self_) return crypto::derive_public_key(identity_.identity);
   const Peer* peer = directory_.find(member);
-  return peer ? std::optional(peer->record.identity_key) : std::nullopt;
+  if (peer) return peer->record.identity_key;
+  if (!trust_ || type != ClaimType::kMetadataEntry) return std::nullopt;
+  // The writer may have come and gone while this hub was down.
+  const auto record = trust_->find_enrolled(member);
+  return record ? std::optional(record->identity_key) : std::nullopt;
 }
 
 ByteVector GossipAuthenticator::signing_input(const GossipAuthRule& rule,

@@ -9,11 +9,11 @@
 #include "node/identity/local_identity.h"
 #include "node/identity/pins.h"
 #include "proto/swim/authenticator.h"
-#include "proto/swim/metadata/manifest.h"
 
 namespace ginnel::node {
 
 class SharedStateAcl;
+class TrustStore;
 
 struct GossipAuthRule {
   swim::ClaimType type;
@@ -37,14 +37,14 @@ class GossipAuthenticator final : public swim::Authenticator {
 
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
-                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr,
+                      SharedStateAcl* rules, const TrustStore* trust = nullptr,
                       CertificateCheck check_certificate = {})
       : directory_(directory),
         pins_(pins),
         check_certificate_(std::move(check_certificate)),
         identity_(identity),
         acl_(rules),
-        manifest_(manifest),
+        trust_(trust),
         self_(identity.id()) {}
 
   bool verify(Instant now, const swim::Claim& claim) override;
@@ -56,8 +56,8 @@ class GossipAuthenticator final : public swim::Authenticator {
   }
   bool allow_remote_write(Instant now, const swim::metadata::Key& key, std::string_view writer,
                           const Endpoint& from) override;
-  bool is_current(Instant now, const swim::metadata::Key& key, std::uint64_t time,
-                  const Endpoint& from) override;
+  bool is_current(Instant now, const swim::metadata::Key& key, const Endpoint& from) override;
+  bool is_trusted(const Endpoint& from) const override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
     return pins_.holder_of_name(name).has_value();
@@ -71,7 +71,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   bool is_certified(Instant now, const Id& member, const Address& from);
   bool has_default_tags(const Id& member, const swim::Claim& claim) const;
   bool is_authentic(Instant now, const Id& member, const swim::Claim& claim);
-  std::optional<crypto::IdentityPublic> identity_key(const Id& member) const;
+  std::optional<crypto::IdentityPublic> identity_key(const Id& member, swim::ClaimType type) const;
   ByteVector signing_input(const GossipAuthRule& rule, ConstBytes content) const;
 
   const Directory& directory_;
@@ -79,7 +79,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   CertificateCheck check_certificate_;
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
-  const swim::metadata::Manifest* manifest_;
+  const TrustStore* trust_;
   Id self_;
   KeyedTokenBucket<Id> queries_{kQueries};
   KeyedTokenBucket<Address> pulls_{kPulls};

@@ -338,7 +338,7 @@ TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, key) == "1"; }));
 }
 
-TEST_F(HostileGossip, ReaderCannotReplayEntryButRestoresRestartedHub) {
+TEST_F(HostileGossip, ReaderCannotReplayEntryEvenToRestartedHub) {
   start_cluster();
   const acl::Rules rules{acl::testing::rule("hub", "*", "metadata/*"),
                          acl::testing::rule("mallory", "*", "metadata/scratch")};

@@ -1,5 +1,7 @@
 #include "node/identity/trust_store.h"
 
+#include "proto/records/registry.h"
+
 namespace ginnel::node {
 
 using wire::RejectCode;
@@ -81,6 +83,12 @@ PeerRecord TrustStore::describe(const records::Certificate& certificate, SharedB
   out.serial = certificate.sequence;
   out.chain = std::move(chain);
   return out;
+}
+
+std::optional<PeerRecord> TrustStore::find_enrolled(const Id& id) const {
+  const auto member = records::Registry(authority_, {}).find(id);
+  if (!member || member->verdict != records::Verdict::kValid) return std::nullopt;
+  return describe(member->membership);
 }
 
 std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {

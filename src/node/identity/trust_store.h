@@ -44,6 +44,8 @@ class TrustStore {
   // Applies the current name and tags. Checks nothing.
   PeerRecord describe(const records::Membership& membership) const;
   PeerRecord describe(const records::Certificate& certificate, SharedBytes chain) const;
+  // Describes a node that may be offline, from its lease. Ignores the expiry, but not a revocation.
+  std::optional<PeerRecord> find_enrolled(const Id& id) const;
   // Returns why the node is not, or no longer, a member.
   std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;
 

@@ -106,6 +106,7 @@ void Agent::join(Instant now, const Endpoint& to) {
 void Agent::leave(Instant now) {
   if (std::exchange(leaving_, true)) return;
   if (uses_serf(app_) && swim_.alive_count() > 1) {
+    metadata_.hand_over(now);
     serf_.announce_leave(now);
     timers_.set(Timer::kLeavePropagate, now + kLeavePropagateDelay);
   } else {

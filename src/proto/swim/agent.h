@@ -107,6 +107,9 @@ class Agent {
   void await_sync(Instant now, std::optional<Nanoseconds> grace = kStandaloneSyncGrace) {
     if (swim_.alive_count() <= 1) metadata_.await_sync(now, grace);
   }
+  // See Metadata::restore. A member that calls it must save what take_unsaved() returns.
+  void restore(Instant now, const metadata::Rows& rows) { metadata_.restore(now, rows); }
+  metadata::Rows take_unsaved() { return metadata_.take_unsaved(); }
   // See Metadata::inherit. Call it right after start().
   void inherit(Instant now, metadata::Store store, const std::string& former_name) {
     metadata_.inherit(now, std::move(store), former_name);

@@ -7,7 +7,7 @@ namespace ginnel::swim {
 
 Result<metadata::Version, metadata::WriteError> Agent::put(Instant now, const metadata::Key& key,
                                                            ConstBytes value) {
-  if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
+  if (!metadata_.can_order_writes(now)) return Fail(metadata::WriteError::kWrongClock);
   auto out = metadata_.put(now, key, value);
   process_events(now);
   return out;
@@ -15,7 +15,7 @@ Result<metadata::Version, metadata::WriteError> Agent::put(Instant now, const me
 
 Result<metadata::Version, metadata::WriteError> Agent::erase(Instant now,
                                                              const metadata::Key& key) {
-  if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
+  if (!metadata_.can_order_writes(now)) return Fail(metadata::WriteError::kWrongClock);
   auto out = metadata_.erase(now, key);
   process_events(now);
   return out;

@@ -47,10 +47,11 @@ class Authenticator {
   // Authorizes one received from `from`. `writer` is empty unless its signature was verified.
   virtual bool allow_remote_write(Instant now, const metadata::Key& key, std::string_view writer,
                                   const Endpoint& from) = 0;
-  // Returns true if the version of `key` written at `time`, which `from` sent, can be assumed to
-  // still exist in the other replicas. A signature does not prove that.
-  virtual bool is_current(Instant now, const metadata::Key& key, std::uint64_t time,
-                          const Endpoint& from) = 0;
+  // Returns true if a version of `key` that `from` sent can be assumed to still exist in the other
+  // replicas. A signature does not prove that.
+  virtual bool is_current(Instant now, const metadata::Key& key, const Endpoint& from) = 0;
+  // Returns true if `from` can be relied on to have checked the entries that it sends.
+  virtual bool is_trusted(const Endpoint& from) const = 0;
   // Returns a signature of kSignatureBytes.
   virtual ByteVector sign(ClaimType type, ConstBytes content) const = 0;
   // False if the name is unknown or revoked.

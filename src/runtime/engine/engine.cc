@@ -215,7 +215,21 @@ Result<node::PersistentState, Error> Engine::load_stored() {
   if (!loaded->problem.empty())
     post_notice(
         {node::Notice::Level::kError, std::string(code_name(Errc::kFile)), loaded->problem});
+  auto metadata = load_metadata();
+  if (!metadata) return Fail(metadata.error());
+  loaded->state.metadata = *std::move(metadata);
   return std::move(loaded->state);
+}
+
+Result<store::Records, Error> Engine::load_metadata() {
+  if (!config().hub) return store::Records();
+  using Mode = store::MetadataFile::Mode;
+  const Mode mode = resolver_mode_ == HubResolver::Mode::kInline ? Mode::kInline : Mode::kThread;
+  metadata_file_.emplace(
+      startup_state_.store.directory(), *loop_, mode, [this](const std::string& text) {
+        post_notice({node::Notice::Level::kError, std::string(code_name(Errc::kFile)), text});
+      });
+  return metadata_file_->load();
 }
 
 Result<void, Error> Engine::open_core() {
@@ -354,6 +368,8 @@ Result<void, Error> Engine::write_state(store::Records records) {
 }
 
 void Engine::store(node::StoreRequest request) {
+  if (metadata_file_ && request.name.starts_with(swim::metadata::kRowPrefix))
+    return metadata_file_->stage(request.name, std::move(request.bytes));  // nothing waits for it
   if (request.name == "certificate" && renewed_handler_) renewed_handler_();
   writer_.stage(std::move(request));
 }

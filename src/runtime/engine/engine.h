@@ -26,14 +26,15 @@
 #include "runtime/hub_sources.h"
 #include "runtime/outbox.h"
 #include "runtime/startup_state.h"
+#include "runtime/store/metadata_file.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
 namespace ginnel::runtime {
 
 // The additional threads that an engine may start.
 enum class Threads {
-  kNone,        // DNS lookups block the loop
-  kResolver,    // a DNS thread, if any hub has a name
+  kNone,        // DNS lookups and saving metadata block the loop
+  kResolver,    // a DNS thread, if any hub has a name, and one that saves metadata
   kForwarding,  // also the dataplane; call start_forwarding() before run()
 };
 
@@ -92,6 +93,10 @@ class Engine {
   const node::Node& node() const { return *node_; }
   // Returns the last write error while any state is not persisted.
   const std::optional<Error>& disk_error() const { return writer_.last_error(); }
+  // Likewise for the metadata store, on which no command depends.
+  std::optional<Error> metadata_error() const {
+    return metadata_file_ ? metadata_file_->last_error() : std::nullopt;
+  }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
@@ -116,6 +121,7 @@ class Engine {
   swim::Config gossip_config() const;
   void send_goodbye();
   Result<node::PersistentState, Error> load_stored();
+  Result<store::Records, Error> load_metadata();
   std::uint64_t next_epoch();
   void report_socket_drops(Instant now);
   void receive(io::UdpSocket& socket, PathId path);
@@ -185,6 +191,7 @@ class Engine {
   std::optional<HubResolver> wg_client_resolver_;
   std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
+  std::optional<store::MetadataFile> metadata_file_;  // hubs only
   StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
   io::Alarm write_alarm_;
   std::int64_t wall_offset_ns_ = 0;  // wall minus monotonic time, as last given to the core

@@ -35,6 +35,17 @@ void MemberDriver::enable_seeds(SeedJoiner::Intervals intervals, SeedJoiner::Han
                                         intervals, std::move(handlers));
 }
 
+Result<void, Error> MemberDriver::open_metadata(const std::filesystem::path& directory,
+                                                store::MetadataFile::ErrorHandler on_error) {
+  metadata_file_.emplace(directory, *loop_, store::MetadataFile::Mode::kThread,
+                         std::move(on_error));
+  const auto rows = metadata_file_->load();
+  if (!rows) return Fail(rows.error());
+  agent_->set_clock(io::now(), io::wall());
+  agent_->restore(io::now(), *rows);
+  return {};
+}
+
 Result<void, Error> MemberDriver::start() {
   if (auto started = start_transport(); !started) return started;
   agent_->set_clock(io::now(), io::wall());
@@ -57,6 +68,10 @@ void MemberDriver::pump() {
     if (loop_->is_forked()) return;  // a handler called fork(), and this is the child process
   }
   flush_datagrams();
+  if (metadata_file_) {
+    for (auto& [name, bytes] : agent_->take_unsaved())
+      metadata_file_->stage(name, std::move(bytes));
+  }
   loop_->set(alarm_, next);
   pumping_ = false;
 }

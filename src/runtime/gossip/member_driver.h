@@ -14,8 +14,12 @@
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "runtime/gossip/seed_joiner.h"
+#include "runtime/store/metadata_file.h"
 
 namespace ginnel::gossip {
+
+// Held by the member that uses a directory.
+inline constexpr std::string_view kLockFile = "gossip.lock";
 
 class MemberDriver {
  public:
@@ -32,6 +36,12 @@ class MemberDriver {
                            EventHandler handler);
   /// Creates seeds(), which receives each event before the event handler does.
   void enable_seeds(SeedJoiner::Intervals intervals, SeedJoiner::Handlers handlers);
+  /// Loads the metadata store from `directory`, and saves it there from now on. Call it before
+  /// start(). Errors: those of MetadataFile::load().
+  Result<void, Error> open_metadata(const std::filesystem::path& directory,
+                                    store::MetadataFile::ErrorHandler on_error);
+  /// Waits until the metadata store is saved, and stops saving it. The destructor does so too.
+  void close_metadata() { metadata_file_.reset(); }
   /// Starts the transport and the protocol.
   Result<void, Error> start();
   /// Stops a transport that runs independently of the loop.
@@ -66,6 +76,7 @@ class MemberDriver {
   std::unique_ptr<io::EventLoop> loop_;
   std::unique_ptr<swim::Agent> agent_;
   std::unique_ptr<SeedJoiner> seeds_;
+  std::optional<store::MetadataFile> metadata_file_;
   io::Alarm alarm_;
   bool pumping_ = false;
 };

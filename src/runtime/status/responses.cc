@@ -64,7 +64,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.listen = engine.local().text();
   out.port_mapping = engine.port_mapping();
   out.warnings = warnings.active(io::now());
-  if (const auto& disk = engine.disk_error())
+  if (const auto disk = engine.disk_error() ? engine.disk_error() : engine.metadata_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
   const node::RecordService& records = engine.node().replication();
   const bool is_starting =

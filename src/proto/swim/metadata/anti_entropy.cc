@@ -7,6 +7,25 @@ namespace {
 
 constexpr Nanoseconds kCatchUpRetry = 1s;
 constexpr Nanoseconds kCatchUpRetryMax = 4s;
+// A member that stops offering entries from the future is given up after this time.
+constexpr Nanoseconds kFutureEntriesGrace = 15s;
+
+// Returns true if the sender has a shared entry that this replica still lacks.
+bool leaves_gap(const Change& change, MergeResult merge) {
+  const bool is_rejected = merge == MergeResult::kFromFuture || merge == MergeResult::kFull ||
+                           merge == MergeResult::kDenied || merge == MergeResult::kPossibleReplay;
+  return is_rejected && Key::from_wire(change.key)->space != Keyspace::kMember;
+}
+
+// Returns the archived tombstones of the values that the sender still holds.
+std::vector<const Entry*> missed_deletions(const Store& store, const Entries& message) {
+  std::vector<const Entry*> out;
+  for (const Change& change : message.changes) {
+    const Entry* tombstone = store.find_archived(change.key);
+    if (tombstone != nullptr && !change.deleted) out.push_back(tombstone);
+  }
+  return out;
+}
 
 }  // namespace
 
@@ -21,6 +40,7 @@ void Metadata::handle_timeout(Instant now) {
   response_quota_.clear();
   response_bytes_quota_.clear();
   remove_stale_entries(now);
+  redate_unchecked_writes(now);
   renew_owned(now);
   swim_.send_with_probe([this, now] { return encode_root(now, false); });
 }
@@ -47,6 +67,7 @@ void Metadata::await_sync(Instant now, std::optional<Nanoseconds> grace) {
   if (sync_state_ != SyncState::kStandalone) return;
   sync_state_ = grace == Nanoseconds{} ? SyncState::kSynced : SyncState::kWaiting;
   grace_ = grace;
+  delay_writes_until_ = now + kWriteDelayMax;
   extend_grace(now);
 }
 
@@ -58,6 +79,19 @@ void Metadata::become_synced() {
   if (!is_synced()) resynced_ = true;
   sync_state_ = SyncState::kSynced;
   timers_.stop(Timer::kGrace);
+}
+
+// Keeps syncing until the clock or the entry from the future is corrected.
+void Metadata::become_unsynced(Instant now, std::uint64_t future_time) {
+  if (is_synced() || timers_.is_set(Timer::kGrace))
+    timers_.set(Timer::kGrace, now + kFutureEntriesGrace);
+  sync_state_ = SyncState::kWaiting;
+  future_time_ = future_time;
+  if (!timers_.is_set(Timer::kCatchUp)) timers_.set(Timer::kCatchUp, now + kCatchUpRetryMax);
+}
+
+void Metadata::hand_over(Instant now) {
+  if (writes_ > 0) catch_up(now);
 }
 
 // After a join, sync immediately over a reliable stream. Start with the seed, which already knows
@@ -89,6 +123,7 @@ bool Metadata::send(Instant now, std::string_view to, const ByteVector& message)
 void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
   const bool same = message.hash == store_.root();
   if (!same) ++root_mismatches_;
+  if (same && is_synced()) future_time_ = 0;
   if (same && !message.wants_response) {
     // A hub does not send Root to its members, which still need samples of its clock.
     if (swim_.star()) (void)swim_.send_best_effort(message.from, encode_in_sync(now));
@@ -102,7 +137,10 @@ void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
 }
 
 void Metadata::handle(Instant, const Endpoint&, const InSync& message) {
-  if (message.synced) become_synced();
+  if (message.synced) {
+    future_time_ = 0;
+    become_synced();
+  }
   if (is_synced()) timers_.stop(Timer::kCatchUp);
 }
 
@@ -186,24 +224,33 @@ void Metadata::handle(Instant now, const Endpoint& from, const Entries& message)
   const bool is_source = swim_.star() && swim_.forwards() && is_synced();
   std::size_t applied = 0;
   bool is_complete = message.complete;
+  std::uint64_t future_time = 0;
   for (const Change& change : message.changes) {
     const std::uint64_t hash = key_hash(change.key);
     const bool was_announced = pulls_.deadline(hash).has_value();
     pulls_.stop(hash);
     const MergeResult merge = apply_remote(now, from, change);
-    if (merge == MergeResult::kPossibleReplay) is_complete = false;  // ask another member
+    if (leaves_gap(change, merge)) {
+      is_complete = false;  // ask another member
+      if (merge == MergeResult::kFromFuture) future_time = std::max(future_time, change.time);
+    }
     if (merge != MergeResult::kApplied) continue;
     ++applied;
     if (is_source || (was_announced && swim_.forwards()))
       gossip_change(now, to_change(*store_.find(change.key)));
   }
   if (is_complete) {
+    future_time_ = 0;
     become_synced();
     timers_.stop(Timer::kCatchUp);
   } else if (!is_synced() && applied > 0) {
     extend_grace(now);
     timers_.set(Timer::kCatchUp, now + kCatchUpRetry);
   }
+  const bool is_trusted = authenticator() == nullptr || authenticator()->is_trusted(from);
+  if (future_time != 0 && is_trusted && !(is_synced() && is_clock_confirmed(now)))
+    become_unsynced(now, future_time);
+  send_entries(now, message.from, missed_deletions(store_, message));
   // Sync again only if something was applied. Otherwise rejected entries would cause an endless
   // loop.
   if (message.more && applied > 0) {

@@ -13,8 +13,7 @@ inline constexpr std::size_t kEntriesMax = 65'536;
 // Total size of keys, writer names and values. At the limit, values cannot grow either.
 inline constexpr std::size_t kBytesMax = std::size_t{128} << 20;
 // With authentication (proto/swim/authenticator.h), each writer gets a fraction of both limits, so
-// that it cannot starve the others. Entries from unverified writers (departed members) share a
-// single quota.
+// that it cannot starve the others. Entries from unverified writers share a single quota.
 inline constexpr std::size_t kWriterQuotaDivisor = 4;
 inline constexpr std::size_t kUnverifiedQuotaDivisor = 2;
 // Member entries need no permission, so together they get only a fraction of the store. Each owner
@@ -24,11 +23,13 @@ inline constexpr std::size_t kOwnerQuotaDivisor = 16;
 
 // Versions further in the future are rejected, since they would win over every later write.
 inline constexpr Nanoseconds kSkewMax = std::chrono::minutes(5);
-// How long the APIs hold a write while the first sync is pending. It then fails with kNotSynced.
-inline constexpr Nanoseconds kWriteSyncTimeout = 18s;
-// Lifetime of tombstones and member-owned entries. A member that was offline for longer resurrects
-// deleted keys, so this exceeds the reconnect period for dead members.
+// For this long after joining, the APIs hold a write until the first sync, which checks the clock.
+inline constexpr Nanoseconds kWriteDelayMax = 5s;
+// How long tombstones and member-owned entries are replicated.
 inline constexpr Nanoseconds kEntryTtl = std::chrono::hours(48);
+// Expired tombstones that a replica archives for members that return after a longer absence. Beyond
+// this it forgets the oldest, whose keys such a member can resurrect.
+inline constexpr std::size_t kArchivedTombstonesMax = 16'384;
 inline constexpr Nanoseconds kRenewInterval = kEntryTtl / 2;  // for member-owned entries
 // Up to this age, a signed entry is accepted from anyone: if it was deleted, the tombstone still
 // has ample time to reach every replica. An older one needs Authenticator::is_current().

@@ -7,10 +7,9 @@ namespace ginnel::swim::metadata {
 namespace {
 
 constexpr Nanoseconds kPullTimeout = 10s;  // until a new announcement triggers another fetch
-
-WriteError to_write_error(MergeResult merge) {
-  return merge == MergeResult::kFull ? WriteError::kFull : WriteError::kClockSkew;
-}
+// Gossip sends only a few packets per round, so this many writes also trigger a sync.
+constexpr std::uint64_t kWritesPerSync = 128;
+constexpr Nanoseconds kWriteSyncDelay = 1s;
 
 }  // namespace
 
@@ -21,6 +20,12 @@ const std::string& Metadata::local_name() const { return swim_.config().name; }
 
 void Metadata::start(Instant now) {
   timers_.set(Timer::kSync, now + rng_.between(0s, kSyncInterval));
+}
+
+void Metadata::restore(Instant now, const Rows& rows) {
+  store_.restore(now, rows);
+  for (Item& item : list({Keyspace::kMember, local_name(), ""}))
+    owned_.emplace(item.key.wire(), std::move(item.value));
 }
 
 void Metadata::inherit(Instant now, Store entries, const std::string& former_name) {
@@ -74,14 +79,40 @@ void Metadata::emit_changed(const Change& change) {
 
 // ---- local API ----
 
-Result<void, WriteError> Metadata::check_writable(Instant now, const Key& key) const {
+bool Metadata::is_clock_confirmed(Instant now) const {
+  return skew_.is_confirmed(now, store_.clock().wall(now));
+}
+
+// In a star, the hubs' clocks are the reference.
+bool Metadata::is_skewed(Instant now) const {
+  using Blame = SkewDetector::Blame;
   const bool sees_only_hubs = swim_.star() && !swim_.star()->is_hub;
-  if (skew_.is_skewed(now, store_.clock().wall(now), sees_only_hubs))
-    return Fail(WriteError::kWrongClock);
-  // This applies to unconditional writes too, because the first sync is what checks the clock.
-  // A member's own keys have no other writer to override.
-  if (!is_synced() && key.space != Keyspace::kMember) return Fail(WriteError::kNotSynced);
-  return {};
+  return store_.clock().is_ahead(now, future_time_) ||
+         skew_.is_skewed(now, store_.clock().wall(now),
+                         sees_only_hubs ? Blame::kLocal : Blame::kRemote);
+}
+
+// Among equals, the member that is ahead must stop too, since its writes would override later ones.
+bool Metadata::can_order_writes(Instant now) const {
+  if (is_clock_confirmed(now)) return true;
+  return !is_skewed(now) && (swim_.star() || !skew_.is_skewed(now, store_.clock().wall(now)));
+}
+
+// Other members reject what was written with a fast clock, and would later let it override newer
+// values. Once the clock is corrected, these writes are therefore repeated.
+void Metadata::redate_unchecked_writes(Instant now) {
+  if (unchecked_writes_.size() > kEntriesMax)
+    std::erase_if(unchecked_writes_, [&](std::uint64_t hash) { return !store_.find(hash); });
+  if (unchecked_writes_.empty() || !is_clock_confirmed(now)) return;
+  for (const std::uint64_t hash : std::exchange(unchecked_writes_, {})) {
+    const Entry* found = store_.find(hash);
+    if (found == nullptr || found->version.writer != local_name() ||
+        !store_.clock().is_ahead(now, found->version.time))
+      continue;
+    const Entry entry = *found;
+    store_.remove(hash);
+    if (!write(now, *Key::from_wire(entry.key), entry.deleted, entry.value)) resynced_ = true;
+  }
 }
 
 Result<Version, WriteError> Metadata::put(Instant now, const Key& key, ConstBytes value) {
@@ -90,7 +121,8 @@ Result<Version, WriteError> Metadata::put(Instant now, const Key& key, ConstByte
 }
 
 Result<Version, WriteError> Metadata::erase(Instant now, const Key& key) {
-  if (key.is_valid() && !get(key)) return Fail(WriteError::kUnknownKey);
+  const bool may_exist_elsewhere = !is_synced() && key.space != Keyspace::kMember;
+  if (key.is_valid() && !get(key) && !may_exist_elsewhere) return Fail(WriteError::kUnknownKey);
   return write(now, key, true, {});
 }
 
@@ -103,6 +135,8 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
     return Fail(WriteError::kDenied);
   const std::string wire = key.wire();
   Change change{wire, store_.clock().tick(now), local_name(), deleted, value};
+  if (const Entry* entry = store_.find(wire))
+    change.time = std::max(change.time, entry->version.time + 1);
   change.transient = swim_.config().is_ephemeral && key.space == Keyspace::kMember;
   ByteVector signature;
   if (authenticator() != nullptr)
@@ -110,7 +144,13 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
   change.signature = signature;
   change.verified = true;
   const MergeResult merge = store_.apply(now, change);
-  if (merge != MergeResult::kApplied) return Fail(to_write_error(merge));
+  if (merge == MergeResult::kFull)
+    return Fail(store_.is_blocked_by_tombstones(change) ? WriteError::kTombstones
+                                                        : WriteError::kFull);
+  if (merge != MergeResult::kApplied) return Fail(WriteError::kClockSkew);
+  if (!is_clock_confirmed(now)) unchecked_writes_.insert(key_hash(wire));
+  if (++writes_ % kWritesPerSync == 0 && !timers_.is_set(Timer::kCatchUp))
+    timers_.set(Timer::kCatchUp, now + kWriteSyncDelay);
   if (key.space == Keyspace::kMember) {
     if (deleted)
       owned_.erase(wire);
@@ -168,10 +208,10 @@ MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& c
     return MergeResult::kDenied;
   if (key.space == Keyspace::kMember)
     return change.signature.empty() ? MergeResult::kNotOwner : MergeResult::kApplied;
+  change.is_exempt = authenticator()->is_trusted(from);
   const bool is_old = !change.deleted && store_.clock().is_older(now, change.time, kRelayAgeMax);
-  return is_old && !authenticator()->is_current(now, key, change.time, from)
-             ? MergeResult::kPossibleReplay
-             : MergeResult::kApplied;
+  return is_old && !authenticator()->is_current(now, key, from) ? MergeResult::kPossibleReplay
+                                                                : MergeResult::kApplied;
 }
 
 // Returns kApplied if the change may be stored. A wrong entry in our own namespace never is. We
@@ -182,8 +222,7 @@ MergeResult Metadata::admit(Instant now, const Endpoint& from, Change& change) {
   if (key.space != Keyspace::kMember || key.owner != local_name()) return merge;
   const bool is_authentic = merge == MergeResult::kApplied;
   if (is_authentic && !contradicts_owned(change)) return merge;
-  if (is_authentic || authenticator()->is_current(now, key, change.time, from))
-    reassert_owned(now, change);
+  if (is_authentic || authenticator()->is_current(now, key, from)) reassert_owned(now, change);
   return is_authentic ? MergeResult::kStale : merge;
 }
 

@@ -49,10 +49,10 @@ enum class WriteError : std::uint8_t {
   kDenied,      // by the Authenticator
   kTooLarge,    // the key or the value
   kFull,        // kEntriesMax or kBytesMax reached
+  kTombstones,  // likewise, and tombstones take up some of the entries
   kUnknownKey,  // nothing to erase
-  kClockSkew,   // the clock moved back so far that peers would reject the version
+  kClockSkew,   // the key has a version from the future
   kWrongClock,  // the clock disagrees with those of the other members
-  kNotSynced,   // the first sync is pending
 };
 
 class Metadata {
@@ -68,8 +68,19 @@ class Metadata {
   // from nothing. Only the first call has an effect.
   void await_sync(Instant now, std::optional<Nanoseconds> grace);
   bool is_synced() const { return sync_state_ != SyncState::kWaiting; }
-  // Checks that an application's write could not override data unseen or written later.
-  Result<void, WriteError> check_writable(Instant now, const Key& key) const;
+  // Returns true if clock skew keeps entries from this replica.
+  bool is_skewed(Instant now) const;
+  // Returns false if an application's write would be misordered because of clock skew.
+  bool can_order_writes(Instant now) const;
+  // How long an application's write should wait for the first sync.
+  Nanoseconds write_delay(Instant now) const {
+    return is_synced() ? 0ns : std::max(0ns, delay_writes_until_ - now);
+  }
+  // See Store. Call restore() between set_clock() and start().
+  void restore(Instant now, const Rows& rows);
+  Rows take_unsaved() { return store_.take_unsaved(); }
+  // Call before leaving. Passes on the local writes that gossip has not sent yet.
+  void hand_over(Instant now);
   // Imports the store that this member had under `former_name`, and rewrites its owned entries.
   void inherit(Instant now, Store entries, const std::string& former_name);
   void remove_transient(std::string_view member) { store_.remove_transient(member); }
@@ -98,7 +109,7 @@ class Metadata {
   std::uint64_t events_dropped() const { return events_dropped_; }
 
  private:
-  // kCatchUp retries the initial sync.
+  // kCatchUp starts or retries a sync over streams.
   enum class Timer { kSync, kCatchUp, kGrace, kCount };
   enum class SyncState { kStandalone, kWaiting, kSynced };
 
@@ -115,6 +126,8 @@ class Metadata {
   bool contradicts_owned(const Change& change) const;
   void reassert_owned(Instant now, const Change& change);
   void renew_owned(Instant now);
+  bool is_clock_confirmed(Instant now) const;
+  void redate_unchecked_writes(Instant now);
   void handle(Instant now, const Endpoint& from, const Update& message);
   void handle(Instant now, const Endpoint& from, const Announce& message);
 
@@ -123,6 +136,7 @@ class Metadata {
   void catch_up(Instant now);
   void extend_grace(Instant now);
   void become_synced();
+  void become_unsynced(Instant now, std::uint64_t future_time);
   void remove_stale_entries(Instant now);
   ByteVector encode_root(Instant now, bool wants_response) const;
   ByteVector encode_in_sync(Instant now) const;
@@ -146,14 +160,18 @@ class Metadata {
   std::optional<Nanoseconds> grace_;
   Nanoseconds catch_up_backoff_{};
   bool resynced_ = false;
+  Instant delay_writes_until_;
+  std::uint64_t writes_ = 0;
   SkewDetector skew_;
+  std::uint64_t future_time_ = 0;  // of the latest entry that the last sync rejected, or 0
+  std::set<std::uint64_t> unchecked_writes_;  // key hashes; written while the clock was unconfirmed
   // Per-member quotas, reset every sync interval.
   PerPeerQuota<std::string> response_quota_{
       {.total = kResponsesMax, .per_owner = kMemberResponsesMax}};
   PerPeerQuota<std::string> response_bytes_quota_{
       {.total = SIZE_MAX, .per_owner = kMemberResponseBytesMax}};
   std::deque<Changed> events_;
-  std::array<std::uint64_t, 8> rejected_{};  // indexed by MergeResult
+  std::array<std::uint64_t, static_cast<std::size_t>(MergeResult::kCount)> rejected_{};
   std::uint64_t malformed_ = 0;
   std::uint64_t root_mismatches_ = 0;
   std::uint64_t events_dropped_ = 0;

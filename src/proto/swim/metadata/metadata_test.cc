@@ -5,6 +5,7 @@
 
 #include "proto/swim/metadata/limits.h"
 #include "proto/swim/metadata/watch.h"
+#include "proto/swim/metadata/write_error.h"
 #include "proto/swim/testing/agent_cluster.h"
 
 namespace ginnel::swim::metadata {
@@ -188,9 +189,8 @@ class TrustingAuthenticator final : public Authenticator {
   bool allow_remote_write(Instant, const Key&, std::string_view, const Endpoint&) override {
     return true;
   }
-  bool is_current(Instant, const Key&, std::uint64_t, const Endpoint&) override {
-    return accepts_old_entries;
-  }
+  bool is_current(Instant, const Key&, const Endpoint&) override { return accepts_old_entries; }
+  bool is_trusted(const Endpoint&) const override { return false; }
   bool verify(Instant, const Claim&) override { return true; }
   ByteVector sign(ClaimType, ConstBytes) const override { return ByteVector(kSignatureBytes); }
   bool is_member(std::string_view name) const override { return name == "n0" || name == "n1"; }
@@ -349,6 +349,79 @@ TEST(Metadata, RejectsWritesWhileClockIsAhead) {
   put(a, 1, key("k"), "corrected");
   a.run(2s);
   EXPECT_EQ(value_at(a, 0, key("k")), "corrected");
+}
+
+TEST(Metadata, SlowClockIsReportedUntilMissingKeysArrive) {
+  for (const bool is_slow_at_join : {true, false}) {
+    AgentCluster a;
+    const auto set_clock = [&](std::size_t i, Nanoseconds error) {
+      a[i].set_clock(a.now(), Wall{a.now().ns} + 1h + error);
+    };
+    set_clock(a.add(make_config()), 0s);
+    set_clock(a.add(make_config()), is_slow_at_join ? -10min : 0min);
+    a.join(1, 0);
+    if (!is_slow_at_join) a.run(5s);
+    set_clock(1, -10min);
+    put(a, 0, key("k"), "v");
+    a.run(60s);
+    ASSERT_FALSE(check_synced(a[1].shared(), a.now()));
+    EXPECT_EQ(check_synced(a[1].shared(), a.now()).error().code, Errc::kClock);
+    EXPECT_EQ(a[1].put(a.now(), key("k"), {}).error(), WriteError::kWrongClock);
+    EXPECT_TRUE(check_synced(a[0].shared(), a.now()));
+    set_clock(1, 0s);
+    EXPECT_FALSE(check_synced(a[1].shared(), a.now()));
+    a.run(5s);
+    EXPECT_TRUE(check_synced(a[1].shared(), a.now()));
+    EXPECT_EQ(value_at(a, 1, key("k")), "v");
+  }
+}
+
+TEST(Metadata, IsolatedWriteWithFastClockIsRepeatedAfterCorrection) {
+  AgentCluster a;
+  start_cluster(a, 2);
+  a[a.add(make_config())].set_clock(a.now(), Wall{} + 1h);
+  put(a, 2, key("k"), "first");
+  a[2].set_clock(a.now(), Wall{a.now().ns});
+  a.join(2, 0);
+  a.run(30s);
+  EXPECT_EQ(value_at(a, 0, key("k")), "first");
+  put(a, 0, key("k"), "second");
+  a.run(30s);
+  EXPECT_EQ(value_at(a, 2, key("k")), "second");
+}
+
+TEST(Metadata, UnsyncedMemberWritesAndDeletes) {
+  AgentCluster a;
+  start_cluster(a, 1);
+  put(a, 0, key("unseen"), "v");
+  a[a.add(make_config())].await_sync(a.now(), std::nullopt);
+  a.run(a[1].shared().write_delay(a.now()));
+  EXPECT_EQ(a[1].shared().write_delay(a.now()), 0s);
+  put(a, 1, key("k"), "v");
+  ASSERT_TRUE(a[1].erase(a.now(), key("unseen")));
+  a.join(1, 0);
+  a.run(2s);
+  EXPECT_EQ(value_at(a, 0, key("k")), "v");
+  EXPECT_EQ(value_at(a, 0, key("unseen")), "(none)");
+}
+
+TEST(Metadata, DistinguishesTombstonesFromFullStore) {
+  TrustingAuthenticator authenticator;
+  AgentConfig config = make_config();
+  config.swim.authenticator = &authenticator;
+  AgentCluster a;
+  Agent& agent = a[a.add(config)];
+  constexpr std::size_t kQuota = kEntriesMax / kWriterQuotaDivisor;
+  for (std::size_t i = 0; i < kQuota; ++i)
+    ASSERT_TRUE(agent.put(a.now(), key(std::to_string(i)), {}));
+  EXPECT_EQ(agent.put(a.now(), key("new"), {}).error(), WriteError::kFull);
+  for (std::size_t i = 0; i < kQuota; ++i)
+    ASSERT_TRUE(agent.erase(a.now(), key(std::to_string(i))));
+  EXPECT_EQ(agent.put(a.now(), key("new"), {}).error(), WriteError::kTombstones);
+  EXPECT_TRUE(agent.put(a.now(), key("0"), {}));
+  agent.set_clock(a.now(), Wall{} + kEntryTtl + 1s);
+  a.run(2 * kSyncInterval);
+  EXPECT_TRUE(agent.put(a.now(), key("new"), {}));
 }
 
 TEST(SkewDetector, FollowsMajorityAndCountsEachMemberOnce) {

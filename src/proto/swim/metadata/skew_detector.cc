@@ -10,7 +10,7 @@ void SkewDetector::add(Instant now, std::string_view member, Wall clock) {
   samples_.push_back({std::string(member), now, clock});
 }
 
-bool SkewDetector::is_skewed(Instant now, Wall local, bool prefers_remote) const {
+bool SkewDetector::is_skewed(Instant now, Wall local, Blame tie) const {
   std::size_t total = 0, ahead_of = 0, behind = 0;
   for (const Sample& sample : samples_) {
     const Nanoseconds age = now - sample.at;
@@ -21,7 +21,13 @@ bool SkewDetector::is_skewed(Instant now, Wall local, bool prefers_remote) const
     if (local_then - kSkewMax.count() > sample.clock.ns) ++ahead_of;
     if (local_then + kSkewMax.count() < sample.clock.ns) ++behind;
   }
-  return 2 * ahead_of > total || 2 * behind > total + (prefers_remote ? 0 : 1);
+  return 2 * ahead_of > total + (tie == Blame::kRemote ? 1 : 0) ||
+         2 * behind > total + (tie == Blame::kLocal ? 0 : 1);
+}
+
+bool SkewDetector::is_confirmed(Instant now, Wall local) const {
+  return !samples_.empty() && now - samples_.back().at <= kSampleTtl &&
+         !is_skewed(now, local, Blame::kLocal);
 }
 
 }  // namespace ginnel::swim::metadata

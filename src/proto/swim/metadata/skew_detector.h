@@ -17,10 +17,12 @@ class SkewDetector {
 
   // Replaces the previous sample of `member`. `clock` must not be negative.
   void add(Instant now, std::string_view member, Wall clock);
-  // Returns true if `local` differs from most clocks by more than kSkewMax. If only two members
-  // disagree, it blames the one that is ahead, whose writes would override later ones. With
-  // `prefers_remote`, it always blames the local clock.
-  bool is_skewed(Instant now, Wall local, bool prefers_remote = false) const;
+  // Which clock is wrong if as many members agree with the local one, itself included, as disagree.
+  enum class Blame { kLocal, kRemote, kAhead };
+  // Returns true if `local` differs from most clocks by more than kSkewMax.
+  bool is_skewed(Instant now, Wall local, Blame tie = Blame::kAhead) const;
+  // Returns true if there are samples, and `local` agrees with most clocks.
+  bool is_confirmed(Instant now, Wall local) const;
 
  private:
   struct Sample {

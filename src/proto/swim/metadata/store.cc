@@ -1,7 +1,10 @@
 #include "proto/swim/metadata/store.h"
 
+#include <utility>
+
 #include "crypto/siphash.h"
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/wire.h"
 
 namespace ginnel::swim::metadata {
 namespace {
@@ -59,6 +62,11 @@ const Entry* Store::find(std::string_view wire_key) const {
   return entry != nullptr && entry->key == wire_key ? entry : nullptr;
 }
 
+const Entry* Store::find_archived(std::string_view wire_key) const {
+  const auto it = archive_.find(key_hash(wire_key));
+  return it != archive_.end() && it->second.key == wire_key ? &it->second : nullptr;
+}
+
 // Last writer wins. Equal versions with different content indicate a faulty writer; break the tie
 // deterministically, preferring a deletion and then the greater value.
 bool Store::wins(const Change& change, const Entry& entry) const {
@@ -71,10 +79,14 @@ bool Store::wins(const Change& change, const Entry& entry) const {
 MergeResult Store::validate(Instant now, const Change& change) const {
   if (clock_.is_ahead(now, change.time)) return MergeResult::kFromFuture;
   if (violates_ownership(change)) return MergeResult::kNotOwner;
-  if (has_ttl(change.key, change.deleted) && clock_.is_older(now, change.time, kEntryTtl)) {
-    return MergeResult::kExpired;
-  }
   const Entry* entry = find(key_hash(change.key));
+  const bool deletes_value = change.deleted && entry != nullptr && !entry->deleted;
+  if (has_ttl(change.key, change.deleted) && !deletes_value &&
+      clock_.is_older(now, change.time, kEntryTtl))
+    return MergeResult::kExpired;
+  const Entry* archived = find_archived(change.key);
+  if (archived != nullptr && Version{change.time, std::string(change.writer)} < archived->version)
+    return MergeResult::kArchived;
   if (entry != nullptr && entry->key != change.key) return MergeResult::kFull;
   return entry != nullptr && !wins(change, *entry) ? MergeResult::kStale : MergeResult::kApplied;
 }
@@ -102,6 +114,7 @@ bool Store::has_capacity(const Change& change, const Entry* entry) const {
            (after <= before || used_bytes - before + after <= kBytesMax / divisor);
   };
   if (!fits(size(), bytes(), 1)) return false;
+  if (change.is_exempt) return true;
   const Pool& pool = is_member_key(change.key) ? member_pool_ : shared_pool_;
   if (enforce_quotas_ &&
       !fits(pool.entries.total_usage(), pool.bytes.total_usage(), pool.store_divisor))
@@ -111,12 +124,26 @@ bool Store::has_capacity(const Change& change, const Entry* entry) const {
   return after <= before || has_quota(pool, quota_owner, 0, after - before);
 }
 
+bool Store::is_blocked_by_tombstones(const Change& change) const {
+  const bool is_member = is_member_key(change.key);
+  const Entry* existing = find(change.key);
+  const std::string owner = quota_owner_for(change, existing);
+  const bool is_over_quota = (existing == nullptr || existing->quota_owner != owner) &&
+                             !has_quota(is_member ? member_pool_ : shared_pool_, owner, 1, 0);
+  if (!is_over_quota && (existing != nullptr || size() < kEntriesMax)) return false;
+  return std::ranges::any_of(entries_, [&](const auto& item) {
+    const Entry& entry = item.second;
+    const bool shares_quota = entry.quota_owner == owner && is_member_key(entry.key) == is_member;
+    return entry.deleted && (shares_quota || !is_over_quota);
+  });
+}
+
 MergeResult Store::apply(Instant now, const Change& change) {
   if (const MergeResult merge = validate(now, change); merge != MergeResult::kApplied) return merge;
   const std::uint64_t hash = key_hash(change.key);
   if (!has_capacity(change, find(hash))) return MergeResult::kFull;
   clock_.witness(change.time);
-  replace(hash, change);
+  replace(hash, change, quota_owner_for(change, find(hash)));
   return MergeResult::kApplied;
 }
 
@@ -132,16 +159,14 @@ void Store::refund_quota(const Entry& entry) {
 
 void Store::release_quotas(const std::function<bool(std::string_view)>& is_member) {
   std::set<std::string> former_members;
-  for (const Pool* pool : {&shared_pool_, &member_pool_}) {
-    for (const auto& [quota_owner, entries] : pool->entries.owners()) {
-      if (!quota_owner.empty() && !is_member(quota_owner)) former_members.insert(quota_owner);
-    }
+  for (const auto& [quota_owner, entries] : member_pool_.entries.owners()) {
+    if (!quota_owner.empty() && !is_member(quota_owner)) former_members.insert(quota_owner);
   }
   if (former_members.empty()) return;
   std::vector<std::uint64_t> evicted;
   for (auto& [hash, entry] : entries_) {
-    if (!former_members.contains(entry.quota_owner)) continue;
-    if (!has_quota(pool_of(entry.key), "", 1, entry_bytes(entry))) {
+    if (!is_member_key(entry.key) || !former_members.contains(entry.quota_owner)) continue;
+    if (!has_quota(member_pool_, "", 1, entry_bytes(entry))) {
       evicted.push_back(hash);
       continue;
     }
@@ -152,9 +177,10 @@ void Store::release_quotas(const std::function<bool(std::string_view)>& is_membe
   for (const std::uint64_t hash : evicted) remove(hash);
 }
 
-void Store::replace(std::uint64_t hash, const Change& change) {
-  std::string quota_owner = quota_owner_for(change, find(hash));
+void Store::replace(std::uint64_t hash, const Change& change, std::string quota_owner) {
   remove(hash);
+  unarchive(hash);
+  if (!change.transient) mark_unsaved(hash);
   Entry& entry = entries_[hash];
   entry.key = change.key;
   entry.version = {change.time, std::string(change.writer)};
@@ -175,6 +201,7 @@ void Store::remove(std::uint64_t hash) {
   refund_quota(it->second);
   toggle_digest(hash, it->second);
   expiring_.erase({it->second.version.time, hash});
+  if (!it->second.transient) mark_unsaved(hash);
   entries_.erase(it);
 }
 
@@ -185,8 +212,57 @@ void Store::toggle_digest(std::uint64_t hash, const Entry& entry) {
 
 void Store::expire(Instant now) {
   while (!expiring_.empty() && clock_.is_older(now, expiring_.begin()->first, kEntryTtl)) {
-    remove(expiring_.begin()->second);
+    const std::uint64_t hash = expiring_.begin()->second;
+    Entry entry = entries_.at(hash);
+    remove(hash);
+    if (!is_member_key(entry.key)) archive(hash, std::move(entry));
   }
+}
+
+void Store::archive(std::uint64_t hash, Entry tombstone) {
+  archive_order_.emplace(tombstone.version.time, hash);
+  archive_.emplace(hash, std::move(tombstone));
+  if (archive_.size() > kArchivedTombstonesMax) unarchive(archive_order_.begin()->second);
+}
+
+void Store::unarchive(std::uint64_t hash) {
+  const auto archived = archive_.extract(hash);
+  if (!archived) return;
+  archive_order_.erase({archived.mapped().version.time, hash});
+  mark_unsaved(hash);
+}
+
+void Store::mark_unsaved(std::uint64_t hash) {
+  if (unsaved_) unsaved_->insert(hash);
+}
+
+void Store::restore(Instant now, const Rows& rows) {
+  for (const auto& [name, bytes] : rows) {
+    const auto row = parse_row(bytes);
+    if (!row) continue;
+    const Change& change = row->change;
+    const std::uint64_t hash = key_hash(change.key);
+    replace(hash, change, std::string(row->quota_owner));
+    if (row->is_archived) {
+      archive(hash, entries_.at(hash));
+      remove(hash);
+    }
+    if (!clock_.is_ahead(now, change.time)) clock_.witness(change.time);
+  }
+  unsaved_.emplace();
+}
+
+Rows Store::take_unsaved() {
+  Rows out;
+  if (!unsaved_) return out;
+  for (const std::uint64_t hash : std::exchange(*unsaved_, {})) {
+    ByteVector& bytes = out[std::string(kRowPrefix) + std::to_string(hash)];
+    const bool is_archived = archive_.contains(hash);
+    const Entry* entry = is_archived ? &archive_.at(hash) : find(hash);
+    if (entry != nullptr && !entry->transient)
+      bytes = encode(Row{to_change(*entry), is_archived, entry->quota_owner});
+  }
+  return out;
 }
 
 void Store::remove_transient(std::string_view writer) {

@@ -42,18 +42,25 @@ struct Change {
   bool verified = false;   // the writer is authenticated
   // Set on the member entries of an ephemeral member. Only those who know the member store them.
   bool transient = false;
+  bool is_exempt = false;  // from quotas, which a trusted sender has already applied
 };
 
 enum class MergeResult : std::uint8_t {
   kApplied,
-  kStale,  // not newer than the stored version
+  kStale,     // not newer than the stored version
+  kArchived,  // older than an archived tombstone
   kFromFuture,
   kExpired,   // a tombstone or member entry past its TTL
   kNotOwner,  // a member entry written by another member
   kFull,
   kDenied,          // the writer is not authorized
   kPossibleReplay,  // older than kRelayAgeMax, and from a sender that cannot vouch for it
+  kCount,
 };
+
+// A saved replica has one row per entry. An empty value deletes its row.
+using Rows = std::map<std::string, ByteVector>;
+inline constexpr std::string_view kRowPrefix = "metadata/";
 
 class Store {
  public:
@@ -69,15 +76,28 @@ class Store {
 
   const Entry* find(std::string_view wire_key) const;
   const Entry* find(std::uint64_t hash) const;
+  // Returns an expired tombstone. These are outside the hash tree and the quotas.
+  const Entry* find_archived(std::string_view wire_key) const;
   MergeResult apply(Instant now, const Change& change);
   // Runs the checks of apply(), except for capacity. Returns kApplied if they pass.
   MergeResult validate(Instant now, const Change& change) const;
-  // Moves the entries of former members to the unverified quota, evicting those that do not fit.
+  // After kFull, returns true if the limit on entries was reached and tombstones count toward it.
+  bool is_blocked_by_tombstones(const Change& change) const;
+  // Moves the own entries of former members to the unverified quota, evicting those that do not
+  // fit.
   void release_quotas(const std::function<bool(std::string_view)>& is_member);
-  // Removes tombstones and member entries older than kEntryTtl.
+  // Archives tombstones and removes member entries older than kEntryTtl.
   void expire(Instant now);
   // Removes the transient entries of `writer`, without leaving tombstones.
   void remove_transient(std::string_view writer);
+  // Removes an entry without leaving a tombstone.
+  void remove(std::uint64_t hash);
+
+  // Loads the rows of an earlier run into an empty store, and starts to track changes. The clock
+  // may be wrong at boot, so it rejects nothing.
+  void restore(Instant now, const Rows& rows);
+  // Returns the rows that have changed since restore() or the last call.
+  Rows take_unsaved();
 
   // Visits entries in key hash order.
   void for_each_in_branch(std::size_t branch,
@@ -107,13 +127,18 @@ class Store {
                  std::size_t bytes) const;
   void charge_quota(const Entry& entry);
   void refund_quota(const Entry& entry);
-  void replace(std::uint64_t hash, const Change& change);
-  void remove(std::uint64_t hash);
+  void replace(std::uint64_t hash, const Change& change, std::string quota_owner);
+  void archive(std::uint64_t hash, Entry tombstone);
+  void unarchive(std::uint64_t hash);
+  void mark_unsaved(std::uint64_t hash);
   void toggle_digest(std::uint64_t hash, const Entry& entry);
 
   HybridClock clock_;
-  std::map<std::uint64_t, Entry> entries_;                      // by the key's hash
-  std::set<std::pair<std::uint64_t, std::uint64_t>> expiring_;  // (time, key hash)
+  std::map<std::uint64_t, Entry> entries_;                           // by the key's hash
+  std::set<std::pair<std::uint64_t, std::uint64_t>> expiring_;       // (time, key hash)
+  std::map<std::uint64_t, Entry> archive_;                           // disjoint from entries_
+  std::set<std::pair<std::uint64_t, std::uint64_t>> archive_order_;  // (time, key hash)
+  std::optional<std::set<std::uint64_t>> unsaved_;                   // key hashes; set by restore()
   // XOR of the entry hashes, so that insertion and removal are the same operation.
   std::array<std::uint64_t, kBranches> branches_{};
   std::uint64_t root_ = 0;

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "proto/swim/metadata/limits.h"
-#include "proto/swim/metadata/manifest.h"
 
 namespace ginnel::swim::metadata {
 namespace {
@@ -139,7 +138,12 @@ TEST(MetadataStore, EnforcesPerWriterQuota) {
       << "deletion needs no quota";
 
   store.release_quotas([](std::string_view name) { return name != "mallory"; });
-  EXPECT_EQ(store.size(), unverified + 1) << "Mallory's entries do not fit the shared quota";
+  EXPECT_EQ(store.size(), mallory_entries + unverified + 1) << "entries outlive their writer";
+  const std::string wire = shared_key("checked by a hub");
+  Change change{wire, now, "offline", false, {}};
+  EXPECT_EQ(store.apply(kNow, change), MergeResult::kFull);
+  change.is_exempt = true;
+  EXPECT_EQ(store.apply(kNow, change), MergeResult::kApplied);
 }
 
 TEST(MetadataStore, MemberEntriesLeaveRoomForSharedKeys) {
@@ -164,18 +168,37 @@ TEST(MetadataStore, MemberEntriesLeaveRoomForSharedKeys) {
   }
 }
 
-TEST(MetadataManifest, ListsVersionUntilItIsSuperseded) {
+TEST(MetadataStore, SavesOnlyChangesAndRestoresThemAtAnyTime) {
+  const auto now = static_cast<std::uint64_t>(kNow.ns);
+  Store store;
+  store.restore(kNow, {});
+  apply(store, "kept", now, "x", "");
+  Rows rows = store.take_unsaved();
+  apply(store, "deleted", now, "x", "", true);
+  Rows changes = store.take_unsaved();
+  EXPECT_EQ(changes.size(), 1u);
+  rows.merge(changes);
+  for (const Wall wall : {Wall{}, Wall{kNow.ns} + 2 * kEntryTtl}) {
+    Store restarted;
+    restarted.clock().set(kNow, wall);
+    restarted.restore(kNow, rows);
+    EXPECT_EQ(restarted.root(), store.root());
+    EXPECT_TRUE(restarted.take_unsaved().empty());
+  }
+}
+
+TEST(MetadataStore, ArchivesLatestTombstonesAcrossRestart) {
+  const auto now = static_cast<std::uint64_t>(kNow.ns);
   Store store, restarted;
-  for (const char* name : {"kept", "changed", "deleted"}) apply(store, name, 1, "x", "v");
-  Manifest manifest;
-  EXPECT_TRUE(manifest.update(store));
-  EXPECT_FALSE(manifest.update(store));
-  manifest = Manifest::parse(manifest.write());
-  apply(restarted, "changed", 2, "x", "w");
-  apply(restarted, "deleted", static_cast<std::uint64_t>(kNow.ns), "x", "", true);
-  EXPECT_TRUE(manifest.update(restarted));
-  for (const std::string name : {"kept", "changed", "deleted"})
-    EXPECT_EQ(manifest.contains({Keyspace::kShared, "", name}, 1), name == "kept") << name;
+  store.restore(kNow, {});
+  for (std::size_t i = 0; i <= kArchivedTombstonesMax; ++i)
+    apply(store, std::to_string(i), now + i, "x", "", true);
+  store.expire(kNow + kEntryTtl + 1s);
+  restarted.restore(kNow, store.take_unsaved());
+  EXPECT_EQ(restarted.size(), 0u);
+  EXPECT_EQ(apply(restarted, "0", 1, "x", "old"), MergeResult::kApplied);
+  EXPECT_EQ(apply(restarted, "1", 1, "x", "old"), MergeResult::kArchived);
+  EXPECT_EQ(apply(restarted, "1", now + 2, "x", "new"), MergeResult::kApplied);
 }
 
 TEST(MetadataClock, StaysMonotonicWhenWallClockMovesBack) {

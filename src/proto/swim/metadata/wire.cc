@@ -284,6 +284,23 @@ ByteVector encode(const Entries& message) {
   return out.name(message.from).take();
 }
 
+ByteVector encode(const Row& row) {
+  return MessageBuilder(Kind::kSignedUpdate, 64 + wire_bytes(row.change))
+      .signature(row.change)
+      .change(row.change)
+      .number<std::uint8_t>(row.is_archived ? 1 : 0)
+      .name(row.quota_owner)
+      .take();
+}
+
+std::optional<Row> parse_row(ConstBytes bytes) {
+  Reader in(bytes);
+  if (std::byte{in.u8()} != kEnvelope || Kind{in.u8()} != Kind::kSignedUpdate) return std::nullopt;
+  const Row out{read_signed_change(in), read_flag(in), as_string_view(in.take(in.u16le()))};
+  if (!in.finished() || (out.is_archived && !out.change.deleted)) return std::nullopt;
+  return out;
+}
+
 ByteVector signed_content(const Change& change) {
   return MessageBuilder(Kind::kUpdate, 2 + wire_bytes(change)).change(change).take();
 }

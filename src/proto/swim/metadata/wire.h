@@ -97,6 +97,15 @@ ByteVector encode(const Leaves& message);
 ByteVector encode(const Want& message);
 ByteVector encode(const Entries& message);
 
+// A saved entry: a SIGNED_UPDATE whose signature may be empty, a flag and the quota's owner.
+struct Row {
+  Change change;
+  bool is_archived = false;
+  std::string_view quota_owner;
+};
+ByteVector encode(const Row& row);
+std::optional<Row> parse_row(ConstBytes bytes);
+
 // The bytes that the writer signs.
 ByteVector signed_content(const Change& change);
 // The result borrows from `entry`.

@@ -26,26 +26,41 @@ Error to_error(WriteError error, const Key& key) {
               subject + ": exceeds the limit of 512 bytes per key or 1 MiB per value",
               "use a smaller key or value"};
     case WriteError::kFull:
-      return {Errc::kTooLarge,
-              subject + ": the store (65536 keys, 128 MiB) or this member's quota is full",
-              "ginnel metadata ls, then remove unused keys with ginnel metadata del"};
+      return {Errc::kLimit,
+              subject + ": the metadata store (65536 keys, 128 MiB) or this member's quota is full",
+              "delete unused keys, which frees their bytes at once and their entries in 48 hours"};
+    case WriteError::kTombstones:
+      return {Errc::kLimit,
+              subject +
+                  ": tombstones of deleted keys count as keys for 48 hours, and with them the "
+                  "metadata store (65536 keys) or this member's quota is full",
+              "reuse keys, wait for the tombstones to expire, or keep short-lived keys in kv"};
     case WriteError::kUnknownKey:
       return {Errc::kUnknownKey, subject + ": not found", "ginnel metadata ls"};
     case WriteError::kClockSkew:
-      return {Errc::kClock, subject + ": the system clock moved back by more than 5 minutes",
-              "correct the clock and restart the member"};
+      return {Errc::kClock,
+              subject + ": its version is more than 5 minutes ahead of this host's clock",
+              "correct the clock; if it is right, use another key until that time"};
     case WriteError::kWrongClock:
       return {Errc::kClock,
               subject +
                   ": not written, because this host's clock differs from the other members' by "
                   "more than 5 minutes",
               "synchronize the clocks, for example with NTP"};
-    case WriteError::kNotSynced:
-      return {Errc::kUnreachable,
-              subject + ": not written, because this member has not received the shared data yet",
-              "check that it can reach the others (ginnel members), then retry"};
   }
   return {Errc::kInternal, subject, ""};
+}
+
+Result<void, Error> check_synced(const Metadata& metadata, Instant now) {
+  if (metadata.is_skewed(now)) {
+    return Fail(Error{Errc::kClock,
+                      "metadata may be missing, because this host's clock differs from other "
+                      "members' or writers' by more than 5 minutes",
+                      "synchronize the clocks, for example with NTP"});
+  }
+  if (metadata.is_synced()) return {};
+  return Fail(Error{Errc::kTimeout, "this member has not received all metadata yet",
+                    "check that it can reach the others: ginnel members"});
 }
 
 }  // namespace ginnel::swim::metadata

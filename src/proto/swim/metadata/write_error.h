@@ -1,4 +1,4 @@
-// Converts a WriteError to a user-facing error.
+// The user-facing errors of the metadata store.
 #pragma once
 #include <ginnel/error.h>
 
@@ -8,14 +8,7 @@ namespace ginnel::swim::metadata {
 
 Error to_error(WriteError error, const Key& key);
 
-inline Error sync_timeout_error() {
-  return {Errc::kTimeout, "this member has not received the shared data yet",
-          "check that it can reach the others: ginnel members"};
-}
-
-inline Result<void, Error> check_synced(const Metadata& metadata, Instant) {
-  if (!metadata.is_synced()) return Fail(sync_timeout_error());
-  return {};
-}
+// Fails with kClock, or with kTimeout while it is worth waiting.
+Result<void, Error> check_synced(const Metadata& metadata, Instant now);
 
 }  // namespace ginnel::swim::metadata
