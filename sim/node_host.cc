@@ -48,7 +48,9 @@ std::vector<Endpoint> parse_endpoints(const std::vector<std::string>& texts) {
 
 NodeHost::NodeHost(NodeSetup setup) : setup_(std::move(setup)), id_(setup_.identity.id()) {
   // Only the first hub has the root key before it starts.
-  if (setup_.identity.root_key) disk_["election"] = node::bootstrap_election(setup_.identity);
+  if (!setup_.identity.root_key) return;
+  disk_["election"] = node::bootstrap_election(setup_.identity);
+  kv_.bootstrap();
 }
 
 void NodeHost::start(const Clock& clock, Machine& machine) {
@@ -132,6 +134,7 @@ void NodeHost::roll_back_disk() { disk_ = backup_; }
 // The keys and certificate survive in setup_. A peer picks a new port.
 void NodeHost::wipe_disk() {
   disk_.clear();
+  kv_ = {};
   if (!setup_.config.hub) port_ = 0;
 }
 
@@ -235,6 +238,7 @@ void NodeHost::drain(const Clock& clock, SendBatch& batch) {
       handle(clock.now, std::move(event));
       more = true;
     });
+    while (kv_.run(node_->kv())) more = true;
     for (const std::uint64_t ticket : std::exchange(stored_tickets_, {})) {
       node_->handle_stored(ticket);
       more = true;

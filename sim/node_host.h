@@ -18,6 +18,7 @@
 #include <string>
 
 #include "node/identity/joiner.h"
+#include "node/kv/simulated_backend.h"
 #include "node/node.h"
 #include "sim/host.h"
 #include "sim/search_sockets.h"
@@ -102,6 +103,7 @@ class NodeHost final : public Host {
   ArrivalHandler on_decrypted_;
   std::map<std::string, ByteVector> disk_;
   std::map<std::string, ByteVector> backup_;  // snapshot from a recent start
+  node::SimulatedKvBackend kv_;
   int starts_ = 0;
   std::uint16_t port_ = 0;  // persistent; 0 until chosen
   std::uint64_t received_bytes_ = 0;

@@ -20,7 +20,8 @@
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
 /// - lock.h: distributed locks and the Master
-/// - metadata.h: replicated key-value store
+/// - kv.h: linearizable, durable key-value store
+/// - metadata.h: eventually consistent data on every node
 /// - types.h: status snapshots of peers, hubs and paths
 /// - error.h, result.h: error handling
 /// - id.h: node identifiers
@@ -29,6 +30,7 @@
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>
+#include <ginnel/kv.h>
 #include <ginnel/lock.h>
 #include <ginnel/message.h>
 #include <ginnel/metadata.h>

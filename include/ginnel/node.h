@@ -37,6 +37,7 @@
 #include <ginnel/future.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>
+#include <ginnel/kv.h>
 #include <ginnel/lock.h>
 #include <ginnel/log.h>
 #include <ginnel/message.h>
@@ -445,6 +446,8 @@ class GINNEL_EXPORT Node {
 
   /// Returns a handle to the eventually consistent store (see metadata.h).
   Metadata metadata();
+  /// Returns a handle to the linearizable, durable store (see kv.h).
+  Kv kv() { return Kv(impl_.get()); }
 
   /// Returns true once the node has registered with a hub, or false on timeout.
   bool wait_online(std::chrono::nanoseconds timeout);

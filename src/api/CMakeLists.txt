@@ -9,6 +9,7 @@ ginnel_module(api
   SOURCES driver.cc executor.cc inline_executor.cc local_metadata.cc lock.cc node.cc node_impl.cc
     metadata.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
+    kv.cc client/kv_calls.cc
   DEPS ginnel_broker
   TESTS api_test.cc client/load_shedder_test.cc)
 

@@ -35,6 +35,7 @@ ginnel_module(cli COLD
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc commands/dns.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
+    commands/kv.cc commands/kv_move.cc
     commands/node_attributes.cc commands/pubsub.cc
     commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc

@@ -9,7 +9,7 @@ std::vector<Command> collect_commands() {
   std::vector<Command> out;
   for (auto group : {setup_commands(), status_commands(), master_commands(),
                      connectivity_commands(), diagnostic_commands(), messaging_commands(),
-                     admin_commands(), gossip_commands(), metadata_commands()})
+                     admin_commands(), kv_commands(), gossip_commands(), metadata_commands()})
     std::ranges::move(group, std::back_inserter(out));
   return out;
 }

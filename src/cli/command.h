@@ -110,6 +110,7 @@ std::vector<Command> route_commands();           // in admin_commands()
 std::vector<Command> gossip_commands();
 std::vector<Command> cluster_commands();
 std::vector<Command> cluster_key_commands();
+std::vector<Command> kv_commands();
 std::vector<Command> metadata_commands();
 
 }  // namespace ginnel::cli

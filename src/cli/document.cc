@@ -11,6 +11,14 @@ std::string data_text(const Json& json) {
   return std::string(as_string_view(get_data(json).value_or(ByteVector())));
 }
 
+std::string change_text(const Json& change) {
+  const std::string key = string_at(change, "key"), data = data_text(change);
+  const std::string head = string_at(change, "event") + (key.empty() ? "" : " " + key);
+  if (string_at(change, "event") == "del") return head;
+  const bool fits = is_utf8(data) && data.find_first_of("\r\n") == std::string::npos;
+  return head + " " + (fits ? data : "(" + std::to_string(data.size()) + " bytes)");
+}
+
 Json message_document(const Message& message) {
   Json out = {{"v", 1}, {"from", {{"id", message.from().text()}, {"name", message.from_name()}}}};
   put_data(out, message.data());

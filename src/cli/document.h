@@ -16,6 +16,8 @@ Json parse_document(std::string_view text);
 inline std::string dump(const Json& json) { return dump_compact(json); }
 // The document's payload as a string, or empty if it has none.
 std::string data_text(const Json& json);
+// One line for an event of a watch, with only the size of a binary or multiline value.
+std::string change_text(const Json& change);
 // The sender and payload of a message or reply.
 Json message_document(const Message& message);
 // One line, starting with `prefix`, for each string in the document's `warnings`.

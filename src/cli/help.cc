@@ -78,6 +78,7 @@ constexpr std::array kGroups = {Group{"Setup", setup_commands},
                                 Group{"Diagnostics", diagnostic_commands},
                                 Group{"Messaging", messaging_commands},
                                 Group{"Administration", admin_commands},
+                                Group{"Key-value", kv_commands},
                                 Group{"Gossip", gossip_commands},
                                 Group{"Metadata", metadata_commands}};
 

@@ -201,7 +201,8 @@ constexpr std::string_view kAllowHelp =
     "      internet for public addresses outside the routed subnets, or * for all.\n"
     "  what\n"
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
-    "      metadata/db/*, lock/backup (these only in network rules to *),\n"
+    "      kv/db/*, kv-read/db/*, metadata/db/*, lock/backup\n"
+    "      (these four only in network rules to *),\n"
     "      files, or * for all.\n";
 
 std::string key_lines(const config::Key& key) {

@@ -126,6 +126,17 @@ std::string peer_relay_line(const Json& service) {
          (rate ? "limit " + rate_text(*rate) + "bit/s\n" : "no rate limit\n");
 }
 
+std::string kv_lines(const Json& kv) {
+  if (!kv.is_object()) return "";
+  std::string out =
+      bool_at(kv, "survives_hub_loss")
+          ? "kv   etcd · survives the loss of any hub"
+          : "kv   SQLite on " + string_at(kv, "hub") + " · does not survive the loss of that hub";
+  if (const auto problem = string_at(kv, "problem"); !problem.empty()) out += "\n     " + problem;
+  if (const auto hint = string_at(kv, "hint"); !hint.empty()) out += "\n     -> " + hint;
+  return out + "\n";
+}
+
 std::string exit_line(const Json& exit) {
   if (!exit.is_object()) return "";
   return "exit " + or_dash(string_at(exit, "via")) + "  " + string_at(exit, "state") +
@@ -209,6 +220,7 @@ std::string render_health(const Json& health, const Style& style) {
 std::string render_status(const Json& status, const Style& style) {
   std::string out =
       network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
+  out += kv_lines(child(status, "kv"));
   out += peer_relay_line(child(child(status, "self"), "relay"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
   Table table = peer_table();

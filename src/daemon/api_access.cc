@@ -94,8 +94,10 @@ Result<void, Error> authorize(ApiRole role, const local_api::Request& request,
               "uid " + std::to_string(request.uid) + " is not allowed to " + printable(call),
               "use sudo, or join the group named in " + group_key(required)});
   }
-  const bool only_reads = request.method == "GET" || request.target == "/v1/log";
-  if (required == ApiRole::kAdmin && !only_reads) log_admin_action(request.uid, call, body);
+  // A move of the key-value store is logged when it is planned, not for each page.
+  const bool is_unlogged =
+      request.method == "GET" || request.target == "/v1/log" || request.target == "/v1/kv/transfer";
+  if (required == ApiRole::kAdmin && !is_unlogged) log_admin_action(request.uid, call, body);
   return {};
 }
 

@@ -1,6 +1,8 @@
 #include "daemon/etcd_backend.h"
 
 #include "io/clock.h"
+#include "runtime/etcd/storage.h"
+#include "runtime/kv/driver.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -9,6 +11,9 @@ namespace {
 constexpr int kEtcdRequestsPerTtl = 4;
 // Networks with the same name can share a cluster, because the prefix includes part of the key.
 constexpr std::size_t kEtcdPrefixDigits = 16;
+// Shorter than the time after which a client of the key-value store tries another hub.
+constexpr Nanoseconds kStoreRequestTimeout = 2s;
+constexpr Nanoseconds kSnapshotRequestTimeout = 10s;
 
 etcd::Gateway::Options gateway_options(const runtime::ConfigFile& file) {
   const config::Config::Etcd& settings = file.loaded.config.hub->etcd;
@@ -24,12 +29,44 @@ etcd::Gateway::Options gateway_options(const runtime::ConfigFile& file) {
           .timeout = settings.ttl / kEtcdRequestsPerTtl};
 }
 
+std::string network_prefix(const crypto::NetworkPublic& network) {
+  return "ginnel/" + network.hex().substr(0, kEtcdPrefixDigits) + "/";
+}
+
+std::unique_ptr<kv::Storage> open_etcd_storage(etcd::Gateway::Options options,
+                                               const crypto::NetworkPublic& network,
+                                               const kv::StoreAddress& store,
+                                               etcd::Storage::Reads reads) {
+  options.timeout =
+      reads == etcd::Storage::Reads::kLatest ? kStoreRequestTimeout : kSnapshotRequestTimeout;
+  return std::make_unique<etcd::Storage>(etcd::Gateway::open(std::move(options)),
+                                         network_prefix(network) + kv::storage_name(store) + "/",
+                                         reads);
+}
+
 }  // namespace
+
+std::unique_ptr<kv::Storage> open_etcd_snapshot(const runtime::ConfigFile& file,
+                                                const crypto::NetworkPublic& network,
+                                                const records::StoreAddress& store) {
+  if (!file.loaded.config.hub || file.loaded.config.hub->etcd.urls.empty()) return nullptr;
+  return open_etcd_storage(gateway_options(file), network, store, etcd::Storage::Reads::kSnapshot);
+}
 
 Result<void, Error> EtcdBackend::open() {
   if (!engine_.config().hub || engine_.config().hub->etcd.urls.empty()) return {};
-  auto gateway = etcd::Gateway::open(gateway_options(engine_.startup_state().config));
+  const etcd::Gateway::Options options = gateway_options(engine_.startup_state().config);
+  auto gateway = etcd::Gateway::open(options);
   if (!gateway) return Fail(gateway.error());
+  if (kv::Driver* driver = engine_.kv_driver()) {
+    driver->enable_etcd([options, network = engine_.node().authority().network()](
+                            const kv::StoreAddress& store, const std::atomic<bool>& is_stopping) {
+      etcd::Gateway::Options cancelable = options;
+      cancelable.is_canceled = &is_stopping;
+      return open_etcd_storage(std::move(cancelable), network, store,
+                               etcd::Storage::Reads::kLatest);
+    });
+  }
   client_.emplace(engine_.loop(), make_campaign(), *std::move(gateway),
                   [this](const Result<etcd::Observation, Error>& seen) {
                     if (seen) {
@@ -46,7 +83,7 @@ etcd::Campaign EtcdBackend::make_campaign() {
   const node::ElectionManager& election = engine_.node().election_manager();
   const auto& network = engine_.startup_state().identity.enrollment.network;
   return etcd::Campaign({.self = engine_.node().self().id.text(),
-                         .prefix = "ginnel/" + network.hex().substr(0, kEtcdPrefixDigits) + "/",
+                         .prefix = network_prefix(network),
                          .ttl = engine_.config().hub->etcd.ttl,
                          .high_water = election.last_raft_fence(),
                          .floor = election.reserved_fence(),

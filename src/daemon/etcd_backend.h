@@ -1,9 +1,18 @@
-// Connects a hub's election and lock service to etcd. Event loop thread only.
+// Connects a hub's election, locks and key-value store to etcd. Event loop thread only.
 #pragma once
 #include "runtime/engine/engine.h"
 #include "runtime/etcd/client.h"
 
+namespace ginnel::kv {
+class Storage;
+}
+
 namespace ginnel::daemon {
+
+/// For a backup. Returns null unless hub.etcd is set. Thread-safe.
+std::unique_ptr<kv::Storage> open_etcd_snapshot(const runtime::ConfigFile& file,
+                                                const crypto::NetworkPublic& network,
+                                                const records::StoreAddress& store);
 
 class EtcdBackend {
  public:

@@ -30,10 +30,11 @@ ginnel_module(node
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc
+    wg_clients/wg_client_registry.cc admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc
+    kv/kv_service.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
-       ginnel::port_search ginnel::records
+       ginnel::port_search ginnel::records ginnel::kv
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc enrollment_error_test.cc
     eviction_test.cc far_hub_test.cc forward_compatibility_test.cc forwarding_control_test.cc
     hostile_hub_test.cc
@@ -68,3 +69,4 @@ set_source_files_properties(session/authorization_test.cc PROPERTIES
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
   DEPS ginnel_node)
+ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ginnel_node)

@@ -1,4 +1,5 @@
 #include "node/node.h"
+#include "node/kv/kv_service.h"
 
 namespace ginnel::node {
 namespace {
@@ -77,7 +78,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       admin_signer_(state_.context(), state_.identity, authority(), records_),
       admin_keys_(state_.context(), authority(), records_, admin_signer_),
       admin_(state_.context(), state_.trust, admin_signer_, access_.network(), election_manager_,
-             state_.rng.fork("admin")) {
+             state_.rng.fork("admin")),
+      kv_(std::make_unique<KvService>(state_.context(), state_.identity, authority(), records_,
+                                      state_.rng.fork("kv"))) {
   state_.services = {.names = &resolver_,
                      .opener = &session_manager_,
                      .session_control = &session_manager_,
@@ -107,7 +110,14 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   records_changed(now);
 }
 
+Node::~Node() = default;
+
 // --- Application API
+
+void Node::cancel(std::uint64_t call) {
+  messaging_.cancel(call);
+  kv_->client().cancel(call);
+}
 
 void Node::change_settings(const Settings& settings) {
   state_.config.punch = settings.punch;
@@ -241,6 +251,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   if (channels == Messaging::ChannelsState::kNew) {
     hub_.unfollow(*session.id);
     link_repair_.reset_session(now, session);
+    kv_->handle_session_reset(now, *session.id);
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
@@ -293,6 +304,7 @@ void Node::nodes_changed(Instant now) {
 
 void Node::hubs_changed(Instant now) {
   discovery_.handle_hubs_changed(now);
+  kv_->handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
@@ -322,6 +334,7 @@ void Node::apply_trust(Instant now) {
   certificate_.handle_trust_changed(now);
   evictor_.handle_trust_changed(now);
   access_.network().refresh(now);
+  kv_->handle_records(now);
   wg_registry_.reconcile(now);
   revoked_hubs_.handle_trust_changed(now);
   hub_client_.retry_entries(now);

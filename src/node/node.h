@@ -42,6 +42,8 @@
 
 namespace ginnel::node {
 
+class KvService;
+
 class Node final : ChangeObserver,
                    SessionManager::Delegate,
                    HelloHandler::Delegate,
@@ -53,6 +55,7 @@ class Node final : ChangeObserver,
   // that of every previous incarnation of this identity.
   Node(Config config, LocalIdentity identity, const PersistentState& stored, std::uint64_t epoch,
        Rng rng, Instant now, Wall wall);
+  ~Node();
 
   // --- Application API
   MessageSender& messages() { return messaging_.sender(); }
@@ -61,8 +64,8 @@ class Node final : ChangeObserver,
   const Subscriptions& subscriptions() const { return messaging_.subscriptions(); }
   Streams& streams() { return messaging_.streams(); }
   const Streams& streams() const { return messaging_.streams(); }
-  // Cancels a pending acknowledged send, request or stream open. No completion event is emitted.
-  void cancel(std::uint64_t call) { messaging_.cancel(call); }
+  // Cancels a pending acknowledged send, request, stream open or key-value call, without an event.
+  void cancel(std::uint64_t call);
   Pings& pings() { return messaging_.pings(); }
   GossipCluster& cluster() { return cluster_; }
   const GossipCluster& cluster() const { return cluster_; }
@@ -86,6 +89,8 @@ class Node final : ChangeObserver,
     return authority().scope_of(self().id) == records::Audience::kHistory;
   }
   LockService& locks() { return locks_; }
+  KvService& kv() { return *kv_; }
+  const KvService& kv() const { return *kv_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   WgClientRegistry& wg_registry() { return wg_registry_; }
   RouteManager& routes() { return routes_; }
@@ -288,6 +293,7 @@ class Node final : ChangeObserver,
   AdminSigner admin_signer_;
   AdminKeys admin_keys_;
   Administration admin_;
+  std::unique_ptr<KvService> kv_;
   bool has_left_ = false;
 };
 static_assert(ProtocolCore<Node>);

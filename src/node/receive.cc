@@ -10,6 +10,7 @@
 #include "base/reader.h"
 #include "dataplane/ip_packet.h"
 #include "node/common/ping_ids.h"
+#include "node/kv/kv_service.h"
 #include "node/node.h"
 
 namespace ginnel::node {
@@ -395,6 +396,8 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
       return election_manager_.handle_external_leader(now, session, body);
     case ControlType::kLockRequest: return locks_.handle_request(now, session, body);
     case ControlType::kLockResponse: return locks_.handle_response(now, session, body);
+    case ControlType::kKvRequest: return kv_->handle_request(now, session, body);
+    case ControlType::kKvResponse: return kv_->handle_response(now, session, body);
     case ControlType::kRenew: return admission_.handle_renew(now, session);
     default: return messaging_.handle_control(now, session, type, body);
   }

@@ -4,6 +4,7 @@
 //   sessions_.wake(session)   marks a session as possibly having output
 //   poll_transmit()           drains it, then schedules its next deadline
 //   handle_timeout()          processes and wakes expired sessions
+#include "node/kv/kv_service.h"
 #include "node/node.h"
 
 namespace ginnel::node {
@@ -21,6 +22,7 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   if (access_.pump(now)) messaging_.enforce_acl();
   messaging_.pump(now);
   cluster_.pump(now);
+  kv_->pump(now);
   if (auto transmit = packets_.poll_device(now, slot)) return transmit;
   if (auto transmit = state_.out.poll_datagram(slot)) return transmit;
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
@@ -34,6 +36,7 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
     session = find(*next);
     if (!session) continue;
     discovery_.pump(*session);  // after the peer table; may wake the session again
+    kv_->pump(now, *session);
     relay_shaper_.on_idle(now, *session);
     schedule_session(now, *session);
   }
@@ -92,6 +95,7 @@ void Node::handle_timeout(Instant now) {
   routes_.handle_timeout(now);
   election_manager_.handle_timeout(now);
   locks_.handle_timeout(now);
+  kv_->handle_timeout(now);
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   // Saving the current time keeps all unsaved timestamps within one store interval of the saved
   // one.
@@ -121,6 +125,7 @@ std::optional<Instant> Node::next_timeout() const {
                            peer_cache_.next_timeout(),
                            election_manager_.next_timeout(),
                            locks_.next_timeout(),
+                           kv_->next_timeout(),
                            access_.next_timeout(),
                            transports_.next_timeout(),
                            state_.handshakes.next_timeout(),

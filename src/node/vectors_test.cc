@@ -6,6 +6,7 @@
 #include "node/session/authorization.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
+#include "proto/kv/messages.h"
 #include "proto/raft/conf_change.h"
 #include "proto/raft/external_leader.h"
 #include "proto/raft/message.h"
@@ -167,6 +168,23 @@ TEST(BodyVectors, Locks) {
                 {1, LockRejected{LockRejected::Code::kBusy, node_id()}});
   expect_vector("LOCK_RESPONSE, entries", parse_lock_response,
                 {1, LockEntries{{"backup", node_id(), 3, 4}}});
+}
+
+TEST(BodyVectors, KeyValueStore) {
+  const kv::Entry entry{"a", to_vector(bytes_of("x")), 3};
+  const kv::Operation operations[] = {kv::Probe(),
+                                      kv::Get{"a"},
+                                      kv::Scan{"a", "b", 3},
+                                      kv::Changes{"a", 3, 4},
+                                      kv::Write{"a", entry.value, 3, 4, {5}, true},
+                                      kv::Inspect(),
+                                      kv::Stop(),
+                                      kv::Dump{"a"},
+                                      kv::Load{3, {entry}}};
+  for (const kv::Operation& operation : operations)
+    expect_bytes("KV_REQUEST, operation " + std::to_string(operation.index()),
+                 kv::encode(kv::Request{{1, 2}, {}, operation}));
+  expect_bytes("KV_RESPONSE", kv::encode(kv::Reply{{1, 2}, {kv::Status::kOk, 4, {entry}, true}}));
 }
 
 TEST(BodyVectors, EveryTypeHasAFixedNumberAndAVector) {

@@ -10,6 +10,7 @@ ginnel_module(runtime
     setup/join_attempt.cc setup/node_directory.cc store/enrollment.cc store/key_file.cc
     store/metadata_file.cc
     store/database.cc store/signing_key_file.cc store/state_paths.cc store/state_store.cc
+    kv/backend.cc kv/driver.cc kv/sqlite_storage.cc
   DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
     ginnel_runtime_forwarding nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
@@ -17,7 +18,8 @@ ginnel_module(runtime
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc
     engine/search_sockets_test.cc portmap/lan_test.cc store/identity_store_test.cc)
 target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
-ginnel_test(disk_faults_test SOURCES disk_faults_test.cc DEPS ginnel_runtime)
+ginnel_test(disk_faults_test SOURCES disk_faults_test.cc kv/sqlite_storage_test.cc
+  DEPS ginnel_runtime)
 
 foreach(module admin api_server config forwarding gossip status tcp_transport)
   add_subdirectory(${module})

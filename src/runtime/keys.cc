@@ -17,7 +17,9 @@
 #include "io/file.h"
 #include "io/system_error.h"
 #include "node/common/persistent_state.h"
+#include "proto/kv/store.h"
 #include "runtime/config_file.h"
+#include "runtime/kv/sqlite_storage.h"
 #include "runtime/startup_state.h"
 #include "runtime/store/metadata_file.h"
 #include "runtime/store/signing_key_file.h"
@@ -28,7 +30,6 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view kKind = "ginnel node";
-constexpr std::size_t kExportBytesMax = std::size_t{256} << 20;  // records, pins and metadata
 // In write order: enrollment.json is last, so its presence implies the rest.
 constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "session.key",
                                                        "session-next.key",   store::kRootKeyFile,
@@ -82,6 +83,24 @@ Result<json, Error> export_records(const store::Database& database) {
   return out;
 }
 
+// Returns JSON null unless the node serves the store. A backup without its data must not replace
+// one that has it.
+Result<json, Error> export_store(const store::StateStore& state, const store::Identity& own,
+                                 const EtcdOpener& open_etcd) {
+  const auto location = read_authority(state, own).store_location();
+  if (!location || !own.id().is_hub() || !location->current.is_served_by(own.id())) return json();
+  const kv::StoreAddress& address = location->current;
+  std::unique_ptr<kv::Storage> storage;
+  if (address.hub) storage = std::make_unique<kv::SqliteStorage>(state.directory(), address);
+  if (!address.hub && open_etcd) storage = open_etcd(own.enrollment.network, address);
+  if (!storage)
+    return Fail(Error{Errc::kUnavailable, "the key-value store is in etcd, but hub.etcd is not set",
+                      "ginnel config check"});
+  auto rows = kv::Store(*storage, address.generation).dump_all();
+  if (!rows) return Fail(kv::to_error(rows.error()));
+  return json(crypto::to_base64(kv::encode(kv::Response{.entries = *std::move(rows)})));
+}
+
 Result<void, Error> restore_records(const store::Database& database, store::Records records) {
   if (const auto current = database.snapshot()) node::merge_into_backup(current->records, records);
   if (records.contains("election"))
@@ -110,21 +129,22 @@ Result<void, Error> restore_metadata(const store::StatePaths& paths, const store
   return database.replace(rows);
 }
 
-std::string export_checksum(json document) {
-  document.erase("checksum");
+std::string export_checksum(const json& document) {
   const std::string text = document.dump();
   return to_hex(crypto::blake2s_256({bytes_of(text)}));
 }
 
 Result<json, Error> read_export(std::string_view text) {
   json document = json::parse(text, nullptr, false);
-  if (!document.is_object() || document.value("kind", "") != kKind) {
+  if (!document.is_object() || document["kind"] != kKind) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
-  if (document.value("v", 0) != store::Database::kSchemaVersion)
+  if (document["v"] != store::Database::kSchemaVersion)
     return Fail(Error{Errc::kVersion, "the backup was created by an incompatible version",
                       "restore it with the version of ginnel that wrote it"});
-  if (!document.contains("checksum") || document["checksum"] != export_checksum(document)) {
+  const json checksum = document["checksum"];
+  document.erase("checksum");
+  if (checksum != export_checksum(document)) {
     return Fail(invalid_export_error("checksum mismatch"));
   }
   return document;
@@ -308,8 +328,10 @@ Result<void, Error> move_root_key(const store::StatePaths& paths, const std::fil
   return written ? store->erase(store::kRootKeyFile) : written;
 }
 
-Result<std::string, Error> export_node(const store::StatePaths& paths) {
-  if (const auto own = require_identity(paths); !own) return Fail(own.error());
+Result<std::string, Error> export_node(const store::StatePaths& paths,
+                                       const EtcdOpener& open_etcd) {
+  const auto own = require_identity(paths);
+  if (!own) return Fail(own.error());
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
   const auto config = read_config_text(paths.config_file);
@@ -329,8 +351,39 @@ Result<std::string, Error> export_node(const store::StatePaths& paths) {
                 {"files", *files},
                 {"metadata", *std::move(metadata)},
                 {"records", *records}};
+  auto rows = export_store(*store, *own, open_etcd);
+  if (!rows) return Fail(rows.error());
+  document["kv"] = *std::move(rows);
   document["checksum"] = export_checksum(document);
-  return document.dump(1) + "\n";
+  std::string text = document.dump(1) + "\n";
+  if (text.size() > kExportBytesMax)
+    return Fail(Error{Errc::kTooLarge, "the backup would exceed 1 GiB",
+                      "delete keys from the key-value store"});
+  return text;
+}
+
+bool holds_store_data(const store::StatePaths& paths) {
+  const auto own = require_identity(paths);
+  const auto state = own ? store::StateStore::open(paths.state) : Fail(own.error());
+  if (!state) return false;
+  const records::Authority authority = read_authority(*state, *own);
+  const auto location = authority.store_location();
+  if (!location || location->current.hub != own->id() || !authority.is_hub(own->id())) return false;
+  kv::SqliteStorage storage(paths.state, location->current);
+  return kv::Store(storage, location->current.generation).execute(kv::Inspect()).has_more;
+}
+
+Result<kv::Entries, Error> read_exported_store(std::string_view text) {
+  auto document = read_export(text);
+  if (!document) return Fail(document.error());
+  const auto* encoded = (*document)["kv"].get_ptr<const std::string*>();
+  if (!encoded)
+    return Fail(Error{Errc::kUsage,
+                      "the backup is of a node that did not serve the key-value store",
+                      "use a backup of the hub that `ginnel status` shows"});
+  auto rows = kv::parse_response(crypto::from_base64(*encoded).value_or(ByteVector()));
+  if (!rows) return Fail(invalid_export_error("the key-value store is malformed"));
+  return std::move(rows->entries);
 }
 
 Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::string_view text) {

@@ -3,6 +3,7 @@
 //
 // All functions block on disk I/O and may be called from any thread.
 #pragma once
+#include "proto/kv/storage.h"
 #include "proto/records/authority.h"
 #include "runtime/setup.h"
 #include "runtime/store/enrollment.h"
@@ -48,9 +49,20 @@ HeldKeys held_keys(const store::StatePaths& paths);
 // not there), kUsage, and those of key_info and write_private_file.
 Result<void, Error> move_root_key(const store::StatePaths& paths, const std::filesystem::path& to);
 
-// Serializes the node, which may be running: keys, certificate, ginnel.toml and a snapshot of the
-// database. Excludes the shared secret file. Errors: kFile (corrupt state) and those of key_info.
-Result<std::string, Error> export_node(const store::StatePaths& paths);
+inline constexpr std::size_t kExportBytesMax = std::size_t{1} << 30;
+// Opens a snapshot of a key-value store in etcd. Returns null if hub.etcd is not set.
+using EtcdOpener = std::function<std::unique_ptr<kv::Storage>(const crypto::NetworkPublic& network,
+                                                              const kv::StoreAddress& store)>;
+// Serializes the node, which may be running: keys, certificate, ginnel.toml, and snapshots of the
+// database and of the key-value store that it serves. Excludes the shared secret file. Errors:
+// kFile (corrupt state), kUnavailable (the store), kTooLarge and those of key_info.
+Result<std::string, Error> export_node(const store::StatePaths& paths,
+                                       const EtcdOpener& open_etcd = {});
+// Returns the rows of the key-value store in an export. Restoring the node does not restore them,
+// since that takes a new generation. Errors: kUsage (it has none), kKeyUnreadable, kVersion.
+Result<kv::Entries, Error> read_exported_store(std::string_view text);
+// Whether the state directory has the current key-value store of its network, with keys in it.
+bool holds_store_data(const store::StatePaths& paths);
 // Writes an export atomically. Overwrites only a previous export. Errors: kExists, kFile,
 // kPermission.
 Result<void, Error> write_backup(const std::filesystem::path& path, std::string_view text);

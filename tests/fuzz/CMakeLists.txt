@@ -27,6 +27,7 @@ target_sources(bench_message_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/daemon/link_
 ginnel_fuzz(broker_frames DEPS ginnel::wire)
 target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/protocol.cc)
 ginnel_fuzz(records DEPS ginnel::records)
+ginnel_fuzz(kv DEPS ginnel::kv)
 ginnel_fuzz(records_replicator DEPS ginnel::records)
 ginnel_fuzz(wire_network_info DEPS ginnel::wire)
 ginnel_fuzz(wire_frames DEPS ginnel::wire)

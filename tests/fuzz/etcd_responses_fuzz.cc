@@ -1,7 +1,37 @@
 #include <cstdint>
 
 #include "base/assert.h"
-#include "runtime/etcd/messages.h"
+#include "runtime/etcd/storage.h"
+
+namespace ginnel::etcd {
+namespace {
+
+class ReplayGateway final : public Gateway {
+ public:
+  explicit ReplayGateway(std::string_view body) : body_(body) {}
+  Result<std::string, Error> call(const Request&) override { return std::string(body_); }
+  Result<void, Error> stream(const Request&, Nanoseconds, const LineHandler& handler) override {
+    handler(body_);
+    return {};
+  }
+
+ private:
+  std::string_view body_;
+};
+
+void fuzz_storage(std::string_view body) {
+  std::unique_ptr<Gateway> gateway = std::make_unique<ReplayGateway>(body);
+  Storage storage(std::move(gateway), "", Storage::Reads::kLatest);
+  if (const auto view = storage.read({{"a"}, kv::Range{kv::kDataBegin, kv::kDataEnd}, 2}))
+    GINNEL_ASSERT(view->found.size() == 1 && view->page.size() <= 2 &&
+                  (!view->has_more || !view->page.empty()));
+  (void)storage.commit({});
+  (void)storage.watch(
+      2, [](const kv::Entries&, std::uint64_t sequence) { GINNEL_ASSERT(sequence >= 2); });
+}
+
+}  // namespace
+}  // namespace ginnel::etcd
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace ginnel::etcd;
@@ -16,5 +46,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   GINNEL_ASSERT(parse_auth_token(body).value_or("").find_first_of("\r\n") == body.npos);
   GINNEL_ASSERT(parse_error_text(body).find('\n') == body.npos);
+  fuzz_storage(body);
   return 0;
 }

@@ -1,4 +1,5 @@
 #include "api/broker/broker.h"
+#include "node/kv/kv_service.h"
 
 namespace ginnel::broker {
 namespace {
@@ -74,12 +75,29 @@ bool Broker::apply(Instant now, Session& session, const Send& send) {
   return true;
 }
 
+// Tracks the call as next_id_, or fails it.
+bool Broker::admit(Session& session, const Call& call) {
+  const std::size_t cost = call.data->size() + kCallOverheadBytes;
+  if (!reserve(cost, kUnsettledBytesMax)) {
+    session.sink(Completed{call.call, node_full_error()});
+    return false;
+  }
+  calls_.emplace(++next_id_, Origin{session.id, call.call, cost});
+  return true;
+}
+
+bool Broker::start_kv_call(Instant now, Session& session, const Call& call) {
+  auto operation = kv::parse_operation(*call.data);
+  if (!operation || kv::is_administrative(*operation)) return false;
+  const Nanoseconds delay = call.kind == Call::Kind::kDelayedKvRead ? kKvRetryDelay : 0ns;
+  if (admit(session, call))
+    core_.kv().client().start(now, next_id_, {*std::move(operation), call.timeout, delay});
+  return true;
+}
+
 void Broker::start_call(Instant now, Session& session, const Call& call) {
   using Kind = node::Outgoing::Kind;
-  const std::size_t cost = call.data->size() + kCallOverheadBytes;
-  if (!reserve(cost, kUnsettledBytesMax))
-    return session.sink(Completed{call.call, node_full_error()});
-  calls_.emplace(++next_id_, Origin{session.id, call.call, cost});
+  if (!admit(session, call)) return;
   const bool waits = call.kind == Call::Kind::kWaitingRequest;
   core_.messages().submit(
       now, {.kind = call.kind == Call::Kind::kAcked ? Kind::kAcked : Kind::kRequest,
@@ -123,6 +141,9 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
       break;
     }
     case Kind::kOpenStream: streams_.open(now, session.id, call); break;
+    case Kind::kKvRead:
+    case Kind::kKvWrite:
+    case Kind::kDelayedKvRead: return start_kv_call(now, session, call);
     case Kind::kCount: return false;
   }
   return true;
@@ -198,6 +219,9 @@ void Broker::handle(Instant now, const node::Event& event) {
       notify(it->second.client, Granted{it->second.call, granted->fence, granted->until});
   } else if (const auto* ended = std::get_if<node::LockEnded>(&event)) {
     complete({ended->call, ended->reason});
+  } else if (const auto* stored = std::get_if<node::KvCompleted>(&event)) {
+    if (!stored->response) return complete({stored->call, stored->response.error()});
+    complete({.call = stored->call, .data = *stored->response});
   } else {
     distributor_.handle(now, event);
     streams_.handle(event);

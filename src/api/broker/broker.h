@@ -58,6 +58,8 @@ class Broker {
   bool apply(Instant now, Session& session, const Unlock& unlock);
   bool apply(Instant now, Session& session, const StreamCommand& command);
   bool apply(Instant now, Session& session, const Watch& watch);
+  bool admit(Session& session, const Call& call);
+  bool start_kv_call(Instant now, Session& session, const Call& call);
   void start_call(Instant now, Session& session, const Call& call);
   std::uint64_t track(const Session& session, const Call& call);
   Completed list_listeners(Instant now, const Call& call) const;

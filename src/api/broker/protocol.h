@@ -25,6 +25,8 @@ inline constexpr std::size_t kSubscriptionsMax = 16'384;
 // Caps timeouts so that adding them to the clock cannot overflow.
 inline constexpr Nanoseconds kTimeoutMax = std::chrono::hours(24 * 365);
 
+inline constexpr Nanoseconds kKvRetryDelay = 1s;
+
 // --- Flow control
 //
 // A record occupies a window of its sending program, and later one of its receiving program, until
@@ -90,6 +92,9 @@ struct Call {
     kProvisionalLock,  // also accepts an unfenced grant from a provisional Master
     kProvisionalTryLock,
     kOpenStream,
+    kKvRead,  // `data` is a kv::Operation, and the result is a kv::Response
+    kKvWrite,
+    kDelayedKvRead,  // waits kKvRetryDelay first
     kCount
   };
   std::uint64_t call = 0;

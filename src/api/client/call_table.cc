@@ -1,6 +1,7 @@
 #include "api/client/call_table.h"
 
 #include "api/held_lock.h"
+#include "proto/kv/messages.h"
 
 namespace ginnel::api {
 namespace {
@@ -18,6 +19,10 @@ struct CallTable::LockState {
   std::shared_ptr<HeldLock> held;  // set once granted
 };
 
+void CallTable::Entry::abandon(std::uint64_t call, const Error& reason) const {
+  done({call, is_write ? kv::outcome_unknown_error(reason.text) : reason});
+}
+
 std::uint64_t CallTable::add(broker::Call call, Entry entry) {
   if (executor_->is_forked()) {
     entry.done({0, node_closed_error()});
@@ -25,12 +30,22 @@ std::uint64_t CallTable::add(broker::Call call, Entry entry) {
   }
   call.timeout = std::clamp(call.timeout, 0ns, broker::kTimeoutMax);
   entry.deadline = executor_->now() + call.timeout + kTimeoutGrace;
+  entry.is_write = call.kind == broker::Call::Kind::kKvWrite;
+  const bool is_delayed = call.kind == broker::Call::Kind::kDelayedKvRead;
   std::unique_lock guard(mutex_);
   const std::uint64_t id = call.call = ++last_call_;
   entries_.emplace(id, std::move(entry));
   guard.unlock();
-  if (const auto queued = out_->call(std::move(call)); !queued)
+  const auto queued = out_->call(std::move(call));
+  if (queued) return id;
+  if (is_delayed && queued.error().code != Errc::kClosed) {
+    // It fails with the next attempt to reach the daemon, which paces the caller's retries.
+    guard.lock();
+    if (const auto it = entries_.find(id); it != entries_.end())
+      it->second.deadline = executor_->now();
+  } else {
     handle(broker::Completed{id, queued.error()});
+  }
   return id;
 }
 
@@ -50,7 +65,7 @@ void CallTable::give_up(std::uint64_t call, const Error& reason) {
   if (!entry) return;
   out_->drop_call(call);
   if (entry->lock) out_->push(broker::Unlock{call, true});
-  entry->done({call, reason});
+  entry->abandon(call, reason);
 }
 
 void CallTable::expire(Instant now) {
@@ -74,8 +89,13 @@ void CallTable::abort(const Error& reason) {
   guard.unlock();
   for (const auto& [call, entry] : entries) {
     out_->finish_call(call);
-    entry.done({call, reason});
+    entry.abandon(call, reason);
   }
+}
+
+bool CallTable::has_writes() const {
+  const std::lock_guard guard(mutex_);
+  return std::ranges::any_of(entries_, [](const auto& entry) { return entry.second.is_write; });
 }
 
 bool CallTable::empty() const {

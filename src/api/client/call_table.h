@@ -21,6 +21,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   // Both assign `call.call`.
   void start(broker::Call call, Done done) { add(std::move(call), {.done = std::move(done)}); }
   CancelWait lock(broker::Call call, LockDone done, Lock::OnLost on_lost);
+  bool has_writes() const;
 
   // --- I/O thread
 
@@ -36,6 +37,9 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     Done done;
     std::shared_ptr<LockState> lock = {};
     Instant deadline = {};
+    bool is_write = false;  // to the key-value store
+
+    void abandon(std::uint64_t call, const Error& reason) const;
   };
   std::uint64_t add(broker::Call call, Entry entry);
   std::optional<Entry> take(std::uint64_t call);

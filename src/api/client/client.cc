@@ -104,22 +104,11 @@ void Client::start(broker::Call call, CallTable::Done done) {
 }
 
 Result<ByteVector, Error> Client::query(broker::Call call) {
-  struct Response {
-    broker::Completed result;
-    std::atomic<bool> is_ready = false;
-  };
-  const auto response = std::make_shared<Response>();
-  start(std::move(call), [response, executor = executor_](broker::Completed result) {
-    response->result = std::move(result);
-    response->is_ready = true;
-    executor->notify();
-  });
-  out_->transmit_now();
-  executor_->wait_until([&] { return response->is_ready.load(); }, kWaitMax,
-                        Executor::Handlers::kHold);
-  if (!response->is_ready) return Fail(node_closed_error());
-  if (response->result.error) return Fail(*response->result.error);
-  return std::move(response->result.data);
+  auto result = await<broker::Completed>(
+      [&](CallTable::Done done) { start(std::move(call), std::move(done)); });
+  if (!result) return Fail(node_closed_error());
+  if (result->error) return Fail(*result->error);
+  return std::move(result->data);
 }
 
 CancelWait Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost) {
@@ -218,6 +207,8 @@ SendQueue::Failures Client::close(Instant deadline) {
   executor_->wait_until(is_settled, remaining() * 3 / 4, Executor::Handlers::kRun);
   out_->wait_settled(remaining());
   streams_->wait_settled(remaining());
+  executor_->wait_until([&] { return !calls_->has_writes(); }, remaining(),
+                        Executor::Handlers::kRun);
   streams_->close_all();
   (void)query({});
   executor_->call([this] {

@@ -30,6 +30,25 @@ class Client {
   void start(broker::Call call, CallTable::Done done);
   // Blocks, so it is only for calls that the Broker answers immediately.
   Result<ByteVector, Error> query(broker::Call call);
+  // Passes a callback to `start`, and waits for its value without running handlers. Returns nullopt
+  // if the node is closed first.
+  template <class T>
+  std::optional<T> await(const auto& start) {
+    struct Slot {
+      std::optional<T> value;
+      std::atomic<bool> is_ready = false;
+    };
+    const auto slot = std::make_shared<Slot>();
+    start([slot, executor = executor_](T value) {
+      slot->value.emplace(std::move(value));
+      slot->is_ready = true;
+      executor->notify();
+    });
+    out_->transmit_now();
+    executor_->wait_until([&] { return slot->is_ready.load(); }, kWaitMax,
+                          Executor::Handlers::kHold);
+    return slot->is_ready ? std::move(slot->value) : std::nullopt;
+  }
   CancelWait lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
                                                    Inbox::ReadyFn ready);

@@ -3,6 +3,7 @@
 #include "cli/commands/backup.h"
 #include "cli/commands/config.h"
 #include "cli/commands/key.h"
+#include "cli/commands/kv_move.h"
 #include "cli/commands/wg.h"
 #include "cli/completion.h"
 #include "cli/help.h"
@@ -72,8 +73,14 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_hub_retire(Context& context, const Arguments& arguments) {
-  return show_as_admin(context, arguments, "/v1/hub/retire", {{"peer", arguments.positional[0]}},
-                       std::bind_front(revoked_text, "retired"));
+  Json body{{"peer", arguments.positional[0]}};
+  auto retired = call_as_admin(context, arguments, "/v1/hub/retire", body);
+  if (!retired && retired.error().code == Errc::kConflict) {
+    const auto moved = move_empty_store(context, arguments, body);
+    if (!moved) return Fail(moved.error());
+    if (*moved) retired = call_as_admin(context, arguments, "/v1/hub/retire", body);
+  }
+  return print_response(context, arguments, retired, std::bind_front(revoked_text, "retired"));
 }
 
 Outcome run_version(Context& context, const Arguments& arguments) {

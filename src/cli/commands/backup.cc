@@ -3,18 +3,17 @@
 
 #include "cli/daemon.h"
 #include "crypto/keys.h"
+#include "daemon/etcd_backend.h"
 #include "io/file.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {
 namespace {
 
-constexpr std::size_t kBackupBytesMax = std::size_t{64} << 20;
-
 Outcome run_backup(Context& context, const Arguments& arguments) {
   if (arguments.positional[0] == "-")
     return Fail(usage("hub backup", "an output file is required for private keys"));
-  auto text = runtime::export_node(state_paths(context, arguments));
+  auto text = export_state(context, arguments);
   if (!text) return Fail(text.error());
   const auto written = runtime::write_backup(arguments.positional[0], *text);
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
@@ -25,11 +24,13 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_restore(Context& context, const Arguments& arguments) {
-  auto bytes =
-      io::read_file(arguments.positional[0], {.bytes_max = kBackupBytesMax, .secret = true});
+  auto bytes = io::read_file(arguments.positional[0],
+                             {.bytes_max = runtime::kExportBytesMax, .secret = true});
   if (!bytes) return Fail(bytes.error());
   const auto restored = runtime::replace_node(state_paths(context, arguments),
                                               as_string_view(*bytes), arguments.has("--replace"));
+  if (restored)
+    note_exported_store(context, arguments, as_string_view(*bytes), arguments.positional[0]);
   crypto::wipe(*bytes);
   if (!restored) return Fail(restored.error());
   note_held_keys(context, arguments, "the state directory");
@@ -44,6 +45,22 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Result<std::string, Error> export_state(const Context& context, const Arguments& arguments) {
+  const store::StatePaths paths = state_paths(context, arguments);
+  return runtime::export_node(paths, [&](const auto& network, const kv::StoreAddress& store) {
+    const auto file = runtime::load_valid_config(paths.config_file, context.get_environment);
+    return file ? daemon::open_etcd_snapshot(*file, network, store) : nullptr;
+  });
+}
+
+void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
+                         const std::string& path) {
+  if (!runtime::read_exported_store(text)) return;
+  print_note(context, arguments,
+             "if the key-value store was lost too, start the hub, then run `ginnel kv restore " +
+                 path + "` on a node with an admin key");
+}
 
 void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder) {
   const std::string keys = runtime::held_keys(state_paths(context, arguments)).text();
@@ -65,7 +82,8 @@ std::vector<Command> backup_commands() {
        run_backup,
        {},
        {},
-       "Safe to run while the hub is up. FILE is overwritten only if it is an earlier backup. It "
+       "Safe to run while the hub is up. Includes the key-value store, if this hub serves it. FILE "
+       "is overwritten only if it is an earlier backup. It "
        "contains private keys: anyone who can read it can impersonate this hub. That includes the "
        "root key and an admin key, if the hub holds them."},
       {"hub restore",

@@ -39,7 +39,7 @@ Outcome run_key_export(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kUsage, "key export: an output file is required for private keys",
                       "ginnel key export -o FILE"});
   }
-  const auto text = runtime::export_node(state_paths(context, arguments));
+  const auto text = export_state(context, arguments);
   if (!text) return Fail(text.error());
   if (auto done = runtime::write_private_file(path, *text); !done) return Fail(done.error());
   note_held_keys(context, arguments, path);

@@ -76,19 +76,6 @@ Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
 }
 
-// Shows only the size of binary or multiline values.
-std::string single_line_value(const Json& line) {
-  const std::string data = data_text(line);
-  const bool fits = is_utf8(data) && data.find_first_of("\r\n") == std::string::npos;
-  return fits ? data : "(" + std::to_string(data.size()) + " bytes)";
-}
-
-std::string change_text(const Json& line) {
-  const std::string key = string_at(line, "key");
-  const std::string head = string_at(line, "event") + (key.empty() ? "" : " " + key);
-  return string_at(line, "event") == "del" ? head : head + " " + single_line_value(line);
-}
-
 Json change_document(const SharedValue& value) {
   const auto version = swim::metadata::Version::parse(value.version);
   Json out = {{"v", 1},

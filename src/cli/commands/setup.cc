@@ -6,6 +6,7 @@
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/background.h"
+#include "cli/commands/backup.h"
 #include "cli/input.h"
 #include "cli/render.h"
 #include "cli/tag_args.h"
@@ -87,15 +88,14 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
   return 0;
 }
 
-// Large enough for a hub's records and pins.
-constexpr std::size_t kExportBytesMax = std::size_t{256} << 20;
-
 Outcome restore(Context& context, const Arguments& arguments) {
-  const io::ReadOptions options{.bytes_max = kExportBytesMax, .secret = true};
+  const io::ReadOptions options{.bytes_max = runtime::kExportBytesMax, .secret = true};
   auto bytes = io::read_file(arguments.get("--from"), options);
   if (!bytes) return Fail(bytes.error());
   const auto created =
       runtime::restore_node(state_paths(context, arguments), as_string_view(*bytes));
+  if (created)
+    note_exported_store(context, arguments, as_string_view(*bytes), arguments.get("--from"));
   crypto::wipe(*bytes);
   if (!created) return Fail(created.error());
   return print_summary(context, arguments, *created, "Restored node", "up");

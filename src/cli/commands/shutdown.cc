@@ -11,6 +11,7 @@
 #include "daemon/host_network/host_journal.h"
 #include "io/file.h"
 #include "runtime/ephemeral_lock.h"
+#include "runtime/keys.h"
 #include "runtime/setup.h"
 #include "runtime/store/enrollment.h"
 
@@ -130,6 +131,10 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (auto checked = store::check_state_version(paths.state); !checked)
     return Fail(checked.error());
   const bool forget = arguments.has("--forget");
+  if (forget && runtime::holds_store_data(paths))
+    return Fail(Error{
+        Errc::kConflict, "leave: this hub holds the network's key-value store",
+        "keep it with `ginnel kv move HUB`, or discard it with `ginnel kv restore --empty --yes`"});
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
   if (!left) return Fail(left.error());

@@ -178,6 +178,8 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (options.is_retirement && !id->is_hub())
     return Fail(Error{Errc::kUsage, std::string(peer) + " is not a hub",
                       "ginnel nodes rm " + std::string(peer)});
+  if (auto checked = check_retirement(*id); !checked && options.is_retirement)
+    return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
     if (options.is_unlisted && !options.is_retirement)
       return Fail(Error{Errc::kUsage, "cannot remove " + std::string(peer) + ": it is a hub",

@@ -88,6 +88,16 @@ class Administration : Component {
   Result<void, Error> recover_election(Instant now, std::string_view hub = {},
                                        std::optional<std::uint8_t> slot = std::nullopt);
 
+  // --- The key-value store (store_moves.cc). Between stop_store() and start_store(), the caller
+  // stops the old generation and loads the new one.
+  // `to` is a hub, "etcd", or empty for the current location. Errors: kUnknownPeer, kUsage.
+  Result<records::StoreLocation, Error> plan_store_move(Instant now, std::string_view to);
+  // Both fail with kConflict if another move has intervened.
+  Result<void, Error> stop_store(Instant now, const records::StoreLocation& plan);
+  Result<void, Error> start_store(Instant now, const records::StoreLocation& plan);
+  // Fails with kConflict if the hub holds the store.
+  Result<void, Error> check_retirement(const Id& hub) const;
+
  private:
   Result<void, Error> sign(Instant now, records::Body body,
                            const records::RecordPtr& replaced = nullptr);

@@ -107,6 +107,7 @@ TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
   EXPECT_FALSE(reaches("intruder", "admin"));
 
   ASSERT_TRUE(admin().revoke(now(), "intruder"));
+  move_store("etcd");
   ASSERT_TRUE(admin().revoke(now(), "hub", {.is_retirement = true}));
   wait(90s);
   EXPECT_TRUE(reaches("db", "admin"));
@@ -183,6 +184,7 @@ TEST_F(AdministrationTest, SpentTokensStaySpentWhenTheirHubsAreGone) {
   ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
   for (const char* hub : {"hub", "hub-b", "hub-c"}) {
     wait(5s);
+    move_store("etcd");
     ASSERT_TRUE(admin().revoke(now(), hub, {.is_retirement = true}));
   }
   wait(2s);

@@ -136,6 +136,12 @@ struct LocksListed {
   std::uint64_t call = 0;
   Result<wire::LockEntries, Error> locks;
 };
+// The result of KvClient::start().
+struct KvCompleted {
+  std::uint64_t call = 0;
+  Id hub;
+  Result<ByteVector, Error> response;  // an encoded kv::Response
+};
 // An inner IP packet to write to the TUN device.
 struct TunPacket {
   ByteVector bytes;
@@ -202,7 +208,7 @@ using EventVariant =
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
-                 ConfirmationNeeded, DnsChanged, HubNamesChanged, RecordsDelivered>;
+                 ConfirmationNeeded, DnsChanged, HubNamesChanged, RecordsDelivered, KvCompleted>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

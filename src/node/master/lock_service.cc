@@ -15,8 +15,8 @@ constexpr Nanoseconds kMasterPollInterval = 250ms;
 constexpr Nanoseconds kListRetryInterval = 1s;
 constexpr Nanoseconds kListTimeout = 5s;
 // No lists are sent to a node with this many unacknowledged bytes, since it could request them
-// without reading.
-constexpr std::size_t kControlBacklogMax = std::size_t{64} << 10;
+// without reading. A page of the key-value store must not reach this limit.
+constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax + (std::size_t{64} << 10);
 
 }  // namespace
 

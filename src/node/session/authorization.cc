@@ -89,6 +89,8 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
      "CHANNEL_LIST"},  // a peer may only send its own, and only to a hub
     {ControlType::kChannelSync, From::kMember, To::kHub, "CHANNEL_SYNC"},
     {ControlType::kChannelSynced, From::kOurHub, To::kAnyNode, "CHANNEL_SYNCED"},
+    {ControlType::kKvRequest, From::kMember, To::kHub, "KV_REQUEST"},
+    {ControlType::kKvResponse, From::kMember, To::kAnyNode, "KV_RESPONSE"},  // from the hub asked
 });
 
 bool satisfies(const SenderRole& sender, From from) {

@@ -49,6 +49,13 @@ class AdministeredNetwork : public NodeTest {
     EXPECT_TRUE(at(on).admin_keys().remove(now(), *identity_.root_key, *plan));
   }
 
+  // Only signs the records.
+  void move_store(std::string_view to) {
+    const auto plan = admin().plan_store_move(now(), to).value();
+    EXPECT_TRUE(admin().stop_store(now(), plan));
+    EXPECT_TRUE(admin().start_store(now(), plan));
+  }
+
   // --- Machines
 
   // Enrolls at the hub `via`, or at any. The machine is called `label`, by default like the node.

@@ -1,5 +1,6 @@
 // Names match docs/protocol.md.
 #include "node/testing/message_fuzzer.h"
+#include "proto/kv/messages.h"
 
 namespace ginnel::node {
 
@@ -38,6 +39,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Dns{.aliases = {{"wiki", "mallory"}}},
       Vote{other.id(), false},
       Recovery{me.id(), params_.epoch, rng_.u32() % 64, 0},
+      StoreLocation{{2, {}, me.id()}},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
@@ -135,6 +137,8 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"EXTERNAL_LEADER", &MessageFuzzer::holder},
       {"LOCK_REQUEST", &MessageFuzzer::lock},
       {"LOCK_RESPONSE", &MessageFuzzer::locked},
+      {"KV_REQUEST", &MessageFuzzer::kv_request},
+      {"KV_RESPONSE", &MessageFuzzer::kv_response},
       {"LINKS_REQUEST", &MessageFuzzer::links_request},
       {"LINKS", &MessageFuzzer::links},
       {"SNAPSHOT_BEGIN", &MessageFuzzer::snapshot_begin},
@@ -162,6 +166,20 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"STREAM_RESET", &MessageFuzzer::stream_reset},
   };
   return all;
+}
+
+void MessageFuzzer::kv_request(Impostor& to) {
+  const kv::Operation all[] = {
+      kv::Probe(),    kv::Get{"a"},  kv::Scan(), kv::Changes{"", rng_.u64()},
+      kv::Write{"a"}, kv::Inspect(), kv::Stop(), kv::Dump(),
+      kv::Load()};
+  to.send(wire::ControlType::kKvRequest,
+          kv::encode(kv::Request{
+              {rng_.u64(), 1}, {.hub = random_identity().id()}, all[rng_.index(std::size(all))]}));
+}
+
+void MessageFuzzer::kv_response(Impostor& to) {
+  to.send(wire::ControlType::kKvResponse, kv::encode(kv::Reply{{rng_.u64(), 1}, {}}));
 }
 
 }  // namespace ginnel::node

@@ -264,6 +264,9 @@ class MessageFuzzer {
     to.send(wire::LockResponse{rng_.below(9), all[rng_.below(std::size(all))]});
   }
 
+  void kv_request(Impostor& to);
+  void kv_response(Impostor& to);
+
   void channel_list(Impostor& to) {
     const ByteVector set = wire::make_channel_set({{KcpStreamKind::kMessages, "*"}});
     to.send(wire::ChannelList{random_identity().id(), {}, set});

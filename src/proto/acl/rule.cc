@@ -10,6 +10,17 @@
 namespace ginnel::acl {
 namespace {
 
+struct NamedKind {
+  Service::Kind kind;
+  const char* prefix;
+  std::size_t bytes_max;
+};
+constexpr NamedKind kNamedKinds[] = {{Service::Kind::kChannel, "channel/", wire::kChannelBytesMax},
+                                     {Service::Kind::kMetadata, "metadata/", kSelectorBytesMax},
+                                     {Service::Kind::kLock, "lock/", wire::kLockNameBytesMax},
+                                     {Service::Kind::kKv, "kv/", kSelectorBytesMax},
+                                     {Service::Kind::kKvRead, "kv-read/", kSelectorBytesMax}};
+
 constexpr std::uint16_t kLastPort = 65'535;
 // Reserved stream channels.
 constexpr std::string_view kFilesChannel = "ginnel.files";
@@ -118,10 +129,9 @@ std::optional<Service> Service::parse(std::string_view spec) {
   if (spec.starts_with("tcp/")) return parse_ports(kTcp, rest);
   if (spec.starts_with("udp/")) return parse_ports(kUdp, rest);
   if (spec.starts_with("ip/")) return parse_protocol(rest);
-  if (spec.starts_with("channel/"))
-    return parse_named(Kind::kChannel, rest, wire::kChannelBytesMax);
-  if (spec.starts_with("metadata/")) return parse_named(Kind::kMetadata, rest, kSelectorBytesMax);
-  if (spec.starts_with("lock/")) return parse_named(Kind::kLock, rest, wire::kLockNameBytesMax);
+  for (const NamedKind& named : kNamedKinds) {
+    if (spec.starts_with(named.prefix)) return parse_named(named.kind, rest, named.bytes_max);
+  }
   return std::nullopt;
 }
 
@@ -142,8 +152,9 @@ bool Service::is_concrete() const {
 
 bool Service::covers(const Service& service) const {
   if (kind == Kind::kAny) return true;
-  if (is_prefix) return service.kind == kind && service.resource.starts_with(resource);
-  return kind == service.kind && protocol == service.protocol && first_port <= service.first_port &&
+  if (kind != service.kind && !(kind == Kind::kKv && service.kind == Kind::kKvRead)) return false;
+  if (is_prefix) return service.resource.starts_with(resource);
+  return !service.is_prefix && protocol == service.protocol && first_port <= service.first_port &&
          service.last_port <= last_port && resource == service.resource;
 }
 
@@ -151,10 +162,8 @@ std::string Service::text() const {
   if (kind == Kind::kAny) return "*";
   if (kind == Kind::kFiles) return "files";
   if (kind == Kind::kIp) return format_ip_service(*this);
-  const char* const type = kind == Kind::kMetadata ? "metadata/"
-                           : kind == Kind::kLock   ? "lock/"
-                                                   : "channel/";
-  return type + resource + (is_prefix ? "*" : "");
+  return std::ranges::find(kNamedKinds, kind, &NamedKind::kind)->prefix + resource +
+         (is_prefix ? "*" : "");
 }
 
 bool any_matches(const std::vector<PrincipalSelector>& selectors, const Principal& principal) {

@@ -55,10 +55,11 @@ struct PrincipalSelector {
 };
 
 // An entry of `what`: "*", "tcp/5432", "udp/6000-6100", "tcp/*", "icmp", "ip/47", "channel/jobs",
-// "channel/jobs.*", "files", "metadata/KEY", "metadata/PREFIX*", "lock/NAME" or "lock/PREFIX*".
-// Also describes a concrete access to one port, channel, key or lock.
+// "channel/jobs.*", "files", "metadata/KEY", "kv/KEY", "kv-read/KEY" or "lock/NAME". The last four
+// also take a prefix followed by "*". Also describes a concrete access to one port, channel, key or
+// lock.
 struct Service {
-  enum class Kind : std::uint8_t { kAny, kIp, kChannel, kFiles, kMetadata, kLock };
+  enum class Kind : std::uint8_t { kAny, kIp, kChannel, kFiles, kMetadata, kLock, kKv, kKvRead };
   Kind kind = Kind::kAny;
   std::uint8_t protocol = 0;
   std::uint16_t first_port = 0;  // both are 0 for a protocol without ports
@@ -77,7 +78,7 @@ struct Service {
 
   // Returns true for state that belongs to the whole network instead of one destination. Only
   // network rules with `to = ["*"]` apply to it, so that all nodes reach the same decision.
-  bool is_network_wide() const { return kind == Kind::kMetadata || kind == Kind::kLock; }
+  bool is_network_wide() const { return kind >= Kind::kMetadata; }
   bool is_concrete() const;
   bool covers(const Service& service) const;
   std::string text() const;

@@ -180,6 +180,20 @@ std::optional<std::string> Authority::assigned_name(const Id& id) const {
   return naming ? std::optional(naming->as<Naming>().name) : std::nullopt;
 }
 
+std::optional<StoreLocation> Authority::store_location() const {
+  if (uses_shared_secret_) return std::nullopt;
+  if (const RecordPtr record = current<StoreLocation>()) return record->as<StoreLocation>();
+  std::vector<RecordPtr> direct = set_.select(kind_of<Invitation>());
+  std::erase_if(direct, [&](const RecordPtr& record) {
+    const auto& terms = record->as<Invitation>();
+    return terms.role != Role::kHub || terms.expiry != 0 || !stands(*record);
+  });
+  if (direct.empty()) return std::nullopt;
+  const RecordPtr first = std::ranges::min(
+      direct, {}, [](const RecordPtr& x) { return std::tie(x->version, x->hash); });
+  return StoreLocation{{.hub = hub_id(first->as<Invitation>().key)}};
+}
+
 std::string Authority::name_of(const Membership& membership) const {
   return assigned_name(membership.id()).value_or(membership.enrolled_name());
 }

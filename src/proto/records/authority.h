@@ -105,6 +105,9 @@ class Authority {
   NodeTags retag(const Id& id, const NodeTags& tags) const;
   NodeTags tags_of(const Membership& membership) const;
 
+  // Until the key-value store is first moved, the founding hub's invitation names its location.
+  std::optional<StoreLocation> store_location() const;
+
   // --- Checkpoints
   // For an invitation. Removed admin keys are covered by the checkpoints of their removals.
   Checkpoint checkpoint() const;

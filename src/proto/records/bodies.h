@@ -150,6 +150,25 @@ struct Recovery {
   static auto fields(auto& x) { return std::tie(x.hub, x.epoch, x.generation, x.nonce); }
 };
 
+// One generation of the key-value store.
+struct StoreAddress {
+  static constexpr std::uint32_t kGenerationMax = 9000;  // keeps revisions below 2^53
+  std::uint32_t generation = 1;
+  std::array<std::uint8_t, 4> nonce{};  // distinguishes the attempts to create it
+  std::optional<Id> hub{};              // nullopt for etcd
+
+  bool is_served_by(const Id& id) const { return hub.value_or(id) == id; }
+  static auto fields(auto& x) { return std::tie(x.generation, x.nonce, x.hub); }
+  friend bool operator==(const StoreAddress&, const StoreAddress&) = default;
+};
+
+struct StoreLocation {
+  StoreAddress current;
+  std::optional<StoreAddress> successor{};  // set while the store is stopped for a move or restore
+  static auto fields(auto& x) { return std::tie(x.current, x.successor); }
+  friend bool operator==(const StoreLocation&, const StoreLocation&) = default;
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -194,7 +213,7 @@ struct UseCount {
 // How to reach the hub.
 struct HubInfo {
   crypto::SessionPublic session;
-  std::vector<Endpoint> endpoints;  // UDP
+  std::vector<Endpoint> endpoints;  // resolved
   std::vector<std::string> hosts;   // "HOST:PORT" as configured, including DNS names and TCP ports
   static auto fields(auto& x) { return std::tie(x.session, x.endpoints, x.hosts); }
   friend bool operator==(const HubInfo&, const HubInfo&) = default;
@@ -224,7 +243,7 @@ struct Departure {
 // The index is the kind on the wire. A kind comes after those that it depends on.
 using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                           Revocation, Tagging, Naming, Policy, PendingPolicy, Dns, Vote, Recovery,
-                          Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
+                          StoreLocation, Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

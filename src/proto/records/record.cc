@@ -24,7 +24,7 @@ namespace {
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
     "appointment", "kept",   "removal", "invitation", "cancellation", "confirmation", "revocation",
     "tagging",     "naming", "policy",  "pending",    "dns",          "vote",         "recovery",
-    "lease",       "uses",   "hub",     "grants",     "routes",       "departure"};
+    "store",       "lease",  "uses",    "hub",        "grants",       "routes",       "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -52,6 +52,11 @@ struct LimitCheck {
     return x.rollback_seconds <= acl::kRollbackSecondsMax;
   }
   bool operator()(const Naming& x) const { return wire::is_valid_name(x.name); }
+  bool operator()(const StoreLocation& x) const {
+    return x.current.generation > 0 &&
+           std::max(x.current.generation, x.successor.value_or(x.current).generation) <=
+               StoreAddress::kGenerationMax;
+  }
   bool operator()(const Lease& x) const {
     return x.ipv4.is_v4() &&
            std::max({x.enrolled_at, x.expiry, x.contestable_until}) <= kSecondsMax;

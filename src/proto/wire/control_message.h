@@ -39,6 +39,8 @@ enum class ControlType : std::uint8_t {
   kLinksRequest = 0x27,
   kLinks = 0x28,
   kRecords = 0x1e,
+  kKvRequest = 0x23,
+  kKvResponse = 0x24,
 };
 
 inline constexpr std::size_t kControlHeaderBytes = 5;

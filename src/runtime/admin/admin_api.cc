@@ -1,6 +1,7 @@
 #include "runtime/admin/admin_api.h"
 
 #include "io/clock.h"
+#include "node/kv/kv_service.h"
 #include "runtime/admin/calls.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
@@ -12,6 +13,8 @@ constexpr Nanoseconds kRetryInterval = 50ms;
 constexpr Nanoseconds kRetryTimeout = 5s;
 // A thief may have revoked the hubs, which then have to be contacted again.
 constexpr Nanoseconds kRemovalDeliveryTimeout = 30s;
+constexpr Nanoseconds kInspectTimeout = 8s;
+constexpr Nanoseconds kTransferTimeout = 25s;
 
 }  // namespace
 
@@ -35,6 +38,8 @@ bool AdminApi::handle_request(std::string_view call, const json& body, const Don
                         "ginnel hubs"});
     };
     start({{[=, this] { return add_key(engine_, body); }, await_history}, done});
+  } else if (call == "POST /v1/kv/transfer") {
+    transfer(body, done);
   } else if (call == "POST /v1/admin/rotate") {
     start({{[=, this] { return rotate_key(engine_, body); }}, done});
   } else if (call == "POST /v1/admin/remove") {
@@ -58,8 +63,28 @@ void AdminApi::run(const json& body, Step step, Done done) {
   start(std::move(job));
 }
 
+void AdminApi::transfer(const json& body, const Done& done) {
+  auto request = kv::parse_request(get_data(body).value_or(ByteVector()));
+  if (!request || !kv::is_administrative(request->operation))
+    return done(Fail(local_api::malformed_request_error()));
+  const bool is_inspection = std::holds_alternative<kv::Inspect>(request->operation);
+  transfers_[++last_transfer_] = done;
+  node_.kv().client().start(io::now(), last_transfer_,
+                            {.operation = std::move(request->operation),
+                             .timeout = is_inspection ? kInspectTimeout : kTransferTimeout,
+                             .store = request->store,
+                             .hub = Id::parse(string_at(body, "hub")).value_or(Id())});
+}
+
 void AdminApi::handle(const node::Event& event) {
   if (std::holds_alternative<node::RecordsDelivered>(event)) engine_.loop().set(alarm_, io::now());
+  const auto* completed = std::get_if<node::KvCompleted>(&event);
+  if (!completed || !transfers_.contains(completed->call)) return;
+  const Done done = transfers_.extract(completed->call).mapped();
+  if (!completed->response) return done(Fail(completed->response.error()));
+  json out{{"v", 1}, {"hub", completed->hub.text()}};
+  put_data(out, *completed->response);
+  done(out);
 }
 
 bool AdminApi::has_key() { return active_admin_key(engine_).has_value(); }

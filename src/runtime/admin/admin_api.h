@@ -70,11 +70,14 @@ class AdminApi {
   // Returns nullopt if the job has to wait.
   std::optional<Response> advance(Job& job);
   Response run_step(const Job& job);
+  void transfer(const json& body, const Done& done);
 
   runtime::Engine& engine_;
   node::Node& node_;
   const io::Alarm alarm_;
   std::list<Job> waiting_;
+  std::map<std::uint64_t, Done> transfers_;  // by call
+  std::uint64_t last_transfer_ = 0;
 };
 
 }  // namespace ginnel::admin

@@ -34,6 +34,9 @@ json tags_json(const auto& tags) {
 }
 // The name of a member or WireGuard client, or else its Id.
 std::string name_of(const node::Node& node, const Id& id);
+inline std::string name_of(const node::Node& node, const records::StoreAddress& store) {
+  return store.hub ? name_of(node, *store.hub) : "etcd";
+}
 // The names of the members that are valid in `before`, and not in `after`.
 std::vector<std::string> lost_members(const std::vector<records::Member>& before,
                                       const records::Registry& after);

@@ -1,6 +1,7 @@
 // The calls that sign with the admin key.
 #include "base/rfc3339.h"
 #include "io/clock.h"
+#include "proto/kv/messages.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/rules.h"
 #include "runtime/local_api/error_document.h"
@@ -119,6 +120,8 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
 }
 
 Response retire_hub(node::Node& node, const json& body) {
+  const Id hub = node.admin().resolve(io::now(), string_at(body, "peer")).value_or(Id());
+  if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, string_at(body, "peer")); !done)
     return Fail(done.error());
   return revoke_with(node, body, {.is_retirement = true});
@@ -191,6 +194,21 @@ Response recover_election(node::Node& node, const json& body) {
   return to_response(node.admin().recover_election(io::now(), string_at(body, "peer"), slot));
 }
 
+Response plan_store_move(node::Node& node, const json& body) {
+  const auto plan = node.admin().plan_store_move(io::now(), string_at(body, "to"));
+  if (!plan) return Fail(plan.error());
+  return json{{"plan", kv::plan_text(*plan)},
+              {"from", name_of(node, plan->current)},
+              {"to", name_of(node, *plan->successor)}};
+}
+
+template <auto kStep>
+Response continue_store_move(node::Node& node, const json& body) {
+  const auto plan = kv::parse_plan(string_at(body, "plan"));
+  if (!plan) return Fail(local_api::malformed_request_error());
+  return to_response((node.admin().*kStep)(io::now(), *plan));
+}
+
 constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/invite", invite},
     {"POST /v1/invite/cancel", cancel_invite},
@@ -201,6 +219,9 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/nodes/rename", rename},
     {"POST /v1/acl/set", set_rules},
     {"POST /v1/acl/confirm", confirm_rules},
+    {"POST /v1/kv/plan", plan_store_move},
+    {"POST /v1/kv/stop", continue_store_move<&node::Administration::stop_store>},
+    {"POST /v1/kv/start", continue_store_move<&node::Administration::start_store>},
     {"POST /v1/hub/retire", retire_hub},
     {"POST /v1/hub/recover", recover_election}};
 

@@ -113,6 +113,10 @@ struct Describer {
   std::string operator()(const records::Vote& x) const {
     return (x.participates ? "add voter " : "remove voter ") + name_of(node, x.id);
   }
+  std::string operator()(const records::StoreLocation& x) const {
+    return (x.successor ? "kv stop " : "kv start ") + std::to_string(x.current.generation) +
+           " on " + name_of(node, x.current);
+  }
   std::string operator()(const records::Recovery& x) const {
     return "hub recover " + name_of(node, x.hub);
   }

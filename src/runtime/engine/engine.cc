@@ -11,10 +11,12 @@
 #include "io/entropy.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
+#include "node/kv/kv_service.h"
 #include "proto/recovery/tunables.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/state_loader.h"
+#include "runtime/kv/driver.h"
 #include "runtime/store/enrollment.h"
 
 namespace ginnel::runtime {
@@ -39,6 +41,14 @@ std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::strin
 }
 
 }  // namespace
+
+Engine::Engine(StartupState startup_state, Threads threads)
+    : startup_state_(std::move(startup_state)),
+      forwarding_threads_(threads == Threads::kForwarding),
+      resolver_mode_(threads == Threads::kNone ? HubResolver::Mode::kInline
+                                               : HubResolver::Mode::kThread) {}
+
+Engine::~Engine() = default;
 
 Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_bound) {
   auto loop = io::EventLoop::make();
@@ -241,6 +251,10 @@ Result<void, Error> Engine::open_core() {
                                        Rng(*key), io::now(), io::wall());
   commit_state();  // the epoch must be durable before it is sent
   node_->access().set_local_rules(config().allow);
+  if (node::KvServer* server = node_->kv().server()) {
+    kv_driver_ = std::make_unique<kv::Driver>(*loop_, *server, startup_state_.store.directory());
+    if (forwarding_threads_) server->enable_monitoring(io::now());
+  }
   alarm_ = loop_->add_alarm([this] { node_->handle_timeout(io::now()); });
   slept_ = io::suspended_time();
   loop_->after_iteration([this] {
@@ -309,6 +323,7 @@ void Engine::pump() {
       more = true;
     }
   }
+  if (kv_driver_) kv_driver_->pump();
   // Publish before sending, so that the receiving thread knows a new key pair before the peer uses
   // it.
   if (plane_) plane_->publish();

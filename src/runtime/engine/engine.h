@@ -29,9 +29,14 @@
 #include "runtime/store/metadata_file.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
+namespace ginnel::kv {
+class Driver;
+}
+
 namespace ginnel::runtime {
 
-// The additional threads that an engine may start.
+// The additional threads that an engine may start. A hub also starts one when its key-value store
+// is first used.
 enum class Threads {
   kNone,        // DNS lookups and saving metadata block the loop
   kResolver,    // a DNS thread, if any hub has a name, and one that saves metadata
@@ -42,11 +47,8 @@ class Engine {
  public:
   using EventHandler = std::function<void(const node::Event&)>;
 
-  explicit Engine(StartupState startup_state, Threads threads = Threads::kResolver)
-      : startup_state_(std::move(startup_state)),
-        forwarding_threads_(threads == Threads::kForwarding),
-        resolver_mode_(threads == Threads::kNone ? HubResolver::Mode::kInline
-                                                 : HubResolver::Mode::kThread) {}
+  explicit Engine(StartupState startup_state, Threads threads = Threads::kResolver);
+  ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
@@ -91,6 +93,8 @@ class Engine {
 
   node::Node& node() { return *node_; }
   const node::Node& node() const { return *node_; }
+  // Null unless the node is a hub that can serve the key-value store.
+  kv::Driver* kv_driver() { return kv_driver_.get(); }
   // Returns the last write error while any state is not persisted.
   const std::optional<Error>& disk_error() const { return writer_.last_error(); }
   // Likewise for the metadata store, on which no command depends.
@@ -178,6 +182,7 @@ class Engine {
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;
+  std::unique_ptr<kv::Driver> kv_driver_;
   bool forwarding_threads_;
   HubResolver::Mode resolver_mode_;
   std::unique_ptr<ForwardingPlane> plane_;

@@ -1,6 +1,6 @@
 ginnel_module(etcd_campaign COLD
-  SOURCES campaign.cc messages.cc
-  DEPS ginnel_crypto nlohmann_json::nlohmann_json
+  SOURCES campaign.cc messages.cc storage.cc
+  DEPS ginnel_crypto ginnel_kv nlohmann_json::nlohmann_json
   TESTS campaign_test.cc)
 
 if(GINNEL_WITH_ETCD)

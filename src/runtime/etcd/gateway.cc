@@ -9,16 +9,29 @@
 namespace ginnel::etcd {
 namespace {
 
-// A longer response fails the request.
-constexpr std::size_t kResponseBytesMax = 64 << 10;
+// A longer response, or line of a stream, fails the request.
+constexpr std::size_t kResponseBytesMax = 8 << 20;
 // etcd checks passwords with bcrypt, which is slow by design.
 constexpr int kAuthTimeoutFactor = 3;
 
+struct Download {
+  Gateway::LineHandler on_line;  // may be empty
+  std::string body{};
+};
+
 std::size_t append_response(char* data, std::size_t, std::size_t size, void* context) {
-  std::string& body = *static_cast<std::string*>(context);
-  if (body.size() + size > kResponseBytesMax) return 0;
+  auto& [on_line, body] = *static_cast<Download*>(context);
+  std::size_t end = body.size();
   body.append(data, size);
-  return size;
+  for (; on_line && (end = body.find('\n', end)) != std::string::npos; end = 0) {
+    if (!on_line(std::string_view(body).substr(0, end))) return 0;
+    body.erase(0, end + 1);
+  }
+  return body.size() > kResponseBytesMax ? 0 : size;
+}
+
+int check_canceled(void* flag, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return flag && *static_cast<const std::atomic<bool>*>(flag);
 }
 
 // Bad Gateway, Service Unavailable and Gateway Timeout, and the gateway's code for a canceled call.
@@ -30,6 +43,11 @@ class CurlGateway final : public Gateway {
 
   bool configure();
   Result<std::string, Error> call(const Request& request) override;
+  Result<void, Error> stream(const Request& request, Nanoseconds duration,
+                             const LineHandler& handler) override {
+    const auto response = post(request, duration, handler);
+    return response ? Result<void, Error>() : Fail(response.error());
+  }
 
  private:
   bool set(CURLoption option, auto value) {
@@ -40,7 +58,8 @@ class CurlGateway final : public Gateway {
   }
   Result<std::string, Error> post_authenticated(const Request& request);
   Result<void, Error> log_in();
-  Result<std::string, Error> post(const Request& request, Nanoseconds timeout);
+  Result<std::string, Error> post(const Request& request, Nanoseconds timeout,
+                                  const LineHandler& on_line = {});
   Error failure(Errc code, const std::string& reason) const {
     return {code, "etcd at " + options_.urls[endpoint_] + ": " + reason,
             "check the etcd cluster and the hub.etcd settings"};
@@ -64,6 +83,8 @@ bool CurlGateway::configure() {
          set(CURLOPT_PROXY, "") && set(CURLOPT_CA_CACHE_TIMEOUT, 0L) &&
          set(CURLOPT_ERRORBUFFER, curl_error_.data()) &&
          set(CURLOPT_WRITEFUNCTION, append_response) &&
+         set(CURLOPT_XFERINFOFUNCTION, check_canceled) &&
+         set(CURLOPT_XFERINFODATA, options_.is_canceled) && set(CURLOPT_NOPROGRESS, 0L) &&
          set_file(CURLOPT_CAINFO, options_.ca_file) &&
          set_file(CURLOPT_SSLCERT, options_.cert_file) &&
          set_file(CURLOPT_SSLKEY, options_.key_file);
@@ -76,12 +97,14 @@ Result<std::string, Error> CurlGateway::call(const Request& request) {
 }
 
 // Tokens expire, and do not survive a restart or a change of roles. The status that reports this
-// depends on etcd's version, so any rejection renews the token. All requests are safe to repeat.
+// depends on etcd's version, so any rejection renews the token.
 Result<std::string, Error> CurlGateway::post_authenticated(const Request& request) {
   if (options_.user.empty()) return post(request, options_.timeout);
   if (!needs_login_) {
     auto response = post(request, options_.timeout);
     if (response || response.error().code != Errc::kDenied) return response;
+    needs_login_ = true;
+    if (!request.is_repeatable) return response;
   }
   const auto done = log_in();
   needs_login_ = !done;
@@ -107,26 +130,30 @@ Result<void, Error> CurlGateway::log_in() {
   return {};
 }
 
-Result<std::string, Error> CurlGateway::post(const Request& request, Nanoseconds timeout) {
+Result<std::string, Error> CurlGateway::post(const Request& request, Nanoseconds timeout,
+                                             const LineHandler& on_line) {
   // This header makes a member without a leader fail at once instead of waiting for one.
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(
       curl_slist_append(nullptr, "Grpc-Metadata-hasleader: true"), curl_slist_free_all);
   curl_slist_append(headers.get(), "Content-Type: application/json");
   if (!auth_token_.empty())
     curl_slist_append(headers.get(), ("Authorization: " + auth_token_).c_str());
-  std::string body;
+  Download download{on_line};
+  std::string& body = download.body;
   set(CURLOPT_URL, (options_.urls[endpoint_] + request.path).c_str());
   set(CURLOPT_HTTPHEADER, headers.get());
   set(CURLOPT_POSTFIELDS, request.body.c_str());
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(timeout / 1ms));
-  set(CURLOPT_WRITEDATA, &body);
+  set(CURLOPT_WRITEDATA, &download);
   if (const CURLcode code = curl_easy_perform(curl_.get()); code != CURLE_OK) {
+    if (body.size() > kResponseBytesMax)
+      return Fail(failure(Errc::kTooLarge, "response too large"));
     const char* reason = curl_error_[0] != '\0' ? curl_error_.data() : curl_easy_strerror(code);
     return Fail(failure(Errc::kNoQuorum, reason));
   }
   long status = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
-  if (status == 200) return body;
+  if (status == 200) return std::move(body);
   return Fail(failure(is_unavailable(status) ? Errc::kNoQuorum : Errc::kDenied,
                       parse_error_text(body) + " (HTTP " + std::to_string(status) + ")"));
 }

@@ -3,6 +3,8 @@
 #pragma once
 #include <ginnel/error.h>
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -21,7 +23,8 @@ class Gateway {
     std::string key_file;
     std::string user;
     std::string password_file;
-    Nanoseconds timeout{0};  ///< Of one request.
+    Nanoseconds timeout{0};                          ///< Of one request.
+    const std::atomic<bool>* is_canceled = nullptr;  ///< Ends a request within about a second.
   };
 
   /// Does not connect. Errors: kConfigValue (built without etcd support), kInternal.
@@ -32,6 +35,11 @@ class Gateway {
   /// Errors: kNoQuorum (no response, or etcd is unavailable), kDenied (etcd rejected the request),
   /// those of io::read_file for the password.
   virtual Result<std::string, Error> call(const Request& request) = 0;
+  /// Passes each line of a streamed response to `handler`, until that returns false or `duration`
+  /// has passed. Relies on the login of an earlier call(). Errors: kTooLarge, and those of call().
+  using LineHandler = std::function<bool(std::string_view)>;
+  virtual Result<void, Error> stream(const Request& request, Nanoseconds duration,
+                                     const LineHandler& handler) = 0;
 };
 
 }  // namespace ginnel::etcd

@@ -5,6 +5,7 @@
 #include "io/file.h"
 #include "node/common/persistent_state.h"
 #include "node/identity/bootstrap.h"
+#include "proto/kv/store.h"
 #include "runtime/config/edit.h"
 #include "runtime/config/load.h"
 #include "runtime/config/ports.h"
@@ -12,6 +13,7 @@
 #include "runtime/config_file.h"
 #include "runtime/host_name.h"
 #include "runtime/keys.h"
+#include "runtime/kv/sqlite_storage.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::runtime {
@@ -35,7 +37,13 @@ Result<void, Error> save_new_network(const store::StateStore& store,
                                      records::root_key(*founder.root_key), "", comment);
   if (saved)
     saved = SigningKeyFile::write(store.directory() / store::kAdminKeyFile, *founder.admin_key);
-  return saved ? store.put("election", node::bootstrap_election(founder)) : saved;
+  if (!saved) return saved;
+  const kv::StoreAddress first;
+  kv::SqliteStorage storage(store.directory(), first);
+  if (const kv::Response created = kv::Store(storage, first.generation).execute(kv::Load());
+      !created.ok())
+    return Fail(Error{Errc::kFile, created.detail, "check the state directory"});
+  return store.put("election", node::bootstrap_election(founder));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/disk_tag.h"
 #include "runtime/status/election_status.h"
+#include "runtime/status/kv_status.h"
 
 namespace ginnel {
 
@@ -89,6 +90,7 @@ json status_response(const node::Node& node, const DaemonInfo& info) {
         {"rate", server.rate() == relay::kUnlimited ? json() : json(server.rate() * 8)}};
   }
   add_election_status(node, out);
+  add_kv_status(node, out);
   return out;
 }
 

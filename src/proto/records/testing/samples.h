@@ -46,6 +46,7 @@ struct Samples {
     add(admin, Dns{{{"printer", {host}}}, {{"wiki", "alice"}}, {{"corp.example", {{host, 53}}}}});
     add(admin, Vote{node_id, true});
     add(admin, Recovery{hub_id, 0x77, 64, 2});
+    add(admin, StoreLocation{{1, {}, hub_id}, StoreAddress{2, {1, 2, 3, 4}}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},

@@ -1,0 +1,224 @@
+// kv get, put, del, ls, watch and request-id.
+#include "cli/admin_call.h"
+#include "cli/attachment.h"
+#include "cli/commands/kv_move.h"
+#include "cli/input.h"
+#include "cli/table.h"
+
+namespace ginnel::cli {
+namespace {
+
+// Runs the node until `is_done`. Errors: those of Attachment::wait().
+Result<void, Error> poll_until(const Context& context, Attachment& attachment,
+                               const std::function<bool()>& is_done) {
+  for (Node& node = attachment.node();;) {
+    if (auto polled = node.poll(); !polled || is_done()) return polled;
+    const auto ready = attachment.wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}}, 1s);
+    if (!ready) return Fail(ready.error());
+    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  }
+}
+
+// Uses the callback form of a call, so that Ctrl-C can interrupt it.
+template <class T>
+Result<T, Error> call_store(const Context& context, const Arguments& arguments,
+                            const std::function<void(Kv, Nanoseconds, KvCallback<T>)>& start) {
+  const auto timeout = timeout_flag(arguments);
+  if (!timeout) return Fail(timeout.error());
+  std::optional<Result<T, Error>> out;
+  auto attachment = Attachment::open(context, arguments, Loop::kExternal);
+  if (!attachment) return Fail(attachment.error());
+  start(attachment->node().kv(), timeout->value_or(kKvTimeout),
+        [&](Result<T, Error> result) { out.emplace(std::move(result)); });
+  const auto waited = poll_until(context, *attachment, [&] { return out.has_value(); });
+  (void)attachment->node().close(0ns);  // ends an interrupted write with kOutcomeUnknown
+  if (waited || (out && (*out || out->error().code == Errc::kOutcomeUnknown)))
+    return *std::move(out);
+  return Fail(waited.error());
+}
+
+std::string prefix_argument(const Arguments& arguments) {
+  return arguments.positional.empty() ? "" : arguments.positional[0];
+}
+
+Json entry_document(const KvEntry& entry, Json out = {{"v", 1}}) {
+  out["key"] = entry.key;
+  out["revision"] = entry.revision;
+  if (!entry.deleted) put_data(out, entry.data);
+  return out;
+}
+
+Outcome get_key(Context& context, const Arguments& arguments) {
+  const std::string& key = arguments.positional[0];
+  const auto entry = call_store<std::optional<KvEntry>>(
+      context, arguments,
+      [&](Kv kv, Nanoseconds timeout, auto done) { kv.get(key, timeout, done); });
+  if (!entry) return Fail(entry.error());
+  if (!*entry) return Fail(Error{Errc::kUnknownKey, "no such key: " + key, "ginnel kv ls"});
+  context.out << sanitize_text(
+      context, arguments.json ? dump(entry_document(**entry)) + "\n" : (*entry)->text());
+  return 0;
+}
+
+Outcome write_key(Context& context, const Arguments& arguments,
+                  const std::optional<std::string>& value) {
+  const auto expected = integer_flag(arguments, "--expected-revision", {0, INT64_MAX});
+  if (!expected) return Fail(expected.error());
+  const auto fence = integer_flag(arguments, "--fence", {1, INT64_MAX});
+  if (!fence) return Fail(fence.error());
+  const std::string id = arguments.get("--request-id");
+  if (arguments.has("--request-id") && id.empty())
+    return Fail(usage(arguments.command, "--request-id is empty"));
+  const std::string& key = arguments.positional[0];
+  const auto revision =
+      call_store<std::uint64_t>(context, arguments, [&](Kv kv, Nanoseconds timeout, auto done) {
+        const KvWriteOptions options{*expected, static_cast<std::uint64_t>(fence->value_or(0)), id,
+                                     timeout};
+        value ? kv.put(key, bytes_of(*value), options, done) : kv.erase(key, options, done);
+      });
+  if (!revision) return Fail(revision.error());
+  return print_response(context, arguments, Json{{"v", 1}, {"key", key}, {"revision", *revision}},
+                        [&](const Json&) { return std::to_string(*revision) + "\n"; });
+}
+
+Outcome put_key(Context& context, const Arguments& arguments) {
+  if (arguments.positional[1] != "-") return write_key(context, arguments, arguments.positional[1]);
+  const auto value = read_input(context, "-");
+  return value ? write_key(context, arguments, *value) : Fail(value.error());
+}
+
+Outcome delete_key(Context& context, const Arguments& arguments) {
+  return write_key(context, arguments, std::nullopt);
+}
+
+Outcome list_prefix(Context& context, const Arguments& arguments) {
+  const auto limit = integer_flag(arguments, "--limit", {1, 1'000'000'000});
+  if (!limit) return Fail(limit.error());
+  const auto list =
+      call_store<KvEntries>(context, arguments, [&](Kv kv, Nanoseconds timeout, auto done) {
+        kv.list(prefix_argument(arguments),
+                {arguments.get("--after"), static_cast<std::size_t>(limit->value_or(0)), timeout},
+                done);
+      });
+  if (!list) return Fail(list.error());
+  Json document{{"v", 1}, {"revision", list->revision}, {"keys", Json::array()}};
+  Table table({"KEY", "BYTES", "REVISION"});
+  for (const KvEntry& entry : list->entries) {
+    if (arguments.json) document["keys"].push_back(entry_document(entry, Json::object()));
+    table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
+  }
+  context.out << sanitize_text(context, arguments.json ? dump(document) + "\n" : table.text());
+  return 0;
+}
+
+Outcome watch_prefix(Context& context, const Arguments& arguments) {
+  const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
+  if (!count) return Fail(count.error());
+  auto attachment = Attachment::open(context, arguments, Loop::kExternal);
+  if (!attachment) return Fail(attachment.error());
+  std::int64_t remaining = count->value_or(-1);
+  std::optional<Outcome> outcome;
+  const auto print = [&](const KvEntry& entry) {
+    const Json change = entry_document(entry, {{"v", 1}, {"event", entry.deleted ? "del" : "put"}});
+    if (!outcome &&
+        (!print_line(context, arguments, dump(change), change_text) || --remaining == 0))
+      outcome = 0;
+  };
+  const auto report = [&, was_interrupted = false](const Result<void, Error>& status) mutable {
+    if (!status && status.error().code != Errc::kUnavailable) {
+      outcome = Fail(status.error());
+    } else if (std::exchange(was_interrupted, !status) || !status) {
+      print_note(context, arguments,
+                 status ? "resumed" : "waiting, because " + status.error().text);
+    }
+  };
+  const Subscription subscription =
+      attachment->node().kv().watch(prefix_argument(arguments), print, report);
+  if (!subscription.status()) return Fail(subscription.status().error());
+  const auto waited = poll_until(context, *attachment, [&] { return outcome.has_value(); });
+  return waited ? *outcome : Fail(waited.error());
+}
+
+Outcome print_request_id(Context& context, const Arguments& arguments) {
+  const auto id = call_store<std::string>(
+      context, arguments,
+      [](Kv kv, Nanoseconds timeout, auto done) { kv.new_request_id(timeout, done); });
+  if (!id) return Fail(id.error());
+  return print_response(context, arguments, Json{{"v", 1}, {"request_id", *id}},
+                        [&](const Json&) { return *id + "\n"; });
+}
+
+}  // namespace
+
+std::vector<Command> kv_commands() {
+  const Flag timeout{"--timeout", "DURATION", "how long to keep trying", "10s"};
+  const FlagGroup write{
+      "Write",
+      {{"--expected-revision", "N", "write only if the key has revision N (0 if absent)"},
+       {"--fence", "TOKEN", "fail if a newer fencing token has written the key"},
+       {"--request-id", "ID", "apply at most once; see `kv request-id`"},
+       timeout}};
+  return {
+      {"kv get",
+       "KEY",
+       "Print the value of a key",
+       {"ginnel kv get db/leader", "ginnel kv get db/leader --json"},
+       {{"Read", {timeout}}},
+       {1, 3, 4, 5, 6, 130},
+       1,
+       1,
+       get_key},
+      {"kv put",
+       "KEY DATA|-",
+       "Set a key and print its revision",
+       {"ginnel kv put config - < app.toml", "ginnel kv put db/leader web-1 --expected-revision 0"},
+       {write},
+       {1, 3, 4, 6, 10},
+       2,
+       2,
+       put_key},
+      {"kv del",
+       "KEY",
+       "Delete a key and print the revision",
+       {"ginnel kv del db/leader"},
+       {write},
+       {1, 3, 4, 5, 6, 10},
+       1,
+       1,
+       delete_key},
+      {"kv ls",
+       "[PREFIX]",
+       "List keys",
+       {"ginnel kv ls", "ginnel kv ls jobs/ --limit 10 --json"},
+       {{"Read",
+         {{"--limit", "N", "list at most N keys"},
+          {"--after", "KEY", "start after KEY"},
+          timeout}}},
+       {1, 3, 4, 6, 130},
+       0,
+       1,
+       list_prefix},
+      {"kv watch",
+       "[PREFIX]",
+       "Print keys, then their changes",
+       {"ginnel kv watch db/", "ginnel kv watch --json"},
+       {{"Watch", {{"--number", "N", "exit after N lines", "", "", false, 'n'}}}},
+       {1, 3, 4, 130},
+       0,
+       1,
+       watch_prefix},
+      {"kv request-id",
+       "",
+       "Print an id that makes a write safe to repeat",
+       {"ginnel kv request-id"},
+       {{"Read", {timeout}}},
+       {1, 3, 4, 6, 130},
+       0,
+       0,
+       print_request_id},
+      kv_move_command(),
+      kv_restore_command(),
+  };
+}
+
+}  // namespace ginnel::cli

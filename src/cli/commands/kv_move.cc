@@ -1,0 +1,243 @@
+#include "cli/commands/kv_move.h"
+
+#include "cli/admin_call.h"
+#include "io/file.h"
+#include "runtime/keys.h"
+
+namespace ginnel::cli {
+namespace {
+
+// Replaces the store with a new generation. If it is interrupted, the old one keeps its data.
+class StoreTransfer {
+ public:
+  StoreTransfer(Context& context, const Arguments& arguments, Json body = Json::object())
+      : context_(context), arguments_(arguments), body_(std::move(body)) {}
+
+  // Checks that the destination responds. Changes nothing.
+  Result<void, Error> plan(const std::string& to);
+  Result<kv::Response, Error> inspect_source() { return call(source_, kv::Inspect()); }
+  // Whether its only hub does not have the source. With etcd, that hub may be misconfigured.
+  bool is_lost(const kv::Response& state) const {
+    return state.status == kv::Status::kMissing && source_.store.hub;
+  }
+  Result<void, Error> move();
+  Result<void, Error> restore(kv::Entries rows, bool stops_source);
+  Outcome report();
+
+ private:
+  struct Side {
+    kv::StoreAddress store;
+    std::string name;
+    std::string hub{};  // the first that has responded; another might use a different etcd cluster
+  };
+
+  Result<kv::Response, Error> call(Side& side, kv::Operation operation);
+  Result<kv::Response, Error> require(Side& side, kv::Operation operation);
+  Result<void, Error> stop(bool stops_source);
+  Result<void, Error> load(kv::Entries rows);
+  Result<void, Error> start();
+
+  Context& context_;
+  const Arguments& arguments_;
+  Json body_;  // the plan, and the passphrase
+  Side source_;
+  Side target_;
+  std::uint64_t pages_ = 0;
+  std::size_t keys_ = 0;
+};
+
+Error interrupted_transfer_error(Error cause) {
+  cause.hint =
+      "the store is stopped, and has lost no data; run this command again, or resume the "
+      "store where it was with `ginnel kv move`";
+  return cause;
+}
+
+Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operation) {
+  Json body{{"hub", side.hub}};
+  put_data(body, kv::encode(kv::Request{{}, side.store, std::move(operation)}));
+  const auto text = call_daemon(context_, arguments_, {"POST", "/v1/kv/transfer", dump(body)});
+  if (!text)
+    return Fail(Error{text.error().code, side.name + ": " + text.error().text, text.error().hint});
+  const Json document = parse_document(*text);
+  side.hub = string_at(document, "hub");
+  return kv::parse_response(bytes_of(data_text(document)))
+      .value_or(kv::failure(kv::Status::kUnavailable, "malformed response"));
+}
+
+Result<kv::Response, Error> StoreTransfer::require(Side& side, kv::Operation operation) {
+  auto response = call(side, std::move(operation));
+  if (response && !response->ok()) return Fail(kv::to_error(*response));
+  return response;
+}
+
+Result<void, Error> StoreTransfer::plan(const std::string& to) {
+  body_["to"] = to;
+  const auto document = call_as_admin(context_, arguments_, "/v1/kv/plan", body_);
+  if (!document) return Fail(document.error());
+  body_["plan"] = string_at(*document, "plan");
+  const auto plan = kv::parse_plan(string_at(body_, "plan"));
+  if (!plan) return Fail(Error{Errc::kVersion, "malformed plan from the daemon", "ginnel version"});
+  source_ = {plan->current, string_at(*document, "from")};
+  target_ = {*plan->successor, string_at(*document, "to")};
+  if (const auto state = call(target_, kv::Inspect()); !state) return Fail(state.error());
+  return {};
+}
+
+Result<void, Error> StoreTransfer::stop(bool stops_source) {
+  if (const auto done = call_as_admin(context_, arguments_, "/v1/kv/stop", body_); !done)
+    return Fail(done.error());
+  if (!stops_source) return {};
+  if (const auto done = require(source_, kv::Stop()); !done)
+    return Fail(interrupted_transfer_error(done.error()));
+  return {};
+}
+
+Result<void, Error> StoreTransfer::load(kv::Entries rows) {
+  for (auto row = rows.begin(); row != rows.end();) {
+    kv::Storage::View view;
+    for (; row != rows.end() && view.append(*row, kv::kLoadEntriesMax); ++row)
+      keys_ += row->key.starts_with(kv::kDataBegin);
+    if (const auto done = require(target_, kv::Load{pages_++, std::move(view.page)}); !done)
+      return Fail(interrupted_transfer_error(done.error()));
+  }
+  return {};
+}
+
+Result<void, Error> StoreTransfer::start() {
+  if (const auto done = require(target_, kv::Load{pages_}); !done)
+    return Fail(interrupted_transfer_error(done.error()));
+  if (const auto done = call_as_admin(context_, arguments_, "/v1/kv/start", body_); !done)
+    return Fail(done.error());
+  return {};
+}
+
+Result<void, Error> StoreTransfer::move() {
+  if (const auto state = require(source_, kv::Inspect()); !state) return Fail(state.error());
+  if (auto done = stop(true); !done) return done;
+  for (kv::Dump next;;) {
+    auto page = require(source_, next);
+    if (!page) return Fail(interrupted_transfer_error(page.error()));
+    if (page->entries.empty()) return start();
+    next.after = page->entries.back().key;
+    if (auto done = load(std::move(page->entries)); !done) return done;
+  }
+}
+
+Result<void, Error> StoreTransfer::restore(kv::Entries rows, bool stops_source) {
+  if (auto done = stop(stops_source); !done) return done;
+  if (auto done = load(std::move(rows)); !done) return done;
+  return start();
+}
+
+Outcome StoreTransfer::report() {
+  const std::string previous = kv::storage_name(source_.store);
+  const Json document{{"v", 1},
+                      {"location", target_.name},
+                      {"generation", target_.store.generation},
+                      {"keys", keys_},
+                      {"previous", previous}};
+  return print_response(context_, arguments_, document, [&](const Json&) {
+    return "generation " + std::to_string(target_.store.generation) + " is on " + target_.name +
+           ", keys: " + std::to_string(keys_) + "\n" + previous + " on " + source_.name +
+           " is no longer used\n";
+  });
+}
+
+Outcome run_kv_move(Context& context, const Arguments& arguments) {
+  StoreTransfer transfer(context, arguments);
+  auto done = transfer.plan(arguments.positional.empty() ? "" : arguments.positional[0]);
+  if (done) done = transfer.move();
+  return done ? transfer.report() : Fail(done.error());
+}
+
+Result<kv::Entries, Error> read_backup_rows(const std::string& path) {
+  auto bytes = io::read_file(path, {.bytes_max = runtime::kExportBytesMax, .secret = true});
+  if (!bytes) return Fail(bytes.error());
+  auto rows = runtime::read_exported_store(as_string_view(*bytes));
+  crypto::wipe(*bytes);
+  return rows;
+}
+
+Outcome run_kv_restore(Context& context, const Arguments& arguments) {
+  if (arguments.has("--empty") != arguments.positional.empty())
+    return Fail(usage("kv restore", "give either a backup file or --empty"));
+  auto rows = arguments.has("--empty") ? kv::Entries() : read_backup_rows(arguments.positional[0]);
+  if (!rows) return Fail(rows.error());
+  StoreTransfer transfer(context, arguments);
+  if (auto done = transfer.plan(arguments.get("--to")); !done) return Fail(done.error());
+  const auto state = transfer.inspect_source();
+  if (!state && state.error().code != Errc::kUnavailable) return Fail(state.error());
+  const bool exists = state && state->ok();
+  if (exists && state->has_more && !arguments.has("--yes"))
+    return Fail(Error{Errc::kExists, "the current store holds keys, which a restore would discard",
+                      "add --yes, or keep them with `ginnel kv move`"});
+  if (!exists && !(state && transfer.is_lost(*state)) && !arguments.has("--force"))
+    return Fail(Error{
+        Errc::kUnavailable,
+        "cannot stop the current store: " + (state ? kv::to_error(*state) : state.error()).text,
+        "make sure that it is not running, and add --force"});
+  const auto done = transfer.restore(*std::move(rows), exists);
+  return done ? transfer.report() : Fail(done.error());
+}
+
+}  // namespace
+
+Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
+                                     const Json& body) {
+  const auto text = call_daemon(context, arguments, {"GET", "/v1/status"});
+  if (!text) return Fail(text.error());
+  const Json status = parse_document(*text);
+  for (const Json& hub : child(status, "hubs")) {
+    const std::string name = string_at(hub, "name");
+    if (string_at(hub, "state") != "online" || name == string_at(child(status, "kv"), "hub"))
+      continue;
+    StoreTransfer transfer(context, arguments, body);
+    if (auto done = transfer.plan(string_at(hub, "id")); !done) return Fail(done.error());
+    if (const auto state = transfer.inspect_source(); !state || !state->ok() || state->has_more)
+      break;
+    if (auto done = transfer.move(); !done) return Fail(done.error());
+    print_note(context, arguments, "moved the empty key-value store to " + name);
+    return true;
+  }
+  return false;
+}
+
+Command kv_move_command() {
+  return {"kv move",
+          "[HUB|etcd]",
+          "Move the key-value store to a hub or to etcd",
+          {"ginnel kv move hub-b", "ginnel kv move etcd"},
+          {},
+          {1, 3, 4, 5, 6, 130},
+          0,
+          1,
+          run_kv_move,
+          {},
+          {},
+          "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
+          "which every key has a new revision. Without a destination, the store stays where it is, "
+          "which resumes it after an interrupted move."};
+}
+
+Command kv_restore_command() {
+  return {
+      "kv restore",
+      "[FILE]",
+      "Replace the key-value store with a backup",
+      {"ginnel kv restore /backup/hub-a", "ginnel kv restore /backup/hub-a --to hub-b --force"},
+      {{"Restore",
+        {{"--to", "HUB|etcd", "the new location", "the current one"},
+         {"--empty", "", "start without data"},
+         {"--yes", "", "discard the keys of the current store"},
+         {"--force", "", "confirm that the unreachable current store is not running"}}}},
+      {1, 3, 4, 5, 6, 130},
+      0,
+      1,
+      run_kv_restore,
+      {},
+      {},
+      "Needs an admin key. FILE comes from `ginnel hub backup` on a hub that served the store."};
+}
+
+}  // namespace ginnel::cli

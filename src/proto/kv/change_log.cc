@@ -1,0 +1,62 @@
+#include "proto/kv/change_log.h"
+
+namespace ginnel::kv {
+
+bool ChangeLog::append(Feed feed) {
+  if (!feed.changes.ok()) {
+    problem_ = failure(feed.changes.status, feed.changes.detail);
+    return true;
+  }
+  if (is_current() && feed.changes.revision == head_) return false;
+  problem_.reset();
+  if (feed.after != head_) {
+    entries_.clear();
+    bytes_ = 0;
+    tail_ = feed.after;
+  }
+  // Trimming comes first, so that a large feed still reaches the watchers that are waiting.
+  for (; bytes_ > bytes_max_; entries_.pop_front()) {
+    tail_ = entries_.front().revision;
+    bytes_ -= entries_.front().cost();
+  }
+  for (Entry& entry : feed.changes.entries)
+    bytes_ += entries_.emplace_back(std::move(entry)).cost();
+  head_ = feed.changes.revision;
+  return true;
+}
+
+std::deque<Entry>::const_iterator ChangeLog::first_after(Revision revision) const {
+  return std::ranges::upper_bound(entries_, revision, {}, &Entry::revision);
+}
+
+bool ChangeLog::has_gap(const Changes& query) const {
+  return query.after < tail_ || generation_of(query.after) != generation_of(head_);
+}
+
+bool ChangeLog::advance(Changes& query) const {
+  if (!is_current()) return problem_.has_value();
+  if (has_gap(query)) return true;
+  const Revision end = end_of(query);
+  for (auto it = first_after(query.after); it != entries_.end() && it->revision <= end; ++it) {
+    if (it->key.starts_with(query.prefix)) return true;
+    query.after = it->revision;
+  }
+  query.after = std::max(query.after, end);
+  return query.until == end;
+}
+
+Response ChangeLog::answer(const Changes& query) const {
+  if (!is_current())
+    return problem_.value_or(failure(Status::kUnavailable, "its backend has not responded"));
+  // A log that stays behind its client belongs to a store that was rolled back.
+  if (has_gap(query) || query.after > head_) return failure(Status::kGap);
+  const Revision end = end_of(query);
+  Storage::View view;
+  for (auto it = first_after(query.after); it != entries_.end() && it->revision <= end; ++it) {
+    if (it->key.starts_with(query.prefix) && !view.append(*it, SIZE_MAX)) break;
+  }
+  const Revision reached = view.has_more ? view.page.back().revision : end;
+  return {Status::kOk, reached, std::move(view.page), view.has_more};
+}
+
+}  // namespace ginnel::kv

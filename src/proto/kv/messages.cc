@@ -1,0 +1,130 @@
+#include "proto/kv/messages.h"
+
+#include <charconv>
+
+#include "base/printable.h"
+#include "proto/records/codec.h"
+
+namespace ginnel::kv {
+namespace {
+
+constexpr std::size_t kDetailBytesMax = 512;
+
+Result<void, Error> check_length(std::string_view key) {
+  if (key.size() <= kKeyBytesMax) return {};
+  return Fail(Error{Errc::kTooLarge, "the key exceeds 512 bytes", "use a shorter key"});
+}
+
+Result<void, Error> check_key(const std::string& key) {
+  if (!key.empty() && printable(key) == key) return check_length(key);
+  return Fail(Error{Errc::kUsage, "a key must be nonempty UTF-8 without control characters",
+                    "encode a binary key, for example in hexadecimal"});
+}
+
+struct Validator {
+  using Outcome = Result<void, Error>;
+  Outcome operator()(const Get& get) const { return check_key(get.key); }
+  Outcome operator()(const Changes& changes) const { return check_length(changes.prefix); }
+  Outcome operator()(const Scan& scan) const {
+    return check_length(std::ranges::max(scan.prefix, scan.after, {}, std::ranges::size));
+  }
+  Outcome operator()(const Write& write) const {
+    if (!write.value || write.value->size() <= kValueBytesMax) return check_key(write.key);
+    return Fail(Error{Errc::kTooLarge, "the value exceeds 128 KiB",
+                      "split it over several keys, or store a reference to it"});
+  }
+  Outcome operator()(const auto&) const { return {}; }
+};
+
+bool is_valid(const Operation& operation) { return validate(operation).has_value(); }
+bool is_valid(const Response& response) { return response.status <= Status::kUnknown; }
+bool is_valid(const Request& request) { return is_valid(request.operation); }
+bool is_valid(const Reply& reply) { return is_valid(reply.response); }
+
+template <class T>
+std::optional<T> parse_valid(ConstBytes bytes) {
+  auto out = records::decode<T>(bytes);
+  if (out && !is_valid(*out)) out.reset();
+  return out;
+}
+
+}  // namespace
+
+std::string RequestId::text() const {
+  return std::to_string(since) + "-" + to_hex(bytes_of(nonce));
+}
+
+std::optional<RequestId> RequestId::parse(std::string_view text) {
+  RequestId out;
+  std::from_chars(text.data(), text.data() + text.size(), out.since);
+  const auto bytes = from_hex(text.substr(text.find('-') + 1));
+  if (bytes) out.nonce = Reader(*bytes).array<sizeof out.nonce>();
+  return generation_of(out.since) > 0 && out.text() == text ? std::optional(out) : std::nullopt;
+}
+
+bool is_administrative(const Operation& operation) {
+  return operation.index() >= Operation(Inspect()).index();
+}
+
+bool is_long_poll(const Operation& operation) {
+  const auto* changes = std::get_if<Changes>(&operation);
+  return changes && !changes->until;
+}
+
+Result<void, Error> validate(const Operation& operation) {
+  return std::visit(Validator(), operation);
+}
+
+Error outcome_unknown_error(const std::string& reason) {
+  return {Errc::kOutcomeUnknown, "the write may or may not have been applied: " + reason,
+          "it is safe to repeat if it has an expected revision or a request id"};
+}
+
+Error to_error(const Response& response) {
+  const std::string detail = printable(response.detail.substr(0, kDetailBytesMax));
+  switch (response.status) {
+    case Status::kConflict:
+      return {Errc::kConflict, "the key does not have the expected revision",
+              "read it again, and retry"};
+    case Status::kFenced:
+      return {Errc::kFenced, "the key was written with a newer fencing token",
+              "acquire the lock again"};
+    case Status::kNotFound: return {Errc::kUnknownKey, "no such key", "ginnel kv ls"};
+    case Status::kDenied: return {Errc::kDenied, detail, "ginnel acl show"};
+    case Status::kFull:
+      return {Errc::kLimit, "the key-value store is full: " + detail,
+              "delete keys, or free space where `ginnel status` shows the store"};
+    case Status::kMissing:
+      return {Errc::kUnavailable, "the key-value store is missing from its hub or etcd cluster",
+              "after a restore or data loss, run `ginnel kv restore BACKUP`; with etcd, first "
+              "check hub.etcd"};
+    case Status::kStopped:
+      return {Errc::kUnavailable, "the key-value store was stopped for a move or restore",
+              "if that was interrupted, run `ginnel kv move` or `ginnel kv restore` again"};
+    default:
+      return {Errc::kUnavailable, "the key-value store is unavailable: " + detail, "ginnel status"};
+  }
+}
+
+ByteVector encode(const Operation& operation) { return records::encode(operation); }
+ByteVector encode(const Response& response) { return records::encode(response); }
+ByteVector encode(const Request& request) { return records::encode(request); }
+ByteVector encode(const Reply& reply) { return records::encode(reply); }
+
+std::optional<Operation> parse_operation(ConstBytes bytes) { return parse_valid<Operation>(bytes); }
+std::optional<Response> parse_response(ConstBytes bytes) { return parse_valid<Response>(bytes); }
+std::optional<Request> parse_request(ConstBytes bytes) { return parse_valid<Request>(bytes); }
+std::optional<Reply> parse_reply(ConstBytes bytes) { return parse_valid<Reply>(bytes); }
+
+std::string plan_text(const records::StoreLocation& plan) { return to_hex(records::encode(plan)); }
+
+std::optional<records::StoreLocation> parse_plan(std::string_view text) {
+  const auto plan = records::decode<records::StoreLocation>(from_hex(text).value_or(ByteVector()));
+  return plan && plan->successor ? plan : std::nullopt;
+}
+
+std::string storage_name(const StoreAddress& store) {
+  return "kv-" + std::to_string(store.generation) + "-" + to_hex(bytes_of(store.nonce));
+}
+
+}  // namespace ginnel::kv

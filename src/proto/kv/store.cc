@@ -1,0 +1,360 @@
+#include "proto/kv/store.h"
+
+#include <map>
+
+#include "crypto/hash.h"
+#include "proto/records/codec.h"
+
+namespace ginnel::kv {
+namespace {
+
+constexpr char kHeadKey[] = "a";
+constexpr char kTombstones[] = "f";
+constexpr char kFloors[] = "g";
+constexpr std::size_t kGroupBytes = 2;
+constexpr std::size_t kRowHashBytes = 16;
+constexpr int kRacesMax = 16;
+// A sweep examines three times as many tombstones as were added since the previous one.
+constexpr std::uint64_t kDeletionsPerSweep = 16;
+constexpr std::size_t kSweepRows = 48;
+
+// The value of an `f`, `g` or `k` row.
+struct Cell {
+  std::uint64_t fence = 0;
+  ByteVector value{};
+  static auto fields(auto& x) { return std::tie(x.fence, x.value); }
+};
+
+template <class T>
+std::optional<T> decode_row(const Entry& row) {
+  return row.revision == 0 || row.deleted ? T() : records::decode<T>(row.value);
+}
+
+auto corrupt() { return Fail(failure(Status::kUnavailable, "a stored row is corrupt")); }
+
+std::string row_hash(ConstBytes bytes, std::size_t size) {
+  return std::string(as_string_view(crypto::blake2s_256({bytes})).substr(0, size));
+}
+
+// Keys with the same text up to the first slash are in one group.
+std::string group_of(const std::string& key) {
+  return row_hash(bytes_of(key.substr(0, key.find('/') + 1)), kGroupBytes);
+}
+
+std::string receipts_since(std::uint64_t sequence) {
+  std::array<std::byte, 9> out;
+  Writer(out).u8('r').u64be(sequence);
+  return std::string(as_string_view(out));
+}
+
+// Covers the whole write, so that a reused id cannot make a different one appear to succeed.
+std::string receipt_key(const Write& x) {
+  return receipts_since(sequence_of(x.id.since)) +
+         row_hash(records::encode(x.id, x.key, x.value, x.expected, x.fence), kRowHashBytes);
+}
+
+// Returns the part of `range` that sorts after `key`.
+std::optional<Range> rest_of(Range range, const std::string& key) {
+  range.begin = std::max(range.begin, key + '\0');
+  return range.begin < range.end ? std::optional(range) : std::nullopt;
+}
+
+Range portable_rows() { return {kTombstones, kDataEnd}; }
+
+// The rows that a write depends on, in the order of keys().
+struct WriteRows {
+  const Entry& data;
+  const Entry& tombstone;
+  const Entry& floor;
+  const Entry& receipt;
+
+  static std::vector<std::string> keys(const Write& write) {
+    const std::string group = group_of(write.key);
+    return {kDataBegin + write.key,
+            kTombstones + group + row_hash(bytes_of(write.key), kRowHashBytes), kFloors + group,
+            receipt_key(write)};
+  }
+  const Entry& latest() const {
+    return data.revision != 0 ? data : tombstone.revision != 0 ? tombstone : floor;
+  }
+};
+
+Status judge(const Write& write, Revision current, std::uint64_t fence) {
+  if (write.fence != 0 && write.fence < fence) return Status::kFenced;
+  if (write.expected && *write.expected != current) return Status::kConflict;
+  return write.value || current != 0 ? Status::kOk : Status::kNotFound;
+}
+
+void add_effect(const Write& write, const WriteRows& rows, std::uint64_t fence,
+                Storage::Transaction& out) {
+  if (write.value) {
+    out.puts.push_back({rows.data.key, records::encode(Cell{fence, *write.value})});
+    out.needs_quota = out.puts.back().value.size() > rows.data.value.size();
+    if (rows.tombstone.revision != 0) out.erasures.push_back(Range::of(rows.tombstone.key));
+  } else {
+    out.erasures.push_back(Range::of(rows.data.key));
+    if (fence != 0) out.puts.push_back({rows.tombstone.key, records::encode(Cell{fence})});
+  }
+}
+
+}  // namespace
+
+// --- Batches
+
+Store::Batch Store::execute(std::span<const Operation> operations) {
+  journal_.clear();
+  if (storage_.is_shared()) return {execute_and_sync(operations), {}};
+  const Response before = execute_unsynced(Probe());
+  std::vector<Response> responses = execute_and_sync(operations);
+  Response after = execute_unsynced(Probe());
+  (void)storage_.sync();  // only ends the read
+  const bool is_complete =
+      before.ok() && std::ranges::count(responses, Status::kUnknown, &Response::status) == 0;
+  if (is_complete) after.entries = std::move(journal_);
+  return {std::move(responses),
+          Feed{is_complete ? before.revision : after.revision, std::move(after)}};
+}
+
+std::vector<Response> Store::execute_and_sync(std::span<const Operation> operations) {
+  const std::size_t journaled = journal_.size();
+  std::vector<Response> out;
+  for (const Operation& operation : operations) out.push_back(execute_unsynced(operation));
+  const auto synced = storage_.sync();
+  if (synced) return out;
+  journal_.resize(journaled);
+  // On a full disk, reads and deletions may still succeed on their own.
+  const bool retries = operations.size() > 1 && synced.error().status != Status::kUnknown;
+  for (std::size_t i = 0; i < out.size(); ++i)
+    out[i] = retries ? execute_and_sync(operations.subspan(i, 1)).front() : synced.error();
+  return out;
+}
+
+Response Store::execute_unsynced(const Operation& operation) {
+  for (int race = 0; race < kRacesMax; ++race) {
+    Outcome outcome = std::visit([this](const auto& x) { return attempt(x); }, operation);
+    if (outcome) return *std::move(outcome);
+    if (outcome.error().status != Status::kConflict) return outcome.error();
+  }
+  return failure(Status::kUnavailable, "too many concurrent writes to the key");
+}
+
+Status Store::follow(const std::function<void(Feed)>& sink) {
+  Response state = execute_unsynced(Probe());
+  if (state.ok()) {
+    if (followed_ == 0 || followed_ > state.revision) followed_ = state.revision;
+    const auto watched = storage_.watch(sequence_of(followed_), [&](Entries rows, auto sequence) {
+      const Revision after = std::exchange(followed_, base_ + sequence);
+      Outcome changes = present(std::move(rows), sequence);
+      sink({after, changes ? *std::move(changes) : changes.error()});
+    });
+    if (!watched) state = watched.error();
+  }
+  if (state.status == Status::kGap) {
+    followed_ = 0;
+  } else if (!state.ok()) {
+    sink({0, state});
+  }
+  return state.status;
+}
+
+// --- Rows
+
+Result<Store::Snapshot, Response> Store::read(Storage::Query query, Needs needs) {
+  query.keys.emplace_back(kHeadKey);
+  auto view = storage_.read(query);
+  if (!view) return Fail(view.error());
+  Entry head_row = std::move(view->found.back());
+  view->found.pop_back();
+  const auto head = decode_row<Head>(head_row);
+  if (!head || view->sequence >= kSequenceLimit) return corrupt();
+  if (needs >= Needs::kData && head->phase == Phase::kLoading)
+    return Fail(failure(Status::kMissing));
+  if (needs == Needs::kService && head->phase != Phase::kServing)
+    return Fail(failure(Status::kStopped));
+  return Snapshot{*std::move(view), *head, std::move(head_row)};
+}
+
+// The head is a condition of every commit, so that a paused hub cannot write after the store has
+// stopped, or after the receipt that would have prevented it has expired.
+Store::Outcome Store::commit(const Snapshot& seen, Storage::Transaction transaction) {
+  transaction.require(seen.head_row);
+  for (const Entry& row : seen.found) transaction.require(row);
+  const auto sequence = storage_.commit(transaction);
+  if (!sequence) return Fail(sequence.error());
+  return Response{.revision = base_ + *sequence};
+}
+
+Store::Outcome Store::commit_head(const Snapshot& changed, Storage::Transaction transaction) {
+  transaction.puts.push_back({kHeadKey, records::encode(changed.head)});
+  return commit(changed, std::move(transaction));
+}
+
+// Turns data rows into the entries that applications see.
+Store::Outcome Store::present(Entries rows, std::uint64_t sequence, bool has_more) const {
+  for (Entry& row : rows) {
+    auto cell = decode_row<Cell>(row);
+    if (!cell || cell->value.size() > kValueBytesMax) return corrupt();
+    row = {row.key.substr(1), std::move(cell->value), base_ + row.revision, row.deleted};
+  }
+  return Response{Status::kOk, base_ + sequence, std::move(rows), has_more};
+}
+
+// --- Reads
+
+Store::Outcome Store::attempt(const Probe&) {
+  const auto seen = read({});
+  return seen ? present({}, seen->sequence) : Fail(seen.error());
+}
+
+Store::Outcome Store::attempt(const Get& get) {
+  auto seen = read({{kDataBegin + get.key}});
+  if (!seen) return Fail(seen.error());
+  if (seen->found.front().revision == 0) seen->found.clear();
+  return present(std::move(seen->found), seen->sequence);
+}
+
+Store::Outcome Store::attempt(const Scan& scan) {
+  const std::string prefix = kDataBegin + scan.prefix;
+  // UTF-8 has no byte 0xff.
+  auto seen = read({.range = rest_of({prefix, prefix + '\xff'}, kDataBegin + scan.after),
+                    .limit = scan.limit == 0 ? SIZE_MAX : scan.limit});
+  return seen ? present(std::move(seen->page), seen->sequence, seen->has_more) : Fail(seen.error());
+}
+
+// --- Writes
+
+Store::Outcome Store::attempt(const Write& write) {
+  auto seen = read({WriteRows::keys(write)});
+  if (!seen) return Fail(seen.error());
+  const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
+  if (rows.receipt.revision != 0) return replay(rows.receipt);
+  if (auto rejection = check_id(write, *seen)) return *std::move(rejection);
+  const auto cell = decode_row<Cell>(rows.latest());
+  if (!cell) return corrupt();
+  const Status verdict =
+      judge(write, rows.data.revision == 0 ? 0 : base_ + rows.data.revision, cell->fence);
+  const bool applies = verdict == Status::kOk;
+  if (!applies && !write.has_duplicates) return Response{verdict, base_ + seen->sequence};
+
+  Storage::Transaction transaction{.puts = {{rows.receipt.key, records::encode(verdict)}}};
+  if (applies) add_effect(write, rows, std::max(write.fence, cell->fence), transaction);
+  const Outcome done = commit(*seen, std::move(transaction));
+  if (!done)
+    return done.error().status == Status::kFull ? resolve_full(done.error(), rows.receipt.key)
+                                                : done;
+  if (applies)
+    journal_.push_back(
+        {write.key, write.value.value_or(ByteVector()), done->revision, !write.value});
+  if (applies && !write.value && deletions_++ % kDeletionsPerSweep == 0) expire_tombstones();
+  expire_receipts(*std::move(seen));
+  return Response{verdict, done->revision};
+}
+
+std::optional<Response> Store::check_id(const Write& write, const Snapshot& seen) const {
+  const Revision since = write.id.since, current = base_ + seen.sequence;
+  // A first copy must leave time for its retries.
+  if (generation_of(since) != generation_of(current) || since < base_ + seen.head.horizon ||
+      (!write.has_duplicates && since + retention_ / 2 < current))
+    return Response{Status::kStaleId, current};
+  if (since <= current) return std::nullopt;
+  return failure(Status::kUnavailable,
+                 "it is older than a revision that this node has seen; if it was rolled back, "
+                 "start a new generation with `ginnel kv move`");
+}
+
+Store::Outcome Store::replay(const Entry& receipt) const {
+  const auto verdict = decode_row<Status>(receipt);
+  if (!verdict || !is_verdict(*verdict)) return corrupt();
+  return Response{*verdict, base_ + receipt.revision};
+}
+
+// etcd applies the write that exceeds its quota, and still reports an error.
+Store::Outcome Store::resolve_full(const Response& full, const std::string& receipt_key) {
+  const auto seen = read({{receipt_key}}, Needs::kData);
+  if (!seen) return failure(Status::kUnknown, full.detail);
+  return seen->found.front().revision == 0 ? full : replay(seen->found.front());
+}
+
+// --- Expiry. After a failure, a later write tries again.
+
+void Store::expire_receipts(Snapshot seen) {
+  if (seen.sequence <= seen.head.horizon + retention_ + retention_ / 100) return;
+  seen.head.horizon = seen.sequence - retention_;
+  seen.found.clear();
+  (void)commit_head(seen, {.erasures = {{receipts_since(0), receipts_since(seen.head.horizon)}}});
+}
+
+void Store::expire_tombstones() {
+  const auto swept =
+      read({.range = rest_of({kTombstones, kFloors}, sweep_after_), .limit = kSweepRows});
+  if (!swept) return;
+  sweep_after_ = swept->has_more ? swept->page.back().key : "";
+  Storage::Transaction transaction;
+  std::map<std::string, std::uint64_t> floors;
+  for (const Entry& row : swept->page) {
+    const auto cell = decode_row<Cell>(row);
+    if (!cell || row.revision + retention_ > swept->sequence) continue;
+    std::uint64_t& floor = floors[kFloors + row.key.substr(1, kGroupBytes)];
+    floor = std::max(floor, cell->fence);
+    transaction.require(row);
+    transaction.erasures.push_back(Range::of(row.key));
+  }
+  if (floors.empty()) return;
+  Storage::Query query;
+  for (const auto& [key, floor] : floors) query.keys.push_back(key);
+  const auto seen = read(std::move(query));
+  if (!seen) return;
+  for (const Entry& row : seen->found) {
+    const auto cell = decode_row<Cell>(row);
+    if (cell && cell->fence < floors[row.key])
+      transaction.puts.push_back({row.key, records::encode(Cell{floors[row.key]})});
+  }
+  (void)commit(*seen, std::move(transaction));
+}
+
+// --- Moving
+
+Store::Outcome Store::attempt(const Inspect&) {
+  const auto seen = read({.range = Range{kDataBegin, kDataEnd}, .limit = 1}, Needs::kData);
+  return seen ? present({}, seen->sequence, !seen->page.empty()) : Fail(seen.error());
+}
+
+Store::Outcome Store::attempt(const Stop&) {
+  auto seen = read({}, Needs::kData);
+  if (!seen) return Fail(seen.error());
+  if (std::exchange(seen->head.phase, Phase::kStopped) == Phase::kStopped) return Response();
+  return commit_head(*seen);
+}
+
+Store::Outcome Store::attempt(const Dump& dump) {
+  auto seen = read({.range = rest_of(portable_rows(), dump.after)}, Needs::kData);
+  if (!seen) return Fail(seen.error());
+  return Response{Status::kOk, base_ + seen->sequence, std::move(seen->page), seen->has_more};
+}
+
+Result<Entries, Response> Store::dump_all() {
+  Entries out;
+  for (bool has_more = true; has_more;) {
+    Outcome page = attempt(Dump{out.empty() ? "" : out.back().key});
+    if (!page) return Fail(page.error());
+    std::ranges::move(page->entries, std::back_inserter(out));
+    has_more = page->has_more;
+  }
+  return out;
+}
+
+Store::Outcome Store::attempt(const Load& load) {
+  auto seen = read({}, Needs::kNothing);
+  if (!seen) return Fail(seen.error());
+  Head& head = seen->head;
+  if (load.page < head.pages) return Response();
+  if (load.page > head.pages || head.phase != Phase::kLoading) return failure(Status::kMissing);
+  for (const Entry& row : load.rows) {
+    if (!portable_rows().contains(row.key) || !records::decode<Cell>(row.value)) return corrupt();
+  }
+  ++head.pages;
+  if (load.rows.empty()) head.phase = Phase::kServing;
+  return commit_head(*seen, {.puts = load.rows});
+}
+
+}  // namespace ginnel::kv

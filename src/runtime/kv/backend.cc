@@ -1,0 +1,125 @@
+#include "runtime/kv/backend.h"
+
+#include "io/clock.h"
+#include "io/signals_blocked.h"
+
+namespace ginnel::kv {
+namespace {
+
+// An exclusive storage commits a batch at once. A shared one batches concurrent calls by itself.
+constexpr std::size_t kExclusiveBatchMax = 128;
+constexpr std::size_t kSharedWorkers = 8;
+// After this time, the client is about to send the job again.
+constexpr Nanoseconds kJobQueueTimeout = 2500ms;
+constexpr Nanoseconds kFollowRetryInterval = 500ms;
+
+// Writes to one key go to one worker, so that they do not race each other.
+std::size_t affinity_of(const node::KvJob& job) {
+  const auto* write = std::get_if<Write>(&job.operation);
+  return write ? std::hash<std::string>()(write->key) : static_cast<std::size_t>(job.ticket);
+}
+
+}  // namespace
+
+Backend::Backend(io::EventLoop& loop, node::KvServer& server, Options options)
+    : loop_(loop),
+      server_(server),
+      options_(std::move(options)),
+      workers_(options_.is_shared ? kSharedWorkers : 1) {}
+
+Backend::~Backend() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  follower_changed_.notify_one();
+  for (Worker& worker : workers_) {
+    worker.changed.notify_one();
+    if (worker.thread.joinable()) worker.thread.join();
+  }
+  if (follower_.joinable()) follower_.join();
+}
+
+void Backend::submit(std::vector<node::KvJob> jobs) {
+  if (jobs.empty()) return;
+  const Instant expiry = io::now() + kJobQueueTimeout;
+  const std::lock_guard lock(mutex_);
+  for (node::KvJob& job : jobs) {
+    if (options_.is_shared && job.store == server_.served() && job.store != followed_) {
+      followed_ = job.store;
+      follower_changed_.notify_one();
+      if (!follower_.joinable()) follower_ = io::thread_without_signals([this] { run_follower(); });
+    }
+    Worker& worker = workers_[affinity_of(job) % workers_.size()];
+    worker.queue.push_back({std::move(job), expiry});
+    worker.changed.notify_one();
+    if (!worker.thread.joinable())
+      worker.thread = io::thread_without_signals([this, &worker] { run_worker(worker); });
+  }
+}
+
+Store& Backend::open(OpenStore& cached, const StoreAddress& address) {
+  if (cached.store && cached.address == address) return *cached.store;
+  cached.address = address;
+  cached.storage = options_.open(address, is_stopping_);
+  return cached.store.emplace(*cached.storage, address.generation);
+}
+
+std::optional<Backend::Jobs> Backend::take_jobs(Worker& worker) {
+  std::unique_lock lock(mutex_);
+  worker.changed.wait(lock, [&] { return is_stopping_ || !worker.queue.empty(); });
+  if (is_stopping_) return std::nullopt;
+  const Instant now = io::now();
+  const std::size_t limit = options_.is_shared ? 1 : kExclusiveBatchMax;
+  Jobs out{worker.queue.front().job.store, {}, {}};
+  for (; !worker.queue.empty() && out.tickets.size() < limit; worker.queue.pop_front()) {
+    auto& [job, expiry] = worker.queue.front();
+    if (job.store != out.store) break;
+    if (now < expiry) {
+      out.tickets.push_back(job.ticket);
+      out.operations.push_back(std::move(job.operation));
+      continue;
+    }
+    loop_.post_unbounded([this, ticket = job.ticket] {
+      server_.handle_result(ticket, failure(Status::kUnavailable, "its backend is too slow"));
+    });
+  }
+  return out;
+}
+
+void Backend::run_worker(Worker& worker) {
+  OpenStore cached;
+  while (auto jobs = take_jobs(worker)) {
+    Store::Batch batch = open(cached, jobs->store).execute(jobs->operations);
+    loop_.post_unbounded([this, store = jobs->store, tickets = std::move(jobs->tickets),
+                          batch = std::move(batch)]() mutable {
+      if (batch.feed) server_.handle_feed(store, *std::move(batch.feed));
+      for (std::size_t i = 0; i < tickets.size(); ++i)
+        server_.handle_result(tickets[i], std::move(batch.responses[i]));
+    });
+  }
+}
+
+// Pauses after an error, until the next job. The server's periodic probe is one.
+void Backend::run_follower() {
+  OpenStore cached;
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    follower_changed_.wait(lock, [&] { return is_stopping_ || followed_; });
+    if (is_stopping_) return;
+    const StoreAddress store = *followed_;
+    lock.unlock();
+    const Status status = open(cached, store).follow([&](Feed feed) {
+      // If the loop's queue is full, the change log detects the gap.
+      loop_.post([this, store, feed = std::move(feed)]() mutable {
+        server_.handle_feed(store, std::move(feed));
+      });
+    });
+    lock.lock();
+    if (status == Status::kOk) continue;
+    if (status != Status::kGap && followed_ == store) followed_.reset();
+    follower_changed_.wait_for(lock, kFollowRetryInterval, [&] { return is_stopping_.load(); });
+  }
+}
+
+}  // namespace ginnel::kv

@@ -1,0 +1,61 @@
+#include "runtime/kv/sqlite_storage.h"
+
+#include <gtest/gtest.h>
+
+#include "io/file.h"
+#include "proto/kv/store.h"
+
+namespace ginnel::kv {
+namespace {
+
+class KvSqlite : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_NE(::mkdtemp(directory_.data()), nullptr);
+    reopen();
+    EXPECT_EQ(run(Probe()).status, Status::kMissing);
+    ASSERT_TRUE(run(Load()).ok());
+  }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
+
+  void reopen() { storage_.emplace(directory_, StoreAddress(), std::size_t{1} << 20); }
+  Response run(const Operation& operation) { return Store(*storage_, 1).execute(operation); }
+  Status write(const std::string& key, std::optional<ByteVector> value) {
+    return run(Write{.key = key, .value = std::move(value), .id = {run(Probe()).revision}}).status;
+  }
+  std::string file() const { return directory_ + "/" + storage_name({}) + ".db"; }
+
+  std::string directory_ = ::testing::TempDir() + "kv-XXXXXX";
+  std::optional<SqliteStorage> storage_;
+};
+
+TEST_F(KvSqlite, AFullStoreKeepsItsDataAndRecoversAfterDeletions) {
+  const ByteVector large(kValueBytesMax);
+  std::size_t count = 0;
+  while (count < 20 && write(std::to_string(count), large) == Status::kOk) ++count;
+  reopen();
+  EXPECT_EQ(write("more", large), Status::kFull);
+  EXPECT_EQ(Store(*storage_, 1).dump_all()->size(), count);
+  EXPECT_EQ(write("0", std::nullopt), Status::kOk);
+  EXPECT_EQ(write("more", large), Status::kOk);
+}
+
+TEST_F(KvSqlite, DetectsACorruptValue) {
+  ASSERT_EQ(write("a", to_vector(bytes_of("precious"))), Status::kOk);
+  reopen();
+  ByteVector image = io::read_file(file()).value();
+  image.at(as_string_view(image).find("precious")) = std::byte{'P'};
+  ASSERT_TRUE(io::write_file(file(), image));
+  EXPECT_EQ(run(Get{"a"}).status, Status::kUnavailable);
+  EXPECT_FALSE(Store(*storage_, 1).dump_all());
+}
+
+TEST_F(KvSqlite, NeverServesADeletedOrTruncatedFile) {
+  std::filesystem::remove(file());
+  EXPECT_EQ(write("a", ByteVector()), Status::kMissing);
+  ASSERT_TRUE(io::write_file(file(), {}));
+  EXPECT_EQ(run(Get{"a"}).status, Status::kUnavailable);
+}
+
+}  // namespace
+}  // namespace ginnel::kv
