@@ -36,6 +36,7 @@ nav:
       - guides/messages.md
       - guides/library.md
       - guides/job-queue.md
+      - guides/kv.md
       - guides/durable-send.md
       - guides/gossip.md
       - guides/serf.md
@@ -62,6 +63,7 @@ nav:
       - design/messaging.md
       - design/gossip.md
       - design/election.md
+      - design/kv.md
       - design/acl.md
       - design/host-network.md
       - design/userspace.md
