@@ -206,7 +206,7 @@ def test_embedded_hub_saves_on_close(api, workdir, external):
         node.metadata.publish("blob")
 
     async def read():
-        async with await api.aio.Node.open(workdir) as node:
+        async with await api.aio.Node.open("hub", workdir) as node:
             return (await node.metadata.get("k")).text, (await anext(node.metadata.watch_published())).text
 
     assert asyncio.run(read()) == ("v", "blob")

@@ -31,7 +31,7 @@ std::optional<Version> Version::parse(std::string_view text) {
 }
 
 std::uint64_t HybridClock::tick(Instant now) {
-  if (is_ahead(now, last_ + 1)) last_ = 0;  // the wall clock moved back
+  if (is_ahead(now, last_)) last_ = 0;  // the wall clock moved back
   last_ = std::max(to_timestamp(wall(now)), last_ + 1);
   return last_;
 }
