@@ -2,6 +2,7 @@
 // tests/integration/test_examples.py.
 #include <ginnel/error.h>
 #include <ginnel/ginnel_c.h>
+#include <ginnel/kv_c.h>
 #include <gtest/gtest.h>
 
 #include <array>
@@ -109,11 +110,47 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
   ginnel_close(node);
 }
 
+TEST_F(CAbiTest, KvDefaultsAndInvalidArguments) {
+  options_.name = "solo";
+  options_.listen = "127.0.0.1:0";
+  ginnel_node* node = ginnel_create(&options_, &error_);
+  ASSERT_NE(node, nullptr) << error_.text;
+  std::uint64_t revision = 0;
+  ASSERT_EQ(ginnel_kv_put(node, "k", nullptr, 0, nullptr, &revision, &error_), GINNEL_OK);
+  EXPECT_EQ(ginnel_kv_put(node, "k", nullptr, 1, nullptr, nullptr, nullptr), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_kv_delete(nullptr, "k", nullptr, nullptr, nullptr), GINNEL_E_USAGE);
+
+  ginnel_kv_write_options write{};
+  EXPECT_EQ(ginnel_kv_delete(node, "k", &write, nullptr, nullptr), GINNEL_E_USAGE);
+  write.size = sizeof write;
+  write.expected_revision = revision;  // applies without `conditional`
+  EXPECT_EQ(ginnel_kv_put(node, "k", "v", 1, &write, nullptr, nullptr), GINNEL_OK);
+  EXPECT_EQ(ginnel_kv_delete(node, "k", &write, nullptr, nullptr), GINNEL_E_CONFLICT);
+
+  std::string keys;
+  const auto append = [](void* user, const ginnel_kv_entry* entry) {
+    *static_cast<std::string*>(user) += entry->key;
+  };
+  EXPECT_EQ(ginnel_kv_list(node, nullptr, nullptr, 0, -1, nullptr, append, &keys, nullptr),
+            GINNEL_OK);
+  EXPECT_EQ(keys, "k");
+
+  ginnel_kv_cursor* cursor = ginnel_kv_cursor_open(node, nullptr, &error_);
+  ginnel_close(node);
+  int code = GINNEL_OK;
+  const auto done = [](void* user, const ginnel_kv_result*, const ginnel_error* error) {
+    if (error) *static_cast<int*>(user) = error->code;
+  };
+  EXPECT_EQ(ginnel_kv_cursor_next(cursor, done, &code, nullptr), GINNEL_OK);
+  EXPECT_EQ(code, GINNEL_E_CLOSED);
+  ginnel_kv_cursor_free(cursor);
+}
+
 TEST(CAbi, EveryErrcMapsToUniqueCode) {
   for (int i = 0; i <= static_cast<int>(ginnel::Errc::kInternal); ++i) {
     const std::string expected(ginnel::code_name(static_cast<ginnel::Errc>(i)));
     int found = 0;
-    for (int code = 1; code <= GINNEL_E_LIMIT; ++code) {
+    for (int code = 1; code <= GINNEL_E_FENCED; ++code) {
       found += expected == ginnel_code_name(code);
     }
     EXPECT_EQ(found, 1) << expected;

@@ -1,5 +1,6 @@
 /* Checks that ginnel_c.h compiles standalone and without warnings as C99. */
 #include <ginnel/ginnel_c.h>
+#include <ginnel/kv_c.h>
 #include <ginnel/memberlist_c.h>
 
 ginnel_options ginnel_c99_options(void);
