@@ -25,6 +25,7 @@ These conventions apply throughout:
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
 from ._call import ApplicationError, Code, GinnelError
+from ._kv import Kv, KvCursor, KvEntries, KvEntry
 from ._lock import Lock
 from ._memberlist import Delegate, GossipMember, Memberlist
 from ._message import Message, Request, Subscription
@@ -35,6 +36,7 @@ from ._stream import Stream
 from ._types import Attempt, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
 # The API reference follows this order.
-__all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Metadata", "Value", "Peer",
-           "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered", "GinnelError", "Code",
-           "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember", "token_from_env", "version"]
+__all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
+           "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
+           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
+           "token_from_env", "version"]

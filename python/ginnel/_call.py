@@ -82,6 +82,9 @@ class Code(enum.IntEnum):
     DUPLICATE_IDENTITY = 51
     VERSION = 52
     LIMIT = 53
+    UNAVAILABLE = 54
+    OUTCOME_UNKNOWN = 55
+    FENCED = 56
 
 
 class GinnelError(Exception):
@@ -212,6 +215,11 @@ def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = 
             return 0
 
     return prototype(call)
+
+
+def or_error(convert: CFunction) -> CFunction:
+    """Adapts `convert` to a C callback that receives either a value or an error."""
+    return lambda value, error: convert(value) if value else GinnelError._from_c(error[0])
 
 
 def log_callback(log: LogHandler | None) -> Any:

@@ -1,4 +1,4 @@
-"""ctypes declarations that mirror ginnel_c.h and memberlist_c.h."""
+"""ctypes declarations that mirror ginnel_c.h, kv_c.h and memberlist_c.h."""
 import ctypes as c
 import ctypes.util
 import os
@@ -76,6 +76,21 @@ class Value(c.Structure):
                 ("version", c.c_char_p), ("writer", c.c_char_p), ("deleted", c.c_int)]
 
 
+class KvEntry(c.Structure):
+    _fields_ = [("size", S), ("key", c.c_char_p), ("data", P), ("data_size", S), ("revision", c.c_uint64),
+                ("deleted", c.c_int)]
+
+
+class KvWriteOptions(c.Structure):
+    _fields_ = [("size", S), ("conditional", c.c_int), ("expected_revision", c.c_uint64), ("fence", c.c_uint64),
+                ("request_id", c.c_char_p), ("timeout_ms", I64)]
+
+
+class KvResult(c.Structure):
+    _fields_ = [("size", S), ("entries", c.POINTER(c.POINTER(KvEntry))), ("entry_count", S), ("revision", c.c_uint64),
+                ("request_id", c.c_char_p)]
+
+
 class Master(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("name", c.c_char_p), ("fence", c.c_uint64),
                 ("here", c.c_int)]
@@ -119,6 +134,9 @@ OpenedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 StreamFn = c.CFUNCTYPE(None, P, P)
 ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
+KvEntryFn = c.CFUNCTYPE(None, P, c.POINTER(KvEntry))
+KvDoneFn = c.CFUNCTYPE(None, P, c.POINTER(KvResult), c.POINTER(Error))
+KvStatusFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
 TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
@@ -208,6 +226,21 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_stream_on_readable": (None, [P, ReadyFn, P]),
     "ginnel_stream_on_writable": (None, [P, ReadyFn, P]),
     "ginnel_stream_free": (None, [P]),
+    "ginnel_kv_get": (c.c_int, [P, T, I64, KvEntryFn, P, E]),
+    "ginnel_kv_list": (c.c_int, [P, T, T, S, I64, c.POINTER(c.c_uint64), KvEntryFn, P, E]),
+    "ginnel_kv_put": (c.c_int, [P, T, T, S, c.POINTER(KvWriteOptions), c.POINTER(c.c_uint64), E]),
+    "ginnel_kv_delete": (c.c_int, [P, T, c.POINTER(KvWriteOptions), c.POINTER(c.c_uint64), E]),
+    "ginnel_kv_new_request_id": (c.c_int, [P, I64, TextFn, P, E]),
+    "ginnel_kv_get_async": (c.c_int, [P, T, I64, KvDoneFn, P, E]),
+    "ginnel_kv_list_async": (c.c_int, [P, T, T, S, I64, KvDoneFn, P, E]),
+    "ginnel_kv_put_async": (c.c_int, [P, T, T, S, c.POINTER(KvWriteOptions), KvDoneFn, P, E]),
+    "ginnel_kv_delete_async": (c.c_int, [P, T, c.POINTER(KvWriteOptions), KvDoneFn, P, E]),
+    "ginnel_kv_new_request_id_async": (c.c_int, [P, I64, KvDoneFn, P, E]),
+    "ginnel_kv_watch": (P, [P, T, KvEntryFn, KvStatusFn, P, E]),
+    "ginnel_kv_cursor_open": (P, [P, T, E]),
+    "ginnel_kv_cursor_next": (c.c_int, [P, KvDoneFn, P, E]),
+    "ginnel_kv_cursor_close": (None, [P]),
+    "ginnel_kv_cursor_free": (None, [P]),
     "ginnel_node_metadata": (P, [P]),
     "ginnel_metadata_put": (c.c_int, [P, T, T, S, E]),
     "ginnel_metadata_delete": (c.c_int, [P, T, E]),

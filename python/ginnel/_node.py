@@ -14,8 +14,9 @@ from typing import Any
 from . import _native, _types
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath, T,
                     c_callback, c_string, check, check_in_slices, closed_error, collect, create_handle, decode, get_string,
-                    log_callback, milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes,
+                    log_callback, milliseconds, or_error, reject_async, retired_callbacks, run_interruptibly, to_bytes,
                     to_string_array, wait_in_slices)
+from ._kv import Kv
 from ._lock import Lock, LockWait, lost_callback
 from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
@@ -327,7 +328,7 @@ class Node:
     def start_request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
                       wait_for_responder: bool = False, done: Handler[Message | GinnelError]) -> None:
         """Like `request()`, but returns immediately and later calls `done` as a handler."""
-        self._start_call(_native.ReplyFn, done, _or_error(lambda reply: Message(*message_fields(reply))),
+        self._start_call(_native.ReplyFn, done, or_error(lambda reply: Message(*message_fields(reply))),
                          lib.ginnel_send_request, c_string(peer), *_call_arguments(channel, data, timeout),
                          wait_for_responder)
 
@@ -339,7 +340,7 @@ class Node:
     def start_open_stream(self, peer: str, channel: str, timeout: float | None = 10, *,
                           done: Handler[Stream | GinnelError]) -> None:
         """Like `open_stream()`, but returns immediately and later calls `done` as a handler."""
-        self._start_call(_native.OpenedFn, done, _or_error(Stream),
+        self._start_call(_native.OpenedFn, done, or_error(Stream),
                          lib.ginnel_open_stream_async, c_string(peer), c_string(channel), milliseconds(timeout))
 
     def on_message(self, channel: str, handler: Handler[Message]) -> Subscription:
@@ -452,13 +453,18 @@ class Node:
             wait.cancel()  # only frees the handle; this reference keeps the wait alive until now
             return Lock(handle, name, lost)
 
-        self._start_call(_native.LockedFn, done, _or_error(granted),
+        self._start_call(_native.LockedFn, done, or_error(granted),
                          lib.ginnel_lock_acquire_async, c_string(name), milliseconds(timeout), lost, c.byref(wait.handle))
         return wait.cancel
 
     def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Like `lock()`, but fails with `Code.WOULD_BLOCK` if the lock is already held."""
         return self.lock(name, 0, on_lost)
+
+    @property
+    def kv(self) -> Kv:
+        """The linearizable and durable `Kv` store."""
+        return Kv(self)
 
     @property
     def metadata(self) -> Metadata:
@@ -629,8 +635,3 @@ def _succeeded(result: _native.Result) -> _native.Result:
     if result.error:
         raise GinnelError._from_c(result.error[0])
     return result
-
-
-def _or_error(convert: CFunction) -> CFunction:
-    """Adapts `convert` to a C callback that receives either a value or an error."""
-    return lambda value, error: convert(value) if value else GinnelError._from_c(error[0])

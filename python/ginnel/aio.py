@@ -24,6 +24,7 @@ from typing import Any, Generic, ParamSpec
 from . import _node, _outbox, _stream
 from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, SendQueues,
                           completion, in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
+from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
@@ -31,7 +32,7 @@ from ._metadata import Value
 from ._stream import CHUNK_BYTES
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
-__all__ = ["Node", "Receiver", "Stream", "Outbox", "Metadata"]
+__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata"]
 
 _P = ParamSpec("_P")
 
@@ -55,7 +56,7 @@ class Node:
     """A network node for asyncio. Leaving an `async with` block closes it.
 
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
-    `ginnel.Node` except `external`. The attributes are `id`, `name` and `metadata`.
+    `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
     """
 
     create = _Factory(_node.Node.create)
@@ -75,6 +76,7 @@ class Node:
         self._sends = SendQueues(self._writable)
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
+        self.kv = Kv(node, self._receivers)
         self.metadata = Metadata(node, self._receivers)
 
     async def close(self, linger: float | None = None) -> int:
