@@ -26,7 +26,7 @@ def start_suite(shared_hub, artifact, module_workdir):
     """A function that runs the selected tests on two new nodes."""
     rules = os.path.join(module_workdir, "rules.toml")
     with open(rules, "w", encoding="utf-8") as file:
-        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["lock/*", "metadata/*"])
+        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["kv/n*", "lock/*", "metadata/*"])
         file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
     shared_hub.run("acl", "set", rules)
     shared_hub.run("acl", "confirm")

@@ -143,6 +143,49 @@ TEST_F(Conformance, LockIsRenewedBehindABacklog) {
   EXPECT_GT(await(std::move(rival)).value().fence(), lock.fence());
 }
 
+TEST_F(Conformance, KvWritesAreConditionalAndVisibleAtOnce) {
+  Kv kv = node->kv();
+  const std::string key = self_ + "/swap";
+  const KvWriteOptions create{
+      .expected_revision = 0, .fence = 2, .request_id = kv.new_request_id(kTimeout).value()};
+  const auto revision = kv.put(key, "one", create).value();
+  EXPECT_EQ(peer->kv().get(key).value().value().revision, revision);
+  EXPECT_EQ(peer->kv().put(key, "one", create).value(), revision);
+  EXPECT_EQ(code_of(kv.put(key, "two", {.expected_revision = 0})), "E_CONFLICT");
+  EXPECT_EQ(code_of(kv.put(key, "two", {.fence = 1})), "E_FENCED");
+  EXPECT_GT(kv.erase(key, {.expected_revision = revision}).value(), revision);
+  EXPECT_EQ(code_of(kv.erase(key)), "E_UNKNOWN_KEY");
+  EXPECT_EQ(code_of(kv.get("forbidden")), "E_DENIED");
+}
+
+// Each value fills a page.
+TEST_F(Conformance, KvListsAndWatchesLargePrefixes) {
+  constexpr int kKeys = 40;
+  const std::string prefix = self_ + "/large/", value(128 << 10, 'x');
+  for (int i = 0; i < kKeys; ++i) node->kv().put(prefix + std::to_string(i), value).value();
+  EXPECT_EQ(std::ssize(node->kv().list(prefix).value().entries), kKeys);
+  EXPECT_EQ(node->kv().list(prefix, {.limit = 33}).value().entries.size(), 33u);
+  KvCursor cursor = node->kv().open_cursor(prefix);
+  cursor.next([&](Result<KvEntries, Error> batch) {
+    counted_ = static_cast<int>(batch.value().entries.size());
+  });
+  EXPECT_TRUE(eventually([&] { return counted_ == kKeys; }));
+  cursor.next([&](Result<KvEntries, Error> batch) { counted_ = code_of(batch) == "E_CLOSED"; });
+  cursor.close();
+  EXPECT_TRUE(eventually([&] { return counted_ == 1; }));
+}
+
+TEST_F(Conformance, KvWatchHandlerCanWrite) {
+  const std::string key = self_ + "/chain";
+  peer->kv().put(key, "0").value();
+  const auto watch = node->kv().watch(key, [&](const KvEntry& entry) {
+    EXPECT_EQ(entry.text(), std::to_string(counted_));
+    if (++counted_ < 20)
+      node->kv().put(key, std::to_string(counted_), {.expected_revision = entry.revision}).value();
+  });
+  EXPECT_TRUE(eventually([&] { return counted_ == 20; }));
+}
+
 TEST_F(Conformance, HandlerCanMakeABlockingRequest) {
   const auto inner = echo(*peer, "inner");
   const auto outer = node->on_request("outer", [&](const Request& request) {
