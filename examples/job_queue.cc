@@ -5,6 +5,7 @@
 //        job_queue worker NAME     process jobs; needs GINNEL_TOKEN the first time
 #include <ginnel/ginnel.h>
 
+#include <atomic>
 #include <iostream>
 #include <thread>
 
@@ -20,43 +21,54 @@ void run_hub(const std::string& address) {
   std::cout << hub.invite({.uses = 10}).value() << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
     if (line.starts_with('=')) {
-      hub.metadata().put("config/greeting", line.substr(1)).value();
+      hub.kv().put("config/greeting", line.substr(1)).value();
     } else {
-      hub.metadata().put("jobs/" + line, line).value();
+      hub.kv().put("jobs/" + line, line).value();
     }
   }
 }
 
-void dispatch(Node& node, const std::string& key) {
-  const auto job = node.metadata().get(key).value();
-  if (!job) return;
-  const auto result = node.request(ginnel::kAnyResponder, "jobs", job->data, 5s).get();
+void dispatch(Node& node, const ginnel::KvEntry& job, std::uint64_t fence) {
+  const auto result = node.request(ginnel::kAnyResponder, "jobs", job.data, 5s).get();
   if (result && node.send_acked({"hub"}, "results", result->data(), 5s).get().empty())
-    (void)node.metadata().erase(key);
+    (void)node.kv().erase(job.key, {.expected_revision = job.revision, .fence = fence});
 }
 
 void lead(Node& node) {
   const auto lock = node.lock("scheduler", 1min).get();
   if (!lock) return;
   std::cout << "leading\n" << std::flush;
-  while (lock->is_held()) {
-    const auto keys = node.metadata().keys("jobs/").value();
-    for (const std::string& key : keys) {
-      if (lock->is_held()) dispatch(node, key);
+  for (std::string after; lock->is_held();) {
+    const auto jobs = node.kv().list("jobs/", {.after = after, .limit = 32});
+    if (!jobs) return;
+    if (jobs->entries.empty()) {
+      after.clear();
+      std::this_thread::sleep_for(100ms);
+      continue;
     }
-    std::this_thread::sleep_for(100ms);
+    if (!node.kv().put("leader", node.name(), {.fence = lock->fence()})) return;
+    after = jobs->entries.back().key;
+    std::vector<std::jthread> batch;
+    for (const auto& job : jobs->entries)
+      batch.emplace_back(dispatch, std::ref(node), job, lock->fence());
   }
 }
 
 void run_worker(const std::string& name) {
   auto node = Node::join({.token = ginnel::token_from_env(), .name = name}).value();
-  node.metadata().wait_synced(1min).value();
   std::string greeting = "hello";  // handlers run one at a time, so this needs no mutex
-  const auto config =
-      node.metadata().watch("config/greeting", [&](const ginnel::SharedValue& value) {
-        greeting = value.deleted ? "hello" : value.text();
+  std::atomic<bool> synced = false;
+  const auto config = node.kv().watch(
+      "config/greeting",
+      [&](const ginnel::KvEntry& entry) {
+        greeting = entry.deleted ? "hello" : entry.text();
         std::cout << "greeting: " + greeting + "\n" << std::flush;
+      },
+      [&](const auto& status) {
+        synced = status.has_value();
+        synced.notify_one();
       });
+  synced.wait(false);
   const auto jobs = node.on_request("jobs", [&](const ginnel::Request& job) {
     job.reply(greeting + ", " + job.text() + " (from " + name + ")").value();
   });

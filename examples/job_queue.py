@@ -17,14 +17,17 @@ async def input_lines() -> AsyncIterator[str]:
     """Reads standard input on a daemon thread. With asyncio.to_thread(), Ctrl-C would wait for the next line."""
     loop = asyncio.get_running_loop()
     lines: asyncio.Queue[bytes] = asyncio.Queue()
+    capacity = threading.Semaphore(64)
 
     def read() -> None:
         for line in open(sys.stdin.fileno(), "rb", buffering=0, closefd=False):
+            capacity.acquire()
             loop.call_soon_threadsafe(lines.put_nowait, line)
         loop.call_soon_threadsafe(lines.put_nowait, b"")
 
     threading.Thread(target=read, daemon=True).start()
     while line := await lines.get():
+        capacity.release()
         yield line.decode().rstrip("\n")
 
 
@@ -34,43 +37,52 @@ async def run_hub(address: str) -> None:
         print(await hub.invite(uses=10), flush=True)
         async for line in input_lines():
             if line.startswith("="):
-                await hub.metadata.put("config/greeting", line[1:])
+                await hub.kv.put("config/greeting", line[1:])
             else:
-                await hub.metadata.put(f"jobs/{line}", line)
+                await hub.kv.put(f"jobs/{line}", line)
 
 
-async def dispatch(node: aio.Node, key: str) -> None:
+async def dispatch(node: aio.Node, job: ginnel.KvEntry, fence: int) -> None:
     with contextlib.suppress(ginnel.GinnelError):
-        if job := await node.metadata.get(key):
-            result = await node.request("@any", "jobs", job.data, timeout=5)
-            if await node.send_acked("hub", "results", result.data, timeout=5) == []:
-                await node.metadata.delete(key)
+        result = await node.request("@any", "jobs", job.data, timeout=5)
+        if await node.send_acked("hub", "results", result.data, timeout=5) == []:
+            await node.kv.delete(job.key, expected_revision=job.revision, fence=fence)
 
 
 async def lead(node: aio.Node) -> None:
     with contextlib.suppress(ginnel.GinnelError), await node.lock("scheduler") as lock:
         print("leading", flush=True)
+        after = ""
         while lock.held:
-            keys = await node.metadata.keys("jobs/")
-            await asyncio.gather(*(dispatch(node, key) for key in keys[:16]))
-            await asyncio.sleep(0.1)
+            if jobs := await node.kv.list("jobs/", after=after, limit=32):
+                await node.kv.put("leader", node.name, fence=lock.fence)
+                after = jobs[-1].key
+                await asyncio.gather(*(dispatch(node, job, lock.fence) for job in jobs))
+            else:
+                after = ""
+                await asyncio.sleep(0.1)
 
 
 async def run_worker(name: str) -> None:
     greeting = "hello"
 
-    async def configure(node: aio.Node) -> None:
+    def configure(entry: ginnel.KvEntry) -> None:
         nonlocal greeting
-        async for value in node.metadata.watch("config/greeting"):
-            greeting = "hello" if value.deleted else value.text
-            print("greeting:", greeting, flush=True)
+        greeting = "hello" if entry.deleted else entry.text
+        print("greeting:", greeting, flush=True)
+
+    async def follow(config: aio.KvWatch) -> None:
+        async for entry in config:
+            configure(entry)
 
     async def work(job: ginnel.Request) -> str:
         return f"{greeting}, {job.text} (from {name})"
 
     async with await aio.Node.join(ginnel.token_from_env(), name) as node, asyncio.TaskGroup() as tasks:
-        await node.metadata.wait_synced(60)
-        tasks.create_task(configure(node))
+        config = node.kv.watch("config/greeting")
+        for entry in await config.read():
+            configure(entry)
+        tasks.create_task(follow(config))
         node.on_request("jobs", work)
         while True:
             await lead(node)

@@ -90,6 +90,20 @@ TEST(Counter, SupportsRequestsAndBlockingCalls) {
   EXPECT_EQ(reply.get().value().text(), "abab");
 }
 
+// A write whose outcome is unknown can be repeated with its request id.
+TEST(Configuration, RepeatedWriteAppliesOnce) {
+  ginnel::sim::Network net;
+  net.link("hub", "a", {.rtt = 200ms});
+  ginnel::Kv kv = net["a"].kv();
+  const std::string id = kv.new_request_id().value();
+  EXPECT_EQ(kv.put("color", "blue", {.request_id = id, .timeout = 150ms}).error().code,
+            ginnel::Errc::kOutcomeUnknown);
+  net.run_for(1s);
+  const auto later = net["hub"].kv().put("color", "red").value();
+  EXPECT_LT(kv.put("color", "blue", {.request_id = id}).value(), later);
+  EXPECT_EQ(kv.get("color").value()->text(), "red");
+}
+
 // A new node must not mistake its empty replica for an unconfigured network.
 TEST(Configuration, NewNodeWaitsForExistingValue) {
   ginnel::sim::Network net;

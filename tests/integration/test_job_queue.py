@@ -11,6 +11,7 @@ import pytest
 from support import SOURCE_DIR
 from support.daemon import Daemon
 from support.polling import wait_for
+from support.process_stats import ProcessStats
 from support.program import Program
 
 
@@ -21,16 +22,22 @@ def test_tutorial_quotes_the_programs(language, suffix):
     assert blocks and [block for block in blocks if block not in source] == []
 
 
-@pytest.mark.parametrize("hub_language", ["cc", "py"])
-def test_job_queue(artifact, ginnel, workdir, exit_stack, hub_language):
+@pytest.fixture
+def start(artifact, workdir, exit_stack):
     commands = {"cc": [artifact("examples/job_queue")], "py": [sys.executable, SOURCE_DIR / "examples/job_queue.py"]}
-    numbers = itertools.count()
 
-    def start(language, *arguments, token=""):
+    def launch(language, *arguments, token=""):
         program = Program([*commands[language], *arguments],
                           dict(os.environ, XDG_STATE_HOME=workdir, GINNEL_TOKEN=token, PYTHONPATH=artifact("python")))
         exit_stack.callback(program.wait, 0)
         return program
+
+    return launch
+
+
+@pytest.mark.parametrize("hub_language", ["cc", "py"])
+def test_job_queue(start, ginnel, workdir, hub_language):
+    numbers = itertools.count()
 
     def run_job(greeting):
         """Returns the name of the worker that ran it."""
@@ -61,6 +68,30 @@ def test_job_queue(artifact, ginnel, workdir, exit_stack, hub_language):
 
     hub.process.send_signal(signal.SIGINT)
     wait_for("the hub exits while its input is open", lambda: hub.process.poll() is not None)
+
+
+@pytest.mark.parametrize("hub_language, leader_language", [("cc", "py"), ("py", "cc")])
+@pytest.mark.parametrize("jobs", [2000, pytest.param(100_000, marks=pytest.mark.soak)])
+def test_memory_is_flat(start, jobs, hub_language, leader_language):
+    """The first half of the jobs fills the caches. The second half may add 2 MiB, or 42 bytes per job in the long run."""
+    hub = start(hub_language, "hub", "127.0.0.1:0")
+    token = wait_for("the token", lambda: hub.lines)[0]
+    leader = start(leader_language, "worker", "ann", token=token)
+    leader.wait_for("leading")
+    programs = hub, leader, start(hub_language, "worker", "ben", token=token)
+    samples, step = [], jobs // 10
+    for first in range(0, jobs, step):
+        names, seen = {f"job{number}" for number in range(first, first + step)}, len(hub.lines)
+        hub.send_line("\n".join(names))
+        while names:
+            results = wait_for("a result", lambda: hub.lines[seen:])
+            seen += len(results)
+            names -= {result.split()[1] for result in results}
+        samples.append([ProcessStats(program.process.pid).resident_mib() for program in programs])
+        print(f"{first + step} jobs: hub, leader and worker use {samples[-1]} MiB")
+    for program, sizes in zip(programs, zip(*samples)):
+        assert program.process.poll() is None, program.errors
+        assert sizes[-1] <= max(sizes[:5]) + 2, (program.process.args, sizes)
 
 
 def test_network_in_one_process(artifact, workdir):
