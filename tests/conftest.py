@@ -58,7 +58,7 @@ def pytest_runtest_makereport(item):
     report = (yield).get_result()
     if report.failed:
         for directory in filter(None, map(item.funcargs.get, ("module_workdir", "workdir"))):
-            for log in sorted(Path(directory).glob("*.log")):
+            for log in sorted([*Path(directory).glob("*.log"), *Path(directory).glob("*/*.log")]):
                 tail = log.read_text(errors="replace").splitlines()[-LOG_TAIL_LINES:]
                 report.sections.append((log.name, "\n".join(tail)))
     elif report.skipped and not hasattr(report, "wasxfail") and os.environ.get("GINNEL_NO_SKIP") == "1":

@@ -41,13 +41,15 @@ if(NOT GINNEL_WITH_WEB_UI)
 endif()
 if(NOT GINNEL_WITH_ETCD)
   set(options_lock_faults -k "not etcd")
+  set(options_kv_history -k "not etcd")
 endif()
 # Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules hub_diagnosis lifecycle unset_clock)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue outbox python readme telemetry)
+  list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
+    outbox python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.
@@ -65,6 +67,7 @@ set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
 set(options_invariant TIMEOUT 900 ${quiet} COST 1000)
 set(options_invariant_sim TIMEOUT 900 PROPERTIES PROCESSORS 2)
 set(options_readme TIMEOUT 600)
+list(APPEND options_kv_history TIMEOUT 600 PROPERTIES COST 1000)
 list(APPEND options_guides TIMEOUT 1200)
 
 foreach(name IN LISTS modules)
