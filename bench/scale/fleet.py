@@ -28,8 +28,8 @@ SETTLE_SECONDS = 10
 TIMEOUT_SECONDS = 300
 
 
-def start_hubs(ginnel, directory, stack):
-    hubs = [Node(ginnel, directory, f"hub{number}") for number in range(HUBS)]
+def start_hubs(ginnel, directory, stack, count=HUBS):
+    hubs = [Node(ginnel, directory, f"hub{number}") for number in range(count)]
     for number, hub in enumerate(hubs):
         address = f"127.0.0.{number + 1}:{7700 + 10 * number}"
         flags = ["--hub", "--name", hub.name, "--listen", address, "--public", address]
@@ -46,23 +46,31 @@ def start_hubs(ginnel, directory, stack):
     return hubs
 
 
-def start_workers(options, nodes, directory, token, stack):
-    bounds = [nodes * index // options.workers for index in range(options.workers + 1)]
+def start_workers(build, count, nodes, directory, token, stack):
+    bounds = [nodes * index // count for index in range(count + 1)]
     for first, end in zip(bounds, bounds[1:]):
         worker = stack.enter_context(subprocess.Popen(
-            [f"{options.build}/fleet_worker", directory, str(first), str(end - first)], text=True,
+            [f"{build}/fleet_worker", directory, str(first), str(end - first)], text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={**os.environ, "GINNEL_TOKEN": token}))
         stack.callback(worker.kill)
         yield worker
 
 
-def command(workers, text, since):
-    """Runs a command on all workers, and returns the time from `since` to its completion."""
+def execute(workers, text):
+    """Runs a command on all workers, and returns their replies."""
     for worker in workers:
         print(text, file=worker.stdin, flush=True)
+    replies = []
     for worker in workers:
-        if not select.select([worker.stdout], [], [], TIMEOUT_SECONDS)[0] or not worker.stdout.readline():
+        if not select.select([worker.stdout], [], [], TIMEOUT_SECONDS)[0] or not (reply := worker.stdout.readline()):
             sys.exit(f"{text}: a worker failed or timed out")
+        replies.append(reply)
+    return replies
+
+
+def command(workers, text, since):
+    """Like execute(), but returns the time from `since` to the completion."""
+    execute(workers, text)
     return f"{time.monotonic() - since:.1f} s"
 
 
@@ -135,10 +143,17 @@ def run_fleet(options, nodes):
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-fleet-", dir="/dev/shm"))
         hubs = start_hubs(f"{options.build}/ginnel", directory, stack)
         token = hubs[0].run("invite", "--uses", str(nodes)).strip()
-        workers = list(start_workers(options, nodes, directory, token, stack))
+        workers = list(start_workers(options.build, options.workers, nodes, directory, token, stack))
         for label, value in measure(hubs, workers, nodes, options.load):
             print(f"{nodes} nodes: {label}: {value}", flush=True)
             yield label, value
+
+
+def prepare_host():
+    if subprocess.check_output(["ip", "link", "show", "up"]):
+        sys.exit("run this in a new network namespace")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 
 def main():
@@ -149,10 +164,7 @@ def main():
     parser.add_argument("--load", action="store_true", help="also measure the load until the nodes are idle")
     parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
     options = parser.parse_args()
-    if subprocess.check_output(["ip", "link", "show", "up"]):
-        sys.exit("run this in a new network namespace")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    prepare_host()
     heading = f"Measured on {environment()}, with an initial load average of {os.getloadavg()[0]:.1f}."
     runs = [dict(run_fleet(options, nodes)) for nodes in options.nodes]
     if not options.print:

@@ -1,4 +1,4 @@
-// Runs many embedded nodes on one thread, for fleet.py.
+// Runs many embedded nodes on one thread, for fleet.py and kv.py.
 //
 // usage: GINNEL_TOKEN=... fleet_worker DIRECTORY FIRST COUNT
 //
@@ -7,6 +7,10 @@
 //   hubs N      waits until every node has exactly N hubs online
 //   members N   waits until every node sees N live members
 //   request N   has every node make a request to another of the N nodes
+//   write N     has every node put keys, one at a time, for N seconds; prints the number of commits
+//   watch 0     has every node watch one key
+//   put N       starts to set that key to N
+//   seen N      waits until every watch has reported N
 #include <ginnel/node.h>
 #include <poll.h>
 #include <unistd.h>
@@ -15,12 +19,17 @@
 #include <deque>
 #include <future>
 #include <iostream>
+#include <map>
+#include <random>
+#include <thread>
 
 namespace {
 
 using namespace std::chrono_literals;
 
 constexpr int kNodesPerResponder = 10;
+constexpr unsigned kKeys = 10'000;
+constexpr std::size_t kValueBytes = 100;
 
 std::string name_of(int number) { return "n" + std::to_string(number); }
 
@@ -36,13 +45,14 @@ class Fleet {
   Fleet(std::string directory, int first, int count)
       : directory_(std::move(directory)), first_(first), count_(count) {}
 
-  // Runs the nodes that are ready. Returns true if standard input is readable.
-  bool turn() {
+  // Runs the nodes that are ready. Returns true if standard input is readable. The pause
+  // amortizes poll() over more events.
+  bool turn(std::chrono::milliseconds pause = 2ms) {
     ::poll(fds_.data(), fds_.size(), 100);
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       if (fds_[i + 1].revents != 0) exit_on_error(nodes_[i].poll());
     }
-    usleep(2000);  // amortizes poll() over more events
+    std::this_thread::sleep_for(pause);
     return fds_[0].revents != 0;
   }
   // Joining blocks, so it happens on other threads while this one runs the earlier nodes.
@@ -80,6 +90,44 @@ class Fleet {
                    });
     }
     while (pending > 0) turn();
+  }
+  int write(std::chrono::seconds duration) {
+    const auto deadline = std::chrono::steady_clock::now() + duration;
+    const std::vector<std::byte> value(kValueBytes);
+    std::minstd_rand random;
+    int commits = 0, writing = count_;
+    const std::function<void(ginnel::Kv)> put_next = [&](ginnel::Kv kv) {
+      kv.put("key" + std::to_string(random() % kKeys), value, {}, [&, kv](const auto& revision) {
+        exit_on_error(revision);
+        if (std::chrono::steady_clock::now() < deadline) {
+          ++commits;
+          put_next(kv);
+        } else {
+          --writing;
+        }
+      });
+    };
+    for (ginnel::Node& node : nodes_) put_next(node.kv());
+    while (writing > 0) turn(0ms);
+    return commits;
+  }
+  void watch() {
+    for (ginnel::Node& node : nodes_) {
+      watches_.push_back(node.kv().watch(
+          "watched", [this](const ginnel::KvEntry& entry) { ++seen_[std::stoi(entry.text())]; },
+          [this](const auto& status) {
+            exit_on_error(status);
+            ++synced_;
+          }));
+    }
+    while (synced_ < count_) turn();
+  }
+  void put(int number) {
+    const std::string text = std::to_string(number);
+    nodes_[0].kv().put("watched", std::as_bytes(std::span(text)), {}, exit_on_error<std::uint64_t>);
+  }
+  void wait_until_seen(int number) {
+    while (seen_[number] < count_) turn();
   }
 
  private:
@@ -119,7 +167,9 @@ class Fleet {
   std::string directory_;
   int first_, count_;
   std::deque<ginnel::Node> nodes_;
-  std::vector<ginnel::Subscription> responders_;
+  std::vector<ginnel::Subscription> responders_, watches_;
+  int synced_ = 0;
+  std::map<int, int> seen_;  // the number of watches that have reported each value
   std::vector<pollfd> fds_{{STDIN_FILENO, POLLIN, 0}};
 };
 
@@ -137,6 +187,10 @@ int main(int argc, char** argv) {
     if (command == "hubs") fleet.wait_for_hubs(number);
     if (command == "members") fleet.wait_for_members(number);
     if (command == "request") fleet.request(number);
-    std::cout << "done" << std::endl;
+    if (command == "write") std::cout << fleet.write(std::chrono::seconds(number));
+    if (command == "watch") fleet.watch();
+    if (command == "put") fleet.put(number);
+    if (command == "seen") fleet.wait_until_seen(number);
+    std::cout << std::endl;
   }
 }
