@@ -73,7 +73,7 @@ def test_job_queue(start, ginnel, workdir, hub_language):
 @pytest.mark.parametrize("hub_language, leader_language", [("cc", "py"), ("py", "cc")])
 @pytest.mark.parametrize("jobs", [2000, pytest.param(100_000, marks=pytest.mark.soak)])
 def test_memory_is_flat(start, jobs, hub_language, leader_language):
-    """The first half of the jobs fills the caches. The second half may add 2 MiB, or 42 bytes per job in the long run."""
+    """The first half of the jobs fills the hub's change log in the long run. The second half may add 2 MiB."""
     hub = start(hub_language, "hub", "127.0.0.1:0")
     token = wait_for("the token", lambda: hub.lines)[0]
     leader = start(leader_language, "worker", "ann", token=token)
