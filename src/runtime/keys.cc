@@ -365,12 +365,15 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
 bool holds_store_data(const store::StatePaths& paths) {
   const auto own = require_identity(paths);
   const auto state = own ? store::StateStore::open(paths.state) : Fail(own.error());
-  if (!state) return false;
+  if (!state) return !kv::list_store_files(paths.state).empty();
   const records::Authority authority = read_authority(*state, *own);
   const auto location = authority.store_location();
-  if (!location || location->current.hub != own->id() || !authority.is_hub(own->id())) return false;
+  if (!location) return !kv::list_store_files(paths.state).empty();
+  if (location->current.hub != own->id() || !authority.is_hub(own->id())) return false;
   kv::SqliteStorage storage(paths.state, location->current);
-  return kv::Store(storage, location->current.generation).execute(kv::Inspect()).has_more;
+  const kv::Response found =
+      kv::Store(storage, location->current.generation).execute(kv::Inspect());
+  return found.ok() ? found.has_more : found.status != kv::Status::kMissing;
 }
 
 Result<kv::Entries, Error> read_exported_store(std::string_view text) {
@@ -395,6 +398,7 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
   auto document = decode_export(text);
   if (!document) return Fail(document.error());
   std::error_code ignored;
+  if (auto kept = kv::set_store_files_aside(paths.state); !kept) return Fail(kept.error());
   std::filesystem::remove(paths.state / store::kDatabaseFile, ignored);
   std::filesystem::remove(paths.state / store::kMetadataFile, ignored);
   return write_node(paths, *std::move(document));
@@ -409,6 +413,12 @@ Result<void, Error> write_backup(const std::filesystem::path& path, std::string_
       return Fail(Error{Errc::kExists, path.string() + " already exists and is not a backup",
                         "choose another name, or remove the file first"});
     }
+    if (!read_exported_store(text) &&
+        !read_exported_store(as_string_view(*previous)).value_or(kv::Entries()).empty())
+      return Fail(
+          Error{Errc::kExists,
+                path.string() + " contains the key-value store, which this hub no longer serves",
+                "back up the hub that does, then remove this file or choose another name"});
   }
   return io::write_file(path, bytes_of(text), {.mode = 0600});
 }
@@ -434,8 +444,10 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
                       paths.state.string() + " contains a different or unreadable node",
                       "use --replace to overwrite it, or choose another directory with --dir"});
   }
+  if (auto kept = kv::set_store_files_aside(paths.state); !kept) return Fail(kept.error());
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());
-  if (auto erased = store->erase_except({"lock", store::kHostJournalFile}); !erased)
+  if (auto erased = store->erase_except({"lock", store::kHostJournalFile, kv::kReplacedDirectory});
+      !erased)
     return Fail(erased.error());
   std::error_code ignored;
   std::filesystem::remove(paths.config_file, ignored);

@@ -42,6 +42,7 @@ endif()
 if(NOT GINNEL_WITH_ETCD)
   set(options_lock_faults -k "not etcd")
   set(options_kv_history -k "not etcd")
+  set(options_kv_admin -k "not etcd")
 endif()
 # Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)

@@ -30,6 +30,11 @@ def contents(node):
     return {row["key"]: row["data"] for row in json.loads(kv(node, "ls", "--json"))["keys"]}
 
 
+def mount_small_disk(hub):
+    Path(hub.dir).mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2m,mode=700", "none", hub.dir], check=True)
+
+
 class Mirror:
     """The state that `kv watch` reports."""
 
@@ -127,16 +132,19 @@ def test_a_restored_hub_serves_nothing_until_the_store_is_restored(cluster, work
     cluster.start(hub)
     fails(hub, "kv restore", "kv", "ls", "--timeout", "1")
     fails(hub, "kv restore", "hub", "backup", backup)
+    hub.run("wait", "--peer", "hub-2")
     kv(hub, "restore", backup)
     assert peer.json("kv", "get", "early")["revision"] > int(revision)
     mirror.expect({"early": "1"})
 
 
-def test_retiring_a_hub_does_not_strand_the_store(cluster):
+def test_retiring_a_hub_does_not_strand_the_store(cluster, workdir):
     cluster.bootstrap()
     first, second = cluster.hubs
     kv(first, "put", "a", "1")
+    first.run("hub", "backup", f"{workdir}/backup")
     kv(first, "move", "hub-2")
+    fails(first, "no longer serves", "hub", "backup", f"{workdir}/backup")
     assert kv(second, "get", "a") == "1"
     fails(first, "kv move", "hub", "retire", "hub-2")
     fails(second, "kv move", "leave", "--forget")
@@ -147,8 +155,7 @@ def test_retiring_a_hub_does_not_strand_the_store(cluster):
 
 def test_a_full_disk_loses_nothing(private_mounts, cluster):
     hub, state = cluster.hubs[0], {}
-    Path(hub.dir).mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2m,mode=700", "none", hub.dir], check=True)
+    mount_small_disk(hub)
     cluster.enroll(hub)
     with contextlib.suppress(NodeFailed):
         for key in map(str, range(20)):
@@ -162,3 +169,14 @@ def test_a_full_disk_loses_nothing(private_mounts, cluster):
     subprocess.run(["mount", "-o", "remount,size=16m", hub.dir], check=True)
     kv(hub, "put", "more", "1")
     assert contents(hub) == state | {"more": "1"}
+
+
+def test_a_failed_move_resumes_the_store(private_mounts, cluster):
+    first, second = cluster.hubs
+    mount_small_disk(second)
+    cluster.bootstrap()
+    for key in map(str, range(20)):
+        kv(first, "put", key, "-", text=LARGE)
+    fails(first, "stays on hub-1", "kv", "move", "hub-2", timeout=120)
+    kv(cluster.peers[0], "put", "more", "1")
+    assert len(contents(first)) == 21

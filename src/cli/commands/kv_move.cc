@@ -21,7 +21,7 @@ class StoreTransfer {
     return state.status == kv::Status::kMissing && source_.store.hub;
   }
   Result<void, Error> move();
-  Result<void, Error> restore(kv::Entries rows, bool stops_source);
+  Result<void, Error> restore(const kv::Entries& rows, bool stops_source);
   Outcome report();
 
  private:
@@ -33,16 +33,17 @@ class StoreTransfer {
 
   Result<kv::Response, Error> call(Side& side, kv::Operation operation);
   Result<kv::Response, Error> require(Side& side, kv::Operation operation);
-  Result<void, Error> stop(bool stops_source);
-  Result<void, Error> load(kv::Entries rows);
-  Result<void, Error> start();
+  Result<void, Error> sign(const char* target);
+  Result<kv::Entries, Error> read_source();
+  Result<void, Error> load_target(const kv::Entries& rows);
+  Result<void, Error> stop_source();
+  Error abort(Error cause);
 
   Context& context_;
   const Arguments& arguments_;
   Json body_;  // the plan, and the passphrase
   Side source_;
   Side target_;
-  std::uint64_t pages_ = 0;
   std::size_t keys_ = 0;
 };
 
@@ -73,6 +74,7 @@ Result<kv::Response, Error> StoreTransfer::require(Side& side, kv::Operation ope
 
 Result<void, Error> StoreTransfer::plan(const std::string& to) {
   body_["to"] = to;
+  body_["force"] = arguments_.has("--force");
   const auto document = call_as_admin(context_, arguments_, "/v1/kv/plan", body_);
   if (!document) return Fail(document.error());
   body_["plan"] = string_at(*document, "plan");
@@ -84,50 +86,75 @@ Result<void, Error> StoreTransfer::plan(const std::string& to) {
   return {};
 }
 
-Result<void, Error> StoreTransfer::stop(bool stops_source) {
-  if (const auto done = call_as_admin(context_, arguments_, "/v1/kv/stop", body_); !done)
+Result<void, Error> StoreTransfer::sign(const char* target) {
+  if (const auto done = call_as_admin(context_, arguments_, target, body_); !done)
     return Fail(done.error());
-  if (!stops_source) return {};
-  if (const auto done = require(source_, kv::Stop()); !done)
-    return Fail(interrupted_transfer_error(done.error()));
   return {};
 }
 
-Result<void, Error> StoreTransfer::load(kv::Entries rows) {
-  for (auto row = rows.begin(); row != rows.end();) {
+Result<kv::Entries, Error> StoreTransfer::read_source() {
+  for (kv::Entries out;;) {
+    auto page = require(source_, kv::Dump{out.empty() ? "" : out.back().key});
+    if (!page) return Fail(page.error());
+    if (page->entries.empty()) return out;
+    std::ranges::move(page->entries, std::back_inserter(out));
+  }
+}
+
+Result<void, Error> StoreTransfer::load_target(const kv::Entries& rows) {
+  keys_ = 0;
+  auto row = rows.begin();
+  for (std::uint64_t page = 0;; ++page) {
     kv::Storage::View view;
     for (; row != rows.end() && view.append(*row, kv::kLoadEntriesMax); ++row)
       keys_ += row->key.starts_with(kv::kDataBegin);
-    if (const auto done = require(target_, kv::Load{pages_++, std::move(view.page)}); !done)
-      return Fail(interrupted_transfer_error(done.error()));
+    if (const auto done = require(target_, kv::Load{page, view.page}); !done)
+      return Fail(done.error());
+    if (view.page.empty()) return {};
   }
+}
+
+Result<void, Error> StoreTransfer::stop_source() {
+  if (const auto done = require(source_, kv::Stop()); !done) return Fail(done.error());
   return {};
 }
 
-Result<void, Error> StoreTransfer::start() {
-  if (const auto done = require(target_, kv::Load{pages_}); !done)
-    return Fail(interrupted_transfer_error(done.error()));
-  if (const auto done = call_as_admin(context_, arguments_, "/v1/kv/start", body_); !done)
-    return Fail(done.error());
-  return {};
+Error StoreTransfer::abort(Error cause) {
+  if (!sign("/v1/kv/abort")) return interrupted_transfer_error(std::move(cause));
+  cause.hint = "the store stays on " + source_.name + "; a partial copy, " +
+               kv::storage_name(target_.store) + ", may remain on " + target_.name;
+  return cause;
 }
 
+// The source is stopped only once it has been copied, so that it can go on after a failure.
 Result<void, Error> StoreTransfer::move() {
   if (const auto state = require(source_, kv::Inspect()); !state) return Fail(state.error());
-  if (auto done = stop(true); !done) return done;
-  for (kv::Dump next;;) {
-    auto page = require(source_, next);
-    if (!page) return Fail(interrupted_transfer_error(page.error()));
-    if (page->entries.empty()) return start();
-    next.after = page->entries.back().key;
-    if (auto done = load(std::move(page->entries)); !done) return done;
-  }
+  if (auto done = sign("/v1/kv/stop"); !done) return done;
+  const auto rows = read_source();
+  auto copied = rows ? load_target(*rows) : Fail(rows.error());
+  if (copied) copied = stop_source();
+  if (!copied) return Fail(abort(copied.error()));
+
+  // A write that was in flight can have missed the copy.
+  const auto final_rows = read_source();
+  if (!final_rows) return Fail(interrupted_transfer_error(final_rows.error()));
+  if (*final_rows == *rows) return sign("/v1/kv/start");
+  const kv::StoreAddress stopped = source_.store;
+  if (auto done = plan(string_at(body_, "to")); !done)
+    return Fail(interrupted_transfer_error(done.error()));
+  if (source_.store != stopped)
+    return Fail(Error{Errc::kConflict, "another admin has moved the store", "ginnel status"});
+  return restore(*final_rows, false);
 }
 
-Result<void, Error> StoreTransfer::restore(kv::Entries rows, bool stops_source) {
-  if (auto done = stop(stops_source); !done) return done;
-  if (auto done = load(std::move(rows)); !done) return done;
-  return start();
+Result<void, Error> StoreTransfer::restore(const kv::Entries& rows, bool stops_source) {
+  if (auto done = sign("/v1/kv/stop"); !done) return done;
+  if (auto done = load_target(rows); !done) return Fail(abort(done.error()));
+  if (stops_source) {
+    if (auto done = stop_source(); !done && !arguments_.has("--force"))
+      return Fail(abort(done.error()));
+  }
+  return sign("/v1/kv/start");
 }
 
 Outcome StoreTransfer::report() {
@@ -177,7 +204,7 @@ Outcome run_kv_restore(Context& context, const Arguments& arguments) {
         Errc::kUnavailable,
         "cannot stop the current store: " + (state ? kv::to_error(*state) : state.error()).text,
         "make sure that it is not running, and add --force"});
-  const auto done = transfer.restore(*std::move(rows), exists);
+  const auto done = transfer.restore(*rows, exists);
   return done ? transfer.report() : Fail(done.error());
 }
 
@@ -208,7 +235,7 @@ Command kv_move_command() {
           "[HUB|etcd]",
           "Move the key-value store to a hub or to etcd",
           {"ginnel kv move hub-b", "ginnel kv move etcd"},
-          {},
+          {{"Confirmation", {{"--force", "", "proceed although no other node is online"}}}},
           {1, 3, 4, 5, 6, 130},
           0,
           1,

@@ -132,9 +132,9 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
     return Fail(checked.error());
   const bool forget = arguments.has("--forget");
   if (forget && runtime::holds_store_data(paths))
-    return Fail(Error{
-        Errc::kConflict, "leave: this hub holds the network's key-value store",
-        "keep it with `ginnel kv move HUB`, or discard it with `ginnel kv restore --empty --yes`"});
+    return Fail(Error{Errc::kConflict, "leave: this hub holds the network's key-value store",
+                      "keep it with `ginnel kv move HUB`, or discard it by deleting " +
+                          (paths.state / "kv-*").string()});
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
   if (!left) return Fail(left.error());

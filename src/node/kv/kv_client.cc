@@ -149,7 +149,11 @@ void KvClient::handle_reply(Instant now, const Id& hub, kv::Reply reply) {
   if (status != Status::kUnknown) pending.unresolved.erase(reply.attempt.number);
   // A later attempt can still succeed after an earlier one was rejected.
   if (!response.ok() && (!pending.is_in_flight || reply.attempt.number != pending.attempts)) return;
-  if (response.revision != 0 && !pending.store) last_seen_ = response.revision;
+  // Within a generation it never decreases, which lets the store detect that it was rolled back.
+  const bool is_same_generation =
+      kv::generation_of(response.revision) == kv::generation_of(last_seen_);
+  if (response.revision > (is_same_generation ? last_seen_ : 0) && !pending.store)
+    last_seen_ = response.revision;
   if (response.ok() && std::holds_alternative<kv::Probe>(pending.operation))
     response.detail = kv::RequestId{response.revision, rng_.array<16>()}.text();
 

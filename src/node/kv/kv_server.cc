@@ -4,6 +4,8 @@ namespace ginnel::node {
 namespace {
 
 constexpr Nanoseconds kKvTickInterval = 5s;
+// For the change log to reach a revision that a client has already seen.
+constexpr Nanoseconds kKvCatchUpTimeout = 1s;
 // For queued writes, and separately for unsent replies. A client that has nothing queued is exempt,
 // so that others cannot lock it out.
 constexpr std::size_t kKvHubBytesMax = std::size_t{32} << 20;
@@ -155,7 +157,9 @@ void KvServer::handle_result(std::uint64_t ticket, kv::Response response) {
 void KvServer::add_poll(Instant now, const Id& from, kv::Request request) {
   if (!log_.is_current()) probe();
   Client& client = clients_[from];
-  Poll poll{std::move(request), now + kKvPollTimeout - kKvTickInterval};
+  const Nanoseconds wait =
+      kv::is_long_poll(request.operation) ? kKvPollTimeout - kKvTickInterval : kKvCatchUpTimeout;
+  Poll poll{std::move(request), now + wait};
   auto& list = log_.advance(poll.query()) ? client.ready : client.waiting;
   list.push_back(std::move(poll));
   // The oldest one most likely belongs to a watch that has ended.

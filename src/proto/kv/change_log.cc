@@ -1,6 +1,12 @@
 #include "proto/kv/change_log.h"
 
 namespace ginnel::kv {
+namespace {
+
+// Bounds the time that one request takes on the control thread.
+constexpr std::ptrdiff_t kScannedEntriesMax = 4096;
+
+}  // namespace
 
 bool ChangeLog::append(Feed feed) {
   if (!feed.changes.ok()) {
@@ -29,6 +35,13 @@ std::deque<Entry>::const_iterator ChangeLog::first_after(Revision revision) cons
   return std::ranges::upper_bound(entries_, revision, {}, &Entry::revision);
 }
 
+Revision ChangeLog::end_of(const Changes& query) const {
+  const auto first = first_after(query.after);
+  const Revision end =
+      entries_.end() - first > kScannedEntriesMax ? first[kScannedEntriesMax].revision : head_;
+  return std::min(end, query.until.value_or(end));
+}
+
 bool ChangeLog::has_gap(const Changes& query) const {
   return query.after < tail_ || generation_of(query.after) != generation_of(head_);
 }
@@ -42,7 +55,7 @@ bool ChangeLog::advance(Changes& query) const {
     query.after = it->revision;
   }
   query.after = std::max(query.after, end);
-  return query.until == end;
+  return query.until == end || end < head_;
 }
 
 Response ChangeLog::answer(const Changes& query) const {

@@ -25,9 +25,7 @@ class ChangeLog {
  private:
   std::deque<Entry>::const_iterator first_after(Revision revision) const;
   bool has_gap(const Changes& query) const;
-  Revision end_of(const Changes& query) const {
-    return std::min(head_, query.until.value_or(head_));
-  }
+  Revision end_of(const Changes& query) const;
 
   std::size_t bytes_max_;
   std::deque<Entry> entries_;  // all writes in (tail_, head_]

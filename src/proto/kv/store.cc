@@ -3,6 +3,7 @@
 #include <map>
 
 #include "crypto/hash.h"
+#include "proto/kv/fence_floors.h"
 #include "proto/records/codec.h"
 
 namespace ginnel::kv {
@@ -11,14 +12,14 @@ namespace {
 constexpr char kHeadKey[] = "a";
 constexpr char kTombstones[] = "f";
 constexpr char kFloors[] = "g";
-constexpr std::size_t kGroupBytes = 2;
+constexpr std::size_t kGroupBytes = 1;
 constexpr std::size_t kRowHashBytes = 16;
 constexpr int kRacesMax = 16;
 // A sweep examines three times as many tombstones as were added since the previous one.
 constexpr std::uint64_t kDeletionsPerSweep = 16;
 constexpr std::size_t kSweepRows = 48;
 
-// The value of an `f`, `g` or `k` row.
+// The value of an `f` or `k` row.
 struct Cell {
   std::uint64_t fence = 0;
   ByteVector value{};
@@ -74,8 +75,14 @@ struct WriteRows {
             kTombstones + group + row_hash(bytes_of(write.key), kRowHashBytes), kFloors + group,
             receipt_key(write)};
   }
-  const Entry& latest() const {
-    return data.revision != 0 ? data : tombstone.revision != 0 ? tombstone : floor;
+  // The highest token that may have written the key, or nullopt if a row is corrupt.
+  std::optional<std::uint64_t> fence_of(const std::string& key) const {
+    if (data.revision == 0 && tombstone.revision == 0) {
+      const auto floors = decode_row<FenceFloors>(floor);
+      return floors ? std::optional(floors->of(key)) : std::nullopt;
+    }
+    const auto cell = decode_row<Cell>(data.revision != 0 ? data : tombstone);
+    return cell ? std::optional(cell->fence) : std::nullopt;
   }
 };
 
@@ -93,7 +100,9 @@ void add_effect(const Write& write, const WriteRows& rows, std::uint64_t fence,
     if (rows.tombstone.revision != 0) out.erasures.push_back(Range::of(rows.tombstone.key));
   } else {
     out.erasures.push_back(Range::of(rows.data.key));
-    if (fence != 0) out.puts.push_back({rows.tombstone.key, records::encode(Cell{fence})});
+    if (fence != 0)
+      out.puts.push_back(
+          {rows.tombstone.key, records::encode(fence, FenceFloors::prefix_for(write.key))});
   }
 }
 
@@ -130,12 +139,20 @@ std::vector<Response> Store::execute_and_sync(std::span<const Operation> operati
 }
 
 Response Store::execute_unsynced(const Operation& operation) {
-  for (int race = 0; race < kRacesMax; ++race) {
-    Outcome outcome = std::visit([this](const auto& x) { return attempt(x); }, operation);
-    if (outcome) return *std::move(outcome);
-    if (outcome.error().status != Status::kConflict) return outcome.error();
+  const auto run = [&] {
+    return std::visit([this](const auto& x) { return attempt(x); }, operation);
+  };
+  Outcome outcome = run();
+  int races = 0;
+  while (!outcome && outcome.error().status == Status::kConflict) {
+    outcome = ++races < kRacesMax
+                  ? run()
+                  : failure(Status::kUnavailable, "too many concurrent writes to the key");
   }
-  return failure(Status::kUnavailable, "too many concurrent writes to the key");
+  Response out = outcome ? *std::move(outcome) : outcome.error();
+  // A transport can repeat a commit, which then loses the race against its own first copy.
+  if (races > 0 && storage_.is_shared() && !is_verdict(out.status)) out.status = Status::kUnknown;
+  return out;
 }
 
 Status Store::follow(const std::function<void(Feed)>& sink) {
@@ -229,15 +246,15 @@ Store::Outcome Store::attempt(const Write& write) {
   const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
   if (rows.receipt.revision != 0) return replay(rows.receipt);
   if (auto rejection = check_id(write, *seen)) return *std::move(rejection);
-  const auto cell = decode_row<Cell>(rows.latest());
-  if (!cell) return corrupt();
+  const auto fence = rows.fence_of(write.key);
+  if (!fence) return corrupt();
   const Status verdict =
-      judge(write, rows.data.revision == 0 ? 0 : base_ + rows.data.revision, cell->fence);
+      judge(write, rows.data.revision == 0 ? 0 : base_ + rows.data.revision, *fence);
   const bool applies = verdict == Status::kOk;
   if (!applies && !write.has_duplicates) return Response{verdict, base_ + seen->sequence};
 
   Storage::Transaction transaction{.puts = {{rows.receipt.key, records::encode(verdict)}}};
-  if (applies) add_effect(write, rows, std::max(write.fence, cell->fence), transaction);
+  if (applies) add_effect(write, rows, std::max(write.fence, *fence), transaction);
   const Outcome done = commit(*seen, std::move(transaction));
   if (!done)
     return done.error().status == Status::kFull ? resolve_full(done.error(), rows.receipt.key)
@@ -290,24 +307,25 @@ void Store::expire_tombstones() {
   if (!swept) return;
   sweep_after_ = swept->has_more ? swept->page.back().key : "";
   Storage::Transaction transaction;
-  std::map<std::string, std::uint64_t> floors;
+  std::map<std::string, std::vector<Cell>> expired;  // by `g` row
   for (const Entry& row : swept->page) {
     const auto cell = decode_row<Cell>(row);
     if (!cell || row.revision + retention_ > swept->sequence) continue;
-    std::uint64_t& floor = floors[kFloors + row.key.substr(1, kGroupBytes)];
-    floor = std::max(floor, cell->fence);
+    expired[kFloors + row.key.substr(1, kGroupBytes)].push_back(*cell);
     transaction.require(row);
     transaction.erasures.push_back(Range::of(row.key));
   }
-  if (floors.empty()) return;
+  if (expired.empty()) return;
   Storage::Query query;
-  for (const auto& [key, floor] : floors) query.keys.push_back(key);
+  for (const auto& [key, cells] : expired) query.keys.push_back(key);
   const auto seen = read(std::move(query));
   if (!seen) return;
   for (const Entry& row : seen->found) {
-    const auto cell = decode_row<Cell>(row);
-    if (cell && cell->fence < floors[row.key])
-      transaction.puts.push_back({row.key, records::encode(Cell{floors[row.key]})});
+    auto floors = decode_row<FenceFloors>(row);
+    if (!floors) return;
+    for (const Cell& cell : expired[row.key])
+      floors->raise(std::string(as_string_view(cell.value)), cell.fence);
+    transaction.puts.push_back({row.key, records::encode(*floors)});
   }
   (void)commit(*seen, std::move(transaction));
 }
@@ -350,7 +368,7 @@ Store::Outcome Store::attempt(const Load& load) {
   if (load.page < head.pages) return Response();
   if (load.page > head.pages || head.phase != Phase::kLoading) return failure(Status::kMissing);
   for (const Entry& row : load.rows) {
-    if (!portable_rows().contains(row.key) || !records::decode<Cell>(row.value)) return corrupt();
+    if (!portable_rows().contains(row.key)) return corrupt();
   }
   ++head.pages;
   if (load.rows.empty()) head.phase = Phase::kServing;

@@ -3,7 +3,7 @@
 //
 //   a                   the Head
 //   f GROUP KEY-HASH    the fencing token of a deleted key
-//   g GROUP             the highest token among the group's expired `f` rows
+//   g GROUP             FenceFloors: a summary of the group's expired `f` rows
 //   k KEY               fencing token and value
 //   r SINCE WRITE-HASH  a receipt: the result of a write, for its duplicates
 #pragma once

@@ -16,6 +16,13 @@ constexpr std::uint64_t kShortRetention = 200;
 struct RacyStorage : MemoryStorage {
   std::function<void()> before_commit;
   std::optional<Status> after_commit;
+  bool shared = false;
+  bool fails_reads = false;
+
+  bool is_shared() const override { return shared; }
+  Result<View, Response> read(const Query& query) override {
+    return fails_reads ? Fail(failure(Status::kUnavailable)) : MemoryStorage::read(query);
+  }
 
   Result<std::uint64_t, Response> commit(const Transaction& transaction) override {
     if (const auto other = std::exchange(before_commit, nullptr)) other();
@@ -43,9 +50,9 @@ class KvStore : public ::testing::Test {
     out.value.emplace(bytes);
     return out;
   }
-  void churn(std::uint64_t pairs, std::uint64_t fence = 0) {
+  void churn(std::uint64_t pairs, std::uint64_t fence = 0, const std::string& prefix = "jobs/") {
     for (std::uint64_t n = 0; n < pairs; ++n) {
-      const std::string key = "jobs/" + std::to_string(rng_.u64());
+      const std::string key = prefix + std::to_string(rng_.u64());
       ASSERT_TRUE(run(put(key)).ok());
       ASSERT_TRUE(run(erase(key, fence)).ok());
     }
@@ -107,7 +114,21 @@ TEST_F(KvStore, FencingOutlastsDeletionInBoundedSpace) {
   EXPECT_TRUE(run(put("other/a", 6)).ok());
 }
 
-TEST_F(KvStore, ANewGenerationServesOnlyAfterAllOfItsPages) {
+TEST_F(KvStore, AWriterCannotFenceKeysOutsideItsPrefix) {
+  churn(2 * kShortRetention, 5, "app/prod/");
+  churn(5 * kShortRetention, UINT64_MAX, "app/ci/");
+  churn(2 * kShortRetention, 5, "app/prod/");
+}
+
+TEST_F(KvStore, ALostRaceMayHaveBeenAgainstTheSameCommit) {
+  storage_.shared = true;
+  storage_.after_commit = Status::kConflict;
+  const Write write{.key = "a", .value = ByteVector(), .id = {store_.execute(Probe()).revision}};
+  storage_.before_commit = [&] { storage_.fails_reads = true; };
+  EXPECT_EQ(store_.execute(write).status, Status::kUnknown);
+}
+
+TEST_F(KvStore, NextGenerationServesOnlyAfterAllOfItsPages) {
   const Write old = put("a", 7);
   const Revision revision = run(old).revision;
   MemoryStorage elsewhere;

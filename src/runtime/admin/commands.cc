@@ -197,9 +197,22 @@ Response recover_election(node::Node& node, const json& body) {
 Response plan_store_move(node::Node& node, const json& body) {
   const auto plan = node.admin().plan_store_move(io::now(), string_at(body, "to"));
   if (!plan) return Fail(plan.error());
+  // A restored hub may have missed a move, and would replace the store that is running.
+  if (!node.replication().is_up_to_date() && !body.value("force", false))
+    return Fail(
+        Error{Errc::kHubUnreachable, "no other node has confirmed where the key-value store is",
+              "wait until one is online or, if the store has not moved since, add --force"});
   return json{{"plan", kv::plan_text(*plan)},
               {"from", name_of(node, plan->current)},
               {"to", name_of(node, *plan->successor)}};
+}
+
+// Withdraws the announcement of a successor that has not started.
+Response abort_store_move(node::Node& node, const json& body) {
+  const auto plan = kv::parse_plan(string_at(body, "plan"));
+  if (!plan || plan != node.authority().store_location())
+    return Fail(local_api::malformed_request_error());
+  return to_response(node.admin().stop_store(io::now(), {plan->current}));
 }
 
 template <auto kStep>
@@ -220,6 +233,7 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/acl/set", set_rules},
     {"POST /v1/acl/confirm", confirm_rules},
     {"POST /v1/kv/plan", plan_store_move},
+    {"POST /v1/kv/abort", abort_store_move},
     {"POST /v1/kv/stop", continue_store_move<&node::Administration::stop_store>},
     {"POST /v1/kv/start", continue_store_move<&node::Administration::start_store>},
     {"POST /v1/hub/retire", retire_hub},

@@ -13,6 +13,7 @@ namespace {
 constexpr std::size_t kResponseBytesMax = 8 << 20;
 // etcd checks passwords with bcrypt, which is slow by design.
 constexpr int kAuthTimeoutFactor = 3;
+constexpr std::size_t kFailuresBeforeLogin = 2;
 
 struct Download {
   Gateway::LineHandler on_line;  // may be empty
@@ -67,6 +68,7 @@ class CurlGateway final : public Gateway {
 
   const Options options_;
   std::size_t endpoint_ = 0;
+  std::size_t failures_ = 0;  // consecutive
   bool needs_login_ = true;
   std::string auth_token_;  // valid on all members; empty if authentication is disabled
   std::array<char, CURL_ERROR_SIZE> curl_error_{};
@@ -93,18 +95,19 @@ bool CurlGateway::configure() {
 Result<std::string, Error> CurlGateway::call(const Request& request) {
   auto response = post_authenticated(request);
   if (!response) endpoint_ = (endpoint_ + 1) % options_.urls.size();
+  // A restored cluster does not reject a later token, but waits until its log has reached it.
+  failures_ = response ? 0 : failures_ + 1;
+  if (failures_ >= kFailuresBeforeLogin) needs_login_ = true;
   return response;
 }
 
 // Tokens expire, and do not survive a restart or a change of roles. The status that reports this
-// depends on etcd's version, so any rejection renews the token.
+// depends on etcd's version, so any rejection renews the token. All requests are safe to repeat.
 Result<std::string, Error> CurlGateway::post_authenticated(const Request& request) {
   if (options_.user.empty()) return post(request, options_.timeout);
   if (!needs_login_) {
     auto response = post(request, options_.timeout);
     if (response || response.error().code != Errc::kDenied) return response;
-    needs_login_ = true;
-    if (!request.is_repeatable) return response;
   }
   const auto done = log_in();
   needs_login_ = !done;

@@ -20,7 +20,6 @@ inline constexpr std::uint64_t kFenceMax = (std::uint64_t{1} << 53) - 1;
 struct Request {
   std::string path;
   std::string body;
-  bool is_repeatable = true;  ///< False if a second result could hide the effect of the first.
 };
 
 /// A linearizable view of the keys. The revision of a missing key is 0.

@@ -17,9 +17,7 @@ kv::Response unexpected(Status status, std::string_view body) {
 }  // namespace
 
 Result<std::string, Error> Storage::call(const json& transaction) {
-  return gateway_ ? (*gateway_)->call(
-                        {"/v3/kv/txn", dump(transaction), !transaction.contains("compare")})
-                  : Fail(gateway_.error());
+  return gateway_ ? (*gateway_)->call({"/v3/kv/txn", dump(transaction)}) : Fail(gateway_.error());
 }
 
 json Storage::to_json(const kv::Range& range) const {

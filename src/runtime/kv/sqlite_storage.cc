@@ -20,6 +20,28 @@ ByteVector row_checksum(const Entry& row, std::uint64_t revision) {
 
 }  // namespace
 
+std::vector<std::filesystem::path> list_store_files(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> out;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, ignored)) {
+    if (entry.path().filename().native().starts_with("kv-")) out.push_back(entry.path());
+  }
+  return out;
+}
+
+Result<void, Error> set_store_files_aside(const std::filesystem::path& directory) {
+  std::error_code error;
+  std::filesystem::path aside = directory / kReplacedDirectory / "1";
+  for (int n = 2; std::filesystem::exists(aside, error); ++n)
+    aside.replace_filename(std::to_string(n));
+  for (const std::filesystem::path& file : list_store_files(directory)) {
+    if (auto made = io::make_directory(aside, 0700); !made) return made;
+    std::filesystem::rename(file, aside / file.filename(), error);
+    if (error) return Fail(io::system_error(error.value(), Errc::kFile, "move " + file.string()));
+  }
+  return {};
+}
+
 // The file appears atomically, so an existing one without the tables is corrupt.
 Result<void, Error> SqliteStorage::create() const {
   store::SqliteConnection db(":memory:");

@@ -10,6 +10,14 @@
 
 namespace ginnel::kv {
 
+inline constexpr std::string_view kReplacedDirectory = "replaced";
+
+// The files of all generations in a state directory.
+std::vector<std::filesystem::path> list_store_files(const std::filesystem::path& directory);
+// Moves them below kReplacedDirectory, so that a new identity neither serves nor destroys them.
+// Errors: kFile.
+Result<void, Error> set_store_files_aside(const std::filesystem::path& directory);
+
 class SqliteStorage final : public Storage {
  public:
   // Of the file's pages in use. It keeps a backup small enough for a hub's memory.

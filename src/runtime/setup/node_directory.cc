@@ -37,6 +37,7 @@ Result<void, Error> save_new_network(const store::StateStore& store,
                                      records::root_key(*founder.root_key), "", comment);
   if (saved)
     saved = SigningKeyFile::write(store.directory() / store::kAdminKeyFile, *founder.admin_key);
+  if (saved) saved = kv::set_store_files_aside(store.directory());
   if (!saved) return saved;
   const kv::StoreAddress first;
   kv::SqliteStorage storage(store.directory(), first);

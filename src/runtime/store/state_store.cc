@@ -108,6 +108,7 @@ Result<void, Error> StateStore::erase_except(
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
     if (std::ranges::find(preserved, entry.path().filename().native()) != preserved.end()) continue;
+    if (entry.is_directory(error)) std::filesystem::remove_all(entry.path(), error);
     if (auto removed = remove_file(entry.path()); !removed) return removed;
   }
   return {};
