@@ -57,7 +57,8 @@ Result<void, Error> check_config(const NodeDirectory& existing, const JoinOption
         "join: " + file + " sets network.secret_file, and shared-secret networks do not use tokens",
         "ginnel init --name N, or remove the setting"});
   }
-  if (existing.config.hub && !options.hub) {
+  const bool only_reconfigures = existing.identity && !options.new_identity && !options.token;
+  if (existing.config.hub && !options.hub && !only_reconfigures) {
     return Fail(Error{Errc::kUsage, "join: " + file + " has a [hub] section",
                       "remove the section, or join with --hub"});
   }
