@@ -1,4 +1,5 @@
 #include "cli/document.h"
+#include "base/printable.h"
 
 namespace ginnel::cli {
 
@@ -12,7 +13,7 @@ std::string data_text(const Json& json) {
 }
 
 std::string change_text(const Json& change) {
-  const std::string key = string_at(change, "key"), data = data_text(change);
+  const std::string key = printable(string_at(change, "key")), data = data_text(change);
   const std::string head = string_at(change, "event") + (key.empty() ? "" : " " + key);
   if (string_at(change, "event") == "del") return head;
   const bool fits = is_utf8(data) && data.find_first_of("\r\n") == std::string::npos;

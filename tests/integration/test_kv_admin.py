@@ -180,3 +180,13 @@ def test_a_failed_move_resumes_the_store(private_mounts, cluster):
     fails(first, "stays on hub-1", "kv", "move", "hub-2", timeout=120)
     kv(cluster.peers[0], "put", "more", "1")
     assert len(contents(first)) == 21
+
+
+def test_keys_cannot_collide_or_forge_output(cluster):
+    hub = cluster.hubs[0]
+    cluster.enroll(hub)
+    for store in ("kv", "metadata"):
+        fails(hub, "E_USAGE", store, "put", "p\udcff", "1")
+    fails(hub, "E_USAGE", "kv", "put", "a\ndel b", "1")
+    hub.run("metadata", "put", "a\ndel b", "1")
+    assert len(hub.run("metadata", "watch", "a", "-n", "1").splitlines()) == 1

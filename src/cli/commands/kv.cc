@@ -156,7 +156,7 @@ std::vector<Command> kv_commands() {
       "Write",
       {{"--expected-revision", "N", "write only if the key has revision N (0 if absent)"},
        {"--fence", "TOKEN", "fail if a newer fencing token has written the key"},
-       {"--request-id", "ID", "apply at most once; see `kv request-id`"},
+       {"--request-id", "ID", "apply the same write only once; see `kv request-id`"},
        timeout}};
   return {
       {"kv get",

@@ -115,8 +115,12 @@ Result<void, Error> StoreTransfer::load_target(const kv::Entries& rows) {
 }
 
 Result<void, Error> StoreTransfer::stop_source() {
-  if (const auto done = require(source_, kv::Stop()); !done) return Fail(done.error());
-  return {};
+  const auto done = require(source_, kv::Stop());
+  if (done || (done.error().code == Errc::kLimit && arguments_.has("--force"))) return {};
+  Error error = done.error();
+  if (error.code == Errc::kLimit)
+    error.text += "; it cannot be marked as stopped, so stop its writers and add --force";
+  return Fail(std::move(error));
 }
 
 Error StoreTransfer::abort(Error cause) {
@@ -235,7 +239,8 @@ Command kv_move_command() {
           "[HUB|etcd]",
           "Move the key-value store to a hub or to etcd",
           {"ginnel kv move hub-b", "ginnel kv move etcd"},
-          {{"Confirmation", {{"--force", "", "proceed although no other node is online"}}}},
+          {{"Confirmation",
+            {{"--force", "", "proceed if the store is full, or no other node is online"}}}},
           {1, 3, 4, 5, 6, 130},
           0,
           1,

@@ -1,6 +1,7 @@
 // metadata: the eventually consistent store.
 #include <iterator>
 
+#include "base/printable.h"
 #include "base/rfc3339.h"
 #include "cli/attachment.h"
 #include "cli/daemon.h"
@@ -23,9 +24,16 @@ void add_key_flags(const Arguments& arguments, Json& body) {
   if (arguments.has("--node")) body["node"] = arguments.get("--node");
 }
 
+// JSON would turn different invalid keys into the same one.
+Result<void, Error> check_key_encoding(const Arguments& arguments, const Json& body) {
+  if (is_utf8(string_at(body, "key"))) return {};
+  return Fail(usage(arguments.command, "the key is not valid UTF-8"));
+}
+
 // Sends a write and prints the new version.
 Outcome write_value(Context& context, const Arguments& arguments, const char* path,
                     const Json& body) {
+  if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
   return show(context, arguments, {"POST", path, dump(body)},
               [](const Json& document) { return string_at(document, "version") + "\n"; });
 }
@@ -33,6 +41,7 @@ Outcome write_value(Context& context, const Arguments& arguments, const char* pa
 // Prints the raw value without a newline, so that it can be redirected to a file.
 Outcome read_value(Context& context, const Arguments& arguments, const char* path,
                    const Json& body) {
+  if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
   const auto response = call_daemon(context, arguments, {"POST", path, dump(body)});
   if (!response) return Fail(response.error());
   const std::string output =
@@ -63,7 +72,7 @@ Outcome run_metadata_del(Context& context, const Arguments& arguments) {
 std::string render_metadata_list(const Json& document) {
   Table table({"KEY", "BYTES", "WRITER", "TIME"});
   for (const Json& row : child(document, "keys")) {
-    table.add({string_at(row, "key"),
+    table.add({printable(string_at(row, "key")),
                std::to_string(static_cast<std::int64_t>(number_at(row, "bytes").value_or(0))),
                string_at(row, "writer"), string_at(row, "time")});
   }

@@ -207,8 +207,8 @@ void KvClient::handle_hub_lost(Instant now, const Id& hub) {
 void KvClient::handle_timeout(Instant now) {
   while (const auto call = timers_.take_expired(now)) {
     Pending& pending = pending_.at(*call);
-    Error reason =
-        pending.last_error.value_or(store_unavailable("its hub did not respond in time"));
+    Error reason = pending.last_error.value_or(
+        store_unavailable("its hub or backend did not respond in time"));
     if (pending.is_in_flight) {
       ++pending.timeouts;
       retry(now, pending, std::move(reason));

@@ -93,7 +93,8 @@ Error to_error(const Response& response) {
     case Status::kDenied: return {Errc::kDenied, detail, "ginnel acl show"};
     case Status::kFull:
       return {Errc::kLimit, "the key-value store is full: " + detail,
-              "delete keys, or free space where `ginnel status` shows the store"};
+              "on SQLite, delete keys or free disk space; with etcd, compact and defragment it, "
+              "then disarm its alarm"};
     case Status::kMissing:
       return {Errc::kUnavailable, "the key-value store is missing from its hub or etcd cluster",
               "after a restore or data loss, run `ginnel kv restore BACKUP`; with etcd, first "
