@@ -181,6 +181,20 @@ void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<
   reprobe_all_paths(now);
 }
 
+void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
+  if (uplinks == local_endpoints_.uplinks()) return;
+  local_endpoints_.set_uplinks(std::move(uplinks), 0);
+  state_.out.forwarding_changed();
+  reprobe_all_paths(now);
+}
+
+std::vector<path::UplinkStatus> Node::uplinks(Instant) const {
+  std::vector<path::UplinkStatus> out;
+  for (const path::Uplink& uplink : local_endpoints_.uplinks())
+    out.push_back({.uplink = uplink, .is_selected = out.empty()});
+  return out;
+}
+
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (local_endpoints_.set_tunnels(std::move(tunnels))) paths_.refresh_all(now);
 }

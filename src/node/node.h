@@ -142,6 +142,9 @@ class Node final : ChangeObserver,
   // paths are reprobed.
   void set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<Address> addresses,
                       std::uint16_t port);
+  // Sets the uplinks that may be used, in the order of the host's route preference.
+  void set_uplinks(Instant now, std::vector<path::Uplink> uplinks);
+  std::vector<path::UplinkStatus> uplinks(Instant now) const;
   // Sets the prefixes routed through tunnels, including this overlay. Addresses in them are neither
   // used as paths nor advertised.
   void set_tunnels(Instant now, path::TunnelRanges tunnels);

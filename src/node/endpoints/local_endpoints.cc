@@ -22,6 +22,23 @@ bool LocalEndpoints::set_tunnels(path::TunnelRanges tunnels) {
   return true;
 }
 
+bool LocalEndpoints::is_beyond_uplink(const Address& to) const {
+  return !to.is_loopback() && !to.is_link_local() && !to.is_multicast_or_broadcast() &&
+         !is_local(to) && !tunnels_.contains(to);
+}
+
+Address LocalEndpoints::uplink_source(const Address& to) const {
+  if (selected_uplink_ == 0 || !is_beyond_uplink(to)) return {};
+  return uplinks_[selected_uplink_].source_for(to).value_or(Address{});
+}
+
+bool LocalEndpoints::is_standby(const Address& local) const {
+  for (std::size_t i = 0; i < uplinks_.size(); ++i) {
+    if (std::ranges::count(uplinks_[i].addresses, local) > 0) return i != selected_uplink_;
+  }
+  return false;
+}
+
 bool LocalEndpoints::set_observed(const Session& hub, const Endpoint& observed) {
   if (observed.port == 0 || observed_[hub.handle] == observed) return false;
   observed_[hub.handle] = observed;

@@ -7,6 +7,7 @@
 #include "node/endpoints/nat_discovery.h"
 #include "node/identity/local_identity.h"
 #include "proto/path/candidate.h"
+#include "proto/path/uplink.h"
 #include "proto/wire/network_info.h"
 
 namespace ginnel::node {
@@ -29,6 +30,20 @@ class LocalEndpoints : Component {
   void set_interface_mtu(std::size_t bytes) {
     interface_mtu_ = std::min(bytes, kInterfaceMtuBytes);
   }
+
+  // --- Uplinks, in the order of the host's route preference
+  void set_uplinks(std::vector<path::Uplink> uplinks, std::size_t selected) {
+    uplinks_ = std::move(uplinks);
+    selected_uplink_ = selected;
+  }
+  const std::vector<path::Uplink>& uplinks() const { return uplinks_; }
+  // Returns true if packets to `to` follow a default route.
+  bool is_beyond_uplink(const Address& to) const;
+  // Returns the source address that makes a packet take the selected uplink, or the unspecified
+  // address if the kernel's choice is right.
+  Address uplink_source(const Address& to) const;
+  // Returns true if `local` belongs to an uplink other than the selected one.
+  bool is_standby(const Address& local) const;
 
   // --- Hub input
   bool set_observed(const Session& hub, const Endpoint& observed);
@@ -69,6 +84,8 @@ class LocalEndpoints : Component {
   std::uint64_t epoch_;
   std::vector<Prefix> subnets_;
   std::vector<Address> addresses_;
+  std::vector<path::Uplink> uplinks_;
+  std::size_t selected_uplink_ = 0;
   path::TunnelRanges tunnels_;
   std::optional<path::Candidate> forwarded_;  // port forwarding
   std::uint16_t port_ = 0;
