@@ -12,21 +12,30 @@ NatLab::NatLab(const NatConditions& conditions)
       conditions_(conditions),
       sites_(world),
       rng_(world.fork("nat lab")) {
-  const LinkPair wan = symmetric_link({.delay = rng_.between(5ms, 40ms)});
-  network.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen, {.wan = wan}));
-  world.run_for(100ms);
+  add_hub();
   send_packets();
 }
 
-MachineId NatLab::add(NatKind kind) {
+void NatLab::add_hub() {
+  const LinkPair wan = symmetric_link({.delay = rng_.between(5ms, 40ms)});
+  network.add_hub("hub" + std::string(network.hubs().size(), 'x'), sites_,
+                  sites_.add_site(NatKind::kOpen, {.wan = wan}));
+  world.run_for(100ms);
+}
+
+MachineId NatLab::add(NatKind kind) { return add_site(kind, 1).front(); }
+
+std::vector<MachineId> NatLab::add_site(NatKind kind, std::size_t peers) {
   const LinkPair wan = symmetric_link({.delay = rng_.between(5ms, 40ms), .loss = conditions_.loss});
-  const MachineId peer = network.add_peer("peer-" + std::to_string(network.nodes().size()), sites_,
-                                          sites_.add_site(kind, {.wan = wan}));
+  const Site site = sites_.add_site(kind, {.wan = wan});
+  std::vector<MachineId> out;
+  while (out.size() < peers)
+    out.push_back(network.add_peer("peer-" + std::to_string(network.nodes().size()), sites_, site));
   const bool is_online = network.wait(60s, [&] { return network.all_peers_online(); }, 500ms);
   GINNEL_ASSERT(is_online);
   world.run_for(3s);
-  if (kind != NatKind::kOpen && conditions_.flows_per_second > 0) open_other_flows(peer);
-  return peer;
+  if (kind != NatKind::kOpen && conditions_.flows_per_second > 0) open_other_flows(out.front());
+  return out;
 }
 
 AttachmentId NatLab::wan_of(MachineId peer) {

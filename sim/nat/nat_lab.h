@@ -19,6 +19,9 @@ class NatLab : Workload {
 
   // Returns once the peer is online and has classified its NAT.
   MachineId add(NatKind kind);
+  // Likewise, for several peers behind one NAT.
+  std::vector<MachineId> add_site(NatKind kind, std::size_t peers);
+  void add_hub();
   // Sends five IP packets per second until stop_traffic().
   void start_traffic(MachineId from, MachineId to) { flows_.emplace_back(from, to); }
   void stop_traffic() { flows_.clear(); }

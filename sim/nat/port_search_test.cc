@@ -149,6 +149,37 @@ TEST(HardNat, UnreachablePeersShareOneBudget) {
   EXPECT_LE(log.times.size(), 3 * port_search::kBirthdayProbes);
 }
 
+// In any period, a site sends at most two scans more than its sustained rate allows.
+TEST(HardNat, NodesBehindOneAddressShareOneBudget) {
+  for (std::uint64_t seed = 0; seed < 8; ++seed) {
+    SCOPED_TRACE(seed);
+    const bool is_blocked = seed & 1, has_two_hubs = seed & 2, is_one_remote_site = seed & 4;
+    NatLab lab({.seed = seed, .loss = 0.01});
+    if (has_two_hubs) lab.add_hub();
+    const auto easy = lab.add_site(kPortrestricted, 6);
+    auto hard = lab.add_site(kSymmetric, is_one_remote_site ? 6 : 1);
+    while (hard.size() < easy.size()) hard.push_back(lab.add(kSymmetric));
+    Instant spent_until;
+    Nanoseconds debt_max{};
+    for (std::size_t i = 0; i < easy.size(); ++i) {
+      const Address target = lab.nat_of(hard[i]).outside();
+      lab.network.host(easy[i]).on_socket_command([&, target](const node::SocketCommand& command) {
+        const auto* probe = std::get_if<port_search::Datagram>(&command);
+        if (!probe || probe->flow.remote.address != target) return;
+        spent_until = std::max(spent_until, lab.world.now()) + 40ms;
+        debt_max = std::max(debt_max, spent_until - lab.world.now());
+      });
+      if (is_blocked) block_direct(lab, easy[i], hard[i]);
+      lab.start_traffic(easy[i], hard[i]);
+    }
+    lab.world.run_for(100s);
+    for (std::size_t i = 0; i < easy.size() && !is_blocked; ++i)
+      EXPECT_TRUE(lab.wait_direct(easy[i], hard[i], 5min));
+    EXPECT_GT(debt_max, 0s);
+    EXPECT_LE(debt_max / 40ms, 3000);
+  }
+}
+
 TEST(HardNat, BacksOffAfterFailures) {
   HardPair lab;
   lab.block();

@@ -302,6 +302,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kPortSearch: return port_searches_.handle_search(now, session, body);
     case FrameType::kAddressCheck: return port_searches_.handle_address_check(now, session, body);
     case FrameType::kAddressChallenge: return port_searches_.handle_address_challenge(now, body);
+    case FrameType::kSearchRequest: return port_searches_.handle_request(now, session, body);
+    case FrameType::kSearchGrant: return port_searches_.handle_grant(now, body);
     case FrameType::kDatagram: return messaging_.receiver().handle_datagram(session, body);
     case FrameType::kFragment: return handle_fragment(now, session, from, body);
     case FrameType::kElection: return election_manager_.handle_election(now, session, body);

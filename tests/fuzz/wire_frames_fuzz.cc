@@ -65,6 +65,8 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kPortSearch: return check(parse_port_search(body), body);
     case FrameType::kAddressCheck: return check(parse_address_check(body), body);
     case FrameType::kAddressChallenge: return check(parse_address_challenge(body), body);
+    case FrameType::kSearchRequest: return check(parse_search_request(body), body);
+    case FrameType::kSearchGrant: return check(parse_search_grant(body), body);
     case FrameType::kKcp:
     case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
     case FrameType::kDatagram: return check(parse_datagram(body), body);

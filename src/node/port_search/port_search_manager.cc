@@ -13,6 +13,7 @@ constexpr Nanoseconds kSearchIdleMax = 5s;
 // Keeps consecutive searches within the probe rate.
 constexpr Nanoseconds kSearchGap = 100ms;
 constexpr Nanoseconds kSearchBusyDelay = 1s;
+constexpr Nanoseconds kSearchRequestInterval = 500ms;  // plus two RTTs
 // As long as the agent probes a dead path.
 constexpr Nanoseconds kPunchedSilenceMax = path::CandidatePair::kDeadProbeDuration;
 // A path that lasts this long resets the backoff.
@@ -42,18 +43,75 @@ std::vector<Session*> PortSearchManager::shared_hubs(const Id& peer) const {
   return out;
 }
 
-void PortSearchManager::review(Instant now, Session& session) {
-  if (!is_symmetric() || is_busy(now) || !is_wanted(now, session, kSearchStartIdleMax)) return;
+// Returns a hub that can observe our IPv4 mappings. All nodes choose alike, so that they draw on
+// one budget. A hub with a private address is probably on this side of the NAT.
+Session* PortSearchManager::coordinating_hub(const Id& peer) const {
+  std::vector<Session*> hubs = shared_hubs(peer);
+  std::erase_if(hubs, [](const Session* hub) {
+    return !hub->uses_path(kSocket) || !hub->route->endpoint.address.is_v4();
+  });
+  if (hubs.empty()) return nullptr;
+  return std::ranges::min(hubs, {}, [](const Session* hub) {
+    return std::pair(hub->route->endpoint.address.is_private(), hub->id);
+  });
+}
+
+bool PortSearchManager::should_open(Instant now, const Session& session) const {
+  if (!is_symmetric() || is_busy(now) || !is_wanted(now, session, kSearchStartIdleMax))
+    return false;
   const auto failure = session.path.agent->punch_failure();
   const bool is_mutual = failure == path::Reason::kSymmetricBoth;
-  if (is_mutual ? *session.id < self_.id : failure != path::Reason::kSymmetricNat) return;
+  if (is_mutual ? *session.id < self_.id : failure != path::Reason::kSymmetricNat) return false;
   const Backoff backoff = backoff_of(*session.id);
-  if (now < backoff.since + backoff.delay) return;
-  start(now, {.side = port_search::Side::kOpener,
-              .id = rng_.u64(),
-              .peer = *session.id,
-              .is_peer_symmetric = is_mutual,
-              .predict = is_mutual || backoff.predict});
+  return now >= backoff.since + backoff.delay;
+}
+
+void PortSearchManager::review(Instant now, Session& session) {
+  if ((request_ && now < request_->repeat_at) || !should_open(now, session)) return;
+  Session* hub = coordinating_hub(*session.id);
+  if (!hub) return;
+  const Nanoseconds interval = kSearchRequestInterval + 2 * hub->rtt().value_or(0ns);
+  // A busy peer whose site has no budget must not keep the other peers from their turn.
+  if (request_ && request_->frame.peer == session.id && now < request_->repeat_at + interval)
+    return;
+  const std::uint64_t id = request_ ? request_->frame.id : rng_.u64();
+  request_ = Request{hub->handle, {*session.id, id}, now + interval};
+  (void)sessions_.push_frame(*hub, request_->frame);
+}
+
+void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes body) {
+  const auto request = wire::parse_search_request(body);
+  if (!request) return;
+  if (request->is_finished) return site_budget_.finish(now, *opener.id, request->id);
+  if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket.spent_until)) return;
+  const Session* peer = find(request->peer);
+  if (!peer || !peer->route || !opener.route) return;
+  if (site_budget_.request(now, *opener.id, request->id,
+                           {opener.route->endpoint.address, peer->route->endpoint.address}))
+    (void)sessions_.push_frame(opener, wire::SearchGrant{request->peer, request->id});
+}
+
+void PortSearchManager::handle_grant(Instant now, ConstBytes body) {
+  const auto grant = wire::parse_search_grant(body);
+  if (!grant || !request_ || search_) return;
+  if (grant->id != request_->frame.id || grant->peer != request_->frame.peer) return;
+  if (const Session* session = find(grant->peer); session && should_open(now, *session)) {
+    const bool is_mutual = session->path.agent->punch_failure() == path::Reason::kSymmetricBoth;
+    start(now, {.side = port_search::Side::kOpener,
+                .id = rng_.u64(),
+                .peer = grant->peer,
+                .is_peer_symmetric = is_mutual,
+                .predict = is_mutual || backoff_of(grant->peer).predict});
+  }
+  if (!search_) end_request();
+}
+
+// If this frame is lost, the search counts as a full scan.
+void PortSearchManager::end_request() {
+  auto request = std::exchange(request_, std::nullopt);
+  if (!request) return;
+  request->frame.is_finished = true;
+  if (Session* hub = find(request->hub)) (void)sessions_.push_frame(*hub, request->frame);
 }
 
 void PortSearchManager::handle_search(Instant now, Session& session, ConstBytes body) {
@@ -84,18 +142,10 @@ void PortSearchManager::handle_offer(Instant now, Session& session, std::uint64_
   if (!search_) decline(SearchStage::kAbort);
 }
 
-// Does nothing unless a hub can observe our IPv4 mappings.
 void PortSearchManager::start(Instant now, port_search::Search::Options options) {
-  std::vector<Session*> hubs = shared_hubs(options.peer);
-  std::erase_if(hubs, [](const Session* hub) {
-    return !hub->uses_path(kSocket) || !hub->route->endpoint.address.is_v4();
-  });
-  if (hubs.empty()) return;
-  // A hub with a private address is probably on this side of the NAT.
-  const auto is_private = [](const Session* hub) {
-    return hub->route->endpoint.address.is_private();
-  };
-  options.stun_server = std::ranges::min(hubs, {}, is_private)->route->endpoint;
+  const Session* hub = coordinating_hub(options.peer);
+  if (!hub) return;
+  options.stun_server = hub->route->endpoint;
   options.is_symmetric = is_symmetric();
   options.sockets_max = port_search::kSocketsMax - punched_.size();
   options.probes_per_second = config_.probes_per_second;
@@ -161,7 +211,7 @@ void PortSearchManager::send_output(Instant now, Session& session) {
     const Endpoint to = datagram->flow.remote;
     if (to != search_->options().stun_server) {
       if (!PathManager::is_acceptable(session, to)) continue;
-      spent_until_ = std::max(spent_until_, now) + kSustainedProbeInterval;
+      spent_until_ = std::max(spent_until_, now) + port_search::kSustainedProbeInterval;
     }
     commands_.emplace_back(*std::move(datagram));
   }
@@ -185,12 +235,13 @@ void PortSearchManager::finish(Instant now) {
     backoff = {now, std::clamp(3 * backoff.delay, kBackoffMin, kBackoffMax), !backoff.predict};
   }
   search_.reset();
-  const Nanoseconds allowance = kSustainedProbeInterval * int{port_search::kBirthdayProbes};
-  next_start_ = std::max(now + kSearchGap, spent_until_ - allowance);
+  end_request();
+  next_start_ = std::max(now + kSearchGap, spent_until_ - port_search::kScanCost);
   commands_.emplace_back(CloseSearchSockets{});
 }
 
 void PortSearchManager::keep(Instant now, Session& session, const port_search::Flow& flow) {
+  end_request();
   if (is_used_by_another(*session.id, flow.remote)) return;
   if (const auto previous = punched_.extract(*session.id))
     commands_.emplace_back(ClosePunchedSocket{previous.mapped().remote});

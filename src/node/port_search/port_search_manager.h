@@ -7,6 +7,7 @@
 #include "node/paths/path_manager.h"
 #include "node/port_search/socket_command.h"
 #include "node/session/packet_builder.h"
+#include "proto/port_search/site_budget.h"
 
 namespace ginnel::node {
 
@@ -17,9 +18,6 @@ class PortSearchManager : Component {
   // The pause after a search with a peer, which triples each time.
   static constexpr Nanoseconds kBackoffMin = 10s;
   static constexpr Nanoseconds kBackoffMax = 30min;
-  // Each probe may occupy a NAT entry. A node that is more than one birthday search ahead of this
-  // average pace starts no search with any peer.
-  static constexpr Nanoseconds kSustainedProbeInterval = 40ms;
 
   PortSearchManager(const NodeContext& context, const LocalEndpoints& local_endpoints,
                     const PathManager& paths, PacketBuilder& packets, Rng& rng)
@@ -29,8 +27,10 @@ class PortSearchManager : Component {
         packets_(packets),
         rng_(rng) {}
 
-  // Starts a search if the session needs one. Cheap.
+  // Asks a hub for a search if the session needs one. Cheap.
   void review(Instant now, Session& session);
+  void handle_request(Instant now, Session& opener, ConstBytes body);  // hubs only
+  void handle_grant(Instant now, ConstBytes body);
   void handle_search(Instant now, Session& session, ConstBytes body);
   void handle_address_check(Instant now, Session& requester, ConstBytes body);  // hubs only
   void handle_address_challenge(Instant now, ConstBytes body);
@@ -49,6 +49,11 @@ class PortSearchManager : Component {
     Nanoseconds delay{};
     bool predict = true;
   };
+  struct Request {
+    wireguard::PeerHandle hub;
+    wire::SearchRequest frame;
+    Instant repeat_at;
+  };
   struct Punched {
     Endpoint remote;
     Instant created;
@@ -60,6 +65,9 @@ class PortSearchManager : Component {
   bool is_symmetric() const { return stun::is_symmetric(local_endpoints_.nat().nat().mapping); }
   Backoff backoff_of(const Id& peer) const;
   std::vector<Session*> shared_hubs(const Id& peer) const;
+  Session* coordinating_hub(const Id& peer) const;
+  bool should_open(Instant now, const Session& session) const;
+  void end_request();
   void handle_offer(Instant now, Session& session, std::uint64_t id);
   void start(Instant now, port_search::Search::Options options);
   void advance(Instant now);
@@ -74,6 +82,8 @@ class PortSearchManager : Component {
   PacketBuilder& packets_;
   Rng& rng_;
   std::unique_ptr<port_search::Search> search_;
+  std::optional<Request> request_;       // until the granted search stops probing
+  port_search::SiteBudget site_budget_;  // hubs only
   Instant next_start_;
   Instant spent_until_;             // advances by kSustainedProbeInterval per probe
   std::map<Id, Backoff> backoffs_;  // outlives sessions, so that reconnecting does not reset it

@@ -41,6 +41,8 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kPortSearch, From::kMember, To::kAnyNode, "PORT_SEARCH"},
     {FrameType::kAddressCheck, From::kMember, To::kHub, "ADDRESS_CHECK"},
     {FrameType::kAddressChallenge, From::kOurHub, To::kAnyNode, "ADDRESS_CHALLENGE"},
+    {FrameType::kSearchRequest, From::kMember, To::kHub, "SEARCH_REQUEST"},
+    {FrameType::kSearchGrant, From::kOurHub, To::kAnyNode, "SEARCH_GRANT"},
     {FrameType::kKcp, From::kMember, To::kAnyNode, "KCP"},
     {FrameType::kKcpWindow, From::kMember, To::kAnyNode, "KCP_WINDOW"},
     {FrameType::kDatagram, From::kMember, To::kAnyNode, "DATAGRAM"},

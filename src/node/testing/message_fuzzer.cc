@@ -118,6 +118,8 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"PORT_SEARCH", &MessageFuzzer::port_search},
       {"ADDRESS_CHECK", &MessageFuzzer::address_check},
       {"ADDRESS_CHALLENGE", &MessageFuzzer::address_challenge},
+      {"SEARCH_REQUEST", &MessageFuzzer::search_request},
+      {"SEARCH_GRANT", &MessageFuzzer::search_grant},
       {"CALL_ME_MAYBE", &MessageFuzzer::call_me_maybe},
       {"PROBE", &MessageFuzzer::probe},
       {"PROBE_RESPONSE", &MessageFuzzer::probe_response},

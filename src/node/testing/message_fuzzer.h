@@ -132,6 +132,10 @@ class MessageFuzzer {
   void port_search(Impostor& to) {
     to.send(wire::PortSearch{rng_.below(2), wire::PortSearch::Stage(rng_.below(6))});
   }
+  void search_request(Impostor& to) {
+    to.send(wire::SearchRequest{params_.attacker.id(), rng_.below(2), rng_.below(2) == 0});
+  }
+  void search_grant(Impostor& to) { to.send(wire::SearchGrant{params_.attacker.id(), 1}); }
   void address_check(Impostor& to) { to.send(wire::AddressCheck{params_.attacker.id(), {}, 1}); }
   void address_challenge(Impostor& to) {
     to.send(wire::AddressChallenge{params_.attacker.id(), 1});

@@ -41,6 +41,8 @@ enum class FrameType : std::uint8_t {
   kRelayBound = 0x16,
   kAddressCheck = 0x17,
   kAddressChallenge = 0x18,
+  kSearchRequest = 0x19,
+  kSearchGrant = 0x1a,
   kCallMeMaybe = 0x20,
   kProbe = 0x21,
   kProbeResponse = 0x22,

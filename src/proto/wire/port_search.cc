@@ -56,4 +56,32 @@ void encode(const AddressChallenge& message, Writer& w) {
   w.u64le(message.nonce);
 }
 
+Result<SearchRequest, Drop> parse_search_request(ConstBytes body) {
+  Reader r(body);
+  const auto peer = read_id(r);
+  const std::uint64_t id = r.u64le();
+  const std::uint8_t finished = r.u8();
+  if (!peer || finished > 1) return parse_error(r);
+  const SearchRequest out{*peer, id, finished == 1};
+  return finish(r, out);
+}
+
+void encode(const SearchRequest& message, Writer& w) {
+  write_id(w, message.peer);
+  w.u64le(message.id).u8(message.is_finished ? 1 : 0);
+}
+
+Result<SearchGrant, Drop> parse_search_grant(ConstBytes body) {
+  Reader r(body);
+  const auto peer = read_id(r);
+  if (!peer) return parse_error(r);
+  const SearchGrant out{*peer, r.u64le()};
+  return finish(r, out);
+}
+
+void encode(const SearchGrant& message, Writer& w) {
+  write_id(w, message.peer);
+  w.u64le(message.id);
+}
+
 }  // namespace ginnel::wire

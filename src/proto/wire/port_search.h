@@ -4,6 +4,8 @@
 //                     11  endpoint 18   29  proof u64le   37  flow u16le
 //   ADDRESS_CHECK      0  peer id 17   17  address 16   33  nonce u64le
 //   ADDRESS_CHALLENGE  0  requester id 17   17  nonce u64le
+//   SEARCH_REQUEST     0  peer id 17   17  id u64le   25  finished u8
+//   SEARCH_GRANT       0  peer id 17   17  id u64le
 #pragma once
 #include <ginnel/id.h>
 #include <ginnel/result.h>
@@ -58,5 +60,25 @@ struct AddressChallenge {
 };
 Result<AddressChallenge, Drop> parse_address_challenge(ConstBytes body);
 void encode(const AddressChallenge& message, Writer& w);
+
+// Asks a hub for permission to search with `peer`, or reports the end of that search.
+struct SearchRequest {
+  static constexpr FrameType kType = FrameType::kSearchRequest;
+
+  Id peer;
+  std::uint64_t id = 0;
+  bool is_finished = false;
+};
+Result<SearchRequest, Drop> parse_search_request(ConstBytes body);
+void encode(const SearchRequest& message, Writer& w);
+
+struct SearchGrant {
+  static constexpr FrameType kType = FrameType::kSearchGrant;
+
+  Id peer;
+  std::uint64_t id = 0;
+};
+Result<SearchGrant, Drop> parse_search_grant(ConstBytes body);
+void encode(const SearchGrant& message, Writer& w);
 
 }  // namespace ginnel::wire

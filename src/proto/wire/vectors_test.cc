@@ -135,6 +135,8 @@ TEST_F(Vectors, PortSearch) {
   expect_frame("PORT_SEARCH", search);
   expect_frame("ADDRESS_CHECK", AddressCheck{peer, at.address, 9});
   expect_frame("ADDRESS_CHALLENGE", AddressChallenge{peer, 9});
+  expect_frame("SEARCH_REQUEST", SearchRequest{peer, 9, true});
+  expect_frame("SEARCH_GRANT", SearchGrant{peer, 9});
   EXPECT_EQ(*parse_port_search(encoded(search)), search);
   search.pattern.step = 0;
   EXPECT_FALSE(parse_port_search(encoded(search)));
