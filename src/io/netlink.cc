@@ -162,24 +162,27 @@ Result<std::vector<Route>, Error> Netlink::routes() {
   });
 }
 
+std::optional<Route> Netlink::look_up(const RouteQuery& query) {
+  const bool has_source = !query.from.is_unspecified();
+  rtmsg header{};
+  header.rtm_family = static_cast<std::uint8_t>(family_of(query.to));
+  header.rtm_dst_len = wire_length(query.to, 128);
+  if (has_source) header.rtm_src_len = header.rtm_dst_len;
+  NetlinkRequest request(RTM_GETROUTE, NLM_F_ACK, header);
+  request.attribute(RTA_DST, query.to.wire());
+  if (has_source) request.attribute(RTA_SRC, query.from.wire());
+  request.attribute_u32(RTA_OIF, query.through.value());
+  request.attribute_u32(RTA_MARK, query.mark);
+  std::optional<Route> out;
+  const Reply reply = exchange(
+      request, [&](std::uint16_t, ConstBytes payload) { out = parse_resolved_route(payload); });
+  return reply.error_number == 0 ? out : std::nullopt;
+}
+
 std::optional<InterfaceIndex> Netlink::egress_interface(const Address& destination,
                                                         std::uint32_t mark) {
-  rtmsg header{};
-  header.rtm_family = static_cast<std::uint8_t>(family_of(destination));
-  header.rtm_dst_len = wire_length(destination, 128);
-  NetlinkRequest request(RTM_GETROUTE, NLM_F_ACK, header);
-  request.attribute(RTA_DST, destination.wire());
-  request.attribute_u32(RTA_MARK, mark);
-  std::optional<InterfaceIndex> out;
-  const Reply reply = exchange(request, [&](std::uint16_t, ConstBytes payload) {
-    if (payload.size() < sizeof(rtmsg)) return;
-    for_each_attribute(payload.subspan(sizeof(rtmsg)), [&](unsigned type, ConstBytes value) {
-      if (const auto index = front_as<std::uint32_t>(value); index && type == RTA_OIF) {
-        out = InterfaceIndex(*index);
-      }
-    });
-  });
-  return reply.error_number == 0 ? out : std::nullopt;
+  const auto route = look_up({.to = destination, .mark = mark});
+  return route ? std::optional(route->index) : std::nullopt;
 }
 
 TunUsers Netlink::tun_users(InterfaceIndex index) {

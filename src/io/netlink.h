@@ -23,6 +23,13 @@ struct LinkChange {
   std::optional<bool> up{};
 };
 
+struct RouteQuery {
+  Address to{};
+  Address from{};            // chosen by the kernel if unspecified
+  InterfaceIndex through{};  // likewise if 0
+  std::uint32_t mark = kUnderlayMark;
+};
+
 struct TunUsers {
   std::optional<std::uint32_t> owner{};  // a user ID
   std::size_t queues = 0;                // open descriptors, in any process
@@ -36,6 +43,8 @@ class Netlink {
   Result<std::vector<InterfaceAddress>, Error> addresses();  // both families
   // Both families, all tables but the kernel's local one.
   Result<std::vector<Route>, Error> routes();
+  // Returns the interface, gateway and source that the kernel would use, as `ip route get` does.
+  std::optional<Route> look_up(const RouteQuery& query);
   // Returns the interface that a packet with this fwmark would use, or nullopt if there is
   // no route.
   std::optional<InterfaceIndex> egress_interface(const Address& destination,

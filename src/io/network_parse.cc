@@ -92,9 +92,14 @@ std::optional<InterfaceAddress> parse_interface_address(ConstBytes payload) {
 
 std::optional<Route> parse_route(ConstBytes payload) {
   const auto header = front_as<rtmsg>(payload);
-  if (!header || !is_ip(header->rtm_family)) return std::nullopt;
   // Skip route cache entries.
-  if ((header->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
+  if (!header || (header->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
+  return parse_resolved_route(payload);
+}
+
+std::optional<Route> parse_resolved_route(ConstBytes payload) {
+  const auto header = front_as<rtmsg>(payload);
+  if (!header || !is_ip(header->rtm_family)) return std::nullopt;
   Route out;
   out.type = static_cast<RouteType>(header->rtm_type);
   out.dynamic = header->rtm_protocol < RTPROT_STATIC || header->rtm_protocol == RTPROT_RA ||

@@ -59,7 +59,7 @@ class PathManager : Component {
 
   // Applies the candidate filter to a peer-supplied endpoint. Requires has_agent().
   static bool is_acceptable(const Session& session, const Endpoint& at) {
-    return session.path.agent->filter().acceptable(at);
+    return session.path.agent->filter().may_probe(at);
   }
 
   // --- Change notifications

@@ -63,7 +63,7 @@ bool CandidateFilter::acceptable(const Endpoint& endpoint) const {
 std::vector<Candidate> CandidateFilter::accept(const std::vector<Candidate>& candidates) const {
   std::vector<Candidate> out;
   for (const Candidate& candidate : candidates) {
-    if (!acceptable(candidate.endpoint)) continue;
+    if (!may_probe(candidate.endpoint)) continue;
     const auto existing = std::ranges::find(out, candidate.endpoint, &Candidate::endpoint);
     if (existing != out.end()) {
       existing->kind = std::max(existing->kind, candidate.kind);

@@ -47,8 +47,12 @@ class CandidateFilter {
   // Rejects unspecified, loopback, link-local (including cloud metadata), multicast, broadcast,
   // IPv4-embedding, overlay and our own addresses, and ports of well-known amplifiers.
   bool acceptable(const Endpoint& endpoint) const;
-  // Returns up to kCandidatesMax acceptable candidates in order. Duplicates are merged, keeping the
-  // highest kind.
+  // For an advertised endpoint, from which no packet has arrived.
+  bool may_probe(const Endpoint& endpoint) const {
+    return acceptable(endpoint) && tunnels_.may_probe(endpoint.address);
+  }
+  // Returns up to kCandidatesMax candidates that may be probed, in order. Duplicates are merged,
+  // keeping the highest kind.
   std::vector<Candidate> accept(const std::vector<Candidate>& candidates) const;
   bool is_local(const Address& address) const;
   bool is_in_overlay(const Address& address) const;

@@ -19,6 +19,10 @@ bool is_tunnel(const HostNetwork& network, io::InterfaceIndex index,
   return link != network.interfaces.end() && link->tunnel && index != uplink;
 }
 
+Address source_toward(io::Netlink& netlink, const Address& destination) {
+  return netlink.look_up({.to = destination}).value_or(io::Route{}).source;
+}
+
 }  // namespace
 
 Result<HostNetwork, Error> read_host_network() {
@@ -30,7 +34,9 @@ Result<HostNetwork, Error> read_host_network() {
   if (!addresses) return Fail(addresses.error());
   auto routes = (*netlink)->routes();
   if (!routes) return Fail(routes.error());
-  return HostNetwork{*std::move(interfaces), *std::move(addresses), *std::move(routes)};
+  return HostNetwork{*std::move(interfaces), *std::move(addresses), *std::move(routes),
+                     source_toward(**netlink, kDefaultRouteProbe),
+                     source_toward(**netlink, *Address::parse("fc00::1"))};
 }
 
 std::optional<io::InterfaceIndex> uplink_toward(const HostNetwork& network,
@@ -65,6 +71,19 @@ LocalAddresses reachable_addresses(const HostNetwork& network,
   return out;
 }
 
+PrefixSet specific_routes(const HostNetwork& network) {
+  std::vector<Prefix> out;
+  for (const io::InterfaceAddress& entry : network.addresses)
+    out.push_back(Prefix::make(entry.address, entry.length));
+  for (const io::Route& route : network.routes) {
+    // A blackhole or prohibit route counts too, so that no choice of uplink overrides it.
+    if (route.type != io::RouteType::kThrow && !route.is_default() &&
+        !io::is_overlay_table(route.table))
+      out.push_back(route.target);
+  }
+  return PrefixSet(std::move(out));
+}
+
 path::TunnelRanges tunnel_ranges(const HostNetwork& network,
                                  std::optional<io::InterfaceIndex> uplink) {
   std::vector<path::RoutedRange> out;
@@ -91,7 +110,9 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
                                     [&](const auto& t) { return t.range.overlaps(range); });
     if (inside) out.push_back({range, false});
   }
-  return path::TunnelRanges(std::move(out));
+  return path::TunnelRanges(
+      std::move(out),
+      {specific_routes(network), network.source_v4.is_private(), network.source_v6.is_private()});
 }
 
 bool is_ipv6_only(const HostNetwork& network) {

@@ -15,6 +15,9 @@ struct HostNetwork {
   std::vector<io::Interface> interfaces;
   std::vector<io::InterfaceAddress> addresses;
   std::vector<io::Route> routes;
+  // The source addresses for a private destination that follows the default route.
+  Address source_v4{};
+  Address source_v6{};
 };
 
 // Errors: kInternal.
@@ -37,6 +40,9 @@ struct LocalAddresses {
 // which could create a routing loop.
 LocalAddresses reachable_addresses(const HostNetwork& network,
                                    std::optional<io::InterfaceIndex> uplink);
+
+// Returns the destinations that do not follow a default route.
+PrefixSet specific_routes(const HostNetwork& network);
 
 // Returns the ranges routed through tunnels other than `uplink`, with the exceptions inside them.
 path::TunnelRanges tunnel_ranges(const HostNetwork& network,

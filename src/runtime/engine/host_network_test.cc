@@ -49,6 +49,24 @@ TEST(HostNetwork, DetectsRangesBehindOtherTunnels) {
   EXPECT_FALSE(tunnels.contains(address("192.0.2.9")));
 }
 
+TEST(HostNetwork, PublicHostProbesOnlyPrivateAddressesWithTheirOwnRoute) {
+  HostNetwork network = host();
+  network.source_v4 = address("192.0.2.7");
+  network.addresses.push_back({.index = kEthernet, .address = address("10.1.0.5"), .length = 120});
+  for (const char* target : {"10.2.0.0/24", "10.2.0.0/16", "10.2.3.0/24", "0.0.0.0/1"})
+    network.routes.push_back({.target = *Prefix::parse(target), .index = kEthernet});
+  const auto may_probe = [&](const char* to) {
+    return tunnel_ranges(network, kEthernet).may_probe(address(to));
+  };
+  for (const char* to : {"10.1.0.9", "10.2.200.1", "198.51.100.1", "2001:db8::1"})
+    EXPECT_TRUE(may_probe(to)) << to;
+  for (const char* to : {"10.3.0.1", "192.168.1.2", "100.64.0.1", "fd00::1"})
+    EXPECT_FALSE(may_probe(to)) << to;
+  network.source_v4 = address("10.1.0.5");
+  EXPECT_TRUE(may_probe("192.168.1.2"));
+  EXPECT_FALSE(may_probe("fd00::1"));
+}
+
 // Tailscale has one route per peer, in a routing table of its own.
 TEST(HostNetwork, AggregatesTailscaleRoutes) {
   HostNetwork network = host();
