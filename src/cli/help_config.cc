@@ -56,6 +56,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{
         "network.heartbeat",
         "On a hub, the heartbeat interval of active nodes, from 500ms to 60s. auto means 2s."},
+    KeyDescription{
+        "network.lan_discovery",
+        "Find members on the LAN by broadcast (UDP port 7699) while no hub is reachable."},
     KeyDescription{"network.metered",
                    "On a peer, minimizes idle traffic. While idle, it notices outages later."},
     KeyDescription{"network.resolve_timeout",

@@ -55,6 +55,7 @@ std::optional<Interface> parse_interface(ConstBytes payload) {
   out.running = (header->ifi_flags & IFF_RUNNING) != 0;
   out.loopback = (header->ifi_flags & IFF_LOOPBACK) != 0;
   out.point_to_point = (header->ifi_flags & IFF_POINTOPOINT) != 0;
+  out.broadcast = (header->ifi_flags & (IFF_BROADCAST | IFF_NOARP)) == IFF_BROADCAST;
   const std::size_t fixed = netlink_aligned(sizeof *header);
   for_each_attribute(payload.subspan(fixed), [&](unsigned type, ConstBytes value) {
     if (type == IFLA_MTU) out.mtu_bytes = attribute_as_u32(value);

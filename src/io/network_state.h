@@ -30,6 +30,7 @@ struct Interface {
   bool loopback = false;
   bool point_to_point = false;  // TUN, PPP
   bool tunnel = false;          // TUN, TAP, WireGuard, GRE, VXLAN, ...
+  bool broadcast = false;       // Ethernet, Wi-Fi
   friend bool operator==(const Interface&, const Interface&) = default;
 };
 

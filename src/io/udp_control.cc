@@ -36,14 +36,16 @@ class ControlWriter {
   std::size_t used_ = 0;
 };
 
-void put_source(ControlWriter& control, const Address& source) {
+void put_source(ControlWriter& control, const Address& source, InterfaceIndex interface) {
   if (source.is_v4()) {
     in_pktinfo info{};
     info.ipi_spec_dst = to_in_addr(source);
+    info.ipi_ifindex = static_cast<int>(interface.value());
     control.put(IPPROTO_IP, IP_PKTINFO, info);
   } else {
     in6_pktinfo info{};
     info.ipi6_addr = to_in6_addr(source);
+    info.ipi6_ifindex = interface.value();
     control.put(IPPROTO_IPV6, IPV6_PKTINFO, info);
   }
 }
@@ -80,7 +82,7 @@ std::size_t write_control(const Outgoing& message, sa_family_t family, bool segm
   const bool v4 = family == AF_INET || message.to.address.is_v4();
   ControlWriter control(buffer);
   if (!message.source.is_unspecified() && message.source.is_v4() == v4) {
-    put_source(control, message.source);
+    put_source(control, message.source, message.interface);
   }
   if (message.ttl != 0) {
     control.put(v4 ? IPPROTO_IP : IPPROTO_IPV6, v4 ? IP_TTL : IPV6_HOPLIMIT, int{message.ttl});

@@ -125,6 +125,10 @@ bool UdpSocket::add_queue(const UdpOptions& options) {
 void UdpSocket::set_options(const UdpOptions& options) {
   set_buffers(fd_, options);
   set_v4_options(fd_, options);
+  if (options.broadcast) {
+    set_option(fd_, SOL_SOCKET, SO_BROADCAST, 1);
+    set_option(fd_, SOL_SOCKET, SO_REUSEADDR, 1);
+  }
   if (family_ == AF_INET6) {
     set_v6_options(fd_, options);
     set_option(fd_, IPPROTO_IPV6, IPV6_V6ONLY, options.bind.address == Address{} ? 0 : 1);

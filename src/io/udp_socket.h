@@ -31,6 +31,8 @@ struct UdpOptions {
   bool fragment = false;                 // allow IP fragmentation
   std::size_t receive_buffer_bytes = 0;  // overrides buffer_bytes unless 0
   std::size_t queues = 1;                // fewer are opened if the kernel rejects them
+  // May send broadcasts, and shares the port with other such sockets, which all receive them.
+  bool broadcast = false;
 };
 
 struct SendReport {

@@ -11,6 +11,7 @@ ginnel_module(node
     gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_certificate_fetcher.cc
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
     hub_client/hub_status.cc hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
+    hub_client/lan_discovery.cc
     hub_client/revoked_hub_probe.cc hub_client/table.cc hub_server/enrollment_server.cc
     hub_server/lease_issuer.cc hub_server/peer_table.cc hub_server/registrar.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
@@ -60,6 +61,7 @@ ginnel_module(node
     session_state/peer_timeout_test.cc status/link_map_test.cc testing/message_fuzzer.cc
     wg_clients/wg_client_manager_test.cc)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
+ginnel_test(node_without_hubs_test SOURCES without_hubs_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES

@@ -38,7 +38,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                   local_endpoints_, paths_, state_.rng.fork("inquiry")),
       transports_(state_.context(), local_endpoints_, paths_, hub_client_),
       revoked_hubs_(state_.context(), authority()),
-      peer_cache_(state_.context(), state_.directory),
+      peer_cache_(state_.context(), state_.directory, local_endpoints_, paths_),
+      lan_discovery_(state_.context(), state_.identity, epoch, local_endpoints_, peer_cache_,
+                     state_.rng),
       election_manager_(state_.context(), state_.identity, state_.trust, state_.rng.fork("master"),
                         epoch),
       locks_(state_.context(), state_.identity, election_manager_, state_.rng.fork("locks")),
@@ -96,6 +98,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
+  lan_discovery_.handle_hubs_changed(now, false);
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
                             (!state_.config.hub || registry().members().size() <= 1);
   cluster_.await_sync(now, is_only_node);
@@ -141,6 +144,7 @@ void Node::leave(Instant now) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
   if (is_hub()) hub_.store_sightings(now);
+  peer_cache_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
 }
@@ -234,6 +238,7 @@ void Node::handle_resume(Instant now) {
 // After a network change, immediately contacts hubs and peers on every candidate path.
 void Node::reprobe_all_paths(Instant now) {
   state_.idle.record_use(now);
+  lan_discovery_.expedite(now);
   local_endpoints_.nat().network_changed(now);
   hub_client_.announce(now);
   paths_.network_changed(now);
@@ -266,6 +271,11 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   if (is_new) discovery_.handle_session_up(now, session);
   enrollment_.handle_session_up(now, session);
   election_manager_.handle_session_ready(now, session);
+  peer_cache_.handle_session_changed(now, session);
+  // No peer table announces this peer, and messages may be waiting for its name.
+  const Peer* peer = state_.directory.find(*session.id);
+  if (is_new && !is_hub() && !session.id->is_hub() && peer && !peer->is_online())
+    nodes_changed(now);
 }
 
 void Node::handle_route_change(Instant now, Session& session) {
@@ -277,6 +287,7 @@ void Node::handle_route_change(Instant now, Session& session) {
   handle_outcomes(now, session);
   state_.sessions.wake(session);
   if (!session.id) return;
+  peer_cache_.handle_session_changed(now, session);
   relay_server_.move(*session.id, *session.route);
   state_.out.emit(PeerChanged{*session.id});
 }
@@ -310,6 +321,7 @@ void Node::hubs_changed(Instant now) {
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
+  lan_discovery_.handle_hubs_changed(now, hub_client_.has_online_hub());
 }
 
 void Node::registrations_changed(Instant now) {

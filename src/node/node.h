@@ -18,7 +18,7 @@
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
 #include "node/gossip/cluster.h"
-#include "node/hub_client/peer_cache.h"
+#include "node/hub_client/lan_discovery.h"
 #include "node/hub_client/revoked_hub_probe.h"
 #include "node/hub_server/enrollment_server.h"
 #include "node/link/link_repair_manager.h"
@@ -102,6 +102,7 @@ class Node final : ChangeObserver,
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
   TransportManager& transports() { return transports_; }
   PortSearchManager& port_searches() { return port_searches_; }
+  LanDiscovery& lan_discovery() { return lan_discovery_; }
   const PeerRecord& self() const { return state_.self; }
   bool is_hub() const { return state_.config.hub.has_value(); }
   // Accepts the syntax of base/peer_spec.h. Fails with kUnknownPeer (unknown or ambiguous) or
@@ -264,6 +265,7 @@ class Node final : ChangeObserver,
   TransportManager transports_;
   RevokedHubProbe revoked_hubs_;
   PeerCache peer_cache_;
+  LanDiscovery lan_discovery_;
   ElectionManager election_manager_;
   LockService locks_;
   AdmissionControl admission_;

@@ -55,6 +55,7 @@ void Node::handle_idle_change(Instant now) {
   local_endpoints_.nat().set_backoff(now, state_.idle.discovery_backoff());
   hub_client_.handle_idle_change(now);
   peer_cache_.handle_idle_change(now);
+  if (!state_.idle.is_idle()) lan_discovery_.expedite(now);
   cluster_.handle_nodes_changed(now);
 }
 
@@ -89,6 +90,7 @@ void Node::handle_timeout(Instant now) {
   transports_.handle_timeout(now);
   port_searches_.handle_timeout(now);
   peer_cache_.handle_timeout(now);
+  lan_discovery_.handle_timeout(now);
   routes_.handle_timeout(now);
   election_manager_.handle_timeout(now);
   locks_.handle_timeout(now);
@@ -119,6 +121,7 @@ std::optional<Instant> Node::next_timeout() const {
                            local_endpoints_.nat().next_timeout(),
                            hub_client_.next_timeout(),
                            peer_cache_.next_timeout(),
+                           lan_discovery_.next_timeout(),
                            election_manager_.next_timeout(),
                            locks_.next_timeout(),
                            access_.next_timeout(),

@@ -29,6 +29,7 @@ target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/p
 ginnel_fuzz(records DEPS ginnel::records)
 ginnel_fuzz(records_replicator DEPS ginnel::records)
 ginnel_fuzz(wire_network_info DEPS ginnel::wire)
+ginnel_fuzz(wire_beacon DEPS ginnel::wire)
 ginnel_fuzz(wire_frames DEPS ginnel::wire)
 ginnel_fuzz(wire_kcp_stream DEPS ginnel::wire)
 ginnel_fuzz(wire_token DEPS ginnel::wire)

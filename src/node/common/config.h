@@ -111,6 +111,7 @@ struct Config {
   std::optional<std::vector<Id>> allow{};
   bool connect_eagerly = false;    // connect to all online peers up front
   bool stop_without_hubs = false;  // block peer traffic while no hub is reachable
+  bool lan_discovery = false;      // the driver must serve Node::lan_discovery()
   std::size_t tun_mtu = 1392;      // bytes
   // Enables gossip. The node fills in the name and address.
   std::optional<swim::Config> gossip;

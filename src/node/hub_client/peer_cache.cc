@@ -1,10 +1,19 @@
 #include "node/hub_client/peer_cache.h"
 
 #include "base/timers.h"
+#include "base/token_bucket.h"
 #include "node/common/route.h"
 
 namespace ginnel::node {
 namespace {
+
+// Each write waits for the disk.
+constexpr TokenBucket kPeerCacheSaveLimit{8, 10s};
+
+std::optional<Id> id_of(const StoredPeer& peer) {
+  const auto certificate = records::parse_certificate(peer.chain);
+  return certificate ? std::optional(certificate->id()) : std::nullopt;
+}
 
 // Returns the peer's external endpoint according to the peer tables.
 std::optional<Endpoint> advertised_endpoint(const Directory& directory, const Peer& peer) {
@@ -38,58 +47,121 @@ void PeerCache::handle_hubs_changed(Instant now, bool has_online_hub) {
   }
 }
 
+void PeerCache::handle_session_changed(Instant now, const Session& session) {
+  if (!is_enabled() || save_at_ || !session.id || session.id->is_hub() || !session.has_key_pair)
+    return;
+  save_at_ = std::max(now, kPeerCacheSaveLimit.next_allowed(save_bucket_));
+}
+
 void PeerCache::handle_timeout(Instant now) {
   if (refresh_at_ && *refresh_at_ <= now) {
     refresh_at_ = now + kRefreshInterval;
-    peers_ = select_peers();
-    ByteVector bytes = write_stored_peers(peers_);
-    if (bytes != stored_) out_.store("peers", stored_ = std::move(bytes));
+    prune();
+    save();
   }
+  if (save_at_ && *save_at_ <= now && kPeerCacheSaveLimit.try_consume(now, save_bucket_)) save();
   if (dial_at_ && *dial_at_ <= now) {
     dial_at_ = now + std::max(kRedialInterval, idle_.discovery_backoff());
     dial_all(now);
   }
 }
 
-std::optional<Instant> PeerCache::next_timeout() const { return earlier(refresh_at_, dial_at_); }
+std::optional<Instant> PeerCache::next_timeout() const {
+  return earlier(save_at_, earlier(refresh_at_, dial_at_));
+}
 
-// Prefers directly connected peers, whose endpoints are known to work.
+void PeerCache::save() {
+  save_at_.reset();
+  if (!is_enabled()) return;
+  peers_ = select_peers();
+  ByteVector bytes = write_stored_peers(peers_);
+  if (bytes != stored_) out_.store("peers", stored_ = std::move(bytes));
+}
+
+// Drops the peers that the hubs no longer know.
+void PeerCache::prune() {
+  std::erase_if(peers_, [&](const StoredPeer& peer) {
+    const auto id = id_of(peer);
+    return !id || !directory_.find(*id);
+  });
+}
+
+// Earlier entries remain, because the directory is empty after a start without a hub.
 std::vector<StoredPeer> PeerCache::select_peers() const {
-  std::vector<StoredPeer> out, others;
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (id.is_hub() || peer.record.is_ephemeral || out.size() >= kPeersMax) continue;
-    const Session* session = find(id);
-    const bool is_direct =
-        session && session->has_key_pair && session->route && session->route->path == kSocket;
-    auto& list = is_direct ? out : others;
-    if (list.size() >= kPeersMax) continue;
-    const auto at =
-        is_direct ? std::optional(session->route->endpoint) : advertised_endpoint(directory_, peer);
-    if (at) list.push_back({peer.record.session_key, *at, peer.record.chain});
+  std::map<Id, const StoredPeer*> previous;
+  std::vector<Id> order;
+  for (const StoredPeer& peer : peers_) {
+    if (const auto id = id_of(peer)) previous[order.emplace_back(*id)] = &peer;
   }
-  for (StoredPeer& peer : others) {
-    if (out.size() < kPeersMax) out.push_back(std::move(peer));
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->id && session->is_ready()) order.push_back(*session->id);
+  }
+  std::ranges::stable_sort(order, std::greater(), [&](const Id& id) {
+    const Session* session = find(id);
+    return std::pair(session && session->wanted, session ? session->last_used : std::nullopt);
+  });
+
+  std::vector<StoredPeer> out;
+  std::set<Id> seen;
+  std::size_t online = 0;
+  const auto add = [&](const Id& id) {
+    if (id.is_hub() || out.size() == kPeersMax || !seen.insert(id).second) return;
+    const StoredPeer* old = previous.contains(id) ? previous[id] : nullptr;
+    const Peer* peer = directory_.find(id);
+    if (!peer && old) out.push_back(*old);
+    if (!peer || peer->record.is_ephemeral) return;
+    auto at = advertised_endpoint(directory_, *peer);
+    online += at.has_value();
+    // The hubs do not know LAN addresses.
+    if (old && (!at || local_endpoints_.is_local(old->endpoint.address))) at = old->endpoint;
+    if (const Session* session = find(id);
+        session && session->is_ready() && session->uses_path(kSocket))
+      at = session->route->endpoint;
+    if (at) out.push_back({peer->record.session_key, *at, peer->record.chain});
+  };
+  std::ranges::for_each(order, add);
+  for (const auto& [id, peer] : directory_.peers()) {
+    if (online >= kPeersMin) break;
+    add(id);
   }
   return out;
 }
 
-void PeerCache::dial_all(Instant now) {
-  // Peers cannot tell a clone from a restart, so a clone would take over the original's sessions.
-  for (const auto& [handle, hub] : sessions_.hubs()) {
-    if (hub->rejection() == wire::RejectCode::kDuplicateIdentity) return;
-  }
-  for (const StoredPeer& peer : peers_) dial(now, peer);
+// Peers cannot tell a clone from a restart, so a clone would take over the original's sessions.
+bool PeerCache::may_dial() const {
+  return is_enabled() && std::ranges::none_of(sessions_.hubs(), [](const auto& hub) {
+           return hub.second->rejection() == wire::RejectCode::kDuplicateIdentity;
+         });
 }
 
-void PeerCache::dial(Instant now, const StoredPeer& peer) {
-  const auto record = admission_->admit(now, peer.chain);
-  if (!record || !admission_->is_allowed(record->id)) return;
-  if (!directory_.find(record->id)) mutable_directory_.set_record(*record);
+void PeerCache::dial_all(Instant now) {
+  if (!may_dial()) return;
+  for (const StoredPeer& peer : peers_) {
+    Session* session = open_session(now, peer.chain);
+    if (session && !session->has_key_pair) dial(now, *session, peer.endpoint);
+  }
+}
+
+Session* PeerCache::open_session(Instant now, ConstBytes chain) {
+  const auto record = admission_->admit(now, chain);
+  if (!record || record->id == self_.id || record->id.is_hub()) return nullptr;
+  if (!admission_->is_allowed(record->id)) return nullptr;
+  const Peer* known = directory_.find(record->id);
   Session* session = find(record->id);
-  if (!session) session = session_control_->create_session(now, record->session_key);
-  if (!session || session->has_key_pair) return;
-  session_control_->set_route(now, *session, {kSocket, peer.endpoint});
-  device_.start_handshake(now, session->handle);
+  if (session && session->key != record->session_key)
+    session_control_->apply_key_rotation(now, *session, *record);
+  if (!known || record->is_newer_than(known->record)) mutable_directory_.set_record(*record);
+  return session ? session : session_control_->create_session(now, record->session_key);
+}
+
+void PeerCache::dial(Instant now, Session& session, const Endpoint& endpoint) {
+  if (!session.id || session.is_backing_off() || !paths_.relays_to(*session.id).empty()) return;
+  // A new agent adopts the endpoint if it responds, or a relay as soon as there is one.
+  PathManager::close(session);
+  paths_.open(now, session);
+  if (!PathManager::has_agent(session) || !PathManager::is_acceptable(session, endpoint)) return;
+  session_control_->set_route(now, session, {kSocket, endpoint});
+  device_.start_handshake(now, session.handle);
 }
 
 }  // namespace ginnel::node

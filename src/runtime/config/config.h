@@ -67,6 +67,7 @@ struct Config {
     std::vector<HubAddress> hubs;
     std::optional<Prefix> cidr;            // default: from enrollment or the network ID
     std::optional<Nanoseconds> heartbeat;  // default: 2 s to hubs, adaptive to peers
+    bool lan_discovery = true;
     bool metered = false;
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;

@@ -159,6 +159,10 @@ AssignError set_heartbeat(Config& c, const Value& v) {
   c.network.heartbeat = interval;
   return std::nullopt;
 }
+AssignError set_lan_discovery(Config& c, const Value& v) {
+  c.network.lan_discovery = v.boolean;
+  return std::nullopt;
+}
 AssignError set_metered(Config& c, const Value& v) {
   c.network.metered = v.boolean;
   return std::nullopt;
@@ -328,6 +332,7 @@ constexpr std::array kKeys = {
     Key{"network.connect", KeyType::kString, "\"on-demand\"", set_connect},
     Key{"network.when_hubs_lost", KeyType::kString, "\"continue\"", set_when_hubs_lost},
     Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
+    Key{"network.lan_discovery", KeyType::kBoolean, "true", set_lan_discovery},
     Key{"network.metered", KeyType::kBoolean, "false", set_metered},
     Key{"network.resolve_timeout", KeyType::kString, "\"10s\"", set_resolve_timeout},
     Key{"network.retain", KeyType::kString, "\"30s\"", set_retain},

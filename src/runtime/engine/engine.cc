@@ -162,6 +162,7 @@ node::Config Engine::core_config() const {
   out.allow = config.network.allow;
   out.connect_eagerly = config.network.connect == config::Connect::kEager;
   out.stop_without_hubs = config.network.when_hubs_lost == config::WhenHubsLost::kStop;
+  out.lan_discovery = config.network.lan_discovery;
   out.hubs = hub_addresses();
   out.gossip = gossip_config();
   if (config.hub) {
@@ -225,6 +226,7 @@ Result<void, Error> Engine::open_core() {
   if (!stored) return Fail(stored.error());
   node_ = std::make_unique<node::Node>(core_config(), own_identity(), *stored, next_epoch(),
                                        Rng(*key), io::now(), io::wall());
+  beacons_.emplace(*loop_, batch_, node_->lan_discovery());
   commit_state();  // the epoch must be durable before it is sent
   node_->access().set_local_rules(config().allow);
   alarm_ = loop_->add_alarm([this] { node_->handle_timeout(io::now()); });
@@ -276,6 +278,7 @@ void Engine::report_socket_drops(Instant now) {
 void Engine::pump() {
   const Instant now = io::now();
   report_socket_drops(now);
+  if (!leaving_) beacons_->flush();
   while (const auto command = node_->port_searches().poll_command())
     search_sockets_->execute(*command);
   std::optional<Instant> next;

@@ -17,6 +17,7 @@
 #include "node/node.h"
 #include "runtime/config/reload.h"
 #include "runtime/engine/advertised_endpoints.h"
+#include "runtime/engine/beacon_socket.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
@@ -172,6 +173,7 @@ class Engine {
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;
+  std::optional<BeaconSocket> beacons_;
   bool forwarding_threads_;
   HubResolver::Mode resolver_mode_;
   std::unique_ptr<ForwardingPlane> plane_;

@@ -17,6 +17,11 @@ constexpr Nanoseconds kClockStepThreshold = 1s;
 // from reading two clocks.
 constexpr Nanoseconds kSuspendThreshold = 1s;
 
+bool is_bound_to(const Endpoint& socket, const Address& address) {
+  if (!socket.address.is_unspecified()) return socket.address == address;
+  return address.is_v4() || !socket.address.is_v4();
+}
+
 }  // namespace
 
 std::vector<HubSource> Engine::hub_sources() const {
@@ -159,6 +164,9 @@ void Engine::apply_host_network(const HostNetwork& network) {
   LocalAddresses own = reachable_addresses(network, uplink_index);
   node_->set_tunnels(io::now(), tunnel_ranges(network, uplink_index));
   if (addresses_handler_) addresses_handler_(own.addresses);
+  std::vector<Address> bound = own.addresses;
+  std::erase_if(bound, [&](const Address& address) { return !is_bound_to(local(), address); });
+  beacons_->set_network(network, bound);
   node_->set_interfaces(io::now(), std::move(own.subnets), std::move(own.addresses),
                         main_->local().port);
   if (const auto mtu = uplink_index ? interface_mtu(network, *uplink_index) : std::nullopt)
