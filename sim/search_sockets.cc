@@ -28,6 +28,7 @@ void SearchSockets::send(const port_search::Datagram& datagram, Machine& machine
   std::ranges::copy(datagram.bytes, slot.begin());
   batch.commit({.path = socket->second,
                 .to = datagram.flow.remote,
+                .source = datagram.source,
                 .size = datagram.bytes.size(),
                 .ttl = datagram.ttl});
 }

@@ -12,6 +12,8 @@ std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   auto transmit = next_datagram(now, slot);
   if (transmit && transmit->path == kSocket && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
+  if (transmit && transmit->path == kProbeSocket && transmit->source.is_unspecified())
+    transmit->source = local_endpoints_.uplink_source(transmit->to.address);
   return transmit;
 }
 

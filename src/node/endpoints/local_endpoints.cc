@@ -24,7 +24,7 @@ bool LocalEndpoints::set_tunnels(path::TunnelRanges tunnels) {
 
 bool LocalEndpoints::is_beyond_uplink(const Address& to) const {
   return !to.is_loopback() && !to.is_link_local() && !to.is_multicast_or_broadcast() &&
-         !is_local(to) && !tunnels_.contains(to);
+         !is_local(to) && !tunnels_.contains(to) && !tunnels_.has_specific_route(to);
 }
 
 Address LocalEndpoints::uplink_source(const Address& to) const {

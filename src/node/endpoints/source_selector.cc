@@ -69,7 +69,8 @@ Address SourceSelector::for_reply(const Address& local) const {
 
 // After a hub restarts, its peers' NATs still expect packets from the address that it advertises.
 Address SourceSelector::for_first_contact(const Address& to) const {
-  if (!config_.hub || !is_global_address(to)) return {};
+  if (!config_.hub) return local_endpoints_.uplink_source(to);
+  if (!is_global_address(to)) return {};
   for (const Endpoint& advertised : config_.hub->endpoints()) {
     const Address& address = advertised.address;
     if (address.is_v4() == to.is_v4() && is_global_address(address) &&
@@ -77,6 +78,17 @@ Address SourceSelector::for_first_contact(const Address& to) const {
       return for_reply(address);
   }
   return {};
+}
+
+// Replying on a standby uplink would keep the peer there. Hubs and the servers of WireGuard clients
+// have no choice, because the other end does not look for another path.
+Address SourceSelector::for_contact(const Endpoint& remote, const Contact& contact) const {
+  if (!config_.hub && local_endpoints_.is_standby(contact.local) &&
+      local_endpoints_.is_beyond_uplink(remote.address)) {
+    const Session* session = find(contact.session);
+    if (!session || !session->wg_client) return local_endpoints_.uplink_source(remote.address);
+  }
+  return for_reply(contact.local);
 }
 
 Address SourceSelector::select(Instant now, const Endpoint& to, ConstBytes datagram) const {
@@ -90,16 +102,19 @@ Address SourceSelector::select(Instant now, const Endpoint& to, ConstBytes datag
   const auto found = contacts_.find(to);
   if (found == contacts_.end()) return for_first_contact(to.address);
   const Contact& contact = found->second;
-  if (now - contact.at < kOffRouteLifetime) return for_reply(contact.local);
+  if (now - contact.at < kOffRouteLifetime) return for_contact(to, contact);
   if (!is_on_route(to, contact)) return for_first_contact(to.address);
   const Nanoseconds silence = now - find(contact.session)->last_received.value_or(contact.at);
   const bool is_stale = silence > kSilenceMax && has_message_type(datagram, Type::kInitiation);
-  return is_stale ? for_first_contact(to.address) : for_reply(contact.local);
+  return is_stale ? for_first_contact(to.address) : for_contact(to, contact);
 }
 
 void SourceSelector::apply_to(dataplane::TableContents& table) const {
-  for (const auto& [remote, contact] : contacts_) {
-    const Address source = for_reply(contact.local);
+  std::map<Endpoint, Address> sources;
+  for (const auto& [remote, contact] : contacts_) sources[remote] = for_contact(remote, contact);
+  for (const dataplane::Destination& destination : table.destinations)
+    sources.try_emplace(destination.to, local_endpoints_.uplink_source(destination.to.address));
+  for (const auto& [remote, source] : sources) {
     if (!source.is_unspecified()) table.sources.push_back({remote, source});
   }
 }

@@ -3,7 +3,8 @@
 // On a host with several addresses, the kernel's choice may differ from the address that a peer
 // contacted, and the peer's NAT or firewall then drops the reply. Like WireGuard, a node therefore
 // sends from the address at which it last received an authenticated packet from the destination
-// (see also RFC 1122 section 4.1.3.5). An unspecified address leaves the choice to the kernel.
+// (see also RFC 1122 section 4.1.3.5), unless that is on a standby uplink. An unspecified address
+// leaves the choice to the kernel.
 #pragma once
 #include <map>
 
@@ -48,6 +49,7 @@ class SourceSelector : Component {
   static constexpr std::size_t kSpareContacts = 64;
 
   bool is_on_route(const Endpoint& remote, const Contact& contact) const;
+  Address for_contact(const Endpoint& remote, const Contact& contact) const;
   Address for_first_contact(const Address& to) const;
   void prune();
 

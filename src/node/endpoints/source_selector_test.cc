@@ -68,6 +68,22 @@ TEST_F(SourceSelectorTest, InitiationAfterSilenceIgnoresContact) {
   EXPECT_EQ(selector_.select(start_ + 60s, kRemote, message(Type::kInitiation)), Address{});
 }
 
+TEST_F(SourceSelectorTest, SelectedUplinkOverridesContactOnStandby) {
+  const Endpoint hub{Address::v4(192, 0, 2, 1), 7700};
+  endpoints_.set_uplinks({{"eth0", {kFirst}}, {"eth1", {kSecond}}}, 0);
+  EXPECT_EQ(selector_.select(start_, kRemote), Address{});
+  endpoints_.set_uplinks({{"eth1", {kSecond}}, {"eth0", {kFirst}}}, 1);
+  dataplane::TableContents contents;
+  contents.destinations.emplace_back().to = hub;
+  selector_.apply_to(contents);
+  for (const Endpoint& to : {kRemote, hub}) {
+    EXPECT_EQ(selector_.select(start_, to), kFirst);
+    EXPECT_EQ(dataplane::ForwardingTable(contents).source_for(to), kFirst);
+  }
+  endpoints_.set_tunnels(path::TunnelRanges({}, {PrefixSet({Prefix::host(kRemote.address)})}));
+  EXPECT_EQ(selector_.select(start_, kRemote), kSecond);
+}
+
 TEST_F(SourceSelectorTest, HubMakesFirstContactFromAdvertisedAddress) {
   config.hub = HubConfig{.public_endpoint = Endpoint{kSecond, 7700}};
   EXPECT_EQ(selector_.select(start_, {kRemote.address, 1}), kSecond);

@@ -213,6 +213,7 @@ void PortSearchManager::send_output(Instant now, Session& session) {
       if (!PathManager::is_acceptable(session, to)) continue;
       spent_until_ = std::max(spent_until_, now) + port_search::kSustainedProbeInterval;
     }
+    datagram->source = local_endpoints_.uplink_source(to.address);
     commands_.emplace_back(*std::move(datagram));
   }
   const auto frame = search_->poll_frame(now);

@@ -23,6 +23,7 @@ struct Datagram {
   Flow flow;
   std::uint8_t ttl = 0;  // 0 for the default
   ByteVector bytes;
+  Address source{};  // chosen by the kernel if unspecified
 };
 
 class Search {

@@ -13,7 +13,10 @@ void SearchSockets::apply(const port_search::Datagram& datagram) {
   io::UdpSocket* const socket = find_or_open(datagram.flow.socket);
   if (!socket) return;
   io::SendBatch batch(1);
-  batch.add({.to = datagram.flow.remote, .bytes = datagram.bytes, .ttl = datagram.ttl});
+  batch.add({.to = datagram.flow.remote,
+             .source = datagram.source,
+             .bytes = datagram.bytes,
+             .ttl = datagram.ttl});
   socket->send(batch);
 }
 
