@@ -107,6 +107,10 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"punch.probes_per_second",
                    "Rate limit for path discovery probes, from 150 to 10000. A port search has "
                    "its own limit, which is the same but at most 500."},
+    KeyDescription{"uplinks.exclude",
+                   "Interfaces that carry no traffic to hubs or peers, such as eth1 or wwan*."},
+    KeyDescription{"uplinks.bypass_vpn",
+                   "Allows failover to other uplinks while another VPN has a default route."},
     KeyDescription{"paths.prefer",
                    "When a relay replaces a working direct path: auto (if its latency and loss are "
                    "much better), fastest (if they are measurably better) or direct (never). If "

@@ -3,7 +3,7 @@ ginnel_module(io
     fork_guard.cc loop_thread.cc netlink.cc netlink_message.cc network_monitor.cc network_parse.cc
     network_state.cc port_owner.cc process_identity.cc resolve.cc routing_rule.cc signals.cc
     socket_address.cc system_error.cc tcp.cc tun.cc udp_batch.cc udp_control.cc udp_socket.cc
-    privileges.cc punched_sockets.cc subreaper.cc wakeup.cc
+    egress.cc privileges.cc punched_sockets.cc subreaper.cc wakeup.cc
   DEPS ginnel_base
   TESTS allocations_test.cc child_process_test.cc disk_test.cc event_loop_test.cc file_test.cc
     file_watch_test.cc loop_thread_test.cc netlink_test.cc network_state_test.cc

@@ -11,8 +11,9 @@
 namespace ginnel::io {
 namespace {
 
-constexpr std::uint32_t kGroups =
-    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
+constexpr std::uint32_t kGroups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
+                                  RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE |
+                                  1u << (RTNLGRP_IPV6_RULE - 1);
 
 template <class Change, class Parsed>
 std::optional<NetworkChange> make_change(const Parsed& state, bool removed) {
@@ -34,6 +35,8 @@ std::optional<NetworkChange> parse_change(std::uint16_t type, ConstBytes payload
       if (route && route->table == RT_TABLE_LOCAL) return std::nullopt;  // they mirror addresses
       return make_change<RouteChanged>(route, type == RTM_DELROUTE);
     }
+    case RTM_NEWRULE:
+    case RTM_DELRULE: return RulesChanged{};
     default: return std::nullopt;
   }
 }

@@ -25,7 +25,9 @@ struct RouteChanged {
 };
 // The socket buffer overflowed and changes were lost. Reload the full state with Netlink.
 struct MonitorOverflow {};
-using NetworkChange = std::variant<InterfaceChanged, AddressChanged, RouteChanged, MonitorOverflow>;
+struct RulesChanged {};
+using NetworkChange =
+    std::variant<InterfaceChanged, AddressChanged, RouteChanged, RulesChanged, MonitorOverflow>;
 
 class NetworkMonitor {
  public:

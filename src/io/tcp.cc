@@ -77,9 +77,16 @@ std::optional<TcpStream> TcpStream::dial(const Endpoint& to) {
 }
 
 std::optional<TcpStream> TcpStream::dial_underlay(const Endpoint& to,
-                                                  const std::optional<Endpoint>& from) {
+                                                  const std::optional<Endpoint>& from,
+                                                  const Egress& egress) {
   Fd fd = open_tcp_socket(to);
-  if (!fd || (from && !bind_shared(fd.get(), *from, family_of(to)))) return std::nullopt;
+  Endpoint local = from.value_or(Endpoint{});
+  if (!egress.source.is_unspecified()) local.address = egress.source;
+  if (!fd || (local != Endpoint{} && !bind_shared(fd.get(), local, family_of(to))))
+    return std::nullopt;
+  // Unprivileged since Linux 5.7.
+  const int index = static_cast<int>(egress.interface.value());
+  if (index != 0 && !set_option(fd.get(), SOL_SOCKET, SO_BINDTOIFINDEX, index)) return std::nullopt;
   mark_as_underlay(fd.get());
   return start_connect(std::move(fd), to);
 }

@@ -8,6 +8,7 @@
 #include "base/address.h"
 #include "base/bytes.h"
 #include "base/instant.h"
+#include "io/egress.h"
 #include "io/fd.h"
 
 namespace ginnel::io {
@@ -31,7 +32,8 @@ class TcpStream {
   // Like dial(), but bypasses the tunnel. `from` may be a listener's endpoint; see
   // enable_reuse_port().
   static std::optional<TcpStream> dial_underlay(const Endpoint& to,
-                                                const std::optional<Endpoint>& from);
+                                                const std::optional<Endpoint>& from,
+                                                const Egress& egress = {});
   // Like dial(), but only through the network interface `device`.
   static std::optional<TcpStream> dial_via(const Endpoint& to, const std::string& device);
   TcpStream(Fd fd, const Endpoint& peer) : fd_(std::move(fd)), peer_(peer) {}

@@ -66,7 +66,7 @@ struct Outgoing {
   std::size_t segment_size = 0;  // 0 for a single datagram
   std::uint8_t ttl = 0;          // 0 for the default
   std::uint8_t ecn = 0;          // RFC 3168 codepoint
-  InterfaceIndex interface{};    // needs `source`; chosen by the kernel if 0
+  InterfaceIndex interface{};    // chosen by the kernel if 0
 };
 
 enum class SendError : std::uint8_t {

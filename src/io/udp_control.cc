@@ -36,8 +36,8 @@ class ControlWriter {
   std::size_t used_ = 0;
 };
 
-void put_source(ControlWriter& control, const Address& source, InterfaceIndex interface) {
-  if (source.is_v4()) {
+void put_source(ControlWriter& control, bool v4, const Address& source, InterfaceIndex interface) {
+  if (v4) {
     in_pktinfo info{};
     info.ipi_spec_dst = to_in_addr(source);
     info.ipi_ifindex = static_cast<int>(interface.value());
@@ -81,9 +81,9 @@ std::size_t write_control(const Outgoing& message, sa_family_t family, bool segm
   // to its IPv4 code before it reads them (net/ipv6/udp.c, udpv6_sendmsg).
   const bool v4 = family == AF_INET || message.to.address.is_v4();
   ControlWriter control(buffer);
-  if (!message.source.is_unspecified() && message.source.is_v4() == v4) {
-    put_source(control, message.source, message.interface);
-  }
+  const bool has_source = !message.source.is_unspecified() && message.source.is_v4() == v4;
+  if (has_source || message.interface != InterfaceIndex())
+    put_source(control, v4, has_source ? message.source : Address{}, message.interface);
   if (message.ttl != 0) {
     control.put(v4 ? IPPROTO_IP : IPPROTO_IPV6, v4 ? IP_TTL : IPV6_HOPLIMIT, int{message.ttl});
   }

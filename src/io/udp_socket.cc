@@ -123,6 +123,7 @@ bool UdpSocket::add_queue(const UdpOptions& options) {
 }
 
 void UdpSocket::set_options(const UdpOptions& options) {
+  egress_ = options.egress;
   set_buffers(fd_, options);
   set_v4_options(fd_, options);
   if (options.broadcast) {
@@ -179,8 +180,19 @@ std::span<const Received> UdpSocket::receive(ReceiveBatch& batch) {
   return batch.received_;
 }
 
-void UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
-  const Outgoing& message = batch.messages_[i];
+// Returns false if no uplink may carry the message.
+bool UdpSocket::steer(Outgoing& message) const {
+  if (!egress_) return true;
+  const auto egress = egress_->resolve(message.to.address, message.source);
+  if (!egress) return false;
+  message.source = egress->source;
+  message.interface = egress->interface;
+  return true;
+}
+
+bool UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
+  Outgoing message = batch.messages_[i];
+  if (!steer(message)) return false;
   msghdr& header = batch.headers_[i].msg_hdr;
   batch.iovecs_[i] = {const_cast<std::byte*>(message.bytes.data()), message.bytes.size()};
   header = {};
@@ -190,6 +202,7 @@ void UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
   header.msg_iovlen = 1;
   header.msg_control = batch.controls_[i].bytes.data();
   header.msg_controllen = write_control(message, family_, true, batch.controls_[i].bytes);
+  return true;
 }
 
 // Prepares the messages for one sendmmsg. Returns 0 if the first one must be sent by segment.
@@ -201,7 +214,8 @@ std::size_t UdpSocket::prepare_messages(SendBatch& batch) const {
     const bool is_segmented =
         message.segment_size != 0 && message.bytes.size() > message.segment_size;
     if (is_segmented && (!use_gso || (end == batch.first_ && batch.offset_ > 0))) break;
-    prepare(batch, end++);
+    if (!prepare(batch, end)) break;
+    ++end;
   }
   return end - batch.first_;
 }
@@ -231,7 +245,8 @@ SendReport UdpSocket::send(SendBatch& batch) {
 }
 
 // Returns 0 or an errno value.
-int UdpSocket::send_one(const Outgoing& message) const {
+int UdpSocket::send_one(Outgoing message) const {
+  if (!steer(message)) return EHOSTUNREACH;
   alignas(cmsghdr) std::array<std::byte, 128> control;
   SocketAddress name;
   iovec vector{const_cast<std::byte*>(message.bytes.data()), message.bytes.size()};

@@ -13,6 +13,7 @@
 #include <memory>
 #include <span>
 
+#include "io/egress.h"
 #include "io/fd.h"
 #include "io/udp_batch.h"
 
@@ -33,6 +34,7 @@ struct UdpOptions {
   std::size_t queues = 1;                // fewer are opened if the kernel rejects them
   // May send broadcasts, and shares the port with other such sockets, which all receive them.
   bool broadcast = false;
+  const EgressPolicy* egress = nullptr;  // must outlive the socket
 };
 
 struct SendReport {
@@ -75,14 +77,16 @@ class UdpSocket {
   bool add_queue(const UdpOptions& options);
   void set_options(const UdpOptions& options);
   Result<void, Error> bind_to(const Endpoint& local);
-  void prepare(SendBatch& batch, std::size_t i) const;
+  bool steer(Outgoing& message) const;
+  bool prepare(SendBatch& batch, std::size_t i) const;
   std::size_t prepare_messages(SendBatch& batch) const;
-  int send_one(const Outgoing& message) const;
+  int send_one(Outgoing message) const;
   bool send_by_segment(SendBatch& batch);
 
   Fd fd_;
   sa_family_t family_;  // AF_INET only when bound to IPv4, or on a kernel without IPv6
   Endpoint local_;
+  const EgressPolicy* egress_ = nullptr;
   bool gro_ = false;
   std::atomic<bool> gso_{false};  // only ever goes from true to false after open
   std::uint64_t truncated_ = 0;

@@ -16,6 +16,14 @@ inline void mark_as_underlay(int socket) {
   (void)::setsockopt(socket, SOL_SOCKET, SO_MARK, &kUnderlayMark, sizeof kUnderlayMark);
 }
 
+// Returns 0 if mark_as_underlay() has failed.
+inline std::uint32_t mark_of(int socket) {
+  std::uint32_t mark = 0;
+  socklen_t size = sizeof mark;
+  (void)::getsockopt(socket, SOL_SOCKET, SO_MARK, &mark, &size);
+  return mark;
+}
+
 // The range of routing table numbers for accepted routes.
 inline constexpr std::uint32_t kFirstOverlayTable = 770'000'000;
 inline constexpr std::uint32_t kOverlayTables = 10'000'000;

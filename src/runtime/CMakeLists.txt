@@ -4,6 +4,7 @@ ginnel_module(runtime
     startup_state.cc engine/engine.cc engine/engine_host.cc engine/state_loader.cc
     engine/engine_tcp.cc engine/forwarded_port.cc engine/forwarding_plane.cc engine/host_network.cc
     engine/advertised_endpoints.cc engine/beacon_socket.cc engine/search_sockets.cc
+    engine/uplinks.cc
     engine/hub_resolver.cc engine/network_watch.cc engine/state_writer.cc local_api/client.cc
     local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc
     portmap/lan.cc portmap/report.cc portmap/router_link.cc setup/init.cc setup/join.cc

@@ -42,6 +42,7 @@ class LocalEndpoints : Component {
   // Returns the source address that makes a packet take the selected uplink, or the unspecified
   // address if the kernel's choice is right.
   Address uplink_source(const Address& to) const;
+  std::size_t selected_uplink() const { return selected_uplink_; }
   // Returns true if `local` belongs to an uplink other than the selected one.
   bool is_standby(const Address& local) const;
 

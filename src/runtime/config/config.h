@@ -106,6 +106,10 @@ struct Config {
   struct Paths {
     path::Preference prefer = path::Preference::kAuto;
   } paths;
+  struct Uplinks {
+    std::vector<std::string> exclude;  // interface names; a trailing * matches any suffix
+    bool bypass_vpn = false;
+  } uplinks;
   struct Relay {
     bool enable = false;
     std::uint64_t rate = 100'000'000;  // bits per second; 0 is unlimited

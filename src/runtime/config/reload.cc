@@ -46,6 +46,8 @@ constexpr std::array kReloadableKeys = {
     ReloadableKey{"link.overhead_max",
                   [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},
     ReloadableKey{"paths.prefer", [](Config& c, const Config& f) { c.paths = f.paths; }},
+    ReloadableKey{"uplinks.exclude", [](Config& c, const Config& f) { c.uplinks = f.uplinks; }},
+    ReloadableKey{"uplinks.bypass_vpn", [](Config& c, const Config& f) { c.uplinks = f.uplinks; }},
     ReloadableKey{"relay.rate", [](Config& c, const Config& f) { c.relay.rate = f.relay.rate; }},
     ReloadableKey{"hub.relay_rate",
                   [](Config& c, const Config& f) {

@@ -279,6 +279,20 @@ AssignError set_paths_prefer(Config& c, const Value& v) {
                                 Choice{std::string_view("direct"), path::Preference::kDirect},
                                 Choice{std::string_view("fastest"), path::Preference::kFastest}});
 }
+AssignError set_excluded_uplinks(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    const std::string& name = item.text;
+    if (name.empty() || name.find_first_of("/ ,?[") != std::string::npos ||
+        name.find('*') < name.size() - 1)
+      return "must contain interface names, such as \"eth1\" or \"wwan*\"";
+    c.uplinks.exclude.push_back(name);
+  }
+  return std::nullopt;
+}
+AssignError set_bypass_vpn(Config& c, const Value& v) {
+  c.uplinks.bypass_vpn = v.boolean;
+  return std::nullopt;
+}
 AssignError set_probe_port(Config& c, const Value& v) {
   std::uint16_t port = 0;
   AssignError error = assign_in_range(port, v.integer, 1, 65'535);
@@ -357,6 +371,8 @@ constexpr std::array kKeys = {
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
+    Key{"uplinks.exclude", KeyType::kStringList, "[]", set_excluded_uplinks},
+    Key{"uplinks.bypass_vpn", KeyType::kBoolean, "false", set_bypass_vpn},
     Key{"relay.enable", KeyType::kBoolean, "false", set_relay_enable},
     Key{"relay.rate", KeyType::kString, "\"100mbit\"", set_peer_relay_rate},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},

@@ -63,7 +63,9 @@ Result<void, Error> Engine::open_main_socket() {
   if (persist_port) {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
-  io::UdpOptions options{.bind = bind, .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+  io::UdpOptions options{.bind = bind,
+                         .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
+                         .egress = &egress_};
   if (forwarding_threads_) {
     options.queues =
         config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
@@ -87,7 +89,7 @@ Result<void, Error> Engine::open_probe_socket() {
   } else {
     probe.port = 0;
   }
-  auto socket = io::UdpSocket::open({.bind = probe});
+  auto socket = io::UdpSocket::open({.bind = probe, .egress = &egress_});
   if (!socket) return Fail(config::add_probe_port_hint(socket.error(), config()));
   probe_ = *std::move(socket);
   io::mark_as_underlay(probe_->fd());
@@ -99,7 +101,8 @@ Result<void, Error> Engine::open_search_sockets() {
   if (!punched) return Fail(punched.error());
   punched_ = *std::move(punched);
   const io::UdpOptions options{.bind = {main_->local().address, 0},
-                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
+                               .egress = &egress_};
   search_sockets_.emplace(*loop_, *punched_, batch_, options,
                           [this](const port_search::Flow& flow, ConstBytes bytes) {
                             node_->port_searches().handle_datagram(io::now(), flow, bytes);
@@ -305,6 +308,9 @@ void Engine::pump() {
   if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);
+  // The MTU and the port mapping belong to the selected uplink.
+  if (network_ && node_->local_endpoints().selected_uplink() != selected_uplink_)
+    network_->schedule_scan();
   if (learned_resolver_) learned_resolver_->set_backoff(node_->idle().backoff());
   if (hub_resolver_) hub_resolver_->set_backoff(node_->idle().backoff());
 }
@@ -433,6 +439,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
        .prefer = config().paths.prefer});
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
+  if (network_) network_->schedule_scan();
   return plan;
 }
 

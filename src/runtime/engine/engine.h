@@ -24,6 +24,7 @@
 #include "runtime/engine/network_watch.h"
 #include "runtime/engine/search_sockets.h"
 #include "runtime/engine/state_writer.h"
+#include "runtime/engine/uplinks.h"
 #include "runtime/hub_sources.h"
 #include "runtime/outbox.h"
 #include "runtime/startup_state.h"
@@ -94,6 +95,7 @@ class Engine {
   // Returns the last write error while any state is not persisted.
   const std::optional<Error>& disk_error() const { return writer_.last_error(); }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
+  const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
   }
@@ -151,7 +153,8 @@ class Engine {
   void watch_nat64(const HostNetwork& network);
   void publish_endpoints();
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
-  void apply_host_network(const HostNetwork& network);
+  void apply_host_network(HostNetwork network);
+  void scan_uplinks(HostNetwork& network);
   void sync_wall_clock();
   void detect_suspend();
   void detect_clock_step();
@@ -164,6 +167,9 @@ class Engine {
   std::function<void(Nanoseconds)> resumed_handler_;
   std::function<void()> renewed_handler_;
   std::unique_ptr<io::EventLoop> loop_;
+  io::EgressPolicy egress_;
+  HostUplinks uplinks_;
+  std::size_t selected_uplink_ = 0;  // at the last network scan
   std::unique_ptr<io::UdpSocket> main_;
   std::unique_ptr<io::UdpSocket> probe_;                        // node::kProbeSocket
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "io/clock.h"
+#include "io/underlay.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/engine.h"
 #include "runtime/store/enrollment.h"
@@ -154,11 +155,32 @@ std::optional<io::InterfaceIndex> Engine::uplink(const HostNetwork& network) con
       toward = primary->address;
   }
   if (const auto hub = node_->hub_client().endpoint()) toward = hub->address;
+  const auto egress = egress_.resolve(toward, node_->local_endpoints().uplink_source(toward));
+  if (!egress) return std::nullopt;
+  if (egress->interface != io::InterfaceIndex()) return egress->interface;
   return uplink_toward(network, toward, node_->self().addresses);
 }
 
-void Engine::apply_host_network(const HostNetwork& network) {
+// Leaves `network` as this node sees it: through the selected uplink and without excluded ones.
+void Engine::scan_uplinks(HostNetwork& network) {
+  const UplinkOptions options{config().uplinks, local().address, io::mark_of(main_->fd())};
+  if (auto found = find_uplinks(network, options)) uplinks_ = *std::move(found);
+  egress_.set(uplinks_.rules);
+  const node::LocalEndpoints& endpoints = node_->local_endpoints();
+  selected_uplink_ = endpoints.selected_uplink();
+  const auto egress =
+      egress_.resolve(kDefaultRouteProbe, endpoints.uplink_source(kDefaultRouteProbe));
+  if (egress && !egress->source.is_unspecified()) network.source_v4 = egress->source;
+  for (io::Interface& link : network.interfaces) {
+    if (link.loopback || !is_excluded(options.settings, link.name)) continue;
+    link.tunnel = true;  // its subnets are not probed
+    std::erase_if(network.addresses, [&](const auto& entry) { return entry.index == link.index; });
+  }
+}
+
+void Engine::apply_host_network(HostNetwork network) {
   if (network_handler_) network_handler_(network);
+  scan_uplinks(network);
   if (tcp_transport_) tcp_transport_->set_addresses(network.addresses);
   const auto uplink_index = uplink(network);
   LocalAddresses own = reachable_addresses(network, uplink_index);
@@ -169,9 +191,10 @@ void Engine::apply_host_network(const HostNetwork& network) {
   beacons_->set_network(network, bound);
   node_->set_interfaces(io::now(), std::move(own.subnets), std::move(own.addresses),
                         main_->local().port);
+  node_->set_uplinks(io::now(), uplinks_.usable);
   if (const auto mtu = uplink_index ? interface_mtu(network, *uplink_index) : std::nullopt)
     node_->set_interface_mtu(*mtu);
-  if (port_) port_->update(network);
+  if (port_) port_->update(network, egress_);
   watch_nat64(network);
   if (!advertised_) return;
   advertised_->set_network(network, uplink_index);

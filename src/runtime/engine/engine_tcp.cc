@@ -16,6 +16,9 @@ Result<void, Error> Engine::open_tcp_transport() {
       });
   if (!created) return Fail(created.error());
   tcp_transport_ = *std::move(created);
+  tcp_transport_->set_egress_lookup([this](const Address& to) {
+    return egress_.resolve(to, node_->local_endpoints().uplink_source(to));
+  });
   if (auto listening = listen_for_tcp(); !listening || forwarding_threads_) return listening;
   return loop_->watch(tcp()->fd(), {.read = true},
                       [this](io::Ready) { deliver_to_core(kTcp, tcp()->receive(io::now())); });

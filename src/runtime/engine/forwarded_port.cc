@@ -26,11 +26,13 @@ std::optional<portmap::Report> fixed_port_report(const config::Config& config) {
 
 // Leaves the router alone if the hub is on this host, as in tests and demos.
 std::optional<portmap::Lan> lan_toward(const HostNetwork& network,
-                                       const std::optional<Address>& hub, const Endpoint& socket) {
+                                       const std::optional<Address>& hub, const Endpoint& socket,
+                                       io::InterfaceIndex selected = {}) {
   if (!hub || std::ranges::count(network.addresses, *hub, &io::InterfaceAddress::address) > 0) {
     return std::nullopt;
   }
-  const auto uplink = uplink_toward(network, *hub, {});
+  const auto uplink =
+      selected != io::InterfaceIndex() ? selected : uplink_toward(network, *hub, {});
   if (!uplink) return std::nullopt;
   return portmap::find_lan(network.addresses, network.routes, *uplink, socket);
 }
@@ -72,11 +74,14 @@ void ForwardedPort::use_configured_endpoint(const std::vector<Endpoint>& endpoin
 
 // Also called when a hub's state changes, since that may indicate a router restart. After a move to
 // another LAN, the old lease is left to expire.
-void ForwardedPort::update(const HostNetwork& network) {
+void ForwardedPort::update(const HostNetwork& network, const io::EgressPolicy& policy) {
   if (fixed_port_report(options_.config) || node_.local_endpoints().is_on_loopback()) return;
   const auto hub = node_.hub_client().endpoint();
   if (hub && node_.hub_client().has_online_hub()) hub_ = hub->address;
-  const auto lan = lan_toward(network, hub_, options_.socket);
+  const auto egress =
+      hub_ ? policy.resolve(*hub_, node_.local_endpoints().uplink_source(*hub_)) : std::nullopt;
+  const auto lan =
+      egress ? lan_toward(network, hub_, options_.socket, egress->interface) : std::nullopt;
   if (mapping_ && lan == mapping_->mapper.lan()) {
     mapping_->mapper.refresh(io::now());
     return mapping_->link->pump();

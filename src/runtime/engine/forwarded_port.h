@@ -4,6 +4,7 @@
 // Runs on the loop thread. The loop, node and configuration must outlive it.
 #pragma once
 #include "crypto/hash.h"
+#include "io/egress.h"
 #include "node/node.h"
 #include "proto/portmap/lease.h"
 #include "runtime/config/config.h"
@@ -31,7 +32,7 @@ class ForwardedPort {
   ~ForwardedPort();
   ForwardedPort(const ForwardedPort&) = delete;
 
-  void update(const HostNetwork& network);
+  void update(const HostNetwork& network, const io::EgressPolicy& policy);
   portmap::Report report() const;
 
  private:

@@ -159,11 +159,12 @@ void TcpTransport::dial(const Endpoint& to, const std::vector<DialRoute>& routes
 
 bool TcpTransport::start_dial(const Endpoint& to, const DialRoute& route,
                               const tcp_fallback::Preface& preface) {
-  if (route.first_hop.port == 0) return false;
+  const auto egress = egress_lookup_ ? egress_lookup_(route.first_hop.address) : io::Egress{};
+  if (route.first_hop.port == 0 || !egress) return false;
   std::optional<io::TcpStream> stream;
   const bool is_mapped = source_port_ && !route.proxy && preface.role == ConnectionRole::kMain;
-  if (is_mapped) stream = io::TcpStream::dial_underlay(route.first_hop, source_port_);
-  if (!stream) stream = io::TcpStream::dial_underlay(route.first_hop, std::nullopt);
+  if (is_mapped) stream = io::TcpStream::dial_underlay(route.first_hop, source_port_, *egress);
+  if (!stream) stream = io::TcpStream::dial_underlay(route.first_hop, std::nullopt, *egress);
   if (!stream) return false;
   stream->reset_on_close();  // avoid TIME_WAIT
   const Nanoseconds timeout = route.is_to_peer() ? kPeerDialTimeout : kHandshakeTimeout;

@@ -15,6 +15,8 @@ namespace ginnel::tcp_transport {
 class TcpTransport {
  public:
   using ReportHandler = std::function<void(const tcp_fallback::TcpEvent&)>;
+  // Returns the uplink for a destination, or nullopt if none may be used.
+  using EgressLookup = std::function<std::optional<io::Egress>(const Address&)>;
   // At the limit, the source network with the most connections loses its oldest.
   static constexpr std::size_t kUnauthenticatedMax = 256;
   static constexpr Nanoseconds kHandshakeTimeout = 6s;
@@ -41,6 +43,7 @@ class TcpTransport {
   void dial(const Endpoint& to, const std::vector<DialRoute>& routes);
   // Closes connections whose local address no longer exists.
   void set_addresses(const std::vector<io::InterfaceAddress>& own);
+  void set_egress_lookup(EgressLookup lookup) { egress_lookup_ = std::move(lookup); }
 
   DialPlanner& planner() { return planner_; }
   TcpConnectionPool& pool() { return *pool_; }
@@ -81,6 +84,7 @@ class TcpTransport {
   io::EventLoop& loop_;
   DialPlanner planner_;
   ReportHandler on_report_;
+  EgressLookup egress_lookup_;
   std::unique_ptr<TcpConnectionPool> pool_;
   Rng rng_;
   TlsContexts tls_;
