@@ -205,8 +205,8 @@ constexpr std::array kChecks = {
                    "`ginnel invite --name NAME`. The rejected token remains valid."},
     CheckParagraph{"E_RP_FILTER",
                    "Strict reverse path filtering (RFC 3704) drops packets that arrive on a "
-                   "different interface than replies would use, which breaks paths on multihomed "
-                   "hosts. `ginnel doctor --fix` sets net.ipv4.conf.all.rp_filter to 2 (loose) "
+                   "different interface than replies would use, which prevents failover between "
+                   "uplinks. `ginnel doctor --fix` sets net.ipv4.conf.all.rp_filter to 2 (loose) "
                    "until reboot. Use /etc/sysctl.d to make it permanent."},
     CheckParagraph{"E_FORWARDING",
                    "The kernel does not handle packets as the routes require: a firewall drops "

@@ -118,6 +118,19 @@ std::string self_line(const Json& self) {
   return out + "\n";
 }
 
+// A single uplink in use needs no mention.
+std::string uplink_lines(const Json& uplinks) {
+  std::string out;
+  for (const Json& uplink : uplinks) {
+    if (uplinks.size() == 1 && bool_at(uplink, "selected")) break;
+    out += "uplink " + string_at(uplink, "name") + "  " + string_at(uplink, "state");
+    if (const auto rtt = number_at(uplink, "rtt")) out += "  " + milliseconds_text(*rtt);
+    if (const auto reason = string_at(uplink, "reason"); !reason.empty()) out += "  " + reason;
+    out += "\n";
+  }
+  return out;
+}
+
 std::string peer_relay_line(const Json& service) {
   if (!service.is_object()) return "";
   const auto clients = static_cast<int>(number_at(service, "clients").value_or(0));
@@ -209,6 +222,7 @@ std::string render_health(const Json& health, const Style& style) {
 std::string render_status(const Json& status, const Style& style) {
   std::string out =
       network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
+  out += uplink_lines(child(status, "uplinks"));
   out += peer_relay_line(child(child(status, "self"), "relay"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
   Table table = peer_table();

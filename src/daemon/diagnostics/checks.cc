@@ -156,9 +156,14 @@ Check check_reverse_path(const HostFacts& host) {
     if (!is_all && std::max(all, filter.value) == 1) strict.push_back(filter.interface);
   }
   if (strict.empty()) return ok(kCode, "rp_filter is off or loose");
+  std::vector<std::string> standby = host.asymmetric_uplinks;
+  std::erase_if(standby, [&](const auto& name) { return std::ranges::count(strict, name) == 0; });
   return {kCode, Severity::kWarning,
           "rp_filter is strict on " + join_with_commas(strict) +
-              ": asymmetrically routed packets are dropped",
+              ": asymmetrically routed packets are dropped" +
+              (standby.empty()
+                   ? ""
+                   : ", which prevents failover to the uplink " + join_with_commas(standby)),
           "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
 }
 

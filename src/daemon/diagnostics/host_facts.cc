@@ -8,8 +8,10 @@
 #include <fstream>
 
 #include "io/fd.h"
+#include "io/netlink.h"
 #include "io/system_error.h"
 #include "io/tun.h"
+#include "runtime/engine/uplinks.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -52,6 +54,19 @@ void read_filters(HostFacts& facts) {
   }
 }
 
+std::vector<std::string> find_asymmetric_uplinks(const runtime::HostNetwork& network) {
+  const auto uplinks = runtime::find_uplinks(network, {{}, Address::v4(0), io::kUnderlayMark});
+  const auto netlink = io::Netlink::open();
+  if (!uplinks || !netlink) return {};
+  std::vector<std::string> out;
+  for (const path::Uplink& uplink : uplinks->usable) {
+    const auto link = std::ranges::find(network.interfaces, uplink.name, &io::Interface::name);
+    const auto route = (*netlink)->look_up({runtime::kDefaultRouteProbe, uplink.addresses.front()});
+    if (route && route->index != link->index) out.push_back(uplink.name);
+  }
+  return out;
+}
+
 // Opens the file as HostsFile does, but without creating it.
 std::string hosts_error() {
   const io::Fd fd(::open("/etc/hosts", O_RDWR | O_CLOEXEC));
@@ -76,6 +91,7 @@ HostFacts read_host_facts(const HostFactsOptions& options) {
   out.rmem_max = read_rmem_max();
   if (auto network = runtime::read_host_network()) out.network = *std::move(network);
   read_filters(out);
+  if (out.network) out.asymmetric_uplinks = find_asymmetric_uplinks(*out.network);
   out.hosts_error = hosts_error();
   return out;
 }

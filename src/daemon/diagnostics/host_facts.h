@@ -24,6 +24,8 @@ struct HostFacts {
   std::vector<ReversePathFilter> filters;  // "all" and interfaces that are up
   std::string hosts_error;                 // empty if /etc/hosts is writable
   std::optional<runtime::HostNetwork> network;
+  // Uplinks whose IPv4 source address the kernel routes through another interface.
+  std::vector<std::string> asymmetric_uplinks{};
 };
 
 struct HostFactsOptions {

@@ -63,6 +63,25 @@ void add_hubs(MetricsText& out, const json& hubs) {
     out.add(state_of(*hub) == "online", {{"hub", name}});
 }
 
+void add_uplinks(MetricsText& out, EntriesByName uplinks) {
+  std::erase_if(uplinks, [](const auto& uplink) { return state_of(*uplink.second) == "unused"; });
+  out.family("uplink_up", "0 if the uplink does not respond to probes.");
+  for (const auto& [name, uplink] : uplinks)
+    out.add(state_of(*uplink) != "down", {{"uplink", name}});
+  out.family("uplink_selected", "1 if the uplink carries the traffic.");
+  for (const auto& [name, uplink] : uplinks)
+    out.add(bool_at(*uplink, "selected"), {{"uplink", name}});
+  const auto add_numbers = [&](std::string_view key) {
+    for (const auto& [name, uplink] : uplinks) {
+      if (const auto value = number_at(*uplink, key)) out.add(*value, {{"uplink", name}});
+    }
+  };
+  out.family("uplink_rtt_seconds", "Round-trip time to a hub through the uplink.");
+  add_numbers("rtt");
+  out.family("uplink_loss_ratio", "Loss ratio of the uplink's probes.");
+  add_numbers("loss");
+}
+
 void add_master(MetricsText& out, const json& status) {
   const json& master = child(status, "master");
   out.family("master_present", "1 if a Master is known.").add(master.is_object());
@@ -167,6 +186,7 @@ std::string metrics_text(std::string_view status_text, std::string_view members_
   MetricsText out("ginnel_");
   add_self(out, status);
   add_hubs(out, child(status, "hubs"));
+  add_uplinks(out, by_name(child(status, "uplinks")));
   if (counters.certificate_expiry) add_master(out, status);
   add_peers(out, child(status, "peers"));
   add_paths(out, peers);

@@ -31,6 +31,17 @@ TEST(Metrics, OmitsUnknownValues) {
   EXPECT_THAT(text, Not(HasSubstr("master_present")));  // shared-secret networks have no Master
 }
 
+TEST(Metrics, ShowsEachUsableUplink) {
+  const std::string text = metrics_text(R"({"uplinks":[{"name":"eth0","state":"down"},
+      {"name":"eth1","state":"active","selected":true,"rtt":0.05},
+      {"name":"wwan0","state":"unused"}]})",
+                                        "", {});
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_up{uplink=\"eth0\"} 0\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_selected{uplink=\"eth1\"} 1\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_rtt_seconds{uplink=\"eth1\"} 0.05\n"));
+  EXPECT_THAT(text, Not(HasSubstr("wwan0")));
+}
+
 TEST(Metrics, UsesLinkRepairLossWhenActive) {
   EXPECT_THAT(
       metrics_of(

@@ -66,6 +66,33 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
   return out;
 }
 
+json uplink_json(const path::UplinkStatus& status, std::string_view state) {
+  json addresses = json::array();
+  for (const Address& address : status.uplink.addresses) addresses.push_back(address.text());
+  return {{"name", status.uplink.name},
+          {"state", state},
+          {"selected", status.is_selected},
+          {"addresses", std::move(addresses)},
+          {"rtt", status.rtt ? json(std::chrono::duration<double>(*status.rtt).count()) : json()},
+          {"loss", status.loss ? json(*status.loss) : json()},
+          {"reason", status.reason}};
+}
+
+json uplinks_json(const DaemonInfo& info) {
+  json out = json::array();
+  for (const path::UplinkStatus& status : info.uplinks) {
+    const char* role = status.is_selected ? "active" : "standby";
+    out.push_back(uplink_json(status, status.is_alive.value_or(true) ? role : "down"));
+  }
+  for (const auto& [name, reason] : info.unused_uplinks) {
+    path::UplinkStatus status;
+    status.uplink.name = name;
+    status.reason = reason;
+    out.push_back(uplink_json(status, "unused"));
+  }
+  return out;
+}
+
 }  // namespace
 
 json text_or_null(const std::string& text) { return text.empty() ? json() : json(text); }
@@ -184,6 +211,7 @@ json status_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
             {"mtu", info.tun ? json(info.mtu) : json()},
             {"role", info.hub ? "hub" : "peer"},
             {"udp", status.udp}}},
+          {"uplinks", uplinks_json(info)},
           {"hubs", sorted_by(std::move(hubs), "name")},
           {"master", nullptr},
           {"peers", sorted_by(std::move(peers), "name")},

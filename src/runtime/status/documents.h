@@ -7,6 +7,7 @@
 
 #include "node/common/snapshot.h"
 #include "node/core/events.h"
+#include "proto/path/uplink.h"
 #include "runtime/portmap/report.h"
 #include "runtime/status/traffic_rates.h"
 
@@ -17,7 +18,9 @@ struct DaemonInfo {
   double uptime_seconds = 0;
   std::string listen;  // "ADDR:PORT"
   portmap::Report port_mapping;
-  std::string web_ui_url;  // empty if disabled
+  std::vector<path::UplinkStatus> uplinks;
+  std::map<std::string, std::string> unused_uplinks;  // the reason, by name
+  std::string web_ui_url;                             // empty if disabled
   bool tun = false;
   bool userspace = false;          // the userspace stack replaces the TUN device
   std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable

@@ -63,6 +63,8 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.uptime_seconds = std::chrono::duration<double>(io::now() - started).count();
   out.listen = engine.local().text();
   out.port_mapping = engine.port_mapping();
+  out.uplinks = engine.node().uplinks(io::now());
+  out.unused_uplinks = engine.uplinks().unused;
   out.warnings = warnings.active(io::now());
   if (const auto& disk = engine.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
