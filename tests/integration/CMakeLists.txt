@@ -82,3 +82,4 @@ ginnel_script_test(demo_nat REQUIRES ${lab} COMMAND ${demo} ${quiet}
   FAIL_REGULAR_EXPRESSION "On loopback")
 ginnel_script_test(demo_bad_link REQUIRES ${lab} COMMAND ${demo} bad-link ${quiet})
 ginnel_script_test(demo_triangle REQUIRES ${lab} COMMAND ${demo} triangle ${quiet})
+ginnel_script_test(demo_uplinks REQUIRES ${lab} COMMAND ${demo} uplinks ${quiet})

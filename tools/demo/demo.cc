@@ -73,6 +73,20 @@ Result<void, Error> run_demo(const Options& options) {
   return summarize(console, start);
 }
 
+Result<void, Error> run_uplinks_demo(const Options& options) {
+  const auto start = Clock::now();
+  auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP});
+  if (!signals) return Fail(signals.error());
+  auto env = set_up_environment({options.root, false, signals->fd()});
+  if (!env) return Fail(env.error());
+  if (!env->lab) return Fail(Error{Errc::kPermission, "demo uplinks: " + env->loopback_reason, ""});
+  Console console({options.out, options.color}, {env->directory.path(), signals->fd()});
+  if (auto added = env->lab->add_backup_uplink(console.deadline_after(kLinkSetupTimeout)); !added)
+    return added;
+  if (auto result = NatDemo(console, *env).run_uplinks(); is_cancelled(result)) return result;
+  return summarize(console, start);
+}
+
 Result<void, Error> run_hubs_demo(const Options& options) {
   const auto start = Clock::now();
   auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP});

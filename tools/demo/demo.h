@@ -21,5 +21,6 @@ Result<void, Error> run_hubs_demo(const Options& options);
 // These fail with kPermission unless run as root.
 Result<void, Error> run_link_demo(const Options& options);
 Result<void, Error> run_triangle_demo(const Options& options);
+Result<void, Error> run_uplinks_demo(const Options& options);
 
 }  // namespace ginnel::demo

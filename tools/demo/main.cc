@@ -10,13 +10,15 @@
 
 namespace {
 
-constexpr std::string_view kUsage = R"(usage: ./dev demo [--loopback | hubs | bad-link | triangle]
+constexpr std::string_view kUsage =
+    R"(usage: ./dev demo [--loopback | hubs | bad-link | triangle | uplinks]
 
   (default)    two nodes behind NATs exchange messages and a file (needs root)
   --loopback   the same on 127.0.0.1, without NATs, TUN or root
   hubs         three hubs elect a new Master when the current one is killed
   bad-link     a transfer over a lossy link, with and without link repair (needs root)
   triangle     two peers replace a slow, lossy direct path with a relay (needs root)
+  uplinks      a peer fails over to its second uplink and returns (needs root)
 )";
 
 }  // namespace
@@ -32,6 +34,7 @@ int main(int argc, char** argv) {
                    : name == "hubs"                     ? demo::run_hubs_demo
                    : name == "bad-link"                 ? demo::run_link_demo
                    : name == "triangle"                 ? demo::run_triangle_demo
+                   : name == "uplinks"                  ? demo::run_uplinks_demo
                                                         : nullptr;
   if (run == nullptr || argc > 2) {
     std::cerr << kUsage;

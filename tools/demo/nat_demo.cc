@@ -2,7 +2,6 @@
 
 #include <ginnel/id.h>
 
-#include <array>
 #include <cstdio>
 #include <sstream>
 
@@ -29,22 +28,35 @@ Result<void, Error> discard_value(const Result<std::string, Error>& shown) {
 }  // namespace
 
 Result<void, Error> NatDemo::run() {
-  struct Step {
-    Status (NatDemo::*run)();
-    bool essential;
-  };
-  constexpr std::array<Step, 10> kSteps = {{{&NatDemo::start_hub, true},
-                                            {&NatDemo::start_peers, true},
-                                            {&NatDemo::show_status, false},
-                                            {&NatDemo::upgrade_to_direct, false},
-                                            {&NatDemo::ip_ping, false},
-                                            {&NatDemo::tcp_transfer, false},
-                                            {&NatDemo::explain_path, false},
-                                            {&NatDemo::exchange_messages, false},
-                                            {&NatDemo::send_file, false},
-                                            {&NatDemo::leave, false}}};
   describe();
-  for (const Step& step : kSteps) {
+  return run_steps({{&NatDemo::start_hub, true},
+                    {&NatDemo::start_peers, true},
+                    {&NatDemo::show_status, false},
+                    {&NatDemo::upgrade_to_direct, false},
+                    {&NatDemo::ip_ping, false},
+                    {&NatDemo::tcp_transfer, false},
+                    {&NatDemo::explain_path, false},
+                    {&NatDemo::exchange_messages, false},
+                    {&NatDemo::send_file, false},
+                    {&NatDemo::leave, false}});
+}
+
+Result<void, Error> NatDemo::run_uplinks() {
+  console_.print(
+      "alice has two default routes and no configuration for them:\n\n"
+      "  alice -- eth0, metric 100 -- [NAT 198.51.100.20] --+-- hub\n"
+      "        `- eth1, metric 200 -- [NAT 198.51.100.40] --+-- [NAT 192.0.2.30] -- bob");
+  return run_steps({{&NatDemo::start_hub, true},
+                    {&NatDemo::start_peers, true},
+                    {&NatDemo::show_status, true},
+                    {&NatDemo::upgrade_to_direct, true},
+                    {&NatDemo::break_uplink, true},
+                    {&NatDemo::repair_uplink, false},
+                    {&NatDemo::leave, false}});
+}
+
+Result<void, Error> NatDemo::run_steps(std::initializer_list<Step> steps) {
+  for (const Step& step : steps) {
     auto result = (this->*step.run)();
     if (is_cancelled(result)) return result;
     if (result || !step.essential) continue;
@@ -199,6 +211,37 @@ Result<void, Error> NatDemo::tcp_transfer() {
 Result<void, Error> NatDemo::explain_path() {
   console_.heading("Explain how the path was selected");
   return discard_value(console_.ginnel(env_.alice, {"why", "bob"}));
+}
+
+Result<void, Error> NatDemo::set_forwarding(bool enabled) {
+  const DemoNode router{"router-a", env_.lab->netns("router-a"), ""};
+  return discard_value(console_.run_program(
+      router, {"sysctl", "-qw", enabled ? "net.ipv4.ip_forward=1" : "net.ipv4.ip_forward=0"}));
+}
+
+Result<void, Error> NatDemo::break_uplink() {
+  console_.heading("The router on eth0 silently drops everything");
+  if (auto result = set_forwarding(false); !result) return result;
+  const auto pings = console_.run_program(
+      env_.alice, {"ping", "-O", "-c", "8", "-i", "0.2", "-w", "15", env_.bob.name});
+  return pings ? await_uplink("eth1") : discard_value(pings);
+}
+
+Result<void, Error> NatDemo::repair_uplink() {
+  console_.heading("The router recovers, and alice returns once it is stable");
+  if (auto result = set_forwarding(true); !result) return result;
+  return await_uplink("eth0");
+}
+
+Result<void, Error> NatDemo::await_uplink(const std::string& name) {
+  for (int second = 0; second < 120; ++second) {
+    const auto pings = console_.capture(env_.alice, {"ping", "bob", "-c", "5", "-i", "0.25"});
+    if (is_cancelled(discard_value(pings))) return discard_value(pings);
+    const auto status = console_.capture(env_.alice, {"status"});
+    if (status && status->find("uplink " + name + "  active") != std::string::npos)
+      return discard_value(console_.ginnel(env_.alice, {"status"}));
+  }
+  return Fail(console_.report_failure("failover", {Errc::kInternal, name + " is not in use", ""}));
 }
 
 Result<void, Error> NatDemo::leave() {

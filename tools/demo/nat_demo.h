@@ -1,4 +1,4 @@
-// The default demo. A failed step aborts it only if later steps depend on that step.
+// The demos behind NATs. A failed step aborts one only if later steps depend on that step.
 #pragma once
 #include <ginnel/error.h>
 
@@ -17,9 +17,17 @@ class NatDemo {
 
   // Fails with kCancelled, or with a fatal error that has already been reported.
   Result<void, Error> run();
+  // Likewise. Requires the lab, with its backup uplink.
+  Result<void, Error> run_uplinks();
 
  private:
   using Status = Result<void, Error>;
+  struct Step {
+    Status (NatDemo::*run)();
+    bool essential;
+  };
+
+  Status run_steps(std::initializer_list<Step> steps);
   void describe();
   Status start_hub();
   Status start_peers();
@@ -32,6 +40,10 @@ class NatDemo {
   Status ip_ping();
   Status tcp_transfer();
   Status explain_path();
+  Status break_uplink();
+  Status repair_uplink();
+  Status await_uplink(const std::string& name);
+  Status set_forwarding(bool enabled);
   Status leave();
 
   Console& console_;

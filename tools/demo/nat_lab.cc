@@ -14,8 +14,8 @@
 namespace ginnel::demo {
 namespace {
 
-constexpr std::array<std::string_view, 6> kNamespaces = {"internet", "hub",      "router-a",
-                                                         "alice",    "router-b", "bob"};
+constexpr std::array<std::string_view, 7> kNamespaces = {"internet", "hub", "router-a", "alice",
+                                                         "router-b", "bob", "router-c"};
 constexpr std::string_view kInternet = "203.0.113.1";  // gateway address on every veth
 constexpr std::chrono::seconds kTeardownTimeout{10};
 
@@ -27,12 +27,17 @@ struct Site {
   std::string_view peer;    // empty for the hub
   std::string_view subnet;  // "192.168.20"
   bool address_restricted = false;
+  std::string_view device = "eth0";  // of the peer
+  std::string_view metric = "100";   // of its default route
 };
 
 constexpr std::array<Site, 3> kSites = {
     {{"hub", kHubAddress, "to-hub", "", ""},
      {"router-a", kAliceRouter, "to-a", "alice", "192.168.20"},
      {"router-b", kBobRouter, "to-b", "bob", "192.168.30", true}}};
+
+constexpr Site kBackup = {"router-c",   "198.51.100.40", "to-c", "alice",
+                          "192.168.40", false,           "eth1", "200"};
 
 std::string join(std::initializer_list<std::string_view> parts) {
   std::string out;
@@ -49,13 +54,9 @@ Result<void, Error> ip_batch(const std::string& netns, const std::string& lines,
   return {};
 }
 
-std::string internet_lines() {
-  std::string out = "link set lo up\n";
-  for (const Site& site : kSites) {
-    out += join({"link set ", site.veth, " up\naddress add ", kInternet, "/32 dev ", site.veth,
-                 "\nroute add ", site.address, "/32 dev ", site.veth, "\n"});
-  }
-  return out;
+std::string internet_lines(const Site& site) {
+  return join({"link set lo up\nlink set ", site.veth, " up\naddress add ", kInternet, "/32 dev ",
+               site.veth, "\nroute add ", site.address, "/32 dev ", site.veth, "\n"});
 }
 
 std::string edge_lines(const Site& site) {
@@ -68,8 +69,9 @@ std::string edge_lines(const Site& site) {
 }
 
 std::string peer_lines(const Site& site) {
-  return join({"link set lo up\naddress add ", site.subnet, ".2/24 dev eth0\nlink set eth0 up\n",
-               "route add default via ", site.subnet, ".1\n"});
+  return join({"link set lo up\naddress add ", site.subnet, ".2/24 dev ", site.device,
+               "\nlink set ", site.device, " up\n", "route add default via ", site.subnet,
+               ".1 metric ", site.metric, "\n"});
 }
 
 Result<void, Error> enable_forwarding(const std::string& netns) {
@@ -79,6 +81,28 @@ Result<void, Error> enable_forwarding(const std::string& netns) {
   const io::Fd file(::open(path, O_WRONLY | O_CLOEXEC));
   if (!file || ::write(file.get(), "1", 1) != 1)
     return Fail(io::system_error(errno, Errc::kFile, path));
+  return {};
+}
+
+Result<void, Error> connect_site(const NatLab& lab, const Site& site, const Deadline& deadline) {
+  const std::string internet = lab.netns("internet"), edge = lab.netns(site.edge);
+  std::string links = join(
+      {"link add ", site.veth, " netns ", internet, " type veth peer name wan netns ", edge, "\n"});
+  if (!site.peer.empty()) {
+    links += join({"link add lan netns ", edge, " type veth peer name ", site.device, " netns ",
+                   lab.netns(site.peer), "\n"});
+  }
+  auto result = ip_batch("", links, deadline);
+  if (result) result = ip_batch(internet, internet_lines(site), deadline);
+  if (result) result = ip_batch(edge, edge_lines(site), deadline);
+  if (site.peer.empty()) return result;
+  if (result) result = ip_batch(lab.netns(site.peer), peer_lines(site), deadline);
+  if (result) result = enable_forwarding(edge);
+  if (!result) return result;
+  const std::string rules = nat_rules({join({site.subnet, ".0/24"}), site.address_restricted});
+  const auto loaded =
+      run_quietly({.args = {"nft", "-f", "-"}, .netns = edge, .input = rules}, deadline);
+  if (!loaded) return Fail(loaded.error());
   return {};
 }
 
@@ -128,49 +152,24 @@ std::string nat_rules(const Nat& nat) {
 
 Result<NatLab, Error> NatLab::build(const Deadline& deadline) {
   NatLab lab("gd" + std::to_string(::getpid()) + "-");
-  using Step = Result<void, Error> (NatLab::*)(const Deadline&);
-  for (const Step step : {&NatLab::add_namespaces, &NatLab::connect, &NatLab::configure}) {
-    if (auto result = (lab.*step)(deadline); !result) return Fail(result.error());
+  std::string lines;
+  for (const auto suffix : kNamespaces) lines += join({"netns add ", lab.netns(suffix), "\n"});
+  auto result = ip_batch("", lines, deadline);
+  if (result) result = enable_forwarding(lab.netns("internet"));
+  for (const Site& site : kSites) {
+    if (result) result = connect_site(lab, site, deadline);
   }
+  if (!result) return Fail(result.error());
   return lab;
 }
 
-Result<void, Error> NatLab::add_namespaces(const Deadline& deadline) {
-  std::string lines;
-  for (const auto suffix : kNamespaces) lines += join({"netns add ", prefix_, suffix, "\n"});
-  return ip_batch("", lines, deadline);
-}
-
-Result<void, Error> NatLab::connect(const Deadline& deadline) {
-  std::string lines;
-  for (const Site& site : kSites) {
-    lines += join({"link add ", site.veth, " netns ", prefix_, "internet type veth peer name wan ",
-                   "netns ", prefix_, site.edge, "\n"});
-    if (site.peer.empty()) continue;
-    lines += join({"link add lan netns ", prefix_, site.edge, " type veth peer name eth0 netns ",
-                   prefix_, site.peer, "\n"});
-  }
-  return ip_batch("", lines, deadline);
-}
-
-Result<void, Error> NatLab::configure(const Deadline& deadline) {
-  if (auto result = ip_batch(netns("internet"), internet_lines(), deadline); !result) return result;
-  if (auto result = enable_forwarding(netns("internet")); !result) return result;
-  for (const Site& site : kSites) {
-    if (auto result = ip_batch(netns(site.edge), edge_lines(site), deadline); !result)
-      return result;
-    if (site.peer.empty()) continue;
-    if (auto result = ip_batch(netns(site.peer), peer_lines(site), deadline); !result)
-      return result;
-    if (auto result = enable_forwarding(netns(site.edge)); !result) return result;
-    const std::string lan = join({site.subnet, ".0/24"});
-    const auto loaded = run_quietly({.args = {"nft", "-f", "-"},
-                                     .netns = netns(site.edge),
-                                     .input = nat_rules({lan, site.address_restricted})},
-                                    deadline);
-    if (!loaded) return Fail(loaded.error());
-  }
-  return {};
+Result<void, Error> NatLab::add_backup_uplink(const Deadline& deadline) const {
+  // A namespace inherits the host's setting, and strict filtering would drop the replies.
+  const auto loose = run_quietly(
+      {.args = {"sysctl", "-w", "net.ipv4.conf.all.rp_filter=2"}, .netns = netns("alice")},
+      deadline);
+  if (!loose) return Fail(loose.error());
+  return connect_site(*this, kBackup, deadline);
 }
 
 NatLab::~NatLab() {

@@ -1,4 +1,4 @@
-// An emulated internet: six network namespaces connected by veth pairs, with two NATs.
+// An emulated internet: network namespaces connected by veth pairs, with two NATs.
 //
 //   alice 192.168.20.2 -- [router-a 198.51.100.20] --+
 //                                                    +-- [internet] -- hub 203.0.113.7
@@ -36,14 +36,14 @@ class NatLab {
   NatLab& operator=(NatLab&&) = delete;
   ~NatLab();  // deletes the namespaces
 
+  // Gives alice a second default route, with a higher metric, through eth1 and "router-c".
+  Result<void, Error> add_backup_uplink(const Deadline& deadline) const;
+
   // Returns the namespace name for "hub", "alice" or "bob".
   std::string netns(std::string_view host) const { return prefix_ + std::string(host); }
 
  private:
   explicit NatLab(std::string prefix) : prefix_(std::move(prefix)) {}
-  Result<void, Error> add_namespaces(const Deadline& deadline);
-  Result<void, Error> connect(const Deadline& deadline);
-  Result<void, Error> configure(const Deadline& deadline);
 
   std::string prefix_;  // empty if moved from
 };
