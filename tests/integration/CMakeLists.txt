@@ -65,6 +65,7 @@ set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
 set(options_invariant TIMEOUT 900 ${quiet} COST 1000)
 set(options_invariant_sim TIMEOUT 900 PROPERTIES PROCESSORS 2)
 set(options_readme TIMEOUT 600)
+set(options_uplinks TIMEOUT 900 PROPERTIES COST 1000)
 list(APPEND options_guides TIMEOUT 1200)
 
 foreach(name IN LISTS modules)

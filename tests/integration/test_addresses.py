@@ -8,8 +8,9 @@ import threading
 import pytest
 
 from support.lab import World
-from support.mesh import PORT, Node
+from support.mesh import PORT, Node, lab_network
 from support.polling import TIMEOUT, wait_until
+from support.sites import CORE
 from support.wireguard_go import WireGuardGo
 
 pytestmark = pytest.mark.netns
@@ -117,6 +118,20 @@ def test_direct_path_to_second_address_of_peer(network):
     alice.cli("ping", "server", "--until-direct")
     assert_pings(alice, server.addresses[0])
     assert wait_until(lambda: (alice.peer_status(server)["path"]["endpoint"] or "").startswith(second + ":"))
+
+
+@pytest.mark.parametrize("routed", [False, True])
+def test_public_server_probes_private_addresses_only_if_routed(ginnel, routed):
+    with lab_network(ginnel, ["open", "portrestricted"]) as (world, mesh):
+        server, laptop = mesh.peers
+        world.block(*world.sites)
+        server.ns.run("nft", "add table ip watch; add chain ip watch out { type filter hook output priority 0; };"
+                      "add rule ip watch out ip daddr 192.168.0.0/16 counter")
+        if routed:
+            server.ns.ip([f"route add 192.168.0.0/16 via {CORE}"])
+        server.cli("wait", "--peer", laptop.name, "--timeout", "15")
+        server.cli("ping", laptop.name, "-c", "30", "-i", "0.2", check=False)  # a round over UDP, then TCP
+        assert ("packets 0 " not in server.ns.run("nft", "list table ip watch")) == routed
 
 
 def test_nodes_use_whichever_endpoint_works(network):
