@@ -29,6 +29,7 @@ nav:
       - guides/no-udp.md
       - guides/bad-link.md
       - guides/relays.md
+      - guides/uplinks.md
       - guides/container.md
       - guides/monitoring.md
       - guides/troubleshooting.md
