@@ -152,7 +152,6 @@ def test_excluded_interface_carries_nothing(ginnel, near, excluded, other):
         with tcp_traffic(lab) as flows:
             assert_carries(lab, flows, other)
         lab.fail(excluded, "iifname wan")  # count only what alice sends
-        lab.take_bytes(excluded)
         lab.fail(other)
         wait_for_hub(lab.alice, online=False)
         lab.ns.ip([f"link set {other} down"])

@@ -33,10 +33,11 @@ class UplinkLab:
                 counter carried {{}}
                 counter spoofed {{}}
                 chain fault {{ type filter hook forward priority -20; }}
-                chain meter {{
+                chain tally {{
                     type filter hook forward priority -10;
                     iifname lan ip saddr != {site.routers[0].lan} counter name spoofed drop
                     iifname lan ip6 saddr != {site.v6(1, '')}/64 counter name spoofed drop
+                    udp dport 53 accept  # the system resolver follows the routing table
                     counter name carried
                 }}
             }}""")
