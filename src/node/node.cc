@@ -200,7 +200,9 @@ std::vector<path::UplinkStatus> Node::uplinks(Instant) const {
 }
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
-  if (local_endpoints_.set_tunnels(std::move(tunnels))) paths_.refresh_all(now);
+  if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
+  hub_client_.refresh_endpoints(now);
+  paths_.refresh_all(now);
 }
 
 void Node::set_forwarded(Instant now, const std::optional<path::Candidate>& forwarded) {

@@ -136,6 +136,19 @@ TEST_F(WithoutHubsTest, StaleEndpointIsAbandonedWhenTheHubReturns) {
   EXPECT_TRUE(delivers(alice, bob));
 }
 
+TEST_F(WithoutHubsTest, HubsLanAddressIsDialedOnlyFromAPrivateAddress) {
+  const Endpoint lan{Address::v4(192, 168, 1, 2), 7700};
+  Member& server = add("server", [&](Config& config) { config.hubs[0].endpoints.push_back(lan); });
+  bool is_dialed = false;
+  wire_.tap = [&](const Endpoint&, const Endpoint& to, ConstBytes) { is_dialed |= to == lan; };
+  hub_->host->down = true;
+  crash_and_start(server, next_endpoint());
+  for (const bool is_private : {false, true}) {
+    server->node->set_tunnels(wire_.now(), path::TunnelRanges({}, {{}, is_private, is_private}));
+    EXPECT_EQ(run(20s, [&] { return is_dialed; }), is_private);
+  }
+}
+
 class WithoutHubsFaults : public WithoutHubsTest, public testing::WithParamInterface<unsigned> {};
 
 TEST_P(WithoutHubsFaults, AnyTwoMembersConnect) {

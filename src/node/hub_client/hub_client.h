@@ -50,6 +50,8 @@ class HubClient : Component {
   // Updates the resolved endpoints of `Config::hubs[hub]`.
   void set_endpoints(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
   void set_nat64(Instant now, path::Nat64 nat64);
+  // Call when the host's routes have changed.
+  void refresh_endpoints(Instant now);
   bool is_configured(const crypto::SessionPublic& key) const;
   // Records a session key rotation by a hub or by this node.
   void change_key(const crypto::SessionPublic& from, const crypto::SessionPublic& to);
@@ -174,6 +176,7 @@ class HubClient : Component {
   Session* find_by_key(const crypto::SessionPublic& key) const;
   void update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints);
   std::vector<Endpoint> candidate_endpoints(const ConfiguredHub& hub) const;
+  std::vector<Endpoint> dialable(const std::vector<Endpoint>& endpoints) const;
   void cache_address(const Session& hub);
   void detect_move(Session& hub);
   std::optional<Endpoint> last_known_endpoint(const crypto::SessionPublic& key) const;

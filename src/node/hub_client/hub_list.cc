@@ -41,6 +41,19 @@ void HubClient::set_endpoints(Instant now, std::size_t index, std::vector<Endpoi
 void HubClient::set_nat64(Instant now, path::Nat64 nat64) {
   if (nat64 == nat64_) return;
   nat64_ = std::move(nat64);
+  refresh_endpoints(now);
+}
+
+// A hub behind a NAT also lists its LAN address. A hub with only private addresses is dialed
+// anyway, because the operator has chosen it.
+std::vector<Endpoint> HubClient::dialable(const std::vector<Endpoint>& endpoints) const {
+  std::vector<Endpoint> out = endpoints;
+  std::erase_if(
+      out, [&](const Endpoint& at) { return !local_endpoints_.tunnels().may_probe(at.address); });
+  return nat64_.expand(out.empty() ? endpoints : out);
+}
+
+void HubClient::refresh_endpoints(Instant now) {
   for (std::size_t i = 0; i < configured_.size(); ++i) {
     const ConfiguredHub& hub = configured_[i];
     if (hub.endpoints.empty()) continue;
@@ -69,7 +82,7 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
   };
   if (const auto cached = address_cache_.find(hub.text)) add(*cached);
   if (hub.key) std::ranges::for_each(learned_.endpoints_of(*hub.key), add);
-  return nat64_.expand(out);
+  return dialable(out);
 }
 
 // Caches the hub's current address if it differs from the configured ones.
@@ -204,8 +217,8 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
   if (endpoints.empty()) return;
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
   Session* session = find_by_key(key);
-  if (!session || !session->hub.link) return add(now, key, nat64_.expand(endpoints));
-  retarget(now, *session, nat64_.expand(endpoints));
+  if (!session || !session->hub.link) return add(now, key, dialable(endpoints));
+  retarget(now, *session, dialable(endpoints));
 }
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
