@@ -36,6 +36,10 @@ std::vector<Address> Machine::addresses() const {
   return out;
 }
 
+const std::vector<Address>& Machine::addresses(AttachmentId id) const {
+  return topology_.attachment(id).addresses;
+}
+
 std::size_t Machine::mtu_bytes(Instant now) const {
   std::size_t out = 65'535;
   for (const AttachmentId id : attachments_) {

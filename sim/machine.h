@@ -37,6 +37,7 @@ class Machine {
   std::size_t sockets() const { return ports_.size(); }
   // Addresses of all connected interfaces, in attachment order.
   std::vector<Address> addresses() const;
+  const std::vector<Address>& addresses(AttachmentId id) const;
   // The smallest interface MTU.
   std::size_t mtu_bytes(Instant now) const;
   // Returns an independent random stream on each call.

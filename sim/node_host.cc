@@ -166,6 +166,10 @@ void NodeHost::sync_interfaces(Instant now) {
     subnets.push_back(Prefix::make(address, static_cast<std::uint8_t>(128 - host_bits)));
   }
   node_->set_interfaces(now, std::move(subnets), addresses, port_);
+  std::vector<path::Uplink> uplinks;
+  for (const AttachmentId id : machine_->attachments())
+    uplinks.push_back({"eth" + std::to_string(id.value()), machine_->addresses(id)});
+  node_->set_uplinks(now, std::move(uplinks));
 }
 
 void NodeHost::handle_network_change(const Clock& clock) {

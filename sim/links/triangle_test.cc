@@ -338,6 +338,32 @@ TEST_P(Triangle, TransferThatStartsOnRateLimitedRelayFindsFasterDirectPath) {
   EXPECT_EQ(run(30s), 0);
 }
 
+TEST_P(Triangle, TransferLeavesRateLimitedHubForIdlePeerRelay) {
+  network_.set_relay_rate(50'000);
+  start(kBlocked, {.delay = 5ms}, NatKind::kSymmetric);
+  add_vps(node::PeerRelayConfig{.rate = 200'000});
+  run(15s);
+  ASSERT_EQ(path_from(alice_).via, "hub");
+  start_tcp();
+  EXPECT_LE(record("to_faster_relay", time_to("vps")), 10);
+  EXPECT_EQ(run(30s), 0);
+  EXPECT_GT(tcp_rate(5s), 1e6);
+  EXPECT_EQ(network_.node(bob_)->status().path_explanation(id(alice_)),
+            (path::Explanation{path::Verdict::kCarriesLess, path::Verdict::kMoreCapacity}));
+}
+
+TEST_P(TriangleTarget, PathThatPassesProbesButNotDataIsLeft) {
+  udp_per_step_ = 1;
+  start(kGoodRoute);
+  run(5s);
+  link(alice_, bob_).set_config({.delay = 20ms, .mtu_bytes = 300});
+  run(6s);
+  EXPECT_EQ(path_from(alice_).reason, "R_DROPS_DATA");
+  for (int i = 0; i < 400; ++i, step()) ASSERT_EQ(path_from(alice_).via, "hub") << i;
+  connect(alice_, bob_, kGoodRoute);
+  EXPECT_LE(time_to(""), 5);
+}
+
 TEST_P(Triangle, IdleSessionProbesNoRelayAndReleasesSlots) {
   start(kGoodRoute);
   add_vps();

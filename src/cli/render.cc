@@ -406,13 +406,17 @@ std::string ping_loss_line(const Json& report) {
               : "");
 }
 
+std::string selection_lines(const Json& selection) {
+  if (!selection.is_object()) return "";
+  const std::string change = string_at(selection, "last_change");
+  return "selection: " + string_at(selection, "reason") + "\n" +
+         (change.empty() ? "" : "last change: " + change + "\n");
+}
+
 std::string policy_line(const Json& report) {
   const std::string end = string_at(report, "pinned_by");
   if (end.empty() || child(report, "away").is_object()) return "";
   const std::string name = end == "self" ? "this node" : string_at(child(report, "peer"), "name");
-  if (end == "probably_peer")
-    return "policy: no relay probes arrive from " + name +
-           ", which may have paths.prefer = \"direct\"\n";
   return "policy: the path stays direct because " + name + " has paths.prefer = \"direct\"\n";
 }
 
@@ -443,7 +447,7 @@ std::string render_why(const Json& report, const Style& style) {
   out += string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
          path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
          ping_loss_line(report) + repair_line(child(report, "repair")) + userspace_lines(report) +
-         policy_line(report);
+         selection_lines(child(report, "selection")) + policy_line(report);
   if (const auto rate = number_at(report, "relay_rate")) {
     out += "limit: the relay limits this node to " + rate_text(*rate) +
            "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";

@@ -79,7 +79,11 @@ TEST(Render, WhyNamesEndThatPrefersDirect) {
   };
   EXPECT_THAT(why("self"), testing::HasSubstr("this node has paths.prefer"));
   EXPECT_THAT(why("peer"), testing::HasSubstr("bob has paths.prefer"));
-  EXPECT_THAT(why("probably_peer"), testing::HasSubstr("bob, which may have paths.prefer"));
+}
+TEST(Render, WhyShowsReasonsOfSelection) {
+  const Json report = {{"selection", {{"reason", "held down"}, {"last_change", "it failed"}}}};
+  EXPECT_THAT(render_why(report, {}),
+              testing::HasSubstr("selection: held down\nlast change: it failed\n"));
 }
 TEST(Render, StatusDescribesPeerRelay) {
   const Json status = parse_document(R"({"self":{"relay":{"clients":2,"rate":200000000}}})");

@@ -344,7 +344,8 @@ void Daemon::handle(const node::Event& event) {
 void Daemon::emit(const NodeEvents::Document& event) { event_lines_.add(dump_compact(event)); }
 
 void Daemon::emit_peer_events(const PeerInfo& peer) {
-  for (const auto& event : events_.update_peer(peer, event_time())) emit(event);
+  const path::Verdict cause = node().status().path_explanation(peer.id).last_change;
+  for (const auto& event : events_.update_peer(peer, event_time(), cause)) emit(event);
 }
 
 void Daemon::emit_hub_event(const node::HubChanged& changed) {

@@ -54,17 +54,16 @@ bool is_same_path(const PathInfo& a, const PathInfo& b) {
   return is_relayed(a) ? a.via == b.via : a.endpoint == b.endpoint;
 }
 
-Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Time at) {
+Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Time at,
+                    path::Verdict cause) {
   // Same kind but a new address: the peer or its NAT mapping moved.
   const bool roamed = before.kind == peer.path.kind && !is_relayed(before);
   std::string text = peer.name + (roamed ? " roamed: " : ": ") + describe_path(before) + " -> " +
                      describe_path(peer.path);
   std::string reason = is_relayed(peer.path) ? peer.path.reason : "";
-  if (is_relayed(before) && !is_relayed(peer.path)) {
-    reason = "R_OK";
-    text += before.reason == "R_RELAY_BETTER" ? "; the relay is no longer preferred"
-                                              : "; a direct path is available";
-  }
+  if (is_relayed(before) && !is_relayed(peer.path)) reason = "R_OK";
+  if (is_relayed(before) && cause != path::Verdict::kBest)
+    text += "; " + std::string(path::verdict_text(cause));
   Document out = event_header(roamed ? "roamed" : "path_changed", "info", reason, text, at);
   out["peer"] = peer_ref_json(peer);
   out["from"] = path_ref_json(before);
@@ -129,7 +128,7 @@ bool NodeEvents::is_state_change(const Id& peer, PeerState state) const {
   return state != (known == peers_.end() ? PeerState::kDown : known->second.state);
 }
 
-NodeEvents::Documents NodeEvents::update_peer(const PeerInfo& peer, Time at) {
+NodeEvents::Documents NodeEvents::update_peer(const PeerInfo& peer, Time at, path::Verdict cause) {
   if (peer.id.is_nil()) return {};  // WireGuard clients share the nil Id
   const auto known = peers_.find(peer.id);
   const bool is_new = known == peers_.end();
@@ -141,7 +140,7 @@ NodeEvents::Documents NodeEvents::update_peer(const PeerInfo& peer, Time at) {
   const bool had_path = before.path.kind != PathKind::kNone;
   const bool has_path = peer.path.kind != PathKind::kNone;
   if (had_path && has_path && !is_same_path(before.path, peer.path)) {
-    out.push_back(path_event(peer, before.path, at));
+    out.push_back(path_event(peer, before.path, at, cause));
   }
   if (current.repair_enabled != before.repair_enabled) out.push_back(repair_event(peer, at));
   // Keep the last path across sessions, so that reconnecting is not reported as a path change.

@@ -11,6 +11,7 @@
 #include "base/address.h"
 #include "base/instant.h"
 #include "node/core/events.h"
+#include "proto/path/selection.h"
 
 namespace ginnel::daemon {
 
@@ -25,8 +26,9 @@ class NodeEvents {
 
   // Returns true if update_peer() would report this state.
   bool is_state_change(const Id& peer, PeerState state) const;
-  // Returns any of peer_online, peer_down, path_changed, roamed, repair_on and repair_off.
-  Documents update_peer(const PeerInfo& peer, Time at);
+  // Returns any of peer_online, peer_down, path_changed, roamed, repair_on and repair_off. `cause`
+  // is the reason for the peer's last path change.
+  Documents update_peer(const PeerInfo& peer, Time at, path::Verdict cause = {});
   void forget_peer(const Id& peer) { peers_.erase(peer); }
   // Returns hub_attached or hub_lost, or nullopt if the loss was already reported. `rejection` is
   // set if the hub rejected this node.

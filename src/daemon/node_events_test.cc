@@ -104,18 +104,17 @@ TEST(NodeEvents, PathChangeIncludesBothPathsAndReason) {
   EXPECT_EQ(changed[0]["text"], "bob: punched 198.51.100.7:1 -> relay-udp hub-a");
 }
 TEST(NodeEvents, LeavingRelayIncludesReason) {
-  const auto leave = [](const char* reason) {
+  const auto leave = [](path::Verdict cause) {
     NodeEvents events;
     PeerInfo relayed = bob(PathKind::kRelayUdp, "vps");
-    relayed.path.reason = reason;
     events.update_peer(relayed, kAt);
-    return events.update_peer(bob(PathKind::kDirect, "192.0.2.7:1"), kAt).at(0);
+    return events.update_peer(bob(PathKind::kDirect, "192.0.2.7:1"), kAt, cause).at(0);
   };
-  EXPECT_EQ(leave("R_PROBING")["code"], "R_OK");
-  EXPECT_EQ(leave("R_PROBING")["text"],
-            "bob: relay-udp vps -> direct 192.0.2.7:1; a direct path is available");
-  EXPECT_EQ(leave("R_RELAY_BETTER")["text"],
-            "bob: relay-udp vps -> direct 192.0.2.7:1; the relay is no longer preferred");
+  EXPECT_EQ(leave(path::Verdict::kPreferredUp)["code"], "R_OK");
+  EXPECT_EQ(leave(path::Verdict::kPreferredUp)["text"],
+            "bob: relay-udp vps -> direct 192.0.2.7:1; a preferred path is available");
+  EXPECT_EQ(leave(path::Verdict::kFailover)["text"],
+            "bob: relay-udp vps -> direct 192.0.2.7:1; the previous path stopped working");
 }
 TEST(NodeEvents, NewAddressOfSameKindIsRoaming) {
   NodeEvents events;

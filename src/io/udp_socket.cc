@@ -293,12 +293,15 @@ bool UdpSocket::send_by_segment(SendBatch& batch) {
   return true;
 }
 
-std::uint32_t UdpSocket::drops() const {
+std::uint32_t UdpSocket::drops() const { return memory_info(SK_MEMINFO_DROPS); }
+std::uint32_t UdpSocket::backlog_bytes() const { return memory_info(SK_MEMINFO_RMEM_ALLOC); }
+
+std::uint32_t UdpSocket::memory_info(std::size_t index) const {
   std::array<std::uint32_t, SK_MEMINFO_VARS> info{};
   socklen_t size = sizeof info;
   (void)::getsockopt(fd(), SOL_SOCKET, SO_MEMINFO, info.data(), &size);
-  std::uint32_t total = info[SK_MEMINFO_DROPS];
-  for (const auto& other : other_queues_) total += other->drops();
+  std::uint32_t total = info[index];
+  for (const auto& other : other_queues_) total += other->memory_info(index);
   return total;
 }
 

@@ -71,9 +71,12 @@ class UdpSocket {
   std::uint64_t truncated() const { return truncated_; }
   // Datagrams that the kernel dropped on all queues, mostly because a buffer was full. Wraps.
   std::uint32_t drops() const;
+  // Kernel memory taken by the datagrams that wait to be received, on all queues.
+  std::uint32_t backlog_bytes() const;
 
  private:
   UdpSocket(Fd fd, sa_family_t family) : fd_(std::move(fd)), family_(family) {}
+  std::uint32_t memory_info(std::size_t index) const;
   bool add_queue(const UdpOptions& options);
   void set_options(const UdpOptions& options);
   Result<void, Error> bind_to(const Endpoint& local);

@@ -22,7 +22,7 @@ ginnel_module(node
     messaging/message_sender.cc messaging/messaging.cc messaging/outcomes.cc messaging/pings.cc
     messaging/publishing.cc messaging/record_table.cc messaging/streams.cc
     messaging/subscriptions.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
-    paths/round_trip.cc port_search/port_search_manager.cc relay/peer_relays.cc
+    port_search/port_search_manager.cc relay/peer_relays.cc
     relay/relay_server.cc replication/record_service.cc routes/route_manager.cc
     routes/route_policy.cc routes/router_monitor.cc routes/wg_client_reservations.cc
     session/admission_control.cc session/authorization.cc session/duplicate_detector.cc
@@ -30,8 +30,8 @@ ginnel_module(node
     session/session_manager.cc session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
-    tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc
+    tcp_fallback/leader.cc tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
+    wg_clients/wg_client_manager.cc wg_clients/wg_client_registry.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
        ginnel::port_search ginnel::records

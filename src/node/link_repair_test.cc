@@ -477,7 +477,7 @@ TEST_F(NodeLinkRepairTest, ReportedLossExpiresAfterLeavingLossyNetwork) {
   EXPECT_GT(bob().repair.loss, 0.05);
   EXPECT_GT(bob().path.loss.value_or(0), 0);
   set_loss(0);
-  wire_.run(path::LossWindow::kLifetime + 30s, [] { return false; });
+  wire_.run(path::PathMonitor::kLossWindow + 30s, [] { return false; });
   EXPECT_TRUE(bob().repair.is_on);
   EXPECT_EQ(bob().repair.loss, 0);
   EXPECT_EQ(bob().path.loss.value_or(0), 0);

@@ -1,5 +1,7 @@
 #include "node/node.h"
 
+#include "node/common/ping_ids.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -37,6 +39,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       hub_client_(state_.context(), state_.identity, state_.trust, records_, state_.directory,
                   local_endpoints_, paths_, state_.rng.fork("inquiry")),
       transports_(state_.context(), local_endpoints_, paths_, hub_client_),
+      uplinks_(state_.context(), local_endpoints_, hub_client_, state_.rng),
       revoked_hubs_(state_.context(), authority()),
       peer_cache_(state_.context(), state_.directory, local_endpoints_, paths_),
       lan_discovery_(state_.context(), state_.identity, epoch, local_endpoints_, peer_cache_,
@@ -187,16 +190,8 @@ void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<
 
 void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
   if (uplinks == local_endpoints_.uplinks()) return;
-  local_endpoints_.set_uplinks(std::move(uplinks), 0);
   state_.out.forwarding_changed();
-  reprobe_all_paths(now);
-}
-
-std::vector<path::UplinkStatus> Node::uplinks(Instant) const {
-  std::vector<path::UplinkStatus> out;
-  for (const path::Uplink& uplink : local_endpoints_.uplinks())
-    out.push_back({.uplink = uplink, .is_selected = out.empty()});
-  return out;
+  if (uplinks_.set_uplinks(now, std::move(uplinks))) handle_uplink_change(now);
 }
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
@@ -247,10 +242,31 @@ void Node::reprobe_all_paths(Instant now) {
   transports_.network_changed(now);
 }
 
+// The hubs come first, because their relays carry the traffic until direct paths are found again.
+// Any packet tells a hub the new address.
+void Node::handle_uplink_change(Instant now) {
+  state_.out.forwarding_changed();
+  for (const auto& [handle, hub] : state_.sessions.hubs()) {
+    const auto endpoint = uplinks_.endpoint_of(*hub);
+    if (!endpoint || !hub->is_direct()) continue;
+    session_manager_.set_route(now, *hub, {kSocket, *endpoint});
+    if (hub->is_to_online_hub())
+      state_.sessions.push_frame(*hub, wire::Ping{.id = kLivenessProbeId});
+  }
+  for (const auto& [handle, session] : state_.sessions.all()) {
+    if (!uplinks_.carries(*session)) continue;
+    transports_.uplink_changed(now, *session);
+    paths_.uplink_changed(now, *session);
+    handle_route_change(now, *session);
+    state_.device.expedite_handshake(now, handle);
+  }
+  reprobe_all_paths(now);
+}
+
 void Node::handle_nat_changes(Instant now) {
   if (!local_endpoints_.nat().poll_event()) return;
   hub_client_.announce(now);
-  paths_.nat_changed(now);
+  paths_.refresh_all(now);
 }
 
 // --- Session events

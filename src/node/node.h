@@ -39,6 +39,7 @@
 #include "node/session/session_manager.h"
 #include "node/status/link_map.h"
 #include "node/status/status_view.h"
+#include "node/uplinks/uplink_manager.h"
 
 namespace ginnel::node {
 
@@ -145,7 +146,7 @@ class Node final : ChangeObserver,
                       std::uint16_t port);
   // Sets the uplinks that may be used, in the order of the host's route preference.
   void set_uplinks(Instant now, std::vector<path::Uplink> uplinks);
-  std::vector<path::UplinkStatus> uplinks(Instant now) const;
+  std::vector<path::UplinkStatus> uplinks(Instant now) const { return uplinks_.status(now); }
   // Sets the prefixes routed through tunnels, including this overlay. Addresses in them are neither
   // used as paths nor advertised.
   void set_tunnels(Instant now, path::TunnelRanges tunnels);
@@ -196,6 +197,7 @@ class Node final : ChangeObserver,
 
   // node.cc: propagates changes between components
   void reprobe_all_paths(Instant now);
+  void handle_uplink_change(Instant now);
   void handle_nat_changes(Instant now);
   void handle_peer_accepted(Instant now, Session& session,
                             const HelloHandler::Accepted& hello) override;
@@ -263,6 +265,7 @@ class Node final : ChangeObserver,
   Registrar hub_;
   HubClient hub_client_;
   TransportManager transports_;
+  UplinkManager uplinks_;
   RevokedHubProbe revoked_hubs_;
   PeerCache peer_cache_;
   LanDiscovery lan_discovery_;

@@ -111,6 +111,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
   if (Reader(bytes).u16be() != stun::kBindingResponse) {
     return hub_.handle_stun(now, path, from, bytes, sources_.for_reply(local));
   }
+  uplinks_.handle_stun_response(now, bytes);
   const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
                        (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
   if (!handled) return;
@@ -229,6 +230,7 @@ void Node::drop_unauthorized(Instant now, Session& session, std::string_view typ
 void Node::handle_frame(Instant now, Session& session, const wireguard::Route& from,
                         const wire::Frame& frame) {
   const ConstBytes body = frame.body;
+  uplinks_.handle_frame(now, session, from, frame.type);
   transports_.handle_frame(now, session, from, frame);
   if (frame.type == FrameType::kDatagram || frame.type == FrameType::kElection)
     state_.idle.record_use(now);
@@ -253,11 +255,6 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       if (const auto pong = wire::parse_pong(body)) {
         if (pong->ping.id == kMtuProbeId)
           return paths_.handle_mtu_probe_reply(now, session, pong->ping);
-        if (pong->ping.id == kRttProbeId) {
-          const auto before = paths_.rtt(session);
-          paths_.handle_rtt_probe_reply(now, session, pong->ping);
-          return link_repair_.handle_rtt_change(session, before, paths_.rtt(session));
-        }
         pings().handle_pong(now, session, pong->ping);
       }
       return;
@@ -271,17 +268,18 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       return handle_stream_events(now, session);
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
-      paths_.probe_rtt(now, session);
+      if (const RegisteredNode* node = hub_.find_registered(*session.id)) {
+        const auto before = paths_.rtt(session);
+        paths_.handle_link_reports(session, node->links);
+        link_repair_.handle_rtt_change(session, before, paths_.rtt(session));
+      }
       return;
     case FrameType::kRegistered:
       if (const auto message = wire::parse_registered(body)) {
         hub_client_.handle_registered(now, session, *message);
       }
       return;
-    case FrameType::kHeartbeat:
-      hub_.handle_heartbeat(now, session, from, body);
-      if (!paths_.rtt(session)) paths_.probe_rtt(now, session);
-      return;
+    case FrameType::kHeartbeat: return hub_.handle_heartbeat(now, session, from, body);
     case FrameType::kHeartbeatAck:
       if (const auto ack = wire::parse_heartbeat_ack(body)) {
         hub_client_.handle_heartbeat_ack(now, session, *ack);
@@ -289,7 +287,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       return;
     case FrameType::kRelayRate:
       if (!session.is_to_hub() && !session.relay_slot()) return;
-      PathManager::handle_rate_advice(now, session);
+      paths_.handle_rate_advice(now, session, body);
       return relay_shaper_.handle_frame(now, session, body);
     case FrameType::kRelayBind: return peer_relays_.handle_bind(now, session, body);
     case FrameType::kRelayBound: return peer_relays_.handle_bound(now, session, body);

@@ -89,6 +89,7 @@ void Node::handle_timeout(Instant now) {
   local_endpoints_.nat().handle_timeout(now);
   handle_nat_changes(now);
   hub_client_.handle_timeout(now);
+  if (uplinks_.handle_timeout(now)) handle_uplink_change(now);
   transports_.handle_timeout(now);
   port_searches_.handle_timeout(now);
   peer_cache_.handle_timeout(now);
@@ -128,6 +129,7 @@ std::optional<Instant> Node::next_timeout() const {
                            locks_.next_timeout(),
                            access_.next_timeout(),
                            transports_.next_timeout(),
+                           uplinks_.next_timeout(),
                            state_.handshakes.next_timeout(),
                            connector_.next_timeout(),
                            certificate_.next_timeout(),

@@ -43,7 +43,7 @@ void feed(ConstBytes input) {
     if ((control & 0x80) != 0) {
       agent.set_traffic(now, now, {});
       (void)agent.handle_measure(now, path, from, body);
-      (void)agent.handle_measure_ack(now, path, body);
+      (void)agent.handle_measure_ack(now, path, from, body);
     }
     const auto due = agent.next_timeout();
     if (due && *due <= now) agent.handle_timeout(now);

@@ -166,8 +166,14 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
       {"refused", acl_.recent_denials(info.name)},
       {"userspace", {{"self", daemon_.is_userspace()}, {"peer", daemon_.is_userspace_peer(*id)}}},
       {"comparison", comparison_json(daemon_.node().status().path_comparison(io::now(), *id))},
-      {"pinned_by", text_or_null(daemon_.node().status().path_pinned_by(io::now(), *id))},
+      {"pinned_by", text_or_null(daemon_.node().status().path_pinned_by(*id))},
       {"attempts", std::move(attempts)}};
+  if (info.path.kind != PathKind::kNone) {
+    const auto [verdict, last_change] = daemon_.node().status().path_explanation(*id);
+    out["selection"]["reason"] = path::verdict_text(verdict);
+    if (last_change != path::Verdict::kBest)
+      out["selection"]["last_change"] = path::verdict_text(last_change);
+  }
   const std::vector<node::HubStatus> hubs = daemon_.node().status().snapshot(io::now()).hubs;
   if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) {
     out["relay_rate"] = *rate * 8;

@@ -42,6 +42,7 @@ class IdleTracker {
   }
   std::optional<Instant> next_timeout() const { return next_; }
 
+  Instant last_use() const { return last_use_; }
   bool is_idle() const { return backoff_ > 0ns; }
   // Lower bounds on intervals, which are all zero while the node is active.
   Nanoseconds heartbeat() const { return is_idle() ? profile_.heartbeat : 0ns; }

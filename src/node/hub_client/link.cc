@@ -245,6 +245,7 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
   if (!was_online) {
     idle_.record_use(now);
     apply_interval(now, hub);
+    announce_to(now, hub);  // the first link report had no RTT
     emit(HubChanged{*hub.id, true});
     paths_.refresh_all(now);
     observer_->hubs_changed(now);
@@ -270,11 +271,7 @@ void HubClient::resume_waiting_sessions(Instant now) {
 void HubClient::handle_heartbeat_ack(Instant now, Session& hub, const wire::HeartbeatAck& ack) {
   if (!hub.hub.link) return;
   HubLink& link = *hub.hub.link;
-  const bool is_first = !link.rtt();
-  if (link.handle_heartbeat_ack(now, ack)) {
-    if (is_first) link.announce(now);  // the first report had no RTT
-    device_.set_rtt(hub.handle, *link.rtt());
-  }
+  if (link.handle_heartbeat_ack(now, ack)) device_.set_rtt(hub.handle, *link.rtt());
   set_observed(now, hub, ack.observed);
   records_.handle_digest(*hub.id, ack.state.records_digest);
 }
@@ -324,7 +321,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   out_.forwarding_changed();
   emit(HubChanged{*hub.id, false, hub.hub.rejection ? diagnose(hub) : std::nullopt});
   observer_->hubs_changed(now);
-  paths_.relay_lost(now, hub);
+  paths_.refresh_all(now);
   if (is_new_outage) resume_waiting_sessions(now);
   if (is_new_outage && is_lost()) records_.sync_all();  // a peer may know where a hub has moved
   for (const auto& [handle, other] : sessions_.hubs()) {

@@ -17,7 +17,7 @@ PathInfo PathManager::info(Instant now, const Session& session) const {
   if (session.path.agent) {
     out.reason = std::string(path::reason_code(session.path.agent->reason()));
     if (session.path.agent->reason() == path::Reason::kOk) out.reason.clear();
-    out.loss = session.path.agent->loss(now);
+    if (const auto* path = session.path.agent->active_path()) out.loss = path->monitor.loss(now);
   }
   if (session.is_to_hub()) out.loss = session.loss(now);
   if (is_relay_path(session.route->path)) {
@@ -68,6 +68,11 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
                    .reason = std::string(path::reason_code(attempt.reason)),
                    .fix = direct ? "" : std::string(path::reason_hint(attempt.reason)),
                    .at = to_time_point(wall(now) + (attempt.at - now))});
+    if (direct || attempt.reason != path::Reason::kSymmetricNat) continue;
+    if (config_.port_search && !session.path.agent->is_peer_search_disabled()) continue;
+    out.back().fix = std::string("port search is off on ") +
+                     (config_.port_search ? "the peer" : "this node") +
+                     ": set punch.search = true, or forward a UDP port (node.public)";
   }
   return out;
 }
@@ -75,7 +80,7 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
 std::vector<PathCost> PathManager::comparison(Instant now, const Session& session) const {
   if (!session.path.agent) return {};
   std::vector<PathCost> out;
-  for (const path::Measurement& path : session.path.agent->comparator().measurements(now)) {
+  for (const path::Measurement& path : session.path.agent->measurements(now)) {
     out.push_back({.via = path.path == kSocket ? "" : relay_name(path.path),
                    .rtt = path.rtt,
                    .loss = path.loss,
@@ -85,11 +90,6 @@ std::vector<PathCost> PathManager::comparison(Instant now, const Session& sessio
                    .carries_less = path.carries_less});
   }
   return out;
-}
-
-path::PinnedBy PathManager::pinned_by(Instant now, const Session& session) {
-  if (!session.path.agent || !session.uses_path(kSocket)) return path::PinnedBy::kNone;
-  return session.path.agent->comparator().pinned_by(now);
 }
 
 }  // namespace ginnel::node

@@ -26,12 +26,16 @@ std::size_t PathManager::overhead_to(const wireguard::Route& route) const {
   return wireguard::kDataOverheadBytes + relay_hops(route) * relay::kHeaderBytes + kUdpBytes + ip;
 }
 
+path::MtuSearch* PathManager::mtu_search(const Session& session) {
+  if (!session.path.agent) return session.path.mtu_search.get();
+  path::ProbedPath* const path = session.path.agent->active_path();
+  return path ? &path->mtu : nullptr;
+}
+
 std::size_t PathManager::inner_mtu(const Session& session, path::MtuEstimate size) const {
-  if (session.uses_path(kTcp)) return config_.tun_mtu;
-  if (session.path.agent) return session.path.agent->inner_mtu_bytes(size);
-  if (session.wg_client || !session.route) return config_.tun_mtu;
-  const std::size_t mtu =
-      session.path.mtu_search ? session.path.mtu_search->bytes(size) : path::kMtuAssumedBytes;
+  if (session.uses_path(kTcp) || session.wg_client || !session.route) return config_.tun_mtu;
+  const path::MtuSearch* const search = mtu_search(session);
+  const std::size_t mtu = search ? search->bytes(size) : path::kMtuAssumedBytes;
   return path::inner_bytes(mtu, overhead_to(*session.route));
 }
 
@@ -64,8 +68,7 @@ void PathManager::start_mtu_discovery(Instant now, Session& session) {
 // WireGuard clients are not probed; they use the TUN MTU.
 bool PathManager::mtu_is_known(const Session& session) const {
   if (session.wg_client || session.uses_path(kTcp)) return true;
-  return session.path.agent ? session.path.agent->mtu_is_settled()
-                            : session.path.mtu_search && session.path.mtu_search->is_settled();
+  return mtu_search(session) && mtu_search(session)->is_settled();
 }
 
 // Rebuilds the forwarding table if the MTU changed.
@@ -108,12 +111,7 @@ void PathManager::handle_mtu_probe_reply(Instant now, Session& session, const wi
 // A black hole drops a whole flight, so check the MTU early (RFC 8899 section 4.3).
 void PathManager::handle_losses(Instant now, Session& session, std::size_t packets) {
   constexpr std::size_t kBlackHolePackets = 8;
-  if (packets < kBlackHolePackets || !session.route) return;
-  if (session.path.agent) {
-    session.path.agent->expire_mtu(now, session.route->path, session.route->endpoint);
-  } else if (session.path.mtu_search) {
-    session.path.mtu_search->expire(now);
-  }
+  if (packets >= kBlackHolePackets && mtu_search(session)) mtu_search(session)->expire(now);
 }
 
 void PathManager::handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes) {
@@ -121,13 +119,8 @@ void PathManager::handle_too_large(Instant now, const Endpoint& to, std::size_t 
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->route) continue;
     if (first_hop(*session->route).endpoint != to) continue;
-    if (session->path.agent) {
-      session->path.agent->packet_too_large(now, session->route->path, to, mtu);
-      process_events(now, *session);
-    } else if (session->path.mtu_search) {
-      session->path.mtu_search->on_packet_too_large(now, mtu);
-      wake(*session);
-    }
+    if (mtu_search(*session)) mtu_search(*session)->on_packet_too_large(now, mtu);
+    wake(*session);
     publish_mtu(*session);
   }
 }

@@ -44,10 +44,11 @@ std::vector<path::Relay> PathManager::relays_to(const Id& id) const {
     const bool relays = via && via->is_to_online_hub() && via->route;
     if (!entry.online || entry.relay_index == 0 || !relays) continue;
     const wireguard::Route route = to_route(RelayHop{via->handle, relay::Index(entry.relay_index)});
-    found.emplace(
-        std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
-        path::Relay{
-            .path = route.path, .endpoint = route.endpoint, .overhead_bytes = overhead_to(route)});
+    found.emplace(std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
+                  path::Relay{.path = route.path,
+                              .endpoint = route.endpoint,
+                              .overhead_bytes = overhead_to(route),
+                              .rate = via->path.relay_rate});
   }
   std::vector<path::Relay> out;
   for (const auto& [order, relay] : found) out.push_back(relay);
@@ -74,7 +75,8 @@ std::vector<path::Relay> PathManager::relays_of(const Session& session) const {
     out.push_back({.path = route.path,
                    .endpoint = route.endpoint,
                    .overhead_bytes = overhead_to(route),
-                   .is_hub = false});
+                   .is_hub = false,
+                   .rate = via->path.relay_rate});
   }
   return out;
 }
@@ -151,7 +153,7 @@ void PathManager::handle_frame(Instant now, Session& session, const wireguard::R
       break;
     case wire::FrameType::kMeasureAck:
       report_traffic(now, session);
-      (void)session.path.agent->handle_measure_ack(now, from.path, frame.body);
+      (void)session.path.agent->handle_measure_ack(now, from.path, from.endpoint, frame.body);
       break;
     default: return;
   }
@@ -178,9 +180,31 @@ void PathManager::handle_sent(Instant now, Instant sent, Session& session) {
   process_events(now, session);
 }
 
+std::optional<Nanoseconds> PathManager::rtt(const Session& session) const {
+  const path::ProbedPath* path = session.path.agent ? session.path.agent->active_path() : nullptr;
+  if (path && path->monitor.rtt()) return path->monitor.rtt();
+  return session.rtt() || session.path.rtt == 0ns ? session.rtt() : session.path.rtt;
+}
+
+void PathManager::handle_link_reports(Session& session,
+                                      const std::vector<wire::LinkReport>& links) const {
+  const auto link = std::ranges::find(links, self_.id, &wire::LinkReport::peer);
+  if (link != links.end()) session.path.rtt = std::min<Nanoseconds>(1us * link->rtt_us, 5s);
+}
+
+void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes body) {
+  const auto advice = wire::parse_relay_rate(body);
+  if (!advice) return;
+  relay.path.rate_advised_at = now;
+  const auto rate =
+      advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
+  // The bindings of a peer relay are refreshed periodically.
+  if (std::exchange(relay.path.relay_rate, rate) != rate && relay.is_to_hub()) refresh_all(now);
+}
+
 // A relay repeats RELAY_RATE several times per second while a node uses much of its share.
-path::Traffic::Limit PathManager::send_limit(Instant now, const Session& session) const {
-  using Limit = path::Traffic::Limit;
+path::Limit PathManager::send_limit(Instant now, const Session& session) const {
+  using path::Limit;
   if (!session.link() || now - session.link()->path().saturated_at() > 1s)
     return Limit::kApplication;
   const Session* via = session.route && is_relay_path(session.route->path)
@@ -193,10 +217,11 @@ path::Traffic::Limit PathManager::send_limit(Instant now, const Session& session
 void PathManager::report_traffic(Instant now, Session& session) {
   if (!session.path.agent || !session.is_ready() || session.uses_path(kTcp)) return;
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
-  session.path.agent->set_preference(config_.prefer);  // it may have been reloaded
+  session.path.agent->set_preference(config_.prefer);  // these may have been reloaded
+  session.path.agent->set_punch(config_.punch);
+  session.path.agent->set_search(config_.port_search);
   path::Traffic traffic{send_limit(now, session), session.tx_total(), session.rx_total()};
-  if (traffic.limit != path::Traffic::Limit::kApplication)
-    traffic.min_rtt_us = drained_rtt_us(now, session);
+  if (traffic.limit != path::Limit::kApplication) traffic.min_rtt_us = drained_rtt_us(now, session);
   session.path.agent->set_traffic(now, std::max(session.last_used.value_or(received), received),
                                   traffic);
 }
@@ -204,7 +229,7 @@ void PathManager::report_traffic(Instant now, Session& session) {
 std::optional<Nanoseconds> PathManager::lead_over_route(const Session& session,
                                                         const wireguard::Route& from) {
   if (!session.path.agent || session.uses_path(from.path)) return std::nullopt;
-  return session.path.agent->comparator().lead_of(from.path);
+  return session.path.agent->lead_of(from.path);
 }
 
 void PathManager::handle_received(Instant now, Session& session, const wireguard::Route& from) {
@@ -233,20 +258,9 @@ void PathManager::network_changed(Instant now) {
   }
 }
 
-void PathManager::nat_changed(Instant now) {
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->path.agent)
-      session->path.agent->set_udp_blocked(local_endpoints_.is_udp_blocked());
-    refresh(now, *session);
-  }
-}
-
-void PathManager::relay_lost(Instant now, const Session& hub) {
-  const PathId path = to_route(RelayHop{hub.handle, {}}).path;
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->path.agent) session->path.agent->relay_lost(now, path);
-  }
-  refresh_all(now);
+void PathManager::uplink_changed(Instant now, Session& session) {
+  if (session.path.agent) session.path.agent->uplink_changed(now);
+  process_events(now, session);
 }
 
 void PathManager::interface_mtu_changed() {

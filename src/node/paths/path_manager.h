@@ -1,6 +1,6 @@
 // Path selection, MTU discovery and RTT measurement for all sessions. Each peer session has a
 // path::PathAgent, which this class feeds with candidates and relays and whose choice it applies as
-// the route. Hub sessions have no agent and are measured with PINGs.
+// the route. Hub sessions have no agent and are measured by their heartbeats.
 #pragma once
 #include "node/common/route.h"
 #include "node/common/snapshot.h"
@@ -42,13 +42,17 @@ class PathManager : Component {
 
   // Passes the session's counters to its agent, which compares paths only while there is traffic.
   void report_traffic(Instant now, Session& session);
-  static void handle_rate_advice(Instant now, Session& relay) { relay.path.rate_advised_at = now; }
+  void handle_rate_advice(Instant now, Session& relay, ConstBytes body);
+  // Returns true while the session's path selection has a use for peer relays.
+  static bool wants_relays(Instant now, const Session& session) {
+    return has_agent(session) && session.is_ready() && session.path.agent->wants_relays(now);
+  }
   // Returns the longest time by which a packet from `from` can have overtaken those on the route.
   static std::optional<Nanoseconds> lead_over_route(const Session& session,
                                                     const wireguard::Route& from);
   // Returns true if the session is relayed by choice.
   static bool is_bypassing(const Session& session) {
-    return has_agent(session) && session.path.agent->comparator().is_bypassing();
+    return has_agent(session) && session.path.agent->is_bypassing();
   }
   // Records an authenticated packet.
   void handle_received(Instant now, Session& session, const wireguard::Route& from);
@@ -64,9 +68,8 @@ class PathManager : Component {
 
   // --- Change notifications
   void network_changed(Instant now);
-  void relay_lost(Instant now, const Session& hub);
+  void uplink_changed(Instant now, Session& session);
   void interface_mtu_changed();
-  void nat_changed(Instant now);
   void set_probe_rate(std::uint32_t probes_per_second);
   // Call before sending to an unvalidated address. Returns false if rate limited.
   bool consume_probe_budget(Instant now, const Address& address) {
@@ -91,11 +94,10 @@ class PathManager : Component {
   // Handles EMSGSIZE for a datagram sent to `to`.
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
 
-  // --- RTT (round_trip.cc)
+  // --- RTT
   std::optional<Nanoseconds> rtt(const Session& session) const;
-  // Sends a PING unless an agent or heartbeats already measure the RTT. Used by hubs.
-  void probe_rtt(Instant now, Session& session);
-  void handle_rtt_probe_reply(Instant now, Session& session, const wire::Ping& echo);
+  // A hub adopts the RTT that a node measures with its heartbeats.
+  void handle_link_reports(Session& session, const std::vector<wire::LinkReport>& links) const;
 
   // --- Status (describe.cc)
   PathInfo info(Instant now, const Session& session) const;
@@ -104,13 +106,15 @@ class PathManager : Component {
   // Each path that was tried, and the result.
   std::vector<Attempt> attempts(Instant now, const Session& session) const;
   std::vector<PathCost> comparison(Instant now, const Session& session) const;
-  // Returns the end whose `paths.prefer` keeps the session on the direct path.
-  static path::PinnedBy pinned_by(Instant now, const Session& session);
+  static path::Explanation explanation(const Session& session) {
+    return has_agent(session) ? session.path.agent->explanation() : path::Explanation{};
+  }
 
  private:
   std::vector<path::Relay> relays_of(const Session& session) const;
-  path::Traffic::Limit send_limit(Instant now, const Session& session) const;
+  path::Limit send_limit(Instant now, const Session& session) const;
   std::optional<Instant> next_mtu_probe(const Session& session) const;
+  static path::MtuSearch* mtu_search(const Session& session);
   bool needs_agent(const Session& session) const;
   std::size_t inner_mtu(const Session& session, path::MtuEstimate size) const;
   // Returns the route on which packets actually leave this host.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "node/paths/relay_demand.h"
-
 namespace ginnel::node {
 
 // --- The relay's side
@@ -32,7 +30,7 @@ void PeerRelays::handle_session_closing(const Session& session) {
 // --- The client's side
 
 void PeerRelays::review(Instant now, const Session& session) {
-  if (directory_.relays().empty() || !wants_relays(now, session)) return;
+  if (directory_.relays().empty() || !PathManager::wants_relays(now, session)) return;
   users_.insert(session.handle);
   // Most sessions have found a direct path by then.
   if (!next_tick_) next_tick_ = now + kRetryInterval;
@@ -81,7 +79,7 @@ void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
   const auto binding = std::ranges::find(session->relay.bindings, *relay.id, &RelayBinding::via);
   // Unsolicited responses could keep a binding alive, or rebuild the forwarding table continually.
   if (binding == session->relay.bindings.end() || now < binding->renew_at ||
-      !wants_relays(now, *session))
+      !PathManager::wants_relays(now, *session))
     return;
   binding->renew_at = now + kRetryInterval / 2;
   const RelaySlot slot{relay::Index(bound->relay_index), bound->relay_key};
@@ -101,7 +99,7 @@ bool PeerRelays::maintain(Instant now, Session& session) {
   for (RelayBinding& binding : session.relay.bindings) {
     if (now >= binding.expires_at - kExpiryMargin) binding.peer_index = relay::Index(0);
   }
-  if (wants_relays(now, session)) request_bindings(now, session);
+  if (PathManager::wants_relays(now, session)) request_bindings(now, session);
   paths_.refresh_relays(now, session);
   return !session.relay.bindings.empty();
 }

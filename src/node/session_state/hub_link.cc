@@ -68,7 +68,8 @@ wire::Heartbeat HubLink::next_heartbeat(Instant now) {
   wire::Heartbeat out;
   last_heartbeat_ = now;
   ++unanswered_;
-  out.sequence = heartbeats_.on_probe_sent(now, 0);
+  out.sequence = ++heartbeat_sequence_;
+  heartbeats_.on_probe_sent(now, out.sequence);
   out.timestamp = static_cast<std::uint64_t>(now.ns);
   out.interval_ms = static_cast<std::uint32_t>(interval() / 1ms);
   out.table = table_.position();
@@ -104,8 +105,8 @@ std::optional<Nanoseconds> HubLink::handle_heartbeat_ack(Instant now,
   record_response(now);
   hub_position_ = ack.state.table;
   behind_since_ = is_behind() ? behind_since_.value_or(now) : std::optional<Instant>();
-  const auto answered = heartbeats_.handle_response(now, 0, ack.state.sequence,
-                                                    std::chrono::microseconds(ack.ack_delay_us));
+  const auto answered = heartbeats_.on_response(now, ack.state.sequence, {},
+                                                std::chrono::microseconds(ack.ack_delay_us));
   if (!answered) return std::nullopt;
   min_rtt_.add(answered->rtt);
   agreed_interval_ =

@@ -14,7 +14,7 @@
 #include "node/common/heartbeat_timing.h"
 #include "node/session_state/peer_table_replica.h"
 #include "node/session_state/windowed_min.h"
-#include "proto/path/prober.h"
+#include "proto/path/monitor.h"
 #include "proto/wire/registration.h"
 
 namespace ginnel::node {
@@ -110,7 +110,8 @@ class HubLink {
   std::uint16_t phase_;
   State state_ = State::kDown;
   std::uint32_t sequence_ = 0;  // of REGISTER
-  path::Prober heartbeats_{0};
+  std::uint32_t heartbeat_sequence_ = 0;
+  path::PathMonitor heartbeats_;
   WindowedMin min_rtt_;
   RetrySchedule register_{{.initial_delay = 250ms, .max_delay = 1s}};  // also times the refresh
   std::array<std::optional<Instant>, 4> register_times_;               // indexed by sequence

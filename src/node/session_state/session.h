@@ -70,11 +70,10 @@ struct SessionPath {
   std::unique_ptr<path::PathAgent> agent;       // peer sessions only
   std::unique_ptr<path::MtuSearch> mtu_search;  // created on demand if there is no agent
   std::pair<std::uint32_t, bool> published{};   // last published (MTU, is known)
-  // A hub's latest RTT sample for a node, or 0.
+  // On a hub, the RTT that the node has reported, or 0.
   Nanoseconds rtt{0};
-  Instant next_rtt_probe;
-  Instant rate_advised_at;  // of the last RELAY_RATE from this peer
-  bool rtt_probe_pending = false;
+  Instant rate_advised_at;                   // of the last RELAY_RATE from this peer
+  double relay_rate = path::kUnlimitedRate;  // its limit, in bytes per second
 };
 
 // A node's credentials at a relay.
@@ -144,7 +143,9 @@ struct Session {
   }
   bool is_direct() const { return route && is_underlay(route->path); }
   // Returns true if a relay is in use because it measures better than the direct path.
-  bool has_detour() const { return path.agent && path.agent->comparator().detour(); }
+  bool has_detour() const { return path.agent && path.agent->detour(); }
+  // Returns true if a direct UDP path to a peer works, even if a detour avoids it.
+  bool has_direct_path() const { return path.agent && path.agent->has_direct_path(); }
   // Returns true if packets may be relayed through the peer. Only hubs may be behind another relay.
   bool can_relay() const { return registration() ? route.has_value() : relay.slot && is_direct(); }
   // Why either side of a hub session rejected the other.

@@ -50,7 +50,7 @@ void StatusView::fill_traffic(Instant now, const Session& session, PeerInfo& out
   out.path = path_of(now, session);
   out.repair = LinkRepairManager::info(now, session);
   // Link repair averages over packets, so its estimate does not decay on a quiet path.
-  if (out.repair.is_on && now - session.repair->last_loss > path::LossWindow::kLifetime)
+  if (out.repair.is_on && now - session.repair->last_loss > path::PathMonitor::kLossWindow)
     out.repair.loss = std::min(out.repair.loss, out.path.loss.value_or(0));
   out.rx_bytes = session.rx_total();
   out.tx_bytes = session.tx_total();
@@ -94,16 +94,18 @@ std::vector<PathCost> StatusView::path_comparison(Instant now, const Id& id) con
   return paths_.comparison(now, *session);
 }
 
-std::string StatusView::path_pinned_by(Instant now, const Id& id) const {
+std::string StatusView::path_pinned_by(const Id& id) const {
   const Session* session = find(id);
-  if (!session) return "";
-  switch (PathManager::pinned_by(now, *session)) {
-    case path::PinnedBy::kSelf: return "self";
-    case path::PinnedBy::kPeer: return "peer";
-    case path::PinnedBy::kProbablyPeer: return "probably_peer";
-    case path::PinnedBy::kNone: break;
-  }
-  return "";
+  if (!session || !session->has_direct_path() || !session->uses_path(kSocket)) return "";
+  if (config_.prefer == path::Preference::kDirect) return "self";
+  return path_explanation(id).verdict == path::Verdict::kPinned ? "peer" : "";
+}
+
+path::Explanation StatusView::path_explanation(const Id& id) const {
+  const Session* session = find(id);
+  if (!session) return {};
+  const bool is_by_agent = PathManager::has_agent(*session) && !session->uses_path(kTcp);
+  return is_by_agent ? PathManager::explanation(*session) : transports_.explanation(*session);
 }
 
 PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* session) const {

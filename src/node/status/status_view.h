@@ -32,8 +32,10 @@ class StatusView : Component {
   std::vector<Attempt> path_attempts(Instant now, const Id& id) const;
   // Empty unless there has been traffic recently.
   std::vector<PathCost> path_comparison(Instant now, const Id& id) const;
-  // Whose `paths.prefer` keeps the path direct: "self", "peer", "probably_peer" or empty.
-  std::string path_pinned_by(Instant now, const Id& id) const;
+  // Whose `paths.prefer` keeps the path direct: "self", "peer" or empty.
+  std::string path_pinned_by(const Id& id) const;
+  // The verdicts of path::select_path() on the path in use.
+  path::Explanation path_explanation(const Id& id) const;
   // Returns the link report for REGISTER: hubs first, then peers by most recent activity.
   std::vector<wire::LinkReport> links(Instant now) const;
   NodeCounters& counters() { return counters_; }

@@ -30,6 +30,16 @@ std::optional<path::Reason> TransportManager::reason_for_tcp(const Session& sess
   return reason_of_mode(link->mode);
 }
 
+// The follower knows only the mode.
+path::Explanation TransportManager::explanation(const Session& session) const {
+  using enum path::Verdict;
+  const Link* const link = find_link(session);
+  if (link && link->selector) return link->selector->explanation();
+  if (!link || link->mode == Mode::kUdp) return {};
+  if (link->mode == Mode::kTcpPreferred) return {kBest, kMoreCapacity};
+  return {kPreferredDown};
+}
+
 path::Reason TransportManager::reason_against_tcp(const Session& session) const {
   if (!can_check(session)) return path::Reason::kTcpOff;
   if (PathManager::has_agent(session) && !config_.punch) return path::Reason::kPunchDisabled;
@@ -52,7 +62,7 @@ void TransportManager::describe(const Session& session, PathInfo& path) const {
   if (const auto reason = reason_for_tcp(session)) path.reason = path::reason_code(*reason);
   const Link* const link = find_link(session);
   if (!link || !session.uses_path(kTcp) || !PathManager::has_agent(session)) return;
-  path.rtt = link->selector ? std::optional(link->selector->tcp_rtt()) : std::nullopt;
+  path.rtt = link->selector ? link->selector->tcp_rtt() : std::nullopt;
   path.loss.reset();
 }
 

@@ -62,9 +62,9 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   // Padding only tests direct paths. Echoing it through a relay would consume this node's relay
   // rate.
   const std::size_t padding = is_relay_path(from.path) ? 0 : check.padding;
-  send(
-      session, from,
-      tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding});
+  send(session, from,
+       tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding,
+                              is_overloaded(now)});
   if (is_leader(session) || (!by_tcp && !find_link(session))) return;
   Link& link = ensure_link(now, session);
   link.selector.reset();
@@ -97,8 +97,10 @@ void TransportManager::handle_checked(Instant now, Session& session, const wireg
   } else if (from.path == kSocket && session.is_to_hub()) {
     link->udp = from;
   }
+  link->load.is_overloaded |= checked.is_overloaded;
   const Instant sent{static_cast<std::int64_t>(checked.timestamp)};
-  link->selector->handle_check_ack(now, from.path, sent, checked.padding > 0);
+  link->selector->handle_check_ack(now, from.path, sent,
+                                   checked.padding == tcp_fallback::Check::kPaddingMax);
 }
 
 void TransportManager::retain_connection(const Session& session, const Link& link) {

@@ -7,6 +7,7 @@ namespace {
 
 constexpr Nanoseconds kSelectorTick = 250ms;
 constexpr Nanoseconds kUrgentSelectorTick = 100ms;
+constexpr Nanoseconds kTickDelayMax = 30ms;  // a later timer shows a shortage of CPU time
 constexpr Nanoseconds kBusyWindow = 3s;
 // How long to keep an idle peer's state.
 constexpr Nanoseconds kLinkRetention = 10min;
@@ -74,6 +75,7 @@ std::optional<Instant> TransportManager::next_timeout() const {
 
 void TransportManager::handle_timeout(Instant now) {
   if (!config_.tcp || now < next_tick_) return;
+  if (now - next_tick_ > kTickDelayMax) overloaded_at_ = now;
   next_tick_ = now + kSelectorTick;
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->is_to_hub() || PathManager::has_agent(*session)) measure(now, *session);
@@ -104,6 +106,7 @@ void TransportManager::measure(Instant now, const Session& session) {
 tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instant now,
                                                                           const Session& session,
                                                                           Link& link) const {
+  link.load.is_overloaded |= is_overloaded(now);
   const tcp_fallback::Load load = std::exchange(link.load, {});
   const bool is_direct = link.udp && link.udp->path == kSocket;
   // A hub that rejects this node is reachable, so the backoff does not count as an outage.
@@ -146,8 +149,9 @@ void TransportManager::run_selector(Instant now, Session& session, Link& link) {
 
 void TransportManager::send_checks(Instant now, Session& session, Link& link,
                                    const tcp_fallback::TransportSelector::Actions& actions) {
-  const tcp_fallback::Check check{static_cast<std::uint64_t>(now.ns), link.mode};
+  tcp_fallback::Check check{static_cast<std::uint64_t>(now.ns), link.mode};
   if (actions.check_tcp) send(session, {kTcp, *link.tcp}, check);
+  check.padding = actions.udp_padding;
   if (actions.check_udp && link.mode == Mode::kTcpFallback) {
     for (const Endpoint& at : HubClient::endpoints_of(session)) {
       const bool is_validated = at.address == link.tcp->address || !hub_client_.is_unvalidated(at);

@@ -86,7 +86,24 @@ void TransportManager::network_changed(Instant now) {
   }
 }
 
+void TransportManager::uplink_changed(Instant now, Session& session) {
+  Link* const link = find_link(session);
+  if (!link) return;
+  if (link->tcp) link->dialed.push_back(*link->tcp);
+  for (const Endpoint& at : std::exchange(link->dialed, {}))
+    commands_.push_back({Command::Kind::kClose, at});
+  drop_connection(now, session, *link);
+  next_tick_ = now;
+}
+
 // --- Driver API
+
+void TransportManager::set_socket_load(Instant now, std::uint32_t drops,
+                                       std::size_t backlog_bytes) {
+  constexpr std::size_t kBacklogBytesMax = 256 << 10;
+  if (std::exchange(socket_drops_, drops) != drops || backlog_bytes > kBacklogBytesMax)
+    overloaded_at_ = now;
+}
 
 std::optional<tcp_fallback::TcpCommand> TransportManager::poll_command() {
   if (commands_.empty()) return std::nullopt;

@@ -28,6 +28,8 @@ class TransportManager : Component {
   // --- Driver API
   std::optional<tcp_fallback::TcpCommand> poll_command();
   void handle_report(Instant now, const tcp_fallback::TcpEvent& report);
+  // Takes the UDP socket's drop count and backlog, which show whether this host keeps up.
+  void set_socket_load(Instant now, std::uint32_t drops, std::size_t backlog_bytes);
 
   // --- Node API
   // Returns the route to use, given the one proposed by another component.
@@ -42,9 +44,12 @@ class TransportManager : Component {
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
   void network_changed(Instant now);
+  // Closes the connections through the previous uplink.
+  void uplink_changed(Instant now, Session& session);
   void remove(wireguard::PeerHandle session);
 
   // --- Status
+  path::Explanation explanation(const Session& session) const;
   // Returns nullopt if the session's first hop uses UDP.
   std::optional<path::Reason> reason_for_tcp(const Session& session) const;
   // Sets the reason and RTT for a session that uses TCP.
@@ -106,6 +111,7 @@ class TransportManager : Component {
   // leader.cc
   bool is_leader(const Session& session) const;
   static bool can_check(const Session& session);
+  bool is_overloaded(Instant now) const { return overloaded_at_ > now - 250ms; }
   void measure(Instant now, const Session& session);
   void run_selector(Instant now, Session& session, Link& link);
   tcp_fallback::TransportSelector::Inputs selector_inputs(Instant now, const Session& session,
@@ -145,6 +151,8 @@ class TransportManager : Component {
   std::map<wireguard::PeerHandle, std::list<PendingFrame>> pending_;
   std::list<Command> commands_;
   path::ProbeBudget dial_budget_{{}};  // separate from the UDP probe budget
+  std::uint32_t socket_drops_ = 0;
+  std::optional<Instant> overloaded_at_;
   Instant next_tick_;
   std::optional<Instant> next_unidentified_dial_;
 };

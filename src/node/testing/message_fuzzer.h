@@ -145,10 +145,9 @@ class MessageFuzzer {
                                       UINT32_MAX, UINT16_MAX});
   }
   void measure_ack(Impostor& to) {
-    send_path_frame(
-        to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
-                             path::Preference(rng_.below(3)),
-                             {path::Traffic::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
+    send_path_frame(to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
+                                         path::Preference(rng_.below(3)),
+                                         {path::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);

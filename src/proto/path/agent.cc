@@ -19,6 +19,11 @@ bool insert_if_new(std::array<std::uint64_t, N>& seen, std::size_t& next, std::u
   return true;
 }
 
+std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
+  if (mtu_bytes == 0) return kSmallPadding;
+  return inner_bytes(mtu_bytes, overhead_bytes) - kFrameHeaderBytes - Probe::kFixedBytes;
+}
+
 }  // namespace
 
 PathAgent::PathAgent(Instant now, const Config& config, ProbeBudget& budget, Rng rng)
@@ -62,18 +67,30 @@ void PathAgent::set_relays(Instant now, const std::vector<Relay>& relays) {
   for (const Relay& relay : relays) {
     if (next.size() == kRelaysMax) break;
     RelayPath* const known = find_relay(relay.path);
-    const bool same = known && known->relay() == relay;
-    next.push_back(same ? *known : RelayPath(relay, config_.mtu_bytes, rng_.u64()));
+    const bool same = known && known->relay.endpoint == relay.endpoint &&
+                      known->relay.overhead_bytes == relay.overhead_bytes;
+    next.push_back(same ? *known : RelayPath{{rng_.u64(), MtuSearch(config_.mtu_bytes)}});
+    next.back().relay = relay;
   }
   relays_ = std::move(next);
-  comparator_.set_relays(now, relays_);
+  for (auto it = surveys_.begin(); it != surveys_.end();) {
+    const bool is_gone = it->first != kSocket && !find_relay(it->first);
+    if (is_gone) it->second = {it->second.hold};
+    it = is_gone && it->second.hold.is_forgotten(now) ? surveys_.erase(it) : std::next(it);
+  }
   reselect(now);
 }
 
-void PathAgent::relay_lost(Instant now, PathId path) {
-  std::erase_if(relays_, [&](const RelayPath& relay) { return relay.relay().path == path; });
-  comparator_.set_relays(now, relays_);
-  reselect(now);
+void PathAgent::uplink_changed(Instant now) {
+  now_ = now;
+  if (relays_.empty()) return;
+  for (RelayPath& relay : relays_) relay.monitor = {};
+  for (CandidatePair& pair : pairs_) {
+    if (pair.path_kind() == PathKind::kLan) continue;
+    pair.reset(now);
+    pair.monitor = {};
+  }
+  if (has_direct_path() && selected_->kind != PathKind::kLan) fail_over(now);
 }
 
 void PathAgent::network_changed(Instant now) {
@@ -83,24 +100,6 @@ void PathAgent::network_changed(Instant now) {
   unvalidated_probes_.reset();
   for (CandidatePair& pair : pairs_) pair.mark_suspect(now);
   if (in_use() || now < demand_until_) start_round(now);
-}
-
-void PathAgent::packet_too_large(Instant now, PathId path, const Endpoint& endpoint,
-                                 std::size_t mtu_bytes) {
-  if (MtuSearch* const mtu = find_mtu(path, endpoint)) mtu->on_packet_too_large(now, mtu_bytes);
-}
-
-void PathAgent::expire_mtu(Instant now, PathId path, const Endpoint& endpoint) {
-  if (MtuSearch* const mtu = find_mtu(path, endpoint)) mtu->expire(now);
-}
-
-MtuSearch* PathAgent::find_mtu(PathId path, const Endpoint& endpoint) {
-  if (path != kSocket) {
-    RelayPath* const relay = find_relay(path);
-    return relay ? &relay->mtu() : nullptr;
-  }
-  CandidatePair* const pair = find_pair(endpoint);
-  return pair ? &pair->mtu() : nullptr;
 }
 
 void PathAgent::request_direct(Instant now) {
@@ -115,21 +114,16 @@ void PathAgent::request_direct(Instant now) {
 void PathAgent::handle_sent(Instant now, PathId path, const Endpoint& to) {
   now_ = now;
   on_used(now);
-  if (path == kSocket) {
-    CandidatePair* const pair = find_pair(to);
-    if (!pair) return;
-    pair->on_data_sent(now);
-    pair->mtu().on_used(now);
-  } else if (RelayPath* const relay = find_relay(path)) {
-    relay->on_data_sent(now);
-    relay->mtu().on_used(now);
-  }
+  ProbedPath* const used = find_path(path, to);
+  if (!used) return;
+  used->monitor.expect_reply(now);
+  used->mtu.on_used(now);
 }
 
 void PathAgent::handle_authenticated(Instant now, PathId path, const Endpoint& from) {
   now_ = now;
   if (path != kSocket) {
-    if (RelayPath* const relay = find_relay(path)) relay->on_received(now);
+    if (RelayPath* const relay = find_relay(path)) relay->monitor.on_received(now);
     return;
   }
   CandidatePair* pair = find_pair(from);
@@ -137,10 +131,10 @@ void PathAgent::handle_authenticated(Instant now, PathId path, const Endpoint& f
   if (!pair) return;
   pair->on_received(now, !dormant_);
   // Prefer the peer's latest source address over a path that was never validated.
-  const bool direct = selected_ && selected_->path == kSocket;
-  const CandidatePair* const current = direct ? find_pair(selected_->endpoint) : nullptr;
+  const CandidatePair* const current = selected_pair();
   const bool provisional = current && current->state() == PairState::kProbing;
-  if (!selected_ || provisional) select(now, SelectedPath{kSocket, from, pair->path_kind()});
+  if (!selected_ || provisional)
+    select(now, SelectedPath{kSocket, from, pair->path_kind()}, Verdict::kFailover);
 }
 
 void PathAgent::on_used(Instant now) {
@@ -178,9 +172,8 @@ Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpo
 // The peer nominates a relay when it receives nothing on the direct path. Treat that path as dead
 // even if we still receive on it.
 void PathAgent::on_relay_nominated(Instant now) {
-  if (!selected_ || selected_->path != kSocket || !best_relay()) return;
-  if (CandidatePair* const pair = find_pair(selected_->endpoint)) pair->mark_dead(now);
-  emit(PathLost{*selected_, Reason::kPathDied});
+  if (!selected_pair() || relays_.empty()) return;
+  selected_pair()->mark_dead(now);
   reselect(now);
 }
 
@@ -189,28 +182,21 @@ Result<void, Drop> PathAgent::handle_probe_response(Instant now, PathId path, co
   const auto response = ProbeResponse::parse(body);
   if (!response) return Fail(response.error());
   now_ = now;
-  if (path != kSocket) {
-    RelayPath* const relay = find_relay(path);
-    if (!relay) return Fail(Drop::kWrongAddress);
-    if (!relay->handle_response(now, response->transaction, response->sequence)) {
-      return Fail(Drop::kUnknownTransaction);
-    }
-    reselect(now);
-    return {};
-  }
   // RFC 8445 section 7.2.5.2.1: the response must come from the probe's destination.
-  CandidatePair* const pair = find_pair(from);
-  if (!pair) return Fail(Drop::kWrongAddress);
-  const std::size_t mtu_before = pair->mtu().confirmed();
-  if (!pair->handle_response(now, response->transaction, response->sequence)) {
+  ProbedPath* const probed = find_path(path, from);
+  if (!probed) return Fail(Drop::kWrongAddress);
+  const std::size_t mtu_before = probed->mtu.confirmed();
+  if (!probed->handle_response(now, *response, load_on(now, *probed)))
     return Fail(Drop::kUnknownTransaction);
+  if (path == kSocket) {
+    find_pair(from)->validate(now);
+    budget_.mark_validated(now, from.address);
+    on_peer_ready(now);
+  } else {
+    find_relay(path)->nominations = 0;
   }
-  budget_.mark_validated(now, from.address);
-  on_peer_ready(now);
   reselect(now);
-  if (selected_ && selected_->endpoint == from && pair->mtu().confirmed() != mtu_before) {
-    emit(MtuChanged{*selected_, pair->mtu().confirmed()});
-  }
+  has_status_changed_ |= probed == active_path() && probed->mtu.confirmed() != mtu_before;
   return {};
 }
 
@@ -219,71 +205,76 @@ void PathAgent::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kCall, now)) on_call_timer(now);
   if (timers_.take_expired(Timer::kRoundEnd, now)) end_round(now);
   if (timers_.take_expired(Timer::kRetry, now) && now < demand_until_) start_round(now);
-  bool died = false;
-  for (CandidatePair& pair : pairs_) died = service_pair(now, pair) || died;
-  if (died) fail_over(now);
+  const bool was_validated = selected_pair() && selected_pair()->is_validated();
+  for (CandidatePair& pair : pairs_) {
+    if (pair.poll_due(now, usage_of(pair))) send_probe(now, pair, 0);
+    if (!pair.is_validated()) continue;
+    if (const auto size = poll_padded_probe(now, pair)) send_probe(now, pair, *size);
+  }
+  if (was_validated && !selected_pair()->is_validated()) fail_over(now);
   for (RelayPath& relay : relays_) service_relay(now, relay);
-  comparator_.handle_timeout(now, outgoing_);
   if (timers_.take_expired(Timer::kIdle, now)) {
     dormant_ = true;
     for (CandidatePair& pair : pairs_) pair.reset(now);
   }
   reselect(now);
-}
-
-bool PathAgent::service_pair(Instant now, CandidatePair& pair) {
-  const auto due = pair.poll_due(now, usage_of(pair));
-  if (!due) return false;
-  if (due->action == CandidatePair::Action::kProbe) send_probe(now, pair, due->mtu_bytes);
-  return due->action == CandidatePair::Action::kDied;
+  if (timers_.take_expired(Timer::kMeasure, now) && should_measure(now)) compare_paths(now);
 }
 
 // Switches to a working path. If that is a relay, nominates it, since the reverse direction may be
 // dead too, and starts a new round in case the peer has moved.
 void PathAgent::fail_over(Instant now) {
-  emit(PathLost{*selected_, Reason::kPathDied});
   reselect(now);
-  if (selected_ && selected_->path == kSocket) return;  // another direct path works
+  if (has_direct_path()) return;  // another direct path works
   RelayPath* const relay = selected_ ? find_relay(selected_->path) : nullptr;
-  if (relay) relay->nominate();
+  if (relay) relay->nominations = RelayPath::kNominateMax;
   failures_ = 0;
   start_round(now);
 }
 
+// The MTU search sends a probe of the minimum size when data seems to be lost. If that is lost too,
+// the monitor repeats it.
+std::optional<Instant> PathAgent::next_padded_probe(const ProbedPath& path) const {
+  const bool searches = &path == selected_pair() || (&path == active_path() && in_use());
+  const bool repeats = in_use() && path.monitor.health(now_) != Health::kDead;
+  return earlier(searches ? path.mtu.next() : std::nullopt,
+                 repeats ? path.monitor.next_data_probe() : std::nullopt);
+}
+
+std::optional<std::size_t> PathAgent::poll_padded_probe(Instant now, ProbedPath& path) {
+  const auto due = next_padded_probe(path);
+  if (!due || *due > now) return std::nullopt;
+  return due == path.mtu.next() ? path.mtu.poll_due(now, path.monitor.rtt()) : kMtuMinBytes;
+}
+
+std::optional<Instant> PathAgent::next_probe(const RelayPath& relay) const {
+  const bool is_active = &relay == active_path();
+  const bool is_needed = relay.nominations > 0 || (in_use() && (is_active || !has_direct_path()));
+  return is_needed ? std::optional(relay.next_probe(now_, is_active)) : std::nullopt;
+}
+
 void PathAgent::service_relay(Instant now, RelayPath& relay) {
-  relay.check_liveness(now);
-  const RelayPath::Usage usage = usage_of(relay);
-  const auto size =
-      usage.selected && usage.in_use ? relay.mtu().poll_due(now, relay.rtt()) : std::nullopt;
-  if (!size && !relay.probe_is_due(now, usage)) return;
-  Probe probe{.transaction = relay.transaction(), .nominate = relay.is_nominating()};
-  probe.padding = probe_padding(relay.relay().overhead_bytes, size.value_or(0));
-  probe.sequence = relay.on_probe_sent(now, size.value_or(0));
-  outgoing_.push({.path = relay.relay().path, .to = relay.relay().endpoint, .body = probe});
+  const auto size = poll_padded_probe(now, relay);
+  if (const auto due = next_probe(relay); !size && (!due || *due > now)) return;
+  Probe probe = relay.make_probe(now, size.value_or(0));
+  probe.padding = probe_padding(relay.relay.overhead_bytes, size.value_or(0));
+  probe.nominate = !size && relay.nominations > 0;
+  relay.nominations -= probe.nominate;
+  if (!size) relay.monitor.expect_reply(now);
+  outgoing_.push({.path = relay.relay.path, .to = relay.relay.endpoint, .body = probe});
 }
 
 // A probe denied by the budget is treated as lost, so the pair's schedule continues.
 void PathAgent::send_probe(Instant now, CandidatePair& pair, std::size_t mtu_bytes,
                            std::uint8_t ttl) {
   const bool allowed = consume_probe_budget(now, pair);
-  Probe probe{.transaction = pair.transaction(),
-              .padding = probe_padding(overhead_to(pair.remote()), mtu_bytes)};
-  if (ttl == 0) {
-    probe.sequence = pair.on_probe_sent(now, mtu_bytes);
-  } else {
-    probe.sequence = pair.on_primer_sent(now);
-  }
+  const bool is_v4 = pair.remote().address.is_v4();
+  Probe probe = pair.make_probe(now, mtu_bytes);
+  probe.padding =
+      probe_padding(is_v4 ? config_.overhead_v4_bytes : config_.overhead_v6_bytes, mtu_bytes);
+  if (mtu_bytes == 0) ttl == 0 ? pair.on_probe_sent(now) : pair.on_primer_sent();
   if (!allowed) return;
   outgoing_.push({.path = kSocket, .to = pair.remote(), .ttl = ttl, .body = probe});
-}
-
-std::size_t PathAgent::overhead_to(const Endpoint& to) const {
-  return to.address.is_v4() ? config_.overhead_v4_bytes : config_.overhead_v6_bytes;
-}
-
-std::size_t PathAgent::probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
-  if (mtu_bytes == 0) return kSmallPadding;
-  return inner_bytes(mtu_bytes, overhead_bytes) - kFrameHeaderBytes - Probe::kFixedBytes;
 }
 
 std::optional<Transmit> PathAgent::poll_transmit(Instant now, Bytes slot) {
@@ -292,33 +283,41 @@ std::optional<Transmit> PathAgent::poll_transmit(Instant now, Bytes slot) {
 }
 
 std::optional<PathAgent::Event> PathAgent::poll_event() {
-  if (events_.empty()) return std::nullopt;
-  Event out = events_.front();
-  events_.pop_front();
-  return out;
+  if (std::exchange(has_moved_, false) && active_) return PathSelected{*active_};
+  if (std::exchange(has_status_changed_, false)) return StatusChanged{};
+  return std::nullopt;
 }
 
 std::optional<Instant> PathAgent::next_timeout() const {
-  auto out = earlier(timers_.next(), comparator_.next_timeout());
-  for (const CandidatePair& pair : pairs_) out = earlier(out, pair.next_timeout(usage_of(pair)));
-  for (const RelayPath& relay : relays_) out = earlier(out, relay.next_timeout(usage_of(relay)));
+  auto out = timers_.next();
+  for (const CandidatePair& pair : pairs_) {
+    out = earlier(out, pair.next_timeout(usage_of(pair)));
+    if (pair.is_validated()) out = earlier(out, next_padded_probe(pair));
+  }
+  for (const RelayPath& relay : relays_) {
+    out = earlier(out, earlier(next_probe(relay), next_padded_probe(relay)));
+    if (relay.monitor.deadline() > selected_at_) out = earlier(out, relay.monitor.deadline());
+  }
   return out;
 }
 
-CandidatePair* PathAgent::find_pair(const Endpoint& remote) {
+// The lookups serve both queries and handlers.
+CandidatePair* PathAgent::find_pair(const Endpoint& remote) const {
   const auto it = std::ranges::find(pairs_, remote, &CandidatePair::remote);
-  return it == pairs_.end() ? nullptr : &*it;
-}
-const CandidatePair* PathAgent::find_pair(const Endpoint& remote) const {
-  const auto it = std::ranges::find(pairs_, remote, &CandidatePair::remote);
-  return it == pairs_.end() ? nullptr : &*it;
+  return it == pairs_.end() ? nullptr : const_cast<CandidatePair*>(&*it);
 }
 
-RelayPath* PathAgent::find_relay(PathId path) {
-  for (RelayPath& relay : relays_) {
-    if (relay.relay().path == path) return &relay;
-  }
-  return nullptr;
+RelayPath* PathAgent::find_relay(PathId path) const {
+  const auto it = std::ranges::find(relays_, path, [](const auto& at) { return at.relay.path; });
+  return it == relays_.end() ? nullptr : const_cast<RelayPath*>(&*it);
+}
+
+ProbedPath* PathAgent::find_path(PathId path, const Endpoint& endpoint) const {
+  return path == kSocket ? static_cast<ProbedPath*>(find_pair(endpoint)) : find_relay(path);
+}
+
+CandidatePair* PathAgent::selected_pair() const {
+  return has_direct_path() ? find_pair(selected_->endpoint) : nullptr;
 }
 
 // At the limit, evicts a failed or waiting pair.
@@ -345,23 +344,10 @@ CandidatePair* PathAgent::add_pair(Instant now, const Candidate& candidate) {
 bool PathAgent::in_use() const { return used_at_ && now_ - *used_at_ < kInUseWindow; }
 
 CandidatePair::Usage PathAgent::usage_of(const CandidatePair& pair) const {
-  const bool selected =
-      selected_ && selected_->path == kSocket && selected_->endpoint == pair.remote();
-  return {.selected = selected,
+  return {.selected = &pair == selected_pair(),
           .in_use = in_use(),
           .heartbeat = config_.heartbeat,
           .keepalive = config_.keepalive};
-}
-
-RelayPath::Usage PathAgent::usage_of(const RelayPath& relay) const {
-  const bool direct = selected_ && selected_->path == kSocket;
-  const bool selected = active_ && active_->path == relay.relay().path;
-  return {.selected = selected, .in_use = in_use() && (selected || !direct)};
-}
-
-void PathAgent::emit(Event event) {
-  if (events_.size() == kEventsMax) events_.pop_front();
-  events_.push_back(std::move(event));
 }
 
 }  // namespace ginnel::path

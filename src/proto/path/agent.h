@@ -1,6 +1,6 @@
 // ICE-like path selection for one peer: start on a relay, switch to a direct path once one is
-// validated, and fall back when it fails. That is the default path. A PathComparator may replace it
-// with a better relay.
+// validated, and fall back when it fails. That is the default path. A better relay may replace it
+// (agent_detour.cc). Each path has a PathMonitor, and select_path() makes both decisions.
 //
 //   agent.set_relays(now, relays);
 //   agent.set_remote_candidates(now, candidates);
@@ -14,7 +14,7 @@
 #include <ginnel/result.h>
 
 #include <array>
-#include <deque>
+#include <map>
 #include <variant>
 #include <vector>
 
@@ -22,7 +22,7 @@
 #include "base/rng.h"
 #include "base/timers.h"
 #include "proto/path/candidate_pair.h"
-#include "proto/path/comparator.h"
+#include "proto/path/delivery_meter.h"
 #include "proto/path/outgoing.h"
 #include "proto/path/probe_budget.h"
 #include "proto/path/rate_cap.h"
@@ -33,6 +33,7 @@ namespace ginnel::path {
 
 struct Config {
   bool punch = true;             // [punch] enable
+  bool search = true;            // [punch] search
   Nanoseconds heartbeat{1s};     // direct path probe interval while active
   Nanoseconds keepalive{15s};    // idle probe interval; below the usual 30 s NAT timeout
   Nanoseconds idle_after{600s};  // idle time after which direct paths are dropped
@@ -42,31 +43,22 @@ struct Config {
   std::size_t overhead_v6_bytes = 80;
   std::vector<Prefix> overlay;  // excluded from candidates
   Preference preference = Preference::kAuto;
-  bool is_leader = false;  // true at exactly one end; see PathComparator
+  bool is_leader = false;  // true at exactly one end
 };
 
-// The path that carries data to the peer.
-struct SelectedPath {
-  PathId path;        // kSocket or a relay
-  Endpoint endpoint;  // of the peer, or of the relay
-  PathKind kind = PathKind::kNone;
-  friend bool operator==(const SelectedPath&, const SelectedPath&) = default;
+// The leader's latest measurement of one path, for `ginnel why`.
+struct Measurement {
+  PathId path;
+  Nanoseconds rtt{};
+  double loss = 0;
+  bool carries_less = false;  // than the path in use
+  Instant at;
 };
 
 struct PathSelected {
   SelectedPath selected;
 };
-struct PathLost {  // may be followed by PathSelected
-  SelectedPath previous;
-  Reason reason = Reason::kPathDied;
-};
-struct ReasonChanged {
-  Reason reason = Reason::kIdle;
-};
-struct MtuChanged {
-  SelectedPath path;
-  std::size_t mtu_bytes = 0;
-};
+struct StatusChanged {};  // reason() or the MTU
 
 enum class AttemptResult : std::uint8_t {
   kSelected,
@@ -92,11 +84,10 @@ struct Attempt {
 
 class PathAgent {
  public:
-  using Event = std::variant<PathSelected, PathLost, ReasonChanged, MtuChanged>;
+  using Event = std::variant<PathSelected, StatusChanged>;
   // At this limit, new candidates and probes from new addresses are ignored.
   static constexpr std::size_t kPairsMax = 24;
-  static constexpr std::size_t kRelaysMax = 8;   // further ones are ignored
-  static constexpr std::size_t kEventsMax = 32;  // at the limit the oldest one is dropped
+  static constexpr std::size_t kRelaysMax = 8;  // further ones are ignored
   // Per-round limits on traffic to unvalidated addresses.
   static constexpr std::size_t kPunchPacketsMax = 32;
   static constexpr std::size_t kPunchBytesMax = 4096;
@@ -123,26 +114,22 @@ class PathAgent {
   void set_remote_candidates(Instant now, const std::vector<Candidate>& remote);
   // Sets the available relays in order of preference.
   void set_relays(Instant now, const std::vector<Relay>& relays);
-  // Takes effect with the next measurement.
-  void set_preference(Preference preference) { comparator_.set_preference(preference); }
-  void relay_lost(Instant now, PathId path);
+  // These take effect with the next measurement or round.
+  void set_preference(Preference preference) { config_.preference = preference; }
+  void set_punch(bool is_enabled) { config_.punch = is_enabled; }
+  void set_search(bool is_enabled) { config_.search = is_enabled; }
+  // Moves to a relay at once, because the peer's NAT does not know our new address.
+  void uplink_changed(Instant now);
   // Revalidates all paths after a local interface change.
   void network_changed(Instant now);
-  // Reports that packets of `mtu_bytes` are being lost (EMSGSIZE, ICMP packet too big, or a black
-  // hole).
-  void packet_too_large(Instant now, PathId path, const Endpoint& endpoint, std::size_t mtu_bytes);
-  // Reconfirms the MTU of a path the next time that it carries data.
-  void expire_mtu(Instant now, PathId path, const Endpoint& endpoint);
   // Validates an endpoint that a port search has found.
   void add_punched(Instant now, const Endpoint& remote);
 
   // --- traffic
   // Signals pending data for this peer and starts a hole punching round if one is due. Cheap.
   void request_direct(Instant now);
-  // See PathComparator::set_traffic().
-  void set_traffic(Instant now, Instant used_at, const Traffic& traffic) {
-    comparator_.set_traffic(now, used_at, traffic);
-  }
+  // `used_at` is the time of the last application traffic in either direction.
+  void set_traffic(Instant now, Instant used_at, const Traffic& traffic);
   // Reports that data was sent.
   void handle_sent(Instant now, PathId path, const Endpoint& to);
   // Reports an authenticated packet. A new source address is validated before use, unless there is
@@ -158,7 +145,8 @@ class PathAgent {
                                            ConstBytes body);
   Result<void, Drop> handle_measure(Instant now, PathId path, const Endpoint& from, ConstBytes body,
                                     const Address& reply_source = {});
-  Result<void, Drop> handle_measure_ack(Instant now, PathId path, ConstBytes body);
+  Result<void, Drop> handle_measure_ack(Instant now, PathId path, const Endpoint& from,
+                                        ConstBytes body);
 
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
@@ -174,22 +162,41 @@ class PathAgent {
   // Returns why the last hole punching round failed, if it did.
   std::optional<Reason> punch_failure() const;
   std::optional<Instant> last_received_from(const Endpoint& remote) const;
-  // Smoothed RTT of the selected path.
-  std::optional<Nanoseconds> rtt() const;
-  // Recent probe loss rate of the selected path, or nullopt with too few samples.
-  std::optional<double> loss(Instant now) const;
-  // The largest IP packet that the selected path is known to carry.
-  std::size_t mtu_bytes() const;
-  // The largest inner packet that needs no fragmentation.
-  std::size_t inner_mtu_bytes(MtuEstimate size = MtuEstimate::kConfirmed) const;
-  // Returns true if the MTU was measured rather than assumed.
-  bool mtu_is_settled() const;
+  bool is_peer_search_disabled() const { return is_peer_search_disabled_; }
+  // Returns the monitor and the MTU search of selected(), or null.
+  const ProbedPath* active_path() const { return active_ ? find_path(*active_) : nullptr; }
+  ProbedPath* active_path() { return active_ ? find_path(*active_) : nullptr; }
   std::vector<Attempt> attempts() const;
-  const PathComparator& comparator() const { return comparator_; }
+  const Explanation& explanation() const { return explanation_; }
+  const std::optional<PathId>& detour() const { return detour_; }
+  // Whether the detour avoids a direct path. It still does for a minute after that path fails.
+  bool is_bypassing() const { return detour_ && is_bypassing_; }
+  // Whether there is traffic that another relay could serve better.
+  bool wants_relays(Instant now) const;
+  // Returns how much lower the RTT of `path` is than that of the current path, if it is lower.
+  std::optional<Nanoseconds> lead_of(PathId path) const;
+  std::vector<Measurement> measurements(Instant now) const;
   const CandidateFilter& filter() const { return filter_; }
 
  private:
-  enum class Timer { kCall, kRoundEnd, kRetry, kIdle, kCount };
+  // The minimum time between moves for a lower cost.
+  static constexpr Nanoseconds kDwellTime = 10s;
+
+  enum class Timer { kCall, kRoundEnd, kRetry, kIdle, kMeasure, kCount };
+  // The input of select_path(), and the path that each option stands for.
+  struct Options {
+    std::vector<SelectedPath> routes;
+    std::vector<Option> options;
+    Option& add(const SelectedPath& route, const Option& option);
+    std::size_t index_of(const std::optional<SelectedPath>& route) const;
+  };
+  // The MEASURE exchange on a relay or on the direct path.
+  struct Survey {
+    HoldDown hold;  // on returning to the relay, or on leaving the direct path
+    std::optional<Measurement> result;
+    std::optional<Instant> probed_at;
+    int probes = 0;
+  };
   // One hole punching attempt, started by either side.
   struct PunchRound {
     bool running = false;
@@ -223,38 +230,44 @@ class PathAgent {
   std::vector<Candidate> advertised_candidates() const;
 
   // agent.cc
-  CandidatePair* find_pair(const Endpoint& remote);
-  const CandidatePair* find_pair(const Endpoint& remote) const;
-  const Prober* selected_prober() const;
-  const RelayPath* selected_relay() const;
-  const MtuSearch* selected_mtu() const;
-  RelayPath* find_relay(PathId path);
-  MtuSearch* find_mtu(PathId path, const Endpoint& endpoint);
+  CandidatePair* find_pair(const Endpoint& remote) const;
+  RelayPath* find_relay(PathId path) const;
+  ProbedPath* find_path(PathId path, const Endpoint& endpoint) const;
+  ProbedPath* find_path(const SelectedPath& at) const { return find_path(at.path, at.endpoint); }
+  CandidatePair* selected_pair() const;
   CandidatePair* add_pair(Instant now, const Candidate& candidate);
-  // Returns true if the selected path failed.
-  bool service_pair(Instant now, CandidatePair& pair);
   void fail_over(Instant now);
+  std::optional<Instant> next_probe(const RelayPath& relay) const;
+  std::optional<Instant> next_padded_probe(const ProbedPath& path) const;
+  std::optional<std::size_t> poll_padded_probe(Instant now, ProbedPath& path);
   void service_relay(Instant now, RelayPath& relay);
   void send_probe(Instant now, CandidatePair& pair, std::size_t mtu_bytes, std::uint8_t ttl = 0);
-  std::size_t overhead_to(const Endpoint& to) const;
-  static std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes);
   void on_relay_nominated(Instant now);
   CandidatePair::Usage usage_of(const CandidatePair& pair) const;
-  RelayPath::Usage usage_of(const RelayPath& relay) const;
   bool in_use() const;
   void on_used(Instant now);
-  void emit(Event event);
 
   // agent_detour.cc
   void on_measured(Instant now);
-  void update_active(Instant now);
+  bool should_measure(Instant now) const;
+  Preference joint_preference() const { return std::max(config_.preference, remote_preference_); }
+  bool is_pinned() const;
+  void set_detour(Instant now, std::optional<PathId> path, Verdict verdict);
+  void follow(Instant now, PathId path, const Measure& measure);
+  Options detour_options(Instant now);
+  void compare_paths(Instant now);
+  void measure_if_due(Instant now, const SelectedPath& route, Verdict verdict);
+  Load load_on(Instant now, const ProbedPath& path) const;
+  void record_throughput(Instant now, PathMonitor& monitor, const Load& load);
+  Limit lasting_limit(Instant now) const;
+  std::optional<Measurement> measurement(PathId path) const;
 
   // agent_selection.cc
-  void reselect(Instant now);
-  void select(Instant now, const std::optional<SelectedPath>& next);
-  const CandidatePair* best_pair(Instant now) const;
+  Options relay_options(Instant now) const;
   const RelayPath* best_relay() const;
-  bool is_better(Instant now, const CandidatePair& challenger, const CandidatePair& current) const;
+  void reselect(Instant now);
+  void select(Instant now, const std::optional<SelectedPath>& next, Verdict verdict);
+  void update_active(Instant now, Verdict verdict);
   void refresh_reason();
   Reason compute_reason() const;
   Reason diagnose_failure() const;
@@ -268,6 +281,7 @@ class PathAgent {
   stun::NatClass local_nat_;
   stun::NatClass remote_nat_;
   bool udp_blocked_ = false;
+  bool is_peer_punch_disabled_ = false, is_peer_search_disabled_ = false;
   std::vector<Candidate> table_candidates_;     // from hubs, filtered
   std::vector<Candidate> signaled_candidates_;  // from the last CALL_ME_MAYBE, filtered
   std::vector<CandidatePair> pairs_;            // at most kPairsMax, one per remote endpoint
@@ -285,20 +299,33 @@ class PathAgent {
   bool dormant_ = false;
   std::optional<SelectedPath> selected_;  // the default path
   std::optional<SelectedPath> active_;    // the detour, or else the default path
-  PathComparator comparator_{config_.is_leader, config_.preference};
+  Explanation explanation_;
+  Instant selected_at_;  // of the last reselect()
   Instant switched_at_;  // last switch to a direct path
   Reason reason_ = Reason::kIdle;
   Instant now_;           // time of the last call, for in_use()
   Instant demand_until_;  // failed rounds are retried until then
   std::optional<Instant> used_at_;
   OutgoingQueue outgoing_;
-  std::deque<Event> events_;
+  bool has_moved_ = false, has_status_changed_ = false;  // pending events
   // Replay caches: CALL_ME_MAYBE transactions, and probe transactions mixed with their sequence
   // numbers.
   std::array<std::uint64_t, 8> seen_calls_{};
   std::array<std::uint64_t, 64> seen_probes_{};
   std::size_t next_seen_call_ = 0;
   std::size_t next_seen_probe_ = 0;
+
+  std::optional<PathId> detour_;
+  bool is_bypassing_ = false;
+  std::map<PathId, Survey> surveys_;  // an entry outlives its relay until the hold is forgotten
+  Preference remote_preference_ = Preference::kAuto;
+  Traffic traffic_, remote_traffic_;
+  DeliveryMeter meter_;
+  Instant measure_until_, direct_seen_at_;
+  Instant unsaturated_at_;  // when the active path last had spare capacity
+  Instant uncapped_at_;     // when its rate limit was last not reached
+  std::optional<Instant> detour_changed_at_, followed_at_;
+  std::uint32_t measure_sequence_ = 0;  // of the last MEASURE sent or followed
 };
 static_assert(TimedCore<PathAgent>);
 

@@ -1,51 +1,231 @@
-// PathAgent: connects the PathComparator to the paths.
+// PathAgent: decides whether the session takes a *detour*, a relay other than its default path.
+//
+// One end of the session, the leader, sends MEASURE on each path while there is traffic. These
+// frames also carry its results and its choice, which the follower adopts.
+#include <algorithm>
+
 #include "proto/path/agent.h"
 
 namespace ginnel::path {
+namespace {
+
+constexpr Policy::Override kAutoMargins{{0.6, 20ms}, {0.8, 10ms}};
+constexpr Policy::Override kFastestMargins{{0.9, 3ms}, {1.0, 0ms}};
+constexpr Nanoseconds kTrafficWindow = 3s;       // measuring stops this long after the last traffic
+constexpr Nanoseconds kMeasureInterval = 500ms;  // the default path and the detour
+constexpr Nanoseconds kContenderInterval = 250ms;  // relays that may be better
+constexpr Nanoseconds kSurveyInterval = 15s;       // other relays
+constexpr Nanoseconds kMeasureLifetime = 3s;
+// The far end may learn of a new relay a little later, so the first probes are repeated quickly.
+constexpr int kFirstProbes = 8;
+// A direct path that stays down for this long must not keep the session from trying TCP.
+constexpr Nanoseconds kBypassGrace = 60s;
+
+// MEASURE and PROBE are numbered separately, but share a path's monitor.
+std::uint64_t measure_id(std::uint32_t sequence) { return std::uint64_t{1} << 32 | sequence; }
+
+}  // namespace
+
+void PathAgent::set_traffic(Instant now, Instant used_at, const Traffic& traffic) {
+  if (now >= measure_until_) unsaturated_at_ = now;
+  measure_until_ = used_at + kTrafficWindow;
+  traffic_ = traffic;
+  if (should_measure(now) && !timers_.is_set(Timer::kMeasure)) timers_.set(Timer::kMeasure, now);
+}
+
+bool PathAgent::should_measure(Instant now) const {
+  return config_.is_leader && now < measure_until_ &&
+         (detour_ || relays_.size() + has_direct_path() > 1);
+}
+
+bool PathAgent::is_pinned() const {
+  return has_direct_path() && joint_preference() == Preference::kDirect;
+}
+
+void PathAgent::set_detour(Instant now, std::optional<PathId> path, Verdict verdict) {
+  is_bypassing_ = is_bypassing() || has_direct_path();
+  if (std::exchange(detour_, path) != path) detour_changed_at_ = now;
+  update_active(now, verdict);
+}
+
+// A node that only receives must also maintain the direct path, so that it can be compared.
+void PathAgent::on_measured(Instant now) {
+  update_active(now, Verdict::kFailover);
+  if (now >= measure_until_) return;
+  timers_.set(Timer::kIdle, now + config_.idle_after);
+  if (detour_) request_direct(now);
+}
+
+// --- follower
 
 Result<void, Drop> PathAgent::handle_measure(Instant now, PathId path, const Endpoint& from,
                                              ConstBytes body, const Address& reply_source) {
   const auto measure = Measure::parse(body);
   if (!measure) return Fail(measure.error());
   // Without a response, the leader cannot choose a relay that this node would not use.
-  if (path == kSocket ? !find_pair(from) : !find_relay(path)) return Fail(Drop::kWrongAddress);
+  if (!find_path(path, from)) return Fail(Drop::kWrongAddress);
   outgoing_.push({.path = path,
                   .to = from,
-                  .body = comparator_.handle_measure(now, path, *measure),
+                  .body = MeasureAck{measure->sequence, config_.preference, traffic_},
                   .source = path == kSocket ? reply_source : Address{}});
+  if (!config_.is_leader) follow(now, path, *measure);
   on_measured(now);
   return {};
 }
 
-Result<void, Drop> PathAgent::handle_measure_ack(Instant now, PathId path, ConstBytes body) {
+void PathAgent::follow(Instant now, PathId path, const Measure& measure) {
+  Survey& survey = surveys_[path];
+  // The frame reports the result of the previous probe, which may be from before an idle period.
+  const Instant at = std::exchange(survey.probed_at, now).value_or(now);
+  const auto rtt = std::min<Nanoseconds>(1us * measure.rtt_us, kMeasureLifetime);
+  if (rtt > 0ns) survey.result = {path, rtt, measure.loss / 65535.0, measure.carries_less, at};
+  // Frames on a fast path overtake older ones. The timeout covers a leader that has restarted.
+  if (followed_at_ > now - kMeasureLifetime && measure.sequence <= measure_sequence_) return;
+  if (measure.detour == Measure::Detour::kOtherPath) return;
+  measure_sequence_ = measure.sequence;
+  followed_at_ = now;
+  const bool is_detour = measure.detour == Measure::Detour::kThisPath && path != kSocket;
+  set_detour(now, is_detour ? std::optional(path) : std::nullopt, measure.explanation.last_change);
+  explanation_.verdict = measure.explanation.verdict;
+}
+
+// --- leader
+
+// Unlike for the default path, all relays have the same rank, and only round trips count.
+PathAgent::Options PathAgent::detour_options(Instant now) {
+  Options out;
+  if (has_direct_path()) out.add(*selected_, {find_path(*selected_)->monitor.estimate(now)});
+  for (const RelayPath& relay : relays_) {
+    if (is_pinned()) break;
+    const Survey& survey = surveys_[relay.relay.path];
+    Option& option = out.add(relay.route(), {relay.estimate(now), 1, now < survey.hold.until});
+    option.is_held |= active_->path == kSocket && now < surveys_[kSocket].hold.until;
+    if (!survey.result || relay.monitor.is_silent()) option.health = Health::kDead;
+  }
+  for (Option& option : out.options)
+    option.is_settling = detour_ && detour_changed_at_ > now - kDwellTime;
+  out.options[out.index_of(active_)].health = Health::kAlive;  // or it would have been replaced
+  return out;
+}
+
+void PathAgent::compare_paths(Instant now) {
+  timers_.set(Timer::kMeasure, now + kContenderInterval);
+  if (has_direct_path()) direct_seen_at_ = now;
+  if (now - direct_seen_at_ > kBypassGrace) is_bypassing_ = false;
+  const Options all = detour_options(now);
+  const Policy policy{
+      .over_rank = joint_preference() == Preference::kFastest ? kFastestMargins : kAutoMargins,
+      .limit = lasting_limit(now)};
+  const auto [index, verdict] = select_path(all.options, all.index_of(active_), policy);
+  explanation_.record(is_pinned() ? Verdict::kPinned : verdict);
+  if (verdict == Verdict::kPreferredUp) surveys_[kSocket].hold.extend(now);
+  if (verdict == Verdict::kMoreCapacity) surveys_[active_->path].hold.extend(now);
+  if (const PathId next = all.routes[index].path; is_move(verdict))
+    set_detour(now, next == kSocket ? std::nullopt : std::optional(next), verdict);
+  for (std::size_t i = 0; i < all.routes.size(); ++i)
+    measure_if_due(now, all.routes[i], judge(all.options[i], all.options[index], policy));
+}
+
+void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict verdict) {
+  Survey& survey = surveys_[route.path];
+  const bool is_watched = route == selected_ || route == active_ || survey.probes < kFirstProbes;
+  Nanoseconds interval = is_watched ? kMeasureInterval : kSurveyInterval;
+  if (verdict == Verdict::kMeasuring && route.path != kSocket) interval = kContenderInterval;
+  const bool announces = route == active_ && survey.probed_at < detour_changed_at_;
+  if (!announces && survey.probed_at > now - interval) return;
+  survey.probed_at = now;
+  // The second probe reports the result of the first to the follower.
+  survey.probes = survey.result ? kFirstProbes : std::min(survey.probes + 1, kFirstProbes);
+  Measure out{.sequence = ++measure_sequence_, .explanation = explanation_};
+  find_path(route)->monitor.on_probe_sent(now, measure_id(out.sequence));
+  if (detour_)
+    out.detour = route == active_ ? Measure::Detour::kThisPath : Measure::Detour::kOtherPath;
+  if (survey.result) {
+    out.carries_less = survey.result->carries_less = verdict == Verdict::kCarriesLess;
+    out.rtt_us = static_cast<std::uint32_t>(std::max<Nanoseconds>(survey.result->rtt, 1us) / 1us);
+    out.loss = static_cast<std::uint16_t>(survey.result->loss * 65535);
+  }
+  outgoing_.push({.path = route.path, .to = route.endpoint, .body = out});
+}
+
+Result<void, Drop> PathAgent::handle_measure_ack(Instant now, PathId path, const Endpoint& from,
+                                                 ConstBytes body) {
   const auto ack = MeasureAck::parse(body);
   if (!ack) return Fail(ack.error());
-  if (!comparator_.handle_ack(now, path, *ack)) return Fail(Drop::kUnknownTransaction);
+  ProbedPath* const probed = find_path(path, from);
+  const std::uint64_t id = measure_id(ack->sequence);
+  if (!probed || !probed->monitor.is_outstanding(id)) return Fail(Drop::kUnknownTransaction);
+  remote_traffic_ = ack->traffic;
+  remote_preference_ = ack->preference;
+  if (probed == active_path()) meter_.update(now, traffic_, remote_traffic_);
+  const Load load = load_on(now, *probed);
+  probed->monitor.on_response(now, id, load);
+  if (probed == active_path()) record_throughput(now, probed->monitor, load);
+  const Quality quality = *probed->monitor.estimate(now).quality;
+  std::optional<Measurement>& result = surveys_[path].result;
+  result = {path, quality.rtt, quality.loss(), result && result->carries_less, now};
   on_measured(now);
   return {};
 }
 
-// A node that only receives must also maintain the direct path, so that it can be compared.
-void PathAgent::on_measured(Instant now) {
-  update_active(now);
-  if (!comparator_.is_active(now)) return;
-  timers_.set(Timer::kIdle, now + config_.idle_after);
-  if (comparator_.detour()) request_direct(now);
+Load PathAgent::load_on(Instant now, const ProbedPath& path) const {
+  if (!should_measure(now)) return {};
+  Load load{.offered = meter_.offered()};
+  // Just after a switch, the other figures still describe the previous path.
+  if (&path != active_path() || detour_changed_at_ > now - DeliveryMeter::kWindow) return load;
+  load.delivered = meter_.delivered();
+  for (const Nanoseconds rtt : {1us * traffic_.min_rtt_us, 1us * remote_traffic_.min_rtt_us}) {
+    if (rtt > 0ns) load.min_rtt = std::min(rtt, load.min_rtt.value_or(rtt));
+  }
+  return load;
 }
 
-void PathAgent::update_active(Instant now) {
-  if (comparator_.detour() && find_relay(*comparator_.detour())->is_unresponsive())
-    comparator_.detour_failed(now);
-  std::optional<SelectedPath> next = selected_;
-  if (comparator_.detour()) {
-    const RelayPath& relay = *find_relay(*comparator_.detour());
-    next = SelectedPath{relay.relay().path, relay.relay().endpoint, relay.path_kind()};
+void PathAgent::record_throughput(Instant now, PathMonitor& monitor, const Load& load) {
+  Limit limit = std::max(traffic_.limit, remote_traffic_.limit);
+  const RelayPath* const relay = find_relay(active_->path);
+  if (relay && load.offered > 0.7 * relay->relay.rate) limit = Limit::kRelayRate;
+  const bool is_full =
+      limit != Limit::kApplication || monitor.has_queue() || meter_.is_overloaded();
+  if (!is_full || load.offered < PathMonitor::kLightLoad) unsaturated_at_ = now;
+  if (limit != Limit::kRelayRate) uncapped_at_ = now;
+  if (load.delivered > 0)
+    monitor.on_delivered(now, load.delivered, lasting_limit(now) != Limit::kApplication);
+}
+
+// Leaves the congestion controller time to start before DeliveryMeter's window begins.
+Limit PathAgent::lasting_limit(Instant now) const {
+  if (now - unsaturated_at_ < 2 * DeliveryMeter::kWindow) return Limit::kApplication;
+  return now - uncapped_at_ < DeliveryMeter::kWindow ? Limit::kCongestion : Limit::kRelayRate;
+}
+
+// --- queries
+
+std::optional<Measurement> PathAgent::measurement(PathId path) const {
+  const auto survey = surveys_.find(path);
+  return survey == surveys_.end() ? std::nullopt : survey->second.result;
+}
+
+bool PathAgent::wants_relays(Instant now) const {
+  if (now >= measure_until_ || is_pinned()) return false;
+  if (!active_ || active_->path != kSocket) return true;
+  const auto direct = measurement(kSocket);
+  return direct && path_cost(direct->rtt, direct->loss) > kFastestMargins.to_start.gain;
+}
+
+std::optional<Nanoseconds> PathAgent::lead_of(PathId path) const {
+  const auto other = measurement(path), ours = active_ ? measurement(active_->path) : std::nullopt;
+  if (!other || !ours || other->rtt >= ours->rtt) return std::nullopt;
+  return ours->rtt - other->rtt;
+}
+
+std::vector<Measurement> PathAgent::measurements(Instant now) const {
+  std::vector<Measurement> out;
+  for (const auto& [path, survey] : surveys_) {
+    if (path == kSocket && !has_direct_path() && !is_bypassing()) continue;
+    if (survey.result && (detour_ || now - survey.result->at <= PathMonitor::kLossWindow))
+      out.push_back(*survey.result);
   }
-  if (const auto previous = std::exchange(active_, next); previous != next) {
-    if (next && next->path != kSocket) find_relay(next->path)->mtu().start(now);
-    emit(next ? Event(PathSelected{*next}) : Event(PathLost{*previous, Reason::kNoPath}));
-  }
-  refresh_reason();
+  return out;
 }
 
 }  // namespace ginnel::path

@@ -55,7 +55,7 @@ TEST(PathAgent, ReportsPunchedPathKindAndRtt) {
   ConnectedWorld world;
   EXPECT_EQ(world.a.agent->kind(), PathKind::kPunched);
   EXPECT_EQ(world.a.agent->reason(), Reason::kOk);
-  EXPECT_EQ(world.a.agent->rtt(), 50ms);
+  EXPECT_EQ(world.a.agent->active_path()->monitor.rtt(), 50ms);
 }
 
 TEST(PathAgent, OneSidedDemandConnectsBoth) {
@@ -187,8 +187,6 @@ TEST(PathAgent, FailsOverWithin2sAndRecoversWithin5s) {
   EXPECT_LE(world.time_until([&] { return !world.a.is_direct() && !world.b.is_direct(); }, world.a),
             2s);
   EXPECT_EQ(world.a.agent->reason(), Reason::kPathDied);
-  const auto lost = [](const PathAgent::Event& e) { return std::holds_alternative<PathLost>(e); };
-  EXPECT_TRUE(std::ranges::any_of(world.a.events, lost));
   world.send_traffic(world.a, 50ms, 40s);
   world.a.probes = world.b.probes = 0;
   world.send_traffic(world.a, 500ms, 60s);
@@ -412,7 +410,7 @@ TEST(PathAgent, HarmlessNetworkChangeKeepsPath) {
   world.run_for(2s);
   EXPECT_TRUE(world.a.is_direct());
   const auto moved = [](const PathAgent::Event& e) {
-    return std::holds_alternative<PathLost>(e) || std::holds_alternative<PathSelected>(e);
+    return std::holds_alternative<PathSelected>(e);
   };
   EXPECT_FALSE(std::ranges::any_of(world.a.events, moved));
 }
@@ -482,7 +480,7 @@ TEST(PathAgent, ReportsLossOfLastPath) {
   PathAgent agent({}, {}, budget, Rng::from_seed(1));
   agent.set_relays({}, {{.path = kRelay, .endpoint = kHub, .stream = true}});
   EXPECT_EQ(agent.kind(), PathKind::kRelayTcp);
-  agent.relay_lost({}, kRelay);
+  agent.set_relays({}, {});
   EXPECT_EQ(agent.kind(), PathKind::kNone);
   EXPECT_EQ(agent.reason(), Reason::kNoPath);
 }
@@ -495,7 +493,9 @@ TEST(PathAgent, DiscoversPathMtu) {
     world.path_mtu = mtu;
     world.start();
     world.run_for(5s);
-    EXPECT_EQ(world.a.agent->mtu_bytes(), mtu == 1500 ? 1500u : mtu == 1420 ? 1400u : 1280u);
+    EXPECT_EQ(world.a.agent->active_path()->mtu.confirmed(), mtu == 1500   ? 1500u
+                                                             : mtu == 1420 ? 1400u
+                                                                           : 1280u);
     EXPECT_TRUE(world.a.is_direct());
   }
 }
@@ -503,24 +503,25 @@ TEST(PathAgent, DiscoversPathMtu) {
 TEST(PathAgent, PacketTooLargeLowersMtu) {
   ConnectedWorld world;
   world.run_for(2s);
-  ASSERT_EQ(world.a.agent->mtu_bytes(), 1500u);
+  ASSERT_EQ(world.a.agent->active_path()->mtu.confirmed(), 1500u);
   world.path_mtu = 1450;
-  world.a.agent->packet_too_large(world.now, kSocket, world.a.agent->selected()->endpoint, 1500);
+  world.a.agent->active_path()->mtu.on_packet_too_large(world.now, 1500);
   world.run_for(2s);
-  EXPECT_EQ(world.a.agent->mtu_bytes(), 1400u);
+  EXPECT_EQ(world.a.agent->active_path()->mtu.confirmed(), 1400u);
 }
 
-TEST(PathAgent, SendsNothingWhenPunchingIsDisabled) {
+TEST(PathAgent, OnlyRefusesWhenPunchingIsDisabled) {
   World world;
   world.a.add_nat({});
   world.b.add_nat({});
   world.a.config.punch = false;
   world.start();
   world.run_for(5s);
-  EXPECT_EQ(world.a.calls, 0u);
+  EXPECT_LE(world.a.calls, world.b.calls);
   EXPECT_EQ(world.a.probes, 0u);
   EXPECT_EQ(world.a.agent->reason(), Reason::kPunchDisabled);
-  EXPECT_EQ(world.b.agent->reason(), Reason::kPeerSilent);
+  EXPECT_EQ(world.b.agent->reason(), Reason::kPeerNoPunch);
+  EXPECT_EQ(world.b.agent->attempts().front().reason, Reason::kPeerNoPunch);
 }
 
 TEST(PathAgent, LimitsProbesPerRound) {

@@ -51,7 +51,7 @@ bool PathAgent::is_lan_retry_due(Instant now) const {
 
 void PathAgent::start_round(Instant now) {
   init_round(now);
-  const bool can_call = config_.punch && best_relay();
+  const bool can_call = config_.punch && !relays_.empty();
   if (can_call) prime_all(now);
   for (CandidatePair& pair : pairs_) {
     if (is_directly_reachable(pair)) pair.start_probing(now);
@@ -76,7 +76,7 @@ void PathAgent::init_round(Instant now) {
 
 // New candidates on either side reset the backoff.
 void PathAgent::on_candidates_changed(Instant now) {
-  if (selected_ && selected_->path == kSocket) return;
+  if (has_direct_path()) return;
   failures_ = 0;
   if (round_.running && round_.call_sent && config_.punch) send_call_me_maybe(round_.peer_ready);
   timers_.stop(Timer::kRetry);
@@ -141,23 +141,26 @@ void PathAgent::on_call_timer(Instant now) {
   round_.call_sent = true;
   round_.sent_unprimed = !round_.primed;
   send_call_me_maybe(false);
-  const auto rtt = best_relay() ? best_relay()->rtt() : std::nullopt;
+  const auto rtt = best_relay() ? best_relay()->monitor.rtt() : std::nullopt;
   timers_.set(Timer::kCall, now + std::max(kCallRetryInterval, rtt.value_or(0ns) * 2));
 }
 
 void PathAgent::send_call_me_maybe(bool reply) {
   const RelayPath* const relay = best_relay();
   if (!relay) return;
-  outgoing_.push({.path = relay->relay().path,
-                  .to = relay->relay().endpoint,
+  outgoing_.push({.path = relay->relay.path,
+                  .to = relay->relay.endpoint,
                   .body = CallMeMaybe{.transaction = rng_.u64(),
                                       .primed = round_.primed,
                                       .reply = reply,
                                       .nat = local_nat_,
-                                      .candidates = advertised_candidates()}});
+                                      .candidates = advertised_candidates(),
+                                      .punch_disabled = !config_.punch,
+                                      .search_disabled = !config_.search}});
 }
 
 std::vector<Candidate> PathAgent::advertised_candidates() const {
+  if (!config_.punch) return {};
   std::vector<Candidate> out = filter_.local_candidates();
   std::erase_if(out, [](const Candidate& c) { return c.kind == CandidateKind::kPeerReflexive; });
   if (out.size() > kCandidatesMax) out.resize(kCandidatesMax);
@@ -167,12 +170,15 @@ std::vector<Candidate> PathAgent::advertised_candidates() const {
 Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body) {
   auto parsed = CallMeMaybe::parse(body);
   if (!parsed) return Fail(parsed.error());
-  if (!config_.punch) return Fail(Drop::kDisabled);
   if (std::ranges::find(seen_calls_, parsed->transaction) != seen_calls_.end()) {
     return Fail(Drop::kReplayed);
   }
   seen_calls_[next_seen_call_++ % seen_calls_.size()] = parsed->transaction;
   now_ = now;
+  is_peer_punch_disabled_ = parsed->punch_disabled;
+  is_peer_search_disabled_ = parsed->search_disabled;
+  if (!config_.punch && !parsed->reply) send_call_me_maybe(true);  // a refusal
+  if (!config_.punch || parsed->punch_disabled) return Fail(Drop::kDisabled);
   dormant_ = false;
   must_announce_ = false;  // this is a reply, or gets one
   remote_nat_ = parsed->nat;
@@ -184,10 +190,7 @@ Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body)
   }
   // A new CALL_ME_MAYBE suggests that the peer has moved. Revalidate the current path now instead
   // of waiting for it to time out.
-  const bool direct = selected_ && selected_->path == kSocket;
-  CandidatePair* const current =
-      direct && !parsed->reply ? find_pair(selected_->endpoint) : nullptr;
-  if (current) current->mark_suspect(now);
+  if (selected_pair() && !parsed->reply) selected_pair()->mark_suspect(now);
   const bool peer_primed = parsed->primed || parsed->reply;
   prime_all(now);
   if (peer_primed) on_peer_ready(now);
@@ -239,8 +242,7 @@ void PathAgent::end_round(Instant now) {
   round_.running = false;
   must_announce_ = false;
   timers_.stop(Timer::kCall);
-  const bool direct = selected_ && selected_->path == kSocket;
-  if (direct) {
+  if (has_direct_path()) {
     failures_ = 0;
   } else {
     timers_.set(Timer::kRetry, now + kRetryBackoff[std::min(failures_, kRetryBackoff.size() - 1)]);

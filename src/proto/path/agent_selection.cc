@@ -1,16 +1,13 @@
 // PathAgent: path selection and diagnostics.
 #include <algorithm>
-#include <tuple>
 
 #include "proto/path/agent.h"
 
 namespace ginnel::path {
 namespace {
 
-// Hysteresis that prevents flapping between equal paths under +-20% RTT jitter.
-constexpr Nanoseconds kSwitchIntervalMin = 10s;
-constexpr double kSwitchRttRatio = 0.7;
-constexpr Nanoseconds kSwitchRttGainMin = 2ms;
+// The margin prevents flapping between equal paths under +-20% RTT jitter.
+constexpr Policy kDefaultPathPolicy{.within_rank = {0.7, 2ms}, .needs_samples = false};
 // IPv6 wins when the difference is small.
 constexpr Nanoseconds kIpv6Bonus = 2ms;
 // A backup path that received within this window can be selected without another probe.
@@ -19,18 +16,10 @@ constexpr Nanoseconds kFreshWindow = 15s;
 // have lower RTTs.
 constexpr Nanoseconds kActiveWindow = 300ms;
 
-int rank(const CandidatePair& pair) { return pair.path_kind() == PathKind::kLan ? 0 : 1; }
+// A peer relay is the default only if no hub responds.
+enum Rank { kLanRank, kDirectRank, kQuietLanRank, kQuietDirectRank, kHubRank, kPeerRelayRank };
 
-Nanoseconds cost(const CandidatePair& pair) {
-  const bool v4 = pair.remote().address.is_v4();
-  return pair.rtt().value_or(1s) + (v4 ? kIpv6Bonus : 0ns);
-}
-
-bool is_much_better(Nanoseconds challenger, Nanoseconds current) {
-  return static_cast<double>(challenger.count()) <
-             kSwitchRttRatio * static_cast<double>(current.count()) &&
-         current - challenger >= kSwitchRttGainMin;
-}
+bool drops_data(const CandidatePair& at) { return at.is_validated() && at.monitor.drops_data(); }
 
 }  // namespace
 
@@ -46,148 +35,103 @@ std::string_view attempt_result_name(AttemptResult result) {
   return "waiting";
 }
 
-const CandidatePair* PathAgent::best_pair(Instant now) const {
-  const auto order = [&](const CandidatePair& pair) {
-    return std::tuple(now - *pair.last_received() > kActiveWindow, rank(pair), cost(pair));
-  };
-  const CandidatePair* best = nullptr;
-  for (const CandidatePair& pair : pairs_) {
-    if (!pair.is_validated() || !pair.last_received() || now - *pair.last_received() > kFreshWindow)
-      continue;
-    if (!best || order(pair) < order(*best)) best = &pair;
-  }
-  return best;
+Option& PathAgent::Options::add(const SelectedPath& route, const Option& option) {
+  routes.push_back(route);
+  return options.emplace_back(option);
 }
 
-// Returns the relay with the lowest RTT, or the first if none is measured. Keeps the current one
-// unless it is unresponsive or much slower. A peer relay is the default only if no hub responds.
-const RelayPath* PathAgent::best_relay() const {
-  const RelayPath* best = nullptr;
-  const RelayPath* current = nullptr;
-  const bool has_hub = std::ranges::any_of(relays_, [](const RelayPath& relay) {
-    return relay.relay().is_hub && !relay.is_unresponsive();
+std::size_t PathAgent::Options::index_of(const std::optional<SelectedPath>& route) const {
+  const auto found = std::ranges::find_if(routes, [&](const SelectedPath& at) {
+    return route && at.path == route->path &&
+           (at.path != kSocket || at.endpoint == route->endpoint);
   });
-  for (const RelayPath& relay : relays_) {
-    if (has_hub && !relay.relay().is_hub) continue;
-    if (selected_ && selected_->path == relay.relay().path) current = &relay;
-    if (relay.is_unresponsive()) continue;
-    if (!best || (relay.rtt() && best->rtt() && *relay.rtt() < *best->rtt())) best = &relay;
-  }
-  if (!best) return current ? current : (relays_.empty() ? nullptr : &relays_.front());
-  if (!current || current->is_unresponsive() || current == best) return best;
-  const bool faster =
-      current->rtt() && best->rtt() && is_much_better(*best->rtt(), *current->rtt());
-  return faster ? best : current;
+  return static_cast<std::size_t>(found - routes.begin());
 }
 
-bool PathAgent::is_better(Instant now, const CandidatePair& challenger,
-                          const CandidatePair& current) const {
-  if (rank(challenger) != rank(current)) return rank(challenger) < rank(current);
-  return now - switched_at_ >= kSwitchIntervalMin &&
-         is_much_better(cost(challenger), cost(current));
+PathAgent::Options PathAgent::relay_options(Instant now) const {
+  Options out;
+  for (const RelayPath& relay : relays_)
+    out.add(relay.route(), {relay.estimate(now), relay.relay.is_hub ? kHubRank : kPeerRelayRank});
+  return out;
+}
+
+const RelayPath* PathAgent::best_relay() const {
+  if (relays_.empty()) return nullptr;
+  const Options all = relay_options(now_);
+  return &relays_[select_path(all.options, all.index_of(selected_), kDefaultPathPolicy).index];
 }
 
 void PathAgent::reselect(Instant now) {
-  const bool on_direct = selected_ && selected_->path == kSocket;
-  const CandidatePair* const current = on_direct ? find_pair(selected_->endpoint) : nullptr;
-  const CandidatePair* const best = best_pair(now);
-  if (current && current->is_validated()) {
-    const bool should_switch = best && best != current && is_better(now, *best, *current);
-    const CandidatePair& chosen = should_switch ? *best : *current;
-    select(now, SelectedPath{kSocket, chosen.remote(), chosen.path_kind()});
-    return;
+  selected_at_ = now;
+  const CandidatePair* const current = selected_pair();
+  Options all = relay_options(now);
+  for (const CandidatePair& pair : pairs_) {
+    if (!pair.is_validated()) continue;
+    const Nanoseconds age = &pair == current ? 0ns : now - *pair.last_received();
+    if (age > kFreshWindow) continue;
+    Option& option =
+        all.add({kSocket, pair.remote(), pair.path_kind()}, {pair.monitor.estimate(now)});
+    // A timeout takes effect in handle_timeout(), which also tells the peer.
+    if (&pair == current && !pair.monitor.drops_data()) option.health = Health::kAlive;
+    option.rank = pair.path_kind() == PathKind::kLan ? kLanRank : kDirectRank;
+    if (age > kActiveWindow) option.rank += kQuietLanRank;
+    option.is_settling = now - switched_at_ < kDwellTime;
+    if (!option.quality || !pair.remote().address.is_v4()) continue;
+    option.quality->rtt += kIpv6Bonus;
+    option.quality->high_rtt += kIpv6Bonus;
   }
-  if (best) {
-    select(now, SelectedPath{kSocket, best->remote(), best->path_kind()});
-    return;
+  if (all.options.empty()) {
+    // With no alternative, keep an unvalidated path until it fails.
+    const bool provisional = current && current->state() == PairState::kProbing;
+    return select(now, provisional ? selected_ : std::nullopt, Verdict::kFailover);
   }
-  if (const RelayPath* const relay = best_relay()) {
-    select(now, SelectedPath{relay->relay().path, relay->relay().endpoint, relay->path_kind()});
-    return;
+  const Choice choice = select_path(all.options, all.index_of(selected_), kDefaultPathPolicy);
+  select(now, all.routes[choice.index], choice.verdict);
+}
+
+void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Verdict verdict) {
+  if (std::exchange(selected_, next) != next && has_direct_path()) {
+    switched_at_ = now;
+    if (!timers_.is_set(Timer::kIdle)) timers_.set(Timer::kIdle, now + config_.idle_after);
+    if (selected_pair()->is_validated()) selected_pair()->mtu.start(now);
+    // A detour that has only beaten other relays yields to a direct path.
+    if (config_.is_leader && !is_bypassing_) detour_.reset();
   }
-  // With no alternative, keep an unvalidated path until it fails.
-  const bool provisional = current && current->state() == PairState::kProbing;
-  if (!provisional) select(now, std::nullopt);
+  update_active(now, verdict);
 }
 
-void PathAgent::select(Instant now, const std::optional<SelectedPath>& next) {
-  if (next != selected_) {
-    selected_ = next;
-    if (next && next->path == kSocket) {
-      switched_at_ = now;
-      if (!timers_.is_set(Timer::kIdle)) timers_.set(Timer::kIdle, now + config_.idle_after);
-      if (CandidatePair* const pair = find_pair(next->endpoint); pair->is_validated())
-        pair->mtu().start(now);
-    }
-    if (next) comparator_.set_default(now, next->path, next->endpoint);
+void PathAgent::update_active(Instant now, Verdict verdict) {
+  const RelayPath* const relay = detour_ ? find_relay(*detour_) : nullptr;
+  const bool works = relay && relay->monitor.health(now) == Health::kAlive &&
+                     !(config_.is_leader && relay->monitor.is_silent());
+  if (detour_ && (!works || is_pinned())) {
+    if (!works && now < measure_until_) surveys_[*detour_].hold.extend(now);
+    verdict = works                           ? Verdict::kPinned
+              : relay || now < measure_until_ ? Verdict::kFailover
+                                              : Verdict::kPreferredUp;
+    detour_.reset();
+    detour_changed_at_ = now;
   }
-  update_active(now);
-}
-
-std::optional<Nanoseconds> PathAgent::rtt() const {
-  const Prober* const prober = selected_prober();
-  return prober ? prober->rtt() : std::nullopt;
-}
-
-std::optional<double> PathAgent::loss(Instant now) const {
-  const Prober* const prober = selected_prober();
-  return prober ? prober->loss(now) : std::nullopt;
-}
-
-const Prober* PathAgent::selected_prober() const {
-  if (!active_) return nullptr;
-  if (active_->path == kSocket) {
-    const CandidatePair* const pair = find_pair(active_->endpoint);
-    return pair ? &pair->prober() : nullptr;
+  const std::optional<SelectedPath> next = detour_ ? relay->route() : selected_;
+  if (const auto previous = std::exchange(active_, next); previous != next) {
+    if (previous && verdict >= Verdict::kPinned) explanation_ = {.last_change = verdict};
+    unsaturated_at_ = now;
+    if (next) active_path()->monitor.forget_load();
+    if (next && next->path != kSocket) active_path()->mtu.start(now);
+    has_moved_ = true;
   }
-  const RelayPath* const relay = selected_relay();
-  return relay ? &relay->prober() : nullptr;
-}
-
-const RelayPath* PathAgent::selected_relay() const {
-  if (!active_ || active_->path == kSocket) return nullptr;
-  for (const RelayPath& relay : relays_) {
-    if (relay.relay().path == active_->path) return &relay;
-  }
-  return nullptr;
-}
-
-const MtuSearch* PathAgent::selected_mtu() const {
-  if (const RelayPath* const relay = selected_relay()) return &relay->mtu();
-  const CandidatePair* const pair = active_ ? find_pair(active_->endpoint) : nullptr;
-  return pair ? &pair->mtu() : nullptr;
-}
-
-std::size_t PathAgent::mtu_bytes() const {
-  const MtuSearch* const mtu = selected_mtu();
-  return mtu ? mtu->confirmed() : kMtuAssumedBytes;
-}
-
-std::size_t PathAgent::inner_mtu_bytes(MtuEstimate size) const {
-  const RelayPath* const relay = selected_relay();
-  const std::size_t overhead = relay     ? relay->relay().overhead_bytes
-                               : active_ ? overhead_to(active_->endpoint)
-                                         : config_.overhead_v6_bytes;
-  const MtuSearch* const mtu = selected_mtu();
-  return inner_bytes(mtu ? mtu->bytes(size) : kMtuAssumedBytes, overhead);
-}
-
-bool PathAgent::mtu_is_settled() const {
-  const MtuSearch* const mtu = selected_mtu();
-  return mtu && mtu->is_settled();
+  refresh_reason();
 }
 
 void PathAgent::refresh_reason() {
   const Reason reason = compute_reason();
-  if (reason == reason_) return;
-  reason_ = reason;
-  emit(ReasonChanged{reason});
+  has_status_changed_ |= std::exchange(reason_, reason) != reason;
 }
 
 Reason PathAgent::compute_reason() const {
-  if (comparator_.is_bypassing() && selected_->path == kSocket) return Reason::kRelayBetter;
-  if (selected_ && selected_->path == kSocket) return Reason::kOk;
+  if (has_direct_path()) return is_bypassing() ? Reason::kRelayBetter : Reason::kOk;
   if (!selected_) return Reason::kNoPath;
+  if (std::ranges::any_of(pairs_, drops_data)) return Reason::kDropsData;
   if (std::ranges::any_of(pairs_, &CandidatePair::has_died)) return Reason::kPathDied;
   // While retrying, the last failure is more informative than kProbing.
   if (failures_ > 0) return failure_;
@@ -197,6 +141,7 @@ Reason PathAgent::compute_reason() const {
 Reason PathAgent::diagnose_failure() const {
   if (udp_blocked_) return Reason::kUdpBlocked;
   if (!config_.punch) return Reason::kPunchDisabled;
+  if (is_peer_punch_disabled_) return Reason::kPeerNoPunch;
   if (round_.call_sent && !round_.peer_ready) return Reason::kPeerSilent;
   const bool local = stun::is_symmetric(local_nat_.mapping);
   const bool remote = stun::is_symmetric(remote_nat_.mapping);
@@ -210,7 +155,7 @@ Attempt PathAgent::describe_attempt(const CandidatePair& pair) const {
   Attempt out{.path = kSocket,
               .remote = pair.remote(),
               .kind = pair.path_kind(),
-              .rtt = pair.rtt(),
+              .rtt = pair.monitor.rtt(),
               .at = pair.since()};
   for (const Candidate& local : filter_.local_candidates()) {
     const bool v4 = local.endpoint.address.is_v4();
@@ -221,14 +166,14 @@ Attempt PathAgent::describe_attempt(const CandidatePair& pair) const {
   }
   switch (pair.state()) {
     case PairState::kValidated:
-      out.result = usage_of(pair).selected && active_ == selected_ ? AttemptResult::kSelected
-                                                                   : AttemptResult::kValidated;
-      out.reason = Reason::kOk;
+      out.result = &pair == active_path() ? AttemptResult::kSelected : AttemptResult::kValidated;
+      out.reason = drops_data(pair) ? Reason::kDropsData : Reason::kOk;
       break;
     case PairState::kProbing: out.result = AttemptResult::kProbing; break;
     case PairState::kWaiting:
       out.result = AttemptResult::kWaiting;
       out.reason = round_.running ? Reason::kProbing : Reason::kIdle;
+      out.reason = punch_failure().value_or(out.reason);
       break;
     case PairState::kFailed:
       out.result = pair.has_died() ? AttemptResult::kDied : AttemptResult::kNoResponse;
@@ -243,19 +188,19 @@ Attempt PathAgent::describe_attempt(const CandidatePair& pair) const {
 }
 
 Attempt PathAgent::describe_attempt(const RelayPath& relay) const {
-  const bool selected = usage_of(relay).selected;
-  Attempt out{.path = relay.relay().path,
-              .remote = relay.relay().endpoint,
-              .kind = relay.path_kind(),
+  const bool selected = &relay == active_path();
+  Attempt out{.path = relay.relay.path,
+              .remote = relay.relay.endpoint,
+              .kind = relay.route().kind,
               .reason = Reason::kOk,
-              .rtt = relay.rtt(),
+              .rtt = relay.monitor.rtt(),
               .at = now_};
-  out.result = selected      ? AttemptResult::kSelected
-               : relay.rtt() ? AttemptResult::kValidated
-                             : AttemptResult::kWaiting;
-  if (relay.is_unresponsive()) {
+  out.result = selected              ? AttemptResult::kSelected
+               : relay.monitor.rtt() ? AttemptResult::kValidated
+                                     : AttemptResult::kWaiting;
+  if (relay.monitor.health(now_) != Health::kAlive) {
     out.result = AttemptResult::kNoResponse;
-    out.reason = Reason::kNoResponse;
+    out.reason = relay.monitor.drops_data() ? Reason::kDropsData : Reason::kNoResponse;
   }
   return out;
 }

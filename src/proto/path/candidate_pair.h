@@ -8,19 +8,17 @@
 //                                  |  2 min    |                                   |
 //                                  +-----------+-----------------------------------+
 //
-// The pair schedules probes; PathAgent budgets and sends them. Never allocates.
+// The pair schedules probes; PathAgent budgets and sends them.
 #pragma once
 #include "proto/path/candidate.h"
-#include "proto/path/liveness.h"
-#include "proto/path/mtu_search.h"
-#include "proto/path/prober.h"
+#include "proto/path/probed_path.h"
 #include "proto/path/reason.h"
 
 namespace ginnel::path {
 
 enum class PairState : std::uint8_t { kWaiting, kProbing, kValidated, kFailed, kDead };
 
-class CandidatePair {
+class CandidatePair : public ProbedPath {
  public:
   // Per-round limit for an unresponsive candidate.
   static constexpr int kPacketsMax = 5;
@@ -58,28 +56,20 @@ class CandidatePair {
     Nanoseconds heartbeat{1s};
     Nanoseconds keepalive{15s};
   };
-  enum class Action : std::uint8_t { kProbe, kDied, kFailed };
-  struct DueAction {
-    Action action = Action::kProbe;
-    std::size_t mtu_bytes = 0;  // padded size; 0 for a regular probe
-  };
 
   CandidatePair(Instant now, const Options& options)
-      : options_(options), prober_(options.transaction), mtu_(options.mtu_bytes), since_(now) {}
+      : ProbedPath{options.transaction, MtuSearch(options.mtu_bytes)},
+        options_(options),
+        since_(now) {}
 
   // --- inputs
-  void start_round(Instant now);    // resets an unvalidated pair
-  void start_probing(Instant now);  // no-op if validated
-  // Records a low-TTL probe and returns its sequence number. A response to it still validates the
-  // pair.
-  std::uint32_t on_primer_sent(Instant now);
+  void start_round(Instant now);         // resets an unvalidated pair
+  void start_probing(Instant now);       // no-op if validated
+  void on_primer_sent() { ++packets_; }  // a low-TTL probe
   // Records an authenticated packet. With `trigger_check`, probes an unvalidated pair.
   void on_received(Instant now, bool trigger_check);
-  void on_data_sent(Instant now) { liveness_.on_sent(now); }
-  // Records a probe, even one denied by the budget, and returns its sequence number.
-  std::uint32_t on_probe_sent(Instant now, std::size_t mtu_bytes);
-  // Validates the pair and returns true if the response matches an outstanding probe.
-  bool handle_response(Instant now, std::uint64_t transaction, std::uint32_t sequence);
+  void on_probe_sent(Instant now);  // even if the budget denied it
+  void validate(Instant now);
   void mark_dead(Instant now);
   void reset(Instant now);  // back to kWaiting on idle timeout
   void mark_suspect(Instant now);
@@ -87,8 +77,8 @@ class CandidatePair {
 
   // --- outputs
   std::optional<Instant> next_timeout(const Usage& usage) const;
-  // Returns the action that is due, if any. For kDied and kFailed the state has already changed.
-  std::optional<DueAction> poll_due(Instant now, const Usage& usage);
+  // Applies timeouts. Returns true if a probe is due.
+  bool poll_due(Instant now, const Usage& usage);
 
   // --- queries
   PairState state() const { return state_; }
@@ -96,17 +86,12 @@ class CandidatePair {
   const Endpoint& remote() const { return options_.remote; }
   CandidateKind kind() const { return options_.kind; }
   PathKind path_kind() const { return options_.path_kind; }
-  std::uint64_t transaction() const { return prober_.transaction(); }
-  std::optional<Nanoseconds> rtt() const { return prober_.rtt(); }
-  const Prober& prober() const { return prober_; }
-  std::optional<Instant> last_received() const { return liveness_.last_received(); }
+  std::optional<Instant> last_received() const { return monitor.last_received(); }
   bool is_validated() const { return state_ == PairState::kValidated; }
   bool has_received() const { return has_received_; }
   bool has_died() const { return died_; }
   int packets() const { return packets_; }
   int packets_max() const;
-  MtuSearch& mtu() { return mtu_; }
-  const MtuSearch& mtu() const { return mtu_; }
 
  private:
   void set_state(PairState state, Instant now);
@@ -114,9 +99,6 @@ class CandidatePair {
   Instant validated_probe_due(const Usage& usage) const;
 
   Options options_;
-  Prober prober_;
-  Liveness liveness_;
-  MtuSearch mtu_;
   PairState state_ = PairState::kWaiting;
   Instant since_;              // when state_ was entered
   Instant last_probe_;         // valid after the first probe

@@ -16,6 +16,8 @@ enum class Reason : std::uint8_t {
   kSymmetricNat,   // R_SYMMETRIC_NAT: symmetric versus port-restricted
   kUdpBlocked,     // R_UDP_BLOCKED
   kPunchDisabled,  // R_PUNCH_DISABLED
+  kPeerNoPunch,    // R_PEER_PUNCH_DISABLED
+  kDropsData,      // R_DROPS_DATA: only small packets pass
   kPathDied,       // R_PATH_DIED: a validated path timed out
   kBudget,         // R_BUDGET: probe budget exhausted
   kRelayBetter,    // R_RELAY_BETTER: lower cost than the direct path

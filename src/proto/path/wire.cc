@@ -1,15 +1,16 @@
 #include "proto/path/wire.h"
 
 #include "base/reader.h"
-#include "base/writer.h"
 
 namespace ginnel::path {
 namespace {
 
 constexpr std::uint8_t kPrimed = 1;
 constexpr std::uint8_t kReply = 2;
+constexpr std::uint8_t kNoPunch = 4;
+constexpr std::uint8_t kNoSearch = 8;
 constexpr std::uint8_t kNominate = 1;
-constexpr std::array<std::uint8_t, 14> kMeasurePadding{};
+constexpr std::array<std::uint8_t, 12> kMeasurePadding{};
 
 Endpoint read_endpoint(Reader& r) {
   Endpoint out;
@@ -32,12 +33,14 @@ Result<CallMeMaybe, Drop> CallMeMaybe::parse(ConstBytes body) {
   const std::uint8_t filtering = r.u8();
   const std::size_t count = r.u8();
   if (!r.ok()) return Fail(Drop::kTooShort);
-  if ((flags & ~(kPrimed | kReply)) != 0) return Fail(Drop::kBadField);
+  if ((flags & ~(kPrimed | kReply | kNoPunch | kNoSearch)) != 0) return Fail(Drop::kBadField);
   if (mapping > stun::kMappingLast || filtering > stun::kFilteringLast)
     return Fail(Drop::kBadField);
   if (count > kCandidatesMax) return Fail(Drop::kTooMany);
   m.primed = (flags & kPrimed) != 0;
   m.reply = (flags & kReply) != 0;
+  m.punch_disabled = (flags & kNoPunch) != 0;
+  m.search_disabled = (flags & kNoSearch) != 0;
   m.nat = {static_cast<stun::Mapping>(mapping), static_cast<stun::Filtering>(filtering)};
   m.candidates.reserve(count);
   for (std::size_t i = 0; i < count; ++i) {
@@ -55,7 +58,9 @@ std::size_t CallMeMaybe::write(Bytes out) const {
   if (candidates.size() > kCandidatesMax) return 0;
   Writer w(out);
   w.u64le(transaction);
-  w.u8(static_cast<std::uint8_t>((primed ? kPrimed : 0) | (reply ? kReply : 0)));
+  w.u8(static_cast<std::uint8_t>((primed ? kPrimed : 0) | (reply ? kReply : 0) |
+                                 (punch_disabled ? kNoPunch : 0) |
+                                 (search_disabled ? kNoSearch : 0)));
   w.u8(static_cast<std::uint8_t>(nat.mapping)).u8(static_cast<std::uint8_t>(nat.filtering));
   w.u8(static_cast<std::uint8_t>(candidates.size()));
   for (const Candidate& candidate : candidates) {
@@ -115,10 +120,12 @@ Result<Measure, Drop> Measure::parse(ConstBytes body) {
   m.carries_less = flag != 0;
   m.rtt_us = r.u32le();
   m.loss = r.u16le();
+  m.explanation = {static_cast<Verdict>(r.u8()), static_cast<Verdict>(r.u8())};
   const auto padding = r.array<kMeasurePadding.size()>();
   if (!r.ok()) return Fail(Drop::kTooShort);
   if (!r.finished()) return Fail(Drop::kTrailing);
-  if (m.detour > Detour::kOtherPath || flag > 1 || padding != kMeasurePadding)
+  if (m.detour > Detour::kOtherPath || flag > 1 || padding != kMeasurePadding ||
+      is_move(m.explanation.verdict) || m.explanation.last_change > Verdict::kFailover)
     return Fail(Drop::kBadField);
   return m;
 }
@@ -126,7 +133,8 @@ Result<Measure, Drop> Measure::parse(ConstBytes body) {
 std::size_t Measure::write(Bytes out) const {
   Writer w(out);
   w.u32le(sequence).u8(static_cast<std::uint8_t>(detour)).u8(carries_less ? 1 : 0);
-  w.u32le(rtt_us).u16le(loss).array(kMeasurePadding);
+  w.u32le(rtt_us).u16le(loss).u8(static_cast<std::uint8_t>(explanation.verdict));
+  w.u8(static_cast<std::uint8_t>(explanation.last_change)).array(kMeasurePadding);
   return w.ok() ? w.size() : 0;
 }
 
@@ -135,13 +143,13 @@ Result<MeasureAck, Drop> MeasureAck::parse(ConstBytes body) {
   MeasureAck m;
   m.sequence = r.u32le();
   m.preference = static_cast<Preference>(r.u8());
-  m.traffic.limit = static_cast<Traffic::Limit>(r.u8());
+  m.traffic.limit = static_cast<Limit>(r.u8());
   m.traffic.sent_bytes = r.u64le();
   m.traffic.received_bytes = r.u64le();
   m.traffic.min_rtt_us = r.u32le();
   if (!r.ok()) return Fail(Drop::kTooShort);
   if (!r.finished()) return Fail(Drop::kTrailing);
-  if (m.preference > Preference::kDirect || m.traffic.limit > Traffic::Limit::kRelayRate)
+  if (m.preference > Preference::kDirect || m.traffic.limit > Limit::kRelayRate)
     return Fail(Drop::kBadField);
   return m;
 }
@@ -153,19 +161,5 @@ std::size_t MeasureAck::write(Bytes out) const {
   w.u64le(traffic.sent_bytes).u64le(traffic.received_bytes).u32le(traffic.min_rtt_us);
   return w.ok() ? w.size() : 0;
 }
-
-template <class Body>
-std::size_t write_frame(const Body& body, Bytes out) {
-  if (out.size() < kFrameHeaderBytes) return 0;
-  const std::size_t size = body.write(out.subspan(kFrameHeaderBytes));
-  if (size == 0 || size > 0xffff) return 0;
-  Writer(out).u8(static_cast<std::uint8_t>(Body::kType)).u16le(static_cast<std::uint16_t>(size));
-  return kFrameHeaderBytes + size;
-}
-template std::size_t write_frame(const CallMeMaybe&, Bytes);
-template std::size_t write_frame(const Probe&, Bytes);
-template std::size_t write_frame(const ProbeResponse&, Bytes);
-template std::size_t write_frame(const Measure&, Bytes);
-template std::size_t write_frame(const MeasureAck&, Bytes);
 
 }  // namespace ginnel::path

@@ -10,6 +10,7 @@
 //    +---------------+--------+----------+------------+--------+--------------------------------
 //    flags:     bit 0 primed: the sender's NAT is open toward the receiver's known candidates
 //               bit 1 reply: responds to a CALL_ME_MAYBE
+//               bits 2 and 3: the sender has disabled hole punching, and port search
 //    mapping:   0 unknown, 1 none, 2 EIM, 3 ADM, 4 APDM (RFC 4787)
 //    filtering: 0 unknown, 1 none, 2 EIF, 3 ADF, 4 APDF
 //    kind:      0 host, 1 server-reflexive, 2 mapped, 3 public
@@ -30,17 +31,18 @@
 //    +---------------+---------------+-------------+----------+----------------------+
 //
 // MEASURE (0x26) samples a path's quality: sequence u32, detour u8, carries_less u8, RTT u32 (us),
-// loss u16 (of 65535), and 14 zeros that make it as large as the response.
+// loss u16 (of 65535), verdict u8, last change u8, and 12 zeros to match the response's size.
 //
 // MEASURE_ACK (0x27) is sent back over the same path: sequence u32, preference u8, limit u8,
 // sent bytes u64, received bytes u64, minimum RTT u32 (us).
 #pragma once
 #include <ginnel/result.h>
 
-#include "base/bytes.h"
+#include "base/writer.h"
 #include "proto/path/candidate.h"
 #include "proto/path/drop.h"
 #include "proto/path/preference.h"
+#include "proto/path/selection.h"
 #include "proto/stun/nat_class.h"
 
 namespace ginnel::path {
@@ -61,6 +63,8 @@ struct CallMeMaybe {
   bool reply = false;
   stun::NatClass nat;
   std::vector<Candidate> candidates;  // at most kCandidatesMax
+  bool punch_disabled = false;
+  bool search_disabled = false;
 
   // Errors: kTooShort, kTrailing, kBadField, kTooMany.
   static Result<CallMeMaybe, Drop> parse(ConstBytes body);
@@ -106,6 +110,7 @@ struct Measure {
   bool carries_less = false;
   std::uint32_t rtt_us = 0;  // 0 if unknown
   std::uint16_t loss = 0;
+  Explanation explanation{};  // of its choice
 
   // Errors: kTooShort, kTrailing, kBadField.
   static Result<Measure, Drop> parse(ConstBytes body);
@@ -115,8 +120,6 @@ struct Measure {
 
 // One end's view of a session's traffic.
 struct Traffic {
-  // What limits the send rate.
-  enum class Limit : std::uint8_t { kApplication, kCongestion, kRelayRate };
   Limit limit = Limit::kApplication;
   std::uint64_t sent_bytes = 0;
   std::uint64_t received_bytes = 0;
@@ -139,11 +142,12 @@ struct MeasureAck {
 
 // Writes the frame header and body. Returns 0 if `out` is too small.
 template <class Body>
-std::size_t write_frame(const Body& body, Bytes out);
-extern template std::size_t write_frame(const CallMeMaybe&, Bytes);
-extern template std::size_t write_frame(const Probe&, Bytes);
-extern template std::size_t write_frame(const ProbeResponse&, Bytes);
-extern template std::size_t write_frame(const Measure&, Bytes);
-extern template std::size_t write_frame(const MeasureAck&, Bytes);
+std::size_t write_frame(const Body& body, Bytes out) {
+  if (out.size() < kFrameHeaderBytes) return 0;
+  const std::size_t size = body.write(out.subspan(kFrameHeaderBytes));
+  if (size == 0 || size > 0xffff) return 0;
+  Writer(out).u8(static_cast<std::uint8_t>(Body::kType)).u16le(static_cast<std::uint16_t>(size));
+  return kFrameHeaderBytes + size;
+}
 
 }  // namespace ginnel::path

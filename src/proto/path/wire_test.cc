@@ -48,7 +48,7 @@ TEST(PathFrames, MatchVectors) {
 TEST(PathFrames, MeasurementsMatchVectorsAndDoNotAmplify) {
   const auto vectors = ginnel::testing::read_vectors(GINNEL_TESTDATA "/vectors.txt");
   const Measure measure{9, Measure::Detour::kThisPath, false, 60'000, 655};
-  const MeasureAck ack{1, Preference::kFastest, {Traffic::Limit::kRelayRate, 1000, 2000, 40'000}};
+  const MeasureAck ack{1, Preference::kFastest, {Limit::kRelayRate, 1000, 2000, 40'000}};
   EXPECT_EQ(frame_hex(measure), vectors.at("MEASURE"));
   EXPECT_EQ(frame_hex(ack), vectors.at("MEASURE_ACK"));
   EXPECT_EQ(*Measure::parse(body_bytes(measure)), measure);

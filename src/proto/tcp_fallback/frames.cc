@@ -31,14 +31,15 @@ void encode(const Check& check, Writer& w) {
 Result<CheckAck, wire::Drop> parse_check_ack(ConstBytes body) {
   Reader r(body);
   const std::uint64_t timestamp = r.u64le();
-  const std::uint8_t filler_done = r.u8();
-  if (filler_done > 1) return wire::parse_error(r);
-  const CheckAck out{timestamp, filler_done == 1, wire::read_endpoint(r), read_padding(r)};
+  const std::uint8_t flags = r.u8();
+  if (flags > 3) return wire::parse_error(r);
+  const CheckAck out{timestamp, (flags & 1) != 0, wire::read_endpoint(r), read_padding(r),
+                     flags > 1};
   return wire::finish(r, out);
 }
 
 void encode(const CheckAck& ack, Writer& w) {
-  w.u64le(ack.timestamp).u8(ack.filler_done ? 1 : 0);
+  w.u64le(ack.timestamp).u8(static_cast<std::uint8_t>(ack.filler_done + 2 * ack.is_overloaded));
   wire::write_endpoint(w, ack.observed);
   w.zeros(ack.padding);
 }

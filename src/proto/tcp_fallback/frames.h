@@ -18,6 +18,7 @@ enum class Mode : std::uint8_t { kUdp, kTcpFallback, kTcpPreferred };
 struct Check {
   static constexpr auto kType = wire::FrameType::kCheck;
   static constexpr std::size_t kPaddingMax = 1100;
+  static constexpr std::size_t kDataPadding = 448;  // nearly fills the smallest MTU
 
   std::uint64_t timestamp = 0;  // the highest timestamp determines the mode
   Mode mode = Mode::kUdp;
@@ -30,14 +31,15 @@ void encode(const Check& check, Writer& w);
 
 // Sent over the same transport as the check.
 //
-//   0  timestamp u64le    8  filler done u8    9  observed endpoint 18    27  padding
+//   0  timestamp u64le    8  flags u8    9  observed endpoint 18    27  padding
 struct CheckAck {
   static constexpr auto kType = wire::FrameType::kCheckAck;
 
   std::uint64_t timestamp = 0;  // echoed; 0 if unsolicited
-  bool filler_done = false;     // all filler has been received
+  bool filler_done = false;     // flag bit 0: all filler has been received
   Endpoint observed;            // source of a check received over TCP
   std::size_t padding = 0;      // same as the check; 0 if relayed
+  bool is_overloaded = false;   // flag bit 1: the sender is short of CPU time
 };
 Result<CheckAck, wire::Drop> parse_check_ack(ConstBytes body);
 void encode(const CheckAck& ack, Writer& w);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/path/mtu_search.h"
+
 namespace ginnel::tcp_fallback {
 namespace {
 
@@ -27,24 +29,29 @@ Nanoseconds exponential_backoff(Nanoseconds initial, int exponent, Nanoseconds m
 
 }  // namespace
 
-bool TransportSelector::CheckState::poll_due(Instant now, Nanoseconds interval) {
+bool TransportSelector::CheckState::poll_due(Instant now, Nanoseconds interval,
+                                             std::size_t padded_bytes) {
   if (sent && now - *sent < interval) return false;
   if (overdue(now) >= kUdpDeadAfter) consecutive_acks = 0;
   sent = now;
-  if (!unacked_since) unacked_since = now;
+  monitor.on_probe_sent(now, static_cast<std::uint64_t>(now.ns), padded_bytes);
+  monitor.expect_reply(now);
   return true;
 }
 
 Nanoseconds TransportSelector::CheckState::overdue(Instant now) const {
-  return unacked_since ? now - *unacked_since - 3 * rtt : 0ns;
+  return monitor.silence(now) - 3 * std::min<Nanoseconds>(monitor.rtt().value_or(0ns), 1s);
 }
 
 TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& inputs) {
   Actions out;
   if (to_hub_ ? !inputs.is_offline : inputs.is_direct || !inputs.is_busy) last_healthy_ = now;
   if (!inputs.can_check) udp_ = {}, tcp_ = {};
-  if (mode_ == Mode::kUdp && udp_.unacked_since && now - udp_.last_acked_sent < kDataAckGrace)
-    udp_.unacked_since = std::max(udp_.unacked_since, inputs.last_ack);
+  if (mode_ == Mode::kUdp && udp_.is_unacked() && inputs.last_ack &&
+      now - udp_.last_acked_sent < kDataAckGrace) {
+    udp_.monitor.on_received(*inputs.last_ack);
+    udp_.monitor.expect_reply(*inputs.last_ack);
+  }
   const bool can_probe = inputs.can_check && inputs.is_direct && mode_ != Mode::kTcpFallback;
   throttle_probe_.step(now, can_probe ? inputs.load : Load());
   if (needs_tcp(now, inputs)) tcp_needed_at_ = now;
@@ -54,14 +61,13 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
     handle_closed(now);
     last_dial_ = now;  // give UDP a chance before redialing
   }
-  set_mode(now, best_mode(now, inputs));
+  select_mode(now, inputs);
   out.dial = poll_dial(now, inputs);
   // A hub that appears offline may be replying over a dead transport. Send a TCP check, because
   // only a check makes the hub switch transports.
   out.check_tcp = inputs.is_offline && mode_ != Mode::kUdp && !mode_acked_;
   if (!inputs.can_check) return out;
-  const auto interval = udp_check_interval(now, inputs);
-  out.check_udp = interval && udp_.poll_due(now, *interval);
+  poll_udp_check(now, inputs, out);
   out.check_tcp = is_open_ && tcp_.poll_due(now, tcp_check_interval(inputs));
   out.burst = throttle_probe_.poll_burst(now);
   if (tcp_.consecutive_acks > 0) out.fill = throttle_probe_.poll_filler(now);
@@ -73,7 +79,7 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
 bool TransportSelector::is_udp_unavailable(Instant now, const Inputs& inputs,
                                            Nanoseconds timeout) const {
   if (!inputs.is_direct || !to_hub_) return !inputs.is_direct;
-  if (!inputs.is_offline) return udp_.overdue(now) >= timeout;
+  if (!inputs.is_offline) return udp_.overdue(now) >= timeout || udp_.monitor.drops_data();
   return now - std::max(last_healthy_, inputs.last_received.value_or(last_healthy_)) >=
          kTcpRaceDelay;
 }
@@ -88,24 +94,29 @@ bool TransportSelector::is_tcp_dead(Instant now, const Inputs& inputs) const {
   return is_silent && (is_unacked || inputs.is_offline);
 }
 
-Mode TransportSelector::best_mode(Instant now, const Inputs& inputs) const {
-  if (!is_open_) return Mode::kUdp;
-  if (throttle_probe_.state() >= UdpThrottleProbe::State::kVerifying) return Mode::kTcpPreferred;
-  // Do not switch until TCP has passed a new check, because whatever broke UDP may also have broken
-  // the standby connection.
-  if (!to_hub_ && mode_ == Mode::kUdp && tcp_.last_acked_sent < last_healthy_) return Mode::kUdp;
-  if (mode_ != Mode::kTcpFallback || !to_hub_) {
-    return is_udp_unavailable(now, inputs, kUdpDeadAfter) ? Mode::kTcpFallback : Mode::kUdp;
+void TransportSelector::select_mode(Instant now, const Inputs& inputs) {
+  if (!is_open_) return set_mode(now, Mode::kUdp);
+  const bool is_throttled = throttle_probe_.state() >= UdpThrottleProbe::State::kVerifying;
+  // Direct TCP ranks between direct UDP and a relay.
+  path::Option udp{{}, inputs.is_direct && !is_throttled ? 0 : 2}, tcp{{}, 1};
+  if (to_hub_) {
+    const bool works = mode_ == Mode::kTcpFallback
+                           ? udp_.consecutive_acks >= kAcksToResumeUdp
+                           : !is_udp_unavailable(now, inputs, kUdpDeadAfter);
+    if (!works) udp.health = path::Health::kDead;
+    udp.is_held = mode_ == Mode::kTcpFallback && now < udp_hold_.until;
+  } else if (mode_ == Mode::kUdp && !is_throttled && tcp_.last_acked_sent < last_healthy_) {
+    tcp.health = path::Health::kDoubtful;  // whatever broke UDP may have broken the connection too
   }
-  const bool in_holddown =
-      flaps_ > 0 && now - mode_changed_at_ < exponential_backoff(1s, 2 * flaps_, 5min);
-  return udp_.consecutive_acks >= kAcksToResumeUdp && !in_holddown ? Mode::kUdp : mode_;
+  const auto [index, verdict] = path::select_path(std::array{udp, tcp}, mode_ != Mode::kUdp, {});
+  explanation_.record(is_throttled && is_move(verdict) ? path::Verdict::kMoreCapacity : verdict);
+  set_mode(now, index == 0 ? Mode::kUdp : is_throttled ? Mode::kTcpPreferred : Mode::kTcpFallback);
 }
 
 void TransportSelector::set_mode(Instant now, Mode mode) {
   if (mode == mode_) return;
   if (mode == Mode::kTcpFallback) {
-    flaps_ = left_tcp_at_ && now - *left_tcp_at_ < kFlapWindow ? flaps_ + 1 : 0;
+    if (left_tcp_at_ > now - kFlapWindow) udp_hold_.extend(now);
     udp_.consecutive_acks = 0;
   }
   if (mode == Mode::kUdp && is_open_) left_tcp_at_ = now;
@@ -145,7 +156,8 @@ bool TransportSelector::poll_dial(Instant now, const Inputs& inputs) {
 void TransportSelector::handle_open(Instant now) {
   if (to_hub_ && dials_ > 1) {
     last_healthy_ = now;
-    udp_ = {.unacked_since = now - kTcpRaceDelay};
+    udp_ = {};
+    udp_.monitor.expect_reply(now - kTcpRaceDelay);
   }
   is_open_ = true;
   tcp_needed_at_ = now;
@@ -161,7 +173,8 @@ void TransportSelector::handle_closed(Instant now) {
 
 void TransportSelector::network_changed(Instant now) {
   throttle_probe_ = {};
-  dials_ = flaps_ = 0;
+  dials_ = 0;
+  udp_hold_ = {};
   last_dial_.reset();
   udp_.sent.reset();
   tcp_.sent.reset();
@@ -170,6 +183,24 @@ void TransportSelector::network_changed(Instant now) {
 }
 
 // --- checks
+
+// Toward a hub, some checks are as large as data: those that would end a fallback, and one every
+// few seconds of traffic. Between peers, the path agent does this.
+void TransportSelector::poll_udp_check(Instant now, const Inputs& inputs, Actions& out) {
+  const auto interval = udp_check_interval(now, inputs);
+  if (!interval) return;
+  const auto repeat = udp_.monitor.next_data_probe();
+  const bool repeats = repeat && *repeat <= now && mode_ == Mode::kUdp && !udp_.is_unacked();
+  const bool is_padded = mode_ == Mode::kTcpFallback
+                             ? udp_.consecutive_acks > 0
+                             : to_hub_ && !udp_.is_unacked() &&
+                                   (repeats || (inputs.is_busy && now - padded_at_ >= 2s));
+  out.check_udp =
+      udp_.poll_due(now, repeats ? 90ms : *interval, is_padded ? path::kMtuMinBytes : 0);
+  if (!out.check_udp || !is_padded) return;
+  padded_at_ = now;
+  out.udp_padding = Check::kDataPadding;
+}
 
 // Returns nullopt if no check is needed. An idle node with working UDP sends only one.
 std::optional<Nanoseconds> TransportSelector::udp_check_interval(Instant now,
@@ -180,7 +211,7 @@ std::optional<Nanoseconds> TransportSelector::udp_check_interval(Instant now,
     if (!to_hub_) return std::nullopt;
     return udp_.consecutive_acks > 0 && udp_.consecutive_acks < kAcksToResumeUdp ? 100ms : retry;
   }
-  if (!mode_acked_ || (to_hub_ && udp_.unacked_since)) {
+  if (!mode_acked_ || (to_hub_ && udp_.is_unacked())) {
     return udp_.overdue(now) < kUdpDeadAfter ? 90ms : retry;
   }
   if (!inputs.is_direct) return std::nullopt;
@@ -192,27 +223,27 @@ std::optional<Nanoseconds> TransportSelector::udp_check_interval(Instant now,
 }
 
 Nanoseconds TransportSelector::tcp_check_interval(const Inputs& inputs) const {
-  if (tcp_.unacked_since) return 500ms;
+  if (tcp_.is_unacked()) return 500ms;
   const bool is_needed = mode_ != Mode::kUdp || !inputs.is_direct;
   return is_needed && (inputs.is_busy || inputs.heartbeat_overdue) ? 450ms : kLease / 3;
 }
 
-void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent, bool is_padded) {
+void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent, bool is_burst) {
   CheckState& checks = path == kTcp ? tcp_ : udp_;
   if (sent > now || sent < now - kLease) return;
-  checks.unacked_since.reset();
+  checks.monitor.on_received(now);
   checks.last_acked_sent = sent;
   if (sent >= mode_changed_at_) mode_acked_ = true;
   if (path != kTcp && path != kSocket) return;
-  checks.rtt = std::min<Nanoseconds>(now - sent, 1s);
+  checks.monitor.on_response(now, static_cast<std::uint64_t>(sent.ns));
   checks.consecutive_acks = std::min(checks.consecutive_acks + 1, kAcksToResumeUdp);
-  if (path == kSocket) throttle_probe_.handle_udp_ack(now - sent, is_padded);
+  if (path == kSocket) throttle_probe_.handle_udp_ack(now - sent, is_burst);
   if (path == kTcp) dials_ = 0;
 }
 
 bool TransportSelector::is_urgent(Instant now) const {
   const bool is_racing = to_hub_ && now > last_healthy_ && now - last_healthy_ <= kTcpRaceDelay;
-  const bool awaiting_ack = to_hub_ && udp_.unacked_since && udp_.overdue(now) <= kUdpDeadAfter;
+  const bool awaiting_ack = to_hub_ && udp_.is_unacked() && udp_.overdue(now) <= kUdpDeadAfter;
   return is_racing || awaiting_ack || throttle_probe_.state() == UdpThrottleProbe::State::kLocating;
 }
 

@@ -2,8 +2,9 @@
 // times a second; the other acknowledges its checks and follows their mode.
 //
 // UDP is the default. TCP is used while there is no direct UDP path, or when UdpThrottleProbe finds
-// it faster. The old transport stays open after a switch, so no packets are lost. Never allocates.
+// it faster. The old transport stays open after a switch, so no packets are lost.
 #pragma once
+#include "proto/path/monitor.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/tcp_fallback/tcp_command.h"
 #include "proto/tcp_fallback/udp_throttle_probe.h"
@@ -28,6 +29,7 @@ class TransportSelector {
     bool dial = false;
     bool close = false;
     bool check_udp = false;
+    std::size_t udp_padding = 0;  // of that check
     bool check_tcp = false;
     int burst = 0;  // number of padded UDP checks to send
     std::optional<FillerRequest> fill;
@@ -40,13 +42,14 @@ class TransportSelector {
   bool is_to_hub() const { return to_hub_; }
   // While true, call step() ten times a second.
   bool is_urgent(Instant now) const;
-  Nanoseconds tcp_rtt() const { return tcp_.rtt; }
+  std::optional<Nanoseconds> tcp_rtt() const { return tcp_.monitor.rtt(); }
+  const path::Explanation& explanation() const { return explanation_; }
   const UdpThrottleProbe& throttle_probe() const { return throttle_probe_; }
 
   void handle_open(Instant now);
   void handle_closed(Instant now);
   // Handles the ACK of a check sent at `sent`. `path` is kSocket, kTcp or a relay.
-  void handle_check_ack(Instant now, PathId path, Instant sent, bool is_padded);
+  void handle_check_ack(Instant now, PathId path, Instant sent, bool is_burst);
   void handle_filler_done(Instant now) { throttle_probe_.handle_filler_done(now); }
   // Adopts the mode in which the peer re-established the session.
   void follow(Instant now, Mode mode) { set_mode(now, mode); }
@@ -59,18 +62,19 @@ class TransportSelector {
   // Per-transport health check state.
   struct CheckState {
     std::optional<Instant> sent;
-    std::optional<Instant> unacked_since;
+    path::PathMonitor monitor;
     Instant last_acked_sent{};  // send time of the last acknowledged check
     int consecutive_acks = 0;
-    Nanoseconds rtt{};
 
-    bool poll_due(Instant now, Nanoseconds interval);
+    bool poll_due(Instant now, Nanoseconds interval, std::size_t padded_bytes = 0);
+    bool is_unacked() const { return monitor.awaiting_reply_since().has_value(); }
     // Time spent waiting for an ACK beyond 3 RTT.
     Nanoseconds overdue(Instant now) const;
   };
   bool is_udp_unavailable(Instant now, const Inputs& inputs, Nanoseconds timeout) const;
   bool is_tcp_dead(Instant now, const Inputs& inputs) const;
-  Mode best_mode(Instant now, const Inputs& inputs) const;
+  void select_mode(Instant now, const Inputs& inputs);
+  void poll_udp_check(Instant now, const Inputs& inputs, Actions& out);
   void set_mode(Instant now, Mode mode);
   bool needs_tcp(Instant now, const Inputs& inputs) const;
   bool poll_dial(Instant now, const Inputs& inputs);
@@ -89,7 +93,9 @@ class TransportSelector {
   std::optional<Instant> tcp_needed_at_, left_tcp_at_;
   std::optional<Instant> last_dial_;
   int dials_ = 0;  // since the last ACK over TCP
-  int flaps_ = 0;  // consecutive UDP failures right after switching back
+  path::HoldDown udp_hold_;
+  path::Explanation explanation_;
+  Instant padded_at_;  // of the last check that stood in for data
 };
 
 }  // namespace ginnel::tcp_fallback

@@ -15,7 +15,8 @@ struct Leg {
   void step() {
     const bool by_udp = selector.mode() == Mode::kUdp;
     const double delivered = std::min(demand, by_udp ? udp_rate : tcp_rate) / 10;
-    inputs.load = {.out = {delivered, by_udp ? delivered * loss : 0, is_paced, is_relayed}};
+    inputs.load = {.out = {delivered, by_udp ? delivered * loss : 0, is_paced, is_relayed},
+                   .is_overloaded = is_overloaded};
     const TransportSelector::Actions actions = selector.step(now, inputs);
     dials += actions.dial, closes += actions.close, udp_checks += actions.check_udp,
         fills += !!actions.fill;
@@ -24,7 +25,8 @@ struct Leg {
     if (actions.dial && tcp_rate > 0) selector.handle_open(now);
     if (actions.check_tcp && tcp_rate > 0) selector.handle_check_ack(now, kTcp, now, false);
     const bool passes = udp_rate > 0 && !(passes_only_checks && selector.mode() == Mode::kUdp);
-    if (actions.check_udp && passes) selector.handle_check_ack(now, kSocket, now, false);
+    if (actions.check_udp && passes && actions.udp_padding <= padding_max)
+      selector.handle_check_ack(now, kSocket, now, false);
     const int acks = demand > udp_rate ? actions.burst / 2 : actions.burst;
     for (int i = 0; i < acks; ++i) selector.handle_check_ack(now, kSocket, now, true);
     if (actions.fill && static_cast<double>(actions.fill->bytes) <= tcp_rate)
@@ -39,6 +41,8 @@ struct Leg {
   double loss = 0;
   bool is_paced = false;
   bool passes_only_checks = false;
+  bool is_overloaded = false;
+  std::size_t padding_max = Check::kPaddingMax;
   int dials = 0, closes = 0, udp_checks = 0, large_checks = 0, fills = 0, changes = 0;
 };
 
@@ -142,6 +146,32 @@ TEST(TransportSelector, LeavesThrottledUdpAndRetriesLater) {
     leg.udp_rate = 1e7, leg.loss = 0;
     leg.run(3min);
     EXPECT_EQ(leg.selector.mode(), Mode::kUdp);
+  }
+}
+
+TEST(TransportSelector, LeavesUdpWhileItPassesOnlySmallPackets) {
+  Leg leg;
+  leg.run(5s);
+  leg.padding_max = 100;
+  leg.run(10s);
+  EXPECT_EQ(leg.selector.mode(), Mode::kTcpFallback);
+  leg.run(10min);
+  EXPECT_EQ(leg.changes, 1);
+  leg.padding_max = Check::kPaddingMax;
+  leg.run(5s);
+  EXPECT_EQ(leg.selector.mode(), Mode::kUdp);
+}
+
+TEST(TransportSelector, DoesNotBlameUdpForOverloadedHost) {
+  for (const bool is_paced : {false, true}) {
+    Leg leg(false);
+    leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05;
+    leg.is_paced = is_paced, leg.is_overloaded = true;
+    leg.run(5min);
+    EXPECT_EQ(leg.dials, 0);
+    leg.is_overloaded = false;
+    leg.run(20s);
+    EXPECT_EQ(leg.selector.mode(), Mode::kTcpPreferred);
   }
 }
 

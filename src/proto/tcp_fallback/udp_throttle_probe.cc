@@ -68,6 +68,7 @@ bool UdpThrottleProbe::may_be_throttled(Instant now) const {
 void UdpThrottleProbe::step(Instant now, const Load& load) {
   directions_[0].current.add(load.out);
   directions_[1].current.add(load.in);
+  overloaded_ |= load.is_overloaded;
   if (!sampled_)
     sampled_ = paced_since_ = directions_[0].lossless_at = directions_[1].lossless_at = now;
   if (state_ != State::kMonitoring && now >= deadline_) expire(now);
@@ -92,6 +93,7 @@ void UdpThrottleProbe::sample(Instant now) {
   const auto rtt = std::exchange(sample_rtt_, std::nullopt);
   const bool has_queue = rtt && *rtt > rtt_multiple(5) / 4 + kQueueDelayMin;
   shift_in(queued_, has_queue);
+  shift_in(overloaded_, false);
   for (DirectionState& direction : directions_) {
     const FlowSample flow = std::exchange(direction.current, {});
     std::shift_right(direction.history.begin(), direction.history.end(), 1);
@@ -111,13 +113,15 @@ void UdpThrottleProbe::monitor(Instant now) {
   const auto [low, high] =
       std::minmax({direction.mean(0, 2).delivered, direction.mean(2, 2).delivered});
   const bool is_steady = low >= kRateMin && high <= 2 * low;
-  if (!is_steady || !udp_.is_paced) paced_since_ = now;
+  // A host that cannot keep up delays and drops datagrams just as a throttling network does.
+  const bool is_overloaded = std::popcount(overloaded_ & 0xffff) > 1;
+  if (!is_steady || !udp_.is_paced || is_overloaded) paced_since_ = now;
   // A large rate drop since the failed probe cancels the backoff.
   const bool backing_off =
       now < direction.backoff_until && 3 * udp_.delivered > direction.failed_at_rate;
   if (!is_steady || backing_off || !min_rtt_ || 2 * udp_.delivered > FillerRequest::kBytesMax)
     return;
-  if (is_lossy_link(now)) return;
+  if (is_overloaded || is_lossy_link(now)) return;
   const bool is_throttled = may_be_throttled(now);
   if (is_persistent(delayed_) || (is_throttled && !udp_.is_relayed)) {
     enter(State::kDialing, now + kDialTimeout);

@@ -34,6 +34,7 @@ struct FlowSample {
 };
 struct Load {
   FlowSample out, in;
+  bool is_overloaded = false;  // either end is short of CPU time
   void add(const Load& other) { out.add(other.out), in.add(other.in); }
 };
 
@@ -103,9 +104,10 @@ class UdpThrottleProbe {
   std::size_t direction_ = 0;                 // index of the direction under test
   FlowSample udp_;                            // baseline rate at the start of the probe
   std::optional<Nanoseconds> min_rtt_, sample_rtt_;
-  std::uint32_t queued_ = 0;   // bit history of queueing delay
-  std::uint32_t delayed_ = 0;  // likewise, for unpaced traffic only
-  Instant paced_since_;        // start of steady, paced traffic
+  std::uint32_t queued_ = 0;      // bit history of queueing delay
+  std::uint32_t delayed_ = 0;     // likewise, for unpaced traffic only
+  std::uint32_t overloaded_ = 0;  // bit history of Load::is_overloaded
+  Instant paced_since_;           // start of steady, paced traffic
   int padded_sent_ = 0, padded_acked_ = 0;
   Nanoseconds hold_time_ = 2min;  // duration of kTcpPreferred
 };

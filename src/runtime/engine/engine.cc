@@ -275,7 +275,9 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
 void Engine::report_socket_drops(Instant now) {
   if (now < next_drop_check_) return;
   next_drop_check_ = now + kTunables.meter.sample_interval / 2;
-  node_->link_repair().set_socket_drops(now, main_->drops() + punched_->drops());
+  const std::uint32_t drops = main_->drops() + punched_->drops();
+  node_->link_repair().set_socket_drops(now, drops);
+  node_->transports().set_socket_load(now, drops, main_->backlog_bytes());
 }
 
 void Engine::pump() {

@@ -1,5 +1,5 @@
 // Statistical behavior over many seeds. sim/links/triangle_test.cc tests complete nodes.
-#include "proto/path/comparator.h"
+#include "proto/path/agent.h"
 
 #include <gtest/gtest.h>
 
@@ -9,6 +9,7 @@ namespace ginnel::path {
 namespace {
 
 constexpr PathId kDetourRelay{1};
+const Endpoint kRemote{Address::v4(203, 0, 113, 1), 4000};
 
 // A leader and a follower with a direct path and one relay.
 class ComparedPaths {
@@ -20,16 +21,25 @@ class ComparedPaths {
   };
   ComparedPaths(std::uint64_t seed, Model direct_model, Model relay_model)
       : direct(direct_model), relayed(relay_model), rng_(Rng::from_seed(seed)) {
-    for (PathComparator* end : {&leader, &follower}) {
-      end->set_relays(now, {RelayPath({.path = kDetourRelay}, 1500, 1)});
-      end->set_default(now, kSocket, {});
+    direct = {direct.rtt};
+    for (PathAgent* end : {&leader, &follower}) {
+      end->set_relays(now, {{.path = kDetourRelay, .endpoint = kRemote}});
+      end->add_punched(now, kRemote);
     }
+    while (!leader.has_direct_path() || !follower.has_direct_path()) step();
+    direct = direct_model;
+  }
+  void tell_follower(Instant at, PathId path, const Measure& measure) {
+    ByteVector body(64);
+    body.resize(measure.write(body));
+    EXPECT_TRUE(follower.handle_measure(at, path, kRemote, body));
   }
   // Returns the number of path changes.
   int run(Nanoseconds time) {
     int changes = 0;
     for (const Instant end = now + time; now < end;) {
       const auto before = leader.detour();
+      leader.set_traffic(now, now, {});
       step();
       changes += leader.detour() != before;
     }
@@ -37,33 +47,58 @@ class ComparedPaths {
   }
 
   Model direct, relayed;
-  PathComparator leader{true, Preference::kAuto}, follower{false, Preference::kAuto};
+  ProbeBudget budget{{}};
+  PathAgent leader{{}, {.punch = false, .is_leader = true}, budget, Rng::from_seed(1)};
+  PathAgent follower{{}, {.punch = false}, budget, Rng::from_seed(2)};
   Instant now;
   int relay_probes = 0;
 
  private:
+  struct Packet {
+    PathAgent* to;
+    PathId path;
+    ByteVector frame;
+  };
   void step() {
-    leader.set_traffic(now, now, {});
-    now = *leader.next_timeout();
-    for (; !acks_.empty() && acks_.begin()->first <= now; acks_.erase(acks_.begin())) {
-      const auto& [at, ack] = *acks_.begin();
-      leader.handle_ack(at, ack.first, ack.second);
+    for (PathAgent* end : {&leader, &follower}) {
+      end->handle_timeout(now);
+      std::array<std::byte, 1500> slot;
+      while (const auto sent = end->poll_transmit(now, slot))
+        send({end == &leader ? &follower : &leader, sent->path,
+              to_vector(Bytes(slot).first(sent->size))});
     }
-    leader.handle_timeout(now, queue_);
-    std::array<std::byte, 64> slot;
-    while (const auto sent = queue_.poll(slot)) {
-      relay_probes += sent->path != kSocket;
-      const Model& model = sent->path == kSocket ? direct : relayed;
-      if (rng_.chance(model.loss)) continue;
-      const auto frame = Measure::parse(Bytes(slot).first(sent->size).subspan(kFrameHeaderBytes));
-      acks_.emplace(now + model.rtt + rng_.between(0ns, model.jitter + 1ns),
-                    std::pair(sent->path, follower.handle_measure(now, sent->path, *frame)));
-    }
+    auto next = earlier(now + 250ms, earlier(leader.next_timeout(), follower.next_timeout()));
+    if (!in_flight_.empty()) next = earlier(next, in_flight_.begin()->first);
+    now = std::max(now, *next);
+    while (!in_flight_.empty() && in_flight_.begin()->first <= now)
+      deliver(in_flight_.extract(in_flight_.begin()).mapped());
+  }
+  // Requests suffer all the loss, and responses all the delay. The loss applies only to MEASURE,
+  // unless it is total, so that the direct path stays validated.
+  void send(Packet packet) {
+    const auto type = static_cast<FrameType>(packet.frame[0]);
+    const Model& model = packet.path == kSocket ? direct : relayed;
+    const bool is_measure = type == FrameType::kMeasure;
+    relay_probes += is_measure && packet.path != kSocket;
+    if (model.loss == 1 || (is_measure && rng_.chance(model.loss))) return;
+    const bool is_request = is_measure || type == FrameType::kProbe;
+    in_flight_.emplace(is_request ? now : now + model.rtt + rng_.between(0ns, model.jitter + 1ns),
+                       std::move(packet));
+  }
+  void deliver(const Packet& packet) {
+    const auto& [to, path, frame] = packet;
+    const auto type = static_cast<FrameType>(frame[0]);
+    const ConstBytes body = ConstBytes(frame).subspan(kFrameHeaderBytes);
+    to->handle_authenticated(now, path, kRemote);
+    if (type == FrameType::kProbe) (void)to->handle_probe(now, path, kRemote, body, frame.size());
+    if (type == FrameType::kProbeResponse)
+      (void)to->handle_probe_response(now, path, kRemote, body);
+    if (type == FrameType::kMeasure) (void)to->handle_measure(now, path, kRemote, body);
+    if (type == FrameType::kMeasureAck) (void)to->handle_measure_ack(now, path, kRemote, body);
   }
 
   Rng rng_;
-  OutgoingQueue queue_;
-  std::multimap<Instant, std::pair<PathId, MeasureAck>> acks_;
+  std::multimap<Instant, Packet> in_flight_;
 };
 
 TEST(PathCostFunction, AddsExpectedRetransmissionTime) {
@@ -77,14 +112,15 @@ class LoadedPath : public ::testing::Test {
  protected:
   void SetUp() override { estimate(40ms, {}); }
   Nanoseconds estimate(Nanoseconds rtt, const Load& load) {
-    for (std::uint32_t sequence = 0; sequence < 10; ++sequence, now_ = now_ + 500ms) {
-      estimator_.on_sent(now_, sequence);
-      estimator_.on_response(now_ + rtt, sequence, load);
+    for (int i = 0; i < 10; ++i, now_ = now_ + 500ms) {
+      monitor_.on_probe_sent(now_, ++id_);
+      monitor_.on_response(now_ + rtt, id_, load);
     }
-    return estimator_.quality()->rtt;
+    return monitor_.estimate(now_).quality->rtt;
   }
 
-  QualityEstimator estimator_;
+  PathMonitor monitor_;
+  std::uint64_t id_ = 0;
   Instant now_;
 };
 
@@ -115,7 +151,7 @@ TEST(PathComparison, HeavyLossCountsButSingleOutageDoesNot) {
 TEST(PathComparison, StopsBypassingDirectPathThatStaysDown) {
   ComparedPaths paths(1, {240ms}, {60ms});
   paths.run(10s);
-  paths.leader.set_default(paths.now, kDetourRelay, {});
+  paths.direct.loss = 1;
   paths.run(50s);
   EXPECT_TRUE(paths.leader.is_bypassing());
   paths.run(20s);
@@ -144,23 +180,33 @@ TEST(PathComparison, MarginDependsOnBothPreferences) {
 TEST(PathComparison, FollowerDatesResultByPreviousProbe) {
   ComparedPaths paths(1, {40ms}, {60ms});
   const Instant later = paths.now + 60s;
-  paths.follower.handle_measure(paths.now, kDetourRelay, {.sequence = 1});
-  paths.follower.handle_measure(later, kDetourRelay, {.sequence = 2, .rtt_us = 60'000});
+  paths.tell_follower(paths.now, kDetourRelay, {.sequence = 1});
+  paths.tell_follower(later, kDetourRelay, {.sequence = 2, .rtt_us = 60'000});
   EXPECT_EQ(later - paths.follower.measurements(later).at(0).at, 60s);
 }
 
-TEST(PathComparison, ReportsWhichEndPrefersDirect) {
-  using enum Preference;
-  ComparedPaths paths(1, {40ms}, {60ms});
-  const auto pinned_by = [&](Preference first, Preference second) {
-    paths.leader.set_preference(first);
-    paths.follower.set_preference(second);
-    paths.run(40s);
-    return std::pair(paths.leader.pinned_by(paths.now), paths.follower.pinned_by(paths.now));
+TEST(PathComparison, BothEndsExplainTheChoice) {
+  using enum Verdict;
+  ComparedPaths paths(1, {240ms}, {60ms});
+  const auto after = [&](Nanoseconds time) {
+    paths.run(time);
+    EXPECT_EQ(paths.leader.explanation(), paths.follower.explanation());
+    return paths.follower.explanation();
   };
-  EXPECT_EQ(pinned_by(kAuto, kDirect), std::pair(PinnedBy::kPeer, PinnedBy::kSelf));
-  EXPECT_EQ(pinned_by(kAuto, kAuto), std::pair(PinnedBy::kNone, PinnedBy::kNone));
-  EXPECT_EQ(pinned_by(kDirect, kAuto), std::pair(PinnedBy::kSelf, PinnedBy::kProbablyPeer));
+  EXPECT_EQ(after(20s), (Explanation{kStillBetter, kLowerCost}));
+  paths.direct.rtt = 40ms;
+  EXPECT_EQ(after(6s), (Explanation{kBest, kPreferredUp}));
+  paths.direct.rtt = 240ms;
+  EXPECT_EQ(after(6s), (Explanation{kHeldDown, kPreferredUp}));
+  for (PathAgent* end : {&paths.leader, &paths.follower}) {
+    EXPECT_EQ(after(20s), (Explanation{kStillBetter, kLowerCost}));
+    end->set_preference(Preference::kDirect);
+    EXPECT_EQ(after(3s), (Explanation{kPinned, kPinned}));
+    end->set_preference(Preference::kAuto);
+  }
+  paths.run(20s);
+  paths.relayed.loss = 1;
+  EXPECT_EQ(after(6s), (Explanation{kBest, kFailover}));
 }
 
 TEST(PathComparison, LossAloneCausesStableDetour) {
@@ -201,23 +247,23 @@ TEST(PathComparison, SlowerRelayIsProbedRarely) {
 
 TEST(PathComparison, FollowerIgnoresOvertakenChoice) {
   ComparedPaths paths(1, {40ms}, {60ms});
-  paths.follower.handle_measure({}, kDetourRelay, {9, Measure::Detour::kThisPath});
-  paths.follower.handle_measure({}, kSocket, {8});
+  paths.tell_follower({}, kDetourRelay, {9, Measure::Detour::kThisPath});
+  paths.tell_follower({}, kSocket, {8});
   EXPECT_TRUE(paths.follower.detour());
-  paths.follower.handle_measure(Instant{} + 5s, kSocket, {1});  // the leader has restarted
+  paths.tell_follower(Instant{} + 5s, kSocket, {1});  // the leader has restarted
   EXPECT_FALSE(paths.follower.detour());
 }
 
 TEST(PathComparison, FollowerBoundsReportedRtt) {
   ComparedPaths paths(1, {40ms}, {60ms});
-  paths.follower.handle_measure({}, kSocket, {.sequence = 1, .rtt_us = UINT32_MAX});
-  EXPECT_EQ(paths.follower.measurements({}).at(0).rtt, QualityEstimator::kProbeTimeout);
+  paths.tell_follower({}, kSocket, {.sequence = 1, .rtt_us = UINT32_MAX});
+  EXPECT_EQ(paths.follower.measurements({}).at(0).rtt, 3s);
 }
 
 TEST(PathComparison, LeaderCannotOverrideDirectPreference) {
   ComparedPaths paths(1, {40ms}, {60ms});
   paths.follower.set_preference(Preference::kDirect);
-  paths.follower.handle_measure({}, kDetourRelay, {1, Measure::Detour::kThisPath});
+  paths.tell_follower({}, kDetourRelay, {1, Measure::Detour::kThisPath});
   EXPECT_FALSE(paths.follower.detour());
 }
 

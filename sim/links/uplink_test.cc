@@ -1,0 +1,225 @@
+// Failover between uplinks with complete nodes: alice has fiber and LTE, and talks to bob.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+
+#include "dataplane/testing/packets.h"
+#include "sim/network.h"
+
+namespace ginnel::sim {
+namespace {
+
+constexpr std::size_t kFiber = 0, kLte = 1;
+constexpr Nanoseconds kPauseMax = 1200ms;  // twice that of MPTCP
+
+class Uplinks : public ::testing::TestWithParam<int>, Workload {
+ protected:
+  struct Direction {
+    Nanoseconds delay{};
+    double loss = 0;
+    std::size_t bytes_max = 1500;
+  };
+  struct Line {
+    Direction up, down;
+    std::size_t bytes = 0;
+    AttachmentId attachment{};
+  };
+
+  // The seed makes bob punched, relayed, public or the hub, and decides on the data plane.
+  void SetUp() override {
+    using enum NatKind;
+    const auto kind = static_cast<std::size_t>(GetParam() % 4);
+    nat_ = kind == 1 ? kSymmetric : kPortrestricted;
+    const SiteOptions far{.wan = symmetric_link({.delay = 5ms})};
+    bob_ = hub_ = network_.add_hub("hub", sites_, sites_.add_site(kOpen, far));
+    world_.run_for(100ms);
+    alice_ = network_.add_peer("alice", sites_, sites_.add_site(nat_));
+    if (kind < 3)
+      bob_ = network_.add_peer("bob", sites_, sites_.add_site(kind == 2 ? kOpen : nat_, far));
+    install(kFiber, world_.machine(alice_).attachments().front());
+    const ZoneId lte = world_.net().box(sites_.add_site(nat_).homes.front()).inside;
+    install(kLte, world_.attach(alice_, lte, {Address::v4(192, 168, 8, 2)}));
+    ASSERT_TRUE(network_.wait(30s, [&] { return network_.all_peers_online(); }, 100ms));
+    chat(5s + rng_.between(0s, 2s));
+  }
+  void TearDown() override {
+    EXPECT_TRUE(network_.wait(10s, [&] { return received_ == sent_; })) << "messages were lost";
+  }
+  Attachment& wan(std::size_t index) {
+    return world_.net().attachment(world_.net().wan_of(lines_[index].attachment));
+  }
+  void install(std::size_t index, AttachmentId attachment) {
+    Line& line = lines_[index];
+    line.attachment = attachment;
+    heal(index);
+    const auto model = [&](const Direction* way) {
+      return [this, way, &line](Instant now, std::size_t bytes) {
+        line.bytes += bytes;
+        const bool is_lost = bytes > way->bytes_max || rng_.chance(way->loss);
+        return is_lost ? std::nullopt : std::optional(now + way->delay);
+      };
+    };
+    wan(index).up.set_model(model(&line.up));
+    wan(index).down.set_model(model(&line.down));
+  }
+  void set(std::size_t index, Direction both) { lines_[index].up = lines_[index].down = both; }
+  void heal(std::size_t index) { set(index, {index == kFiber ? 5ms : 25ms}); }
+  // Drops everything in one direction or in both.
+  void cut(std::size_t index) {
+    const auto ways = 1 + rng_.below(3);
+    if (ways & 1) lines_[index].up.loss = 1;
+    if (ways & 2) lines_[index].down.loss = 1;
+  }
+  std::size_t selected() { return network_.node(alice_)->local_endpoints().selected_uplink(); }
+
+  // Sends messages both ways. Returns the longest gap between deliveries in either direction.
+  Nanoseconds chat(Nanoseconds time, Nanoseconds interval = 50ms) {
+    Nanoseconds pause{};
+    last_[alice_] = last_[bob_] = world_.now();
+    for (const Instant end = world_.now() + time; world_.now() < end;) {
+      for (const auto& [from, to] : {std::pair(alice_, bob_), std::pair(bob_, alice_)}) {
+        EXPECT_TRUE(network_.send(from, to, "chat", bytes_of(message(sent_[to]++))));
+        pause = std::max(pause, world_.now() + interval - last_[to]);
+      }
+      const std::size_t before = selected();
+      world_.run_for(interval);
+      switches_ += selected() != before;
+    }
+    return pause;
+  }
+  static std::string message(int number) { return std::to_string(number) + std::string(300, ' '); }
+  void on_message(MachineId at, MachineId, const std::string&, ConstBytes bytes) override {
+    EXPECT_EQ(as_string_view(bytes), message(received_[at]++));
+    last_[at] = world_.now();
+  }
+  void on_packet(MachineId, ConstBytes) override {}
+  void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  // --gtest_output=json lists these figures.
+  static std::int64_t record(const std::string& name, std::int64_t value) {
+    RecordProperty(name, std::to_string(value));
+    return value;
+  }
+
+  World world_{
+      {.seed = static_cast<std::uint64_t>(GetParam()), .trace_entries = 0, .hash_payloads = false}};
+  Rng rng_ = world_.fork("faults");
+  SiteBuilder sites_{world_};
+  Network network_{world_, *this, GetParam() % 3 == 2 ? 0.0 : 1.0};
+  NatKind nat_{};
+  MachineId hub_, alice_, bob_;
+  std::array<Line, 2> lines_;
+  std::map<MachineId, int> sent_, received_;  // by receiver
+  std::map<MachineId, Instant> last_;
+  int switches_ = 0;
+};
+
+int uplink_seeds() {
+  const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
+  return requested ? std::stoi(requested) : 4;
+}
+INSTANTIATE_TEST_SUITE_P(Seeds, Uplinks, ::testing::Range(0, uplink_seeds()));
+
+TEST_P(Uplinks, SilentFailurePausesBrieflyAndTrafficReturns) {
+  const PathKind kind = network_.path(alice_, bob_);
+  cut(kFiber);
+  EXPECT_LE(record("failover_ms", chat(10s) / 1ms), kPauseMax / 1ms);
+  EXPECT_EQ(selected(), kLte);
+  EXPECT_EQ(network_.path(alice_, bob_), kind);
+  heal(kFiber);
+  EXPECT_LE(record("return_ms", chat(25s) / 1ms), 400);
+  EXPECT_EQ(switches_, 2);
+  EXPECT_EQ(network_.path(alice_, bob_), kind);
+  lines_[kLte].bytes = 0;
+  chat(10s);
+  EXPECT_LT(lines_[kLte].bytes, 3000u) << "traffic stayed on the standby";
+}
+
+// As long as one uplink has been working for a while, no fault on the other causes a long pause.
+TEST_P(Uplinks, RandomFaultsPauseBriefly) {
+  for (int fault = 0; fault < 8; ++fault) {
+    const std::size_t index = rng_.chance(0.7) ? selected() : 1 - selected();
+    cut(index);
+    world_.call_at(world_.now() + rng_.between(0s, rng_.chance(0.5) ? 1s : 8s), [&, index](World&) {
+      heal(index);
+      if (index != selected() && rng_.chance(0.5)) world_.net().box(*wan(index).box).nat.flush();
+    });
+    EXPECT_LE(chat(10s + rng_.between(0s, 10s)) / 1ms, kPauseMax / 1ms) << "fault " << fault;
+  }
+  EXPECT_TRUE(network_.wait(16min, [&] { return selected() == kFiber; }, 1s));
+}
+
+TEST_P(Uplinks, MuchWorseUplinkIsLeftOnceUntilItRecovers) {
+  set(kFiber, {45ms, 0.01});
+  chat(30s, 200ms);
+  EXPECT_EQ(switches_, 0);
+  for (const Direction bad : {Direction{200ms}, Direction{5ms, 0.25}, Direction{5ms, 0, 300}}) {
+    switches_ = 0;
+    set(kFiber, bad);
+    chat(60s, 200ms);
+    EXPECT_EQ(switches_, 1) << bad.loss << " " << bad.bytes_max;
+    heal(kFiber);
+    ASSERT_TRUE(network_.wait(4min, [&] { return selected() == kFiber; }, 1s));
+    chat(50s, 1s);
+  }
+}
+
+TEST_P(Uplinks, FlappingUplinkIsDamped) {
+  for (int i = 0; i < 12; ++i) {
+    cut(kFiber);
+    chat(3s, 500ms);
+    heal(kFiber);
+    chat(22s, 500ms);
+  }
+  EXPECT_LE(switches_, 7);  // 24 without damping
+}
+
+TEST_P(Uplinks, OwnQueueCausesNoSwitch) {
+  wan(kFiber).up.set_model({});
+  wan(kFiber).up.set_config({.delay = 5ms, .rate_bits = 700'000, .queue_bytes = 60'000});
+  const ByteVector packet = dataplane::testing::make_packet({.tcp = false,
+                                                             .source = *network_.overlay(alice_),
+                                                             .destination = *network_.overlay(bob_),
+                                                             .payload = 1000});
+  for (int i = 0; i < 2000; ++i) {
+    network_.send_packet(alice_, packet);
+    world_.run_for(10ms);
+    ASSERT_EQ(selected(), kFiber) << i;
+  }
+}
+
+TEST_P(Uplinks, HubOutageCausesNoSwitch) {
+  set(kFiber, {40ms});  // the standby hears from the hub first
+  chat(10s);
+  for (const Nanoseconds outage : {700ms, 3000ms, 25'000ms}) {
+    world_.net()
+        .attachment(world_.machine(hub_).attachments().front())
+        .down.impair(world_.now(), {.until = world_.now() + outage, .down = true});
+    chat(outage + 15s, 200ms);
+    EXPECT_EQ(switches_, 0) << outage / 1ms;
+  }
+}
+
+TEST_P(Uplinks, IdleOrRestartedNodeStaysReachable) {
+  world_.run_for(3min);
+  cut(kFiber);
+  world_.run_for(15s);
+  EXPECT_LE(chat(3s) / 1ms, kPauseMax / 1ms);
+  world_.run_for(3s);
+  world_.crash(alice_);
+  world_.start(alice_);
+  EXPECT_TRUE(
+      network_.wait(6s, [&] { return network_.node(alice_)->hub_client().has_online_hub(); }));
+}
+
+TEST_P(Uplinks, StandbyCostsUnderThreeMegabytesADay) {
+  network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
+  set(kFiber, {5ms, 0.01});
+  chat(30s, 1s);
+  lines_[kLte].bytes = 0;
+  chat(10min, 1s);
+  EXPECT_LT(record("bytes_per_day", static_cast<std::int64_t>(lines_[kLte].bytes) * 144),
+            3'000'000);
+}
+
+}  // namespace
+}  // namespace ginnel::sim

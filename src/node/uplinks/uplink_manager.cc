@@ -1,0 +1,293 @@
+#include "node/uplinks/uplink_manager.h"
+
+#include "base/reader.h"
+#include "base/token_bucket.h"
+
+namespace ginnel::node {
+namespace {
+
+// A standby may be metered, so it must be much better.
+constexpr path::Policy kUplinkPolicy{path::Policy::Override{{0.5, 100ms}, {0.7, 50ms}}};
+constexpr Nanoseconds kUplinkTick = 50ms, kIdleUplinkTick = 500ms;
+constexpr Nanoseconds kBusyProbeInterval = 200ms, kStandbyProbeInterval = 30s;
+// TCP inside the tunnel retransmits after 0.6 s and then only after 1.4 s, so act before that.
+// The first timeout leaves time for TCP to connect where UDP is blocked.
+constexpr Nanoseconds kUplinkTimeout = 300ms, kFirstUplinkTimeout = 3s;
+// How long an uplink may carry no session, and how long one that has failed must be stable.
+constexpr Nanoseconds kUplinkTrial = 5s;
+// Bursts of probes, each as long as a trial, on a standby that may be better.
+constexpr TokenBucket kProbeBursts{6, 20min};
+// Each probe goes to two hubs, so that the loss of one does not count against the uplink.
+constexpr std::size_t kProbedHubs = 2;
+
+}  // namespace
+
+// The traffic stays on a working uplink until a new, preferred one has answered.
+bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
+  const std::vector<path::Uplink>& before = local_endpoints_.uplinks();
+  std::vector<Entry> next(uplinks.size());
+  std::size_t selected = 0;
+  for (std::size_t i = 0; i < uplinks.size(); ++i) {
+    const auto known = std::ranges::find(before, uplinks[i].name, &path::Uplink::name);
+    if (known == before.end()) continue;
+    const auto index = static_cast<std::size_t>(known - before.begin());
+    if (is_enabled()) next[i] = entries_[index];
+    if (index == selected_ && !config_.hub && can_probe()) selected = i;
+  }
+  const bool has_moved = !config_.hub && !before.empty() && !uplinks.empty() &&
+                         before[selected_].name != uplinks[selected].name;
+  entries_ = std::move(next);
+  selected_ = selected;
+  connected_at_ = now;
+  local_endpoints_.set_uplinks(std::move(uplinks), selected);
+  if (has_moved) move_to(now, selected, path::Verdict::kFailover);
+  return has_moved;
+}
+
+// --- evidence
+
+bool UplinkManager::carries(const Session& session) const {
+  const auto& route = sessions_.first_hop(session).route;
+  return route && !session.wg_client && local_endpoints_.is_beyond_uplink(route->endpoint.address);
+}
+
+// Only a response shows that both directions work.
+void UplinkManager::handle_frame(Instant now, const Session& session, const wireguard::Route& from,
+                                 wire::FrameType type) {
+  using enum wire::FrameType;
+  constexpr std::array kResponses{kAck,      kProbeResponse, kMeasureAck,
+                                  kCheckAck, kHeartbeatAck,  kRegistered};
+  if (!is_enabled() || std::ranges::count(kResponses, type) == 0) return;
+  if (session.route != from || !carries(session)) return;
+  Entry& entry = entries_[selected_];
+  entry.monitor.on_received(now);
+  entry.ignores_probes = entry.monitor.is_silent();
+  connected_at_ = now;
+}
+
+void UplinkManager::handle_stun_response(Instant now, ConstBytes datagram) {
+  if (!is_enabled() || datagram.size() < stun::kHeaderBytes) return;
+  const std::uint64_t id = Reader(datagram.first(stun::kHeaderBytes).last(8)).u64le();
+  for (Entry& entry : entries_) {
+    const bool is_selected = &entry == &entries_[selected_];
+    const bool was_down = entry.monitor.silence(now) > entry.monitor.kTimeout;
+    if (was_down && entry.monitor.is_outstanding(id)) {
+      entry.monitor.reset_loss();
+      if (is_selected) connected_at_ = now;  // the sessions need time to return
+    }
+    const path::Load load{meter_.offered(), meter_.delivered()};
+    if (!entry.monitor.on_response(now, id, is_selected ? load : path::Load{})) continue;
+    entry.ignores_probes = false;
+    if (!entry.confirmed_at) entry.confirmed_at = now;
+  }
+}
+
+void UplinkManager::review_sessions(Instant now) {
+  std::uint64_t bytes = 0;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!carries(*session)) continue;
+    received_at_ = std::max(received_at_, session->last_activity());
+    bytes += session->tx_total() + session->rx_total();
+    const bool is_up =
+        session->is_to_online_hub() || session->rejection() || session->has_direct_path();
+    if (is_up && session->last_activity() > selected_at_ + 1s) connected_at_ = now;
+  }
+  meter_.update(now, {.sent_bytes = bytes, .received_bytes = bytes}, {});
+}
+
+bool UplinkManager::is_busy(Instant now) const {
+  const auto is_waiting = [&](const auto& hub) {
+    return hub.second->is_to_online_hub() && HubClient::is_response_overdue(now, *hub.second);
+  };
+  return now - idle_.last_use() < 3s || std::ranges::any_of(sessions_.hubs(), is_waiting);
+}
+
+bool UplinkManager::is_overdue(Instant now, const Entry& entry, Nanoseconds by) const {
+  return entry.monitor.silence(now) >= entry.monitor.rtt().value_or(0ns) * 5 / 4 + by;
+}
+
+// --- selection
+
+path::Option UplinkManager::option(Instant now, std::size_t index) const {
+  using enum path::Health;
+  const Entry &entry = entries_[index], &current = entries_[selected_];
+  const bool has_answered = entry.monitor.rtt().has_value();
+  const bool is_cut_off =
+      now - connected_at_ >= kUplinkTrial + idle_.backoff() && entry.monitor.last_probe();
+  path::Option out{entry.monitor.estimate(now, has_answered ? kUplinkTimeout : kFirstUplinkTimeout),
+                   static_cast<int>(index), now < entry.hold.until};
+  if (index == selected_) {
+    if (entry.ignores_probes) out.health = is_cut_off ? kDead : kAlive;
+    if (is_cut_off) out.health = std::max(out.health, kDoubtful);
+    return out;
+  }
+  out.is_settling =
+      !entry.hold.is_forgotten(now) && now - entry.contender_since.value_or(now) < kUplinkTrial;
+  // Where UDP is blocked, only the sessions can tell whether an uplink works again. If it does not,
+  // the attempt interrupts them.
+  const bool may_retry = now >= entry.hold.until + (is_busy(now) ? 5min : 0min);
+  if (!has_answered) out.health = entry.ignores_probes && may_retry ? kAlive : kDead;
+  const path::Health current_health = option(now, selected_).health;
+  if (current_health == kDoubtful && out.is_held && index > 0) out.health = kDead;
+  if (current_health != kDead) return out;
+  // If the hubs have been silent, the selected uplink is about to answer too.
+  const Nanoseconds grace = 2 * kUplinkTick + current.monitor.rtt().value_or(0ns);
+  if (now - entry.confirmed_at.value_or(now) < grace) out.health = kDead;
+  // Try an uplink that probes cannot judge, and then go back to the host's own choice.
+  const bool may_try = !out.is_held && (!has_answered || current.ignores_probes);
+  if (is_cut_off && (may_try || index == 0)) out.health = std::min(out.health, kDoubtful);
+  return out;
+}
+
+void UplinkManager::move_to(Instant now, std::size_t index, path::Verdict verdict) {
+  selected_ = index;
+  selected_at_ = connected_at_ = now;
+  entries_[index].monitor.forget_load();
+  for (Entry& entry : entries_) entry.confirmed_at.reset();
+  explanation_.record(verdict);
+  local_endpoints_.set_uplinks(local_endpoints_.uplinks(), index);
+  out_.notice(Notice::Level::kInfo, "",
+              "using uplink " + local_endpoints_.uplinks()[index].name + ": " +
+                  std::string(path::verdict_text(verdict)));
+}
+
+std::optional<Instant> UplinkManager::next_timeout() const {
+  if (!is_enabled()) return std::nullopt;
+  const auto is_urgent = [&](const Entry& entry) {
+    return entry.contender_since ||
+           entry.monitor.awaiting_reply_since() > ticked_at_ - kUplinkTrial;
+  };
+  const bool is_fast = is_busy(ticked_at_) || std::ranges::any_of(entries_, is_urgent);
+  return ticked_at_ + (is_fast ? kUplinkTick : kIdleUplinkTick);
+}
+
+bool UplinkManager::handle_timeout(Instant now) {
+  if (!is_enabled() || next_timeout() > now) return false;
+  ticked_at_ = now;
+  review_sessions(now);
+  Entry& current = entries_[selected_];
+  std::vector<path::Option> options;
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    if (entries_[i].confirmed_at < current.monitor.awaiting_reply_since().value_or(now))
+      entries_[i].confirmed_at.reset();
+    options.push_back(option(now, i));
+  }
+  const auto [index, verdict] = path::select_path(options, selected_, kUplinkPolicy);
+  if (path::is_move(verdict)) {
+    // The host's own choice is not penalized for an outage that began before it was selected.
+    const bool is_at_fault =
+        selected_ > 0 || current.ignores_probes || current.monitor.last_received() > selected_at_;
+    if (is_at_fault && verdict != path::Verdict::kPreferredUp) current.hold.extend(now);
+    move_to(now, index, verdict);
+    return true;
+  }
+  explanation_.record(verdict);
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    Entry& entry = entries_[i];
+    const bool contends =
+        (i < index || is_busy(now)) &&
+        path::judge(options[i], options[index], kUplinkPolicy) == path::Verdict::kMeasuring;
+    entry.contender_since = contends ? earlier(entry.contender_since, now) : std::nullopt;
+    const bool is_due = entry.monitor.last_probe() <= now - probe_interval(now, i);
+    const bool carries_data = i == index && is_busy(now);
+    const bool pads =
+        (is_due || carries_data) && entry.monitor.unanswered() == 0 &&
+        entry.monitor.next_data_probe().value_or(carries_data ? padded_at_ + 2s : now + 1s) <= now;
+    if (pads) padded_at_ = now, probe(now, i, path::kMtuMinBytes);
+    if (is_due) probe(now, i, 0);
+  }
+  return false;
+}
+
+// --- probes
+
+Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
+  Entry& entry = entries_[index];
+  const Entry& current = entries_[selected_];
+  const auto last_probe = entry.monitor.last_probe();
+  // Silence on the selected uplink calls for a probe on the others, and their answers for one on
+  // it.
+  const auto has_answered = [&](const Entry& other) { return other.confirmed_at > last_probe; };
+  if (is_overdue(now, current, 2 * kUplinkTick) && !current.ignores_probes &&
+      (index == selected_ ? std::ranges::any_of(entries_, has_answered)
+                          : last_probe < current.monitor.awaiting_reply_since()))
+    return 0ns;
+  if (is_overdue(now, entry, kUplinkTick) || entry.ignores_probes) {
+    const int doublings = std::clamp((entry.monitor.unanswered() - 8) / 3, 0, 10);
+    return std::min(kUplinkTick * (1 << doublings),
+                    kStandbyProbeInterval / (index > selected_ ? 1 : 3));
+  }
+  // Acknowledgments show liveness, but only probes show how much is lost.
+  const bool is_fine = entry.monitor.last_received() > now - kBusyProbeInterval &&
+                       entry.monitor.unanswered() == 0 && entry.monitor.loss(now) < 0.04;
+  // A transfer falls silent whichever direction fails.
+  const bool has_paused = received_at_ > last_probe && received_at_ <= now - kUplinkTick &&
+                          meter_.offered() > path::PathMonitor::kLightLoad;
+  if (index == selected_ && is_busy(now))
+    return has_paused ? kUplinkTick : is_fine ? 1s : kBusyProbeInterval;
+  if (entry.contender_since && now >= entry.burst_until &&
+      (index < selected_ || kProbeBursts.try_consume(now, entry.bursts_full_at)))
+    entry.burst_until = now + kUplinkTrial + 1s;
+  return now < entry.burst_until ? kBusyProbeInterval : kStandbyProbeInterval;
+}
+
+std::optional<Endpoint> UplinkManager::target(std::size_t index, const Session& hub) const {
+  std::vector<Endpoint> endpoints = HubClient::endpoints_of(hub);
+  if (hub.uses_path(kSocket)) endpoints.insert(endpoints.begin(), hub.route->endpoint);
+  for (const Endpoint& at : endpoints) {
+    if (carries(hub) && local_endpoints_.uplinks()[index].source_for(at.address) &&
+        local_endpoints_.is_beyond_uplink(at.address) && !hub_client_.is_unvalidated(at))
+      return at;
+  }
+  return std::nullopt;
+}
+
+bool UplinkManager::can_probe() const {
+  return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
+    return hub.second->is_to_online_hub() && hub.second->uses_path(kSocket) && carries(*hub.second);
+  });
+}
+
+void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_bytes) {
+  std::vector<Endpoint> targets;
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    if (const auto at = target(index, *hub))
+      targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), *at);
+  }
+  for (const Endpoint& at : hub_client_.unidentified_endpoints()) {
+    if (local_endpoints_.is_beyond_uplink(at.address) &&
+        local_endpoints_.uplinks()[index].source_for(at.address))
+      targets.push_back(at);
+  }
+  if (targets.empty()) return;
+  path::PathMonitor& monitor = entries_[index].monitor;
+  std::rotate(targets.begin(), targets.begin() + monitor.unanswered() % std::ssize(targets),
+              targets.end());
+  targets.resize(std::min(targets.size(), kProbedHubs));
+  std::array<std::byte, path::kMtuMinBytes - 48> buffer;  // less the IPv6 and UDP headers
+  const Bytes request = Bytes(buffer).first(padded_bytes > 0 ? buffer.size() : stun::kRequestBytes);
+  stun::write_request(
+      {.transaction = stun::make_transaction(rng_.array<12>()), .size = request.size()}, request);
+  monitor.on_probe_sent(now, Reader(request.first(stun::kHeaderBytes).last(8)).u64le(),
+                        padded_bytes);
+  if (padded_bytes == 0) monitor.expect_reply(now);
+  for (const Endpoint& to : targets)
+    out_.send({kSocket, to, *local_endpoints_.uplinks()[index].source_for(to.address)}, request);
+}
+
+std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
+  std::vector<path::UplinkStatus> out;
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    const path::PathMonitor& monitor = entries_[i].monitor;
+    path::UplinkStatus& status = out.emplace_back();
+    status = {local_endpoints_.uplinks()[i], i == selected_, {}, monitor.rtt(), monitor.loss(now)};
+    if (!is_enabled() || (!monitor.last_received() && monitor.silence(now) < monitor.kTimeout))
+      continue;
+    status.is_alive =
+        (i == selected_ ? option(now, i).health : monitor.health(now)) == path::Health::kAlive;
+    if (i == selected_) status.reason = path::verdict_text(explanation_.verdict);
+  }
+  return out;
+}
+
+}  // namespace ginnel::node
