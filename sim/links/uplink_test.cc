@@ -173,6 +173,39 @@ TEST_P(Uplinks, FlappingUplinkIsDamped) {
   EXPECT_LE(switches_, 7);  // 24 without damping
 }
 
+TEST_P(Uplinks, FlappingRouteIsDamped) {
+  node::Node& alice = *network_.node(alice_);
+  const auto both = alice.local_endpoints().uplinks();
+  for (int i = 0; i < 8; ++i) {
+    alice.set_uplinks(world_.now(), {both[kLte]});
+    alice.set_uplinks(world_.now(), both);
+    chat(25s, 1s);
+  }
+  EXPECT_LE(switches_, 3);  // returns; 8 without damping
+}
+
+TEST_P(Uplinks, ReachablePeerDoesNotHideLossOfHub) {
+  const std::array fiber{world_.net().wan_of(lines_[kFiber].attachment)};
+  world_.net().block(world_.now(), fiber, world_.machine(hub_).attachments());
+  EXPECT_LE(chat(3s) / 1ms, kPauseMax / 1ms);
+  EXPECT_EQ(selected(), kLte);
+}
+
+TEST_P(Uplinks, UplinkThatDropsInboundDataIsLeft) {
+  lines_[kFiber].down.bytes_max = 300;
+  chat(10s, 200ms);
+  EXPECT_EQ(selected(), kLte);
+}
+
+// This is what a hub's rate limit looks like at a large site.
+TEST_P(Uplinks, LossOfStunCausesNoSwitch) {
+  wan(kFiber).up.set_model([](Instant now, std::size_t bytes) {
+    return bytes == stun::kRequestBytes + 28 ? std::nullopt : std::optional(now + 5ms);
+  });
+  chat(30s, 200ms);
+  EXPECT_EQ(switches_, 0);
+}
+
 TEST_P(Uplinks, OwnQueueCausesNoSwitch) {
   wan(kFiber).up.set_model({});
   wan(kFiber).up.set_config({.delay = 5ms, .rate_bits = 700'000, .queue_bytes = 60'000});
@@ -213,11 +246,15 @@ TEST_P(Uplinks, IdleOrRestartedNodeStaysReachable) {
 
 TEST_P(Uplinks, StandbyCostsUnderThreeMegabytesADay) {
   network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
-  set(kFiber, {5ms, 0.01});
-  chat(30s, 1s);
+  // The preferred uplink stalls every two seconds. Its false alarms first use up the burst
+  // allowance.
+  wan(kFiber).up.set_model([](Instant now, std::size_t) {
+    return std::optional(now + 5ms + std::max(240ms - (now - Instant{}) % 2s, 0ns));
+  });
+  chat(10min, 2s);
   lines_[kLte].bytes = 0;
-  chat(10min, 1s);
-  EXPECT_LT(record("bytes_per_day", static_cast<std::int64_t>(lines_[kLte].bytes) * 144),
+  chat(5min, 2s);
+  EXPECT_LT(record("bytes_per_day", static_cast<std::int64_t>(lines_[kLte].bytes) * 288),
             3'000'000);
 }
 

@@ -230,7 +230,7 @@ void Node::drop_unauthorized(Instant now, Session& session, std::string_view typ
 void Node::handle_frame(Instant now, Session& session, const wireguard::Route& from,
                         const wire::Frame& frame) {
   const ConstBytes body = frame.body;
-  uplinks_.handle_frame(now, session, from, frame.type);
+  uplinks_.handle_frame(now, session, from, frame);
   transports_.handle_frame(now, session, from, frame);
   if (frame.type == FrameType::kDatagram || frame.type == FrameType::kElection)
     state_.idle.record_use(now);

@@ -2,6 +2,7 @@
 
 #include "base/reader.h"
 #include "base/token_bucket.h"
+#include "node/common/ping_ids.h"
 
 namespace ginnel::node {
 namespace {
@@ -15,10 +16,16 @@ constexpr Nanoseconds kBusyProbeInterval = 200ms, kStandbyProbeInterval = 30s;
 constexpr Nanoseconds kUplinkTimeout = 300ms, kFirstUplinkTimeout = 3s;
 // How long an uplink may carry no session, and how long one that has failed must be stable.
 constexpr Nanoseconds kUplinkTrial = 5s;
-// Bursts of probes, each as long as a trial, on a standby that may be better.
-constexpr TokenBucket kProbeBursts{6, 20min};
+// A standby has one budget for bursts of probes while it may be better, and for single probes when
+// the selected uplink is merely late.
+constexpr TokenBucket kProbeBursts{6, 20min}, kEarlyProbes{120, 1min};
 // Each probe goes to two hubs, so that the loss of one does not count against the uplink.
 constexpr std::size_t kProbedHubs = 2;
+
+// The end of the random transaction id.
+std::uint64_t probe_id(ConstBytes stun_message) {
+  return Reader(stun_message.first(stun::kHeaderBytes).last(8)).u64le();
+}
 
 }  // namespace
 
@@ -27,15 +34,19 @@ bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) 
   const std::vector<path::Uplink>& before = local_endpoints_.uplinks();
   std::vector<Entry> next(uplinks.size());
   std::size_t selected = 0;
+  std::erase_if(withdrawn_, [&](const auto& entry) { return entry.second.is_forgotten(now); });
   for (std::size_t i = 0; i < uplinks.size(); ++i) {
     const auto known = std::ranges::find(before, uplinks[i].name, &path::Uplink::name);
+    if (const auto held = withdrawn_.extract(uplinks[i].name)) next[i].hold = held.mapped();
     if (known == before.end()) continue;
     const auto index = static_cast<std::size_t>(known - before.begin());
     if (is_enabled()) next[i] = entries_[index];
-    if (index == selected_ && !config_.hub && can_probe()) selected = i;
+    if (index == selected_ && !config_.hub && (uplinks[0].name == before[0].name || can_probe()))
+      selected = i;
   }
   const bool has_moved = !config_.hub && !before.empty() && !uplinks.empty() &&
                          before[selected_].name != uplinks[selected].name;
+  if (has_moved) (withdrawn_[before[selected_].name] = entries_[selected_].hold).extend(now);
   entries_ = std::move(next);
   selected_ = selected;
   connected_at_ = now;
@@ -51,14 +62,18 @@ bool UplinkManager::carries(const Session& session) const {
   return route && !session.wg_client && local_endpoints_.is_beyond_uplink(route->endpoint.address);
 }
 
-// Only a response shows that both directions work.
+// Only a response shows that both directions work, and only a hub that more than the site does.
 void UplinkManager::handle_frame(Instant now, const Session& session, const wireguard::Route& from,
-                                 wire::FrameType type) {
+                                 const wire::Frame& frame) {
   using enum wire::FrameType;
-  constexpr std::array kResponses{kAck,      kProbeResponse, kMeasureAck,
-                                  kCheckAck, kHeartbeatAck,  kRegistered};
-  if (!is_enabled() || std::ranges::count(kResponses, type) == 0) return;
-  if (session.route != from || !carries(session)) return;
+  constexpr std::array kResponses{kPong, kAck, kCheckAck, kHeartbeatAck, kRegistered};
+  if (!is_enabled() || !session.is_to_hub() || !std::ranges::count(kResponses, frame.type)) return;
+  if (!is_underlay(from.path) || !carries(session) ||
+      !local_endpoints_.uplinks()[selected_].source_for(from.endpoint.address))
+    return;
+  if (frame.type == kPong) {
+    if (const auto pong = wire::parse_pong(frame.body)) handle_response(now, pong->ping.timestamp);
+  }
   Entry& entry = entries_[selected_];
   entry.monitor.on_received(now);
   entry.ignores_probes = entry.monitor.is_silent();
@@ -67,7 +82,10 @@ void UplinkManager::handle_frame(Instant now, const Session& session, const wire
 
 void UplinkManager::handle_stun_response(Instant now, ConstBytes datagram) {
   if (!is_enabled() || datagram.size() < stun::kHeaderBytes) return;
-  const std::uint64_t id = Reader(datagram.first(stun::kHeaderBytes).last(8)).u64le();
+  handle_response(now, probe_id(datagram));
+}
+
+void UplinkManager::handle_response(Instant now, std::uint64_t id) {
   for (Entry& entry : entries_) {
     const bool is_selected = &entry == &entries_[selected_];
     const bool was_down = entry.monitor.silence(now) > entry.monitor.kTimeout;
@@ -123,10 +141,8 @@ path::Option UplinkManager::option(Instant now, std::size_t index) const {
   }
   out.is_settling =
       !entry.hold.is_forgotten(now) && now - entry.contender_since.value_or(now) < kUplinkTrial;
-  // Where UDP is blocked, only the sessions can tell whether an uplink works again. If it does not,
-  // the attempt interrupts them.
-  const bool may_retry = now >= entry.hold.until + (is_busy(now) ? 5min : 0min);
-  if (!has_answered) out.health = entry.ignores_probes && may_retry ? kAlive : kDead;
+  // Where UDP is blocked, only the sessions can tell whether an uplink works again.
+  if (!has_answered) out.health = entry.ignores_probes && !out.is_held ? kAlive : kDead;
   const path::Health current_health = option(now, selected_).health;
   if (current_health == kDoubtful && out.is_held && index > 0) out.health = kDead;
   if (current_health != kDead) return out;
@@ -134,7 +150,8 @@ path::Option UplinkManager::option(Instant now, std::size_t index) const {
   const Nanoseconds grace = 2 * kUplinkTick + current.monitor.rtt().value_or(0ns);
   if (now - entry.confirmed_at.value_or(now) < grace) out.health = kDead;
   // Try an uplink that probes cannot judge, and then go back to the host's own choice.
-  const bool may_try = !out.is_held && (!has_answered || current.ignores_probes);
+  const bool hubs_were_down = current.monitor.silence(connected_at_) > 3 * kUplinkTrial;
+  const bool may_try = !out.is_held && (!has_answered || hubs_were_down);
   if (is_cut_off && (may_try || index == 0)) out.health = std::min(out.health, kDoubtful);
   return out;
 }
@@ -175,8 +192,9 @@ bool UplinkManager::handle_timeout(Instant now) {
   const auto [index, verdict] = path::select_path(options, selected_, kUplinkPolicy);
   if (path::is_move(verdict)) {
     // The host's own choice is not penalized for an outage that began before it was selected.
-    const bool is_at_fault =
-        selected_ > 0 || current.ignores_probes || current.monitor.last_received() > selected_at_;
+    const bool is_at_fault = selected_ > 0 ||
+                             explanation_.last_change != path::Verdict::kFailover ||
+                             current.monitor.last_received() > selected_at_;
     if (is_at_fault && verdict != path::Verdict::kPreferredUp) current.hold.extend(now);
     move_to(now, index, verdict);
     return true;
@@ -194,7 +212,7 @@ bool UplinkManager::handle_timeout(Instant now) {
         (is_due || carries_data) && entry.monitor.unanswered() == 0 &&
         entry.monitor.next_data_probe().value_or(carries_data ? padded_at_ + 2s : now + 1s) <= now;
     if (pads) padded_at_ = now, probe(now, i, path::kMtuMinBytes);
-    if (is_due) probe(now, i, 0);
+    if (is_due && (!pads || i != index)) probe(now, i, 0);  // two PINGs would share a packet
   }
   return false;
 }
@@ -210,21 +228,19 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   const auto has_answered = [&](const Entry& other) { return other.confirmed_at > last_probe; };
   if (is_overdue(now, current, 2 * kUplinkTick) && !current.ignores_probes &&
       (index == selected_ ? std::ranges::any_of(entries_, has_answered)
-                          : last_probe < current.monitor.awaiting_reply_since()))
+                          : last_probe < current.monitor.awaiting_reply_since() &&
+                                (current.monitor.silence(now) >= kUplinkTimeout ||
+                                 kEarlyProbes.try_consume(now, entry.bursts_full_at))))
     return 0ns;
   if (is_overdue(now, entry, kUplinkTick) || entry.ignores_probes) {
     const int doublings = std::clamp((entry.monitor.unanswered() - 8) / 3, 0, 10);
     return std::min(kUplinkTick * (1 << doublings),
                     kStandbyProbeInterval / (index > selected_ ? 1 : 3));
   }
-  // Acknowledgments show liveness, but only probes show how much is lost.
-  const bool is_fine = entry.monitor.last_received() > now - kBusyProbeInterval &&
-                       entry.monitor.unanswered() == 0 && entry.monitor.loss(now) < 0.04;
   // A transfer falls silent whichever direction fails.
   const bool has_paused = received_at_ > last_probe && received_at_ <= now - kUplinkTick &&
                           meter_.offered() > path::PathMonitor::kLightLoad;
-  if (index == selected_ && is_busy(now))
-    return has_paused ? kUplinkTick : is_fine ? 1s : kBusyProbeInterval;
+  if (index == selected_ && is_busy(now)) return has_paused ? kUplinkTick : kBusyProbeInterval;
   if (entry.contender_since && now >= entry.burst_until &&
       (index < selected_ || kProbeBursts.try_consume(now, entry.bursts_full_at)))
     entry.burst_until = now + kUplinkTrial + 1s;
@@ -249,10 +265,23 @@ bool UplinkManager::can_probe() const {
 }
 
 void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_bytes) {
+  path::PathMonitor& monitor = entries_[index].monitor;
+  std::array<std::byte, path::kMtuMinBytes - 48> buffer;  // less the IPv6 and UDP headers
+  const Bytes request = Bytes(buffer).first(padded_bytes > 0 ? buffer.size() : stun::kRequestBytes);
+  stun::write_request(
+      {.transaction = stun::make_transaction(rng_.array<12>()), .size = request.size()}, request);
+  const wire::Ping ping{.id = kLivenessProbeId,
+                        .timestamp = probe_id(request),
+                        .padding = request.subspan(stun::kRequestBytes)};
   std::vector<Endpoint> targets;
+  std::size_t pings = 0;
   for (const auto& [handle, hub] : sessions_.hubs()) {
-    if (const auto at = target(index, *hub))
-      targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), *at);
+    const auto at = target(index, *hub);
+    if (!at) continue;
+    targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), *at);
+    if (index == selected_ && pings < kProbedHubs && hub->is_to_online_hub() &&
+        hub->route == wireguard::Route{kSocket, *at} && hub->last_activity() > now - 1s)
+      ++pings, sessions_.push_frame(*hub, ping);
   }
   for (const Endpoint& at : hub_client_.unidentified_endpoints()) {
     if (local_endpoints_.is_beyond_uplink(at.address) &&
@@ -260,16 +289,12 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
       targets.push_back(at);
   }
   if (targets.empty()) return;
-  path::PathMonitor& monitor = entries_[index].monitor;
   std::rotate(targets.begin(), targets.begin() + monitor.unanswered() % std::ssize(targets),
               targets.end());
-  targets.resize(std::min(targets.size(), kProbedHubs));
-  std::array<std::byte, path::kMtuMinBytes - 48> buffer;  // less the IPv6 and UDP headers
-  const Bytes request = Bytes(buffer).first(padded_bytes > 0 ? buffer.size() : stun::kRequestBytes);
-  stun::write_request(
-      {.transaction = stun::make_transaction(rng_.array<12>()), .size = request.size()}, request);
-  monitor.on_probe_sent(now, Reader(request.first(stun::kHeaderBytes).last(8)).u64le(),
-                        padded_bytes);
+  // A hub limits STUN per subnet, but it answers nothing else after a restart.
+  targets.resize(pings > 0 && monitor.unanswered() == 0 ? 0
+                                                        : std::min(targets.size(), kProbedHubs));
+  monitor.on_probe_sent(now, ping.timestamp, padded_bytes);
   if (padded_bytes == 0) monitor.expect_reply(now);
   for (const Endpoint& to : targets)
     out_.send({kSocket, to, *local_endpoints_.uplinks()[index].source_for(to.address)}, request);
@@ -285,7 +310,11 @@ std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
       continue;
     status.is_alive =
         (i == selected_ ? option(now, i).health : monitor.health(now)) == path::Health::kAlive;
-    if (i == selected_) status.reason = path::verdict_text(explanation_.verdict);
+    const auto verdict = i == selected_
+                             ? explanation_.verdict
+                             : path::judge(option(now, i), option(now, selected_), kUplinkPolicy);
+    if (i == selected_ || verdict != path::Verdict::kBest)
+      status.reason = path::verdict_text(verdict);
   }
   return out;
 }

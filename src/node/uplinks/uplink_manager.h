@@ -1,7 +1,6 @@
 // Selects the uplink through which all of this node's paths leave. Each uplink has a PathMonitor,
-// fed by STUN requests to the hubs and, on the selected one, by the sessions' acknowledgments. A
-// probe inside a session would make the hub move that session. Hubs select no uplink: they answer
-// where they are contacted.
+// fed by PINGs to the hubs on the selected one, and by STUN requests on the others, where a PING
+// would make the hub move the session. Hubs select no uplink: they answer where they are contacted.
 #pragma once
 #include "node/hub_client/hub_client.h"
 
@@ -20,7 +19,7 @@ class UplinkManager : Component {
   void handle_stun_response(Instant now, ConstBytes datagram);
   // Call for every received frame.
   void handle_frame(Instant now, const Session& session, const wireguard::Route& from,
-                    wire::FrameType type);
+                    const wire::Frame& frame);
 
   // Returns true if the session's packets leave through the selected uplink.
   bool carries(const Session& session) const;
@@ -35,11 +34,12 @@ class UplinkManager : Component {
     std::optional<Instant> confirmed_at;  // first response since the selected uplink fell silent
     std::optional<Instant> contender_since;
     Instant burst_until, bursts_full_at;
-    bool ignores_probes = false;  // sessions work, so UDP is blocked or the hubs are down
+    bool ignores_probes = false;  // a hub session works, so UDP is blocked
   };
   bool is_enabled() const { return entries_.size() > 1 && !config_.hub; }
   bool is_busy(Instant now) const;
   bool is_overdue(Instant now, const Entry& entry, Nanoseconds by) const;
+  void handle_response(Instant now, std::uint64_t id);
   void review_sessions(Instant now);
   path::Option option(Instant now, std::size_t index) const;
   void move_to(Instant now, std::size_t index, path::Verdict verdict);
@@ -51,7 +51,8 @@ class UplinkManager : Component {
   LocalEndpoints& local_endpoints_;
   const HubClient& hub_client_;
   Rng& rng_;
-  std::vector<Entry> entries_;  // in the order of LocalEndpoints::uplinks()
+  std::vector<Entry> entries_;                       // in the order of LocalEndpoints::uplinks()
+  std::map<std::string, path::HoldDown> withdrawn_;  // uplinks that lost their route while selected
   std::size_t selected_ = 0;
   path::Explanation explanation_;
   path::DeliveryMeter meter_;
