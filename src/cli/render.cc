@@ -118,6 +118,19 @@ std::string self_line(const Json& self) {
   return out + "\n";
 }
 
+// A single uplink in use needs no mention.
+std::string uplink_lines(const Json& uplinks) {
+  std::string out;
+  for (const Json& uplink : uplinks) {
+    if (uplinks.size() == 1 && bool_at(uplink, "selected")) break;
+    out += "uplink " + string_at(uplink, "name") + "  " + string_at(uplink, "state");
+    if (const auto rtt = number_at(uplink, "rtt")) out += "  " + milliseconds_text(*rtt);
+    if (const auto reason = string_at(uplink, "reason"); !reason.empty()) out += "  " + reason;
+    out += "\n";
+  }
+  return out;
+}
+
 std::string peer_relay_line(const Json& service) {
   if (!service.is_object()) return "";
   const auto clients = static_cast<int>(number_at(service, "clients").value_or(0));
@@ -220,6 +233,7 @@ std::string render_health(const Json& health, const Style& style) {
 std::string render_status(const Json& status, const Style& style) {
   std::string out =
       network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
+  out += uplink_lines(child(status, "uplinks"));
   out += kv_lines(child(status, "kv"));
   out += peer_relay_line(child(child(status, "self"), "relay"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
@@ -404,13 +418,17 @@ std::string ping_loss_line(const Json& report) {
               : "");
 }
 
+std::string selection_lines(const Json& selection) {
+  if (!selection.is_object()) return "";
+  const std::string change = string_at(selection, "last_change");
+  return "selection: " + string_at(selection, "reason") + "\n" +
+         (change.empty() ? "" : "last change: " + change + "\n");
+}
+
 std::string policy_line(const Json& report) {
   const std::string end = string_at(report, "pinned_by");
   if (end.empty() || child(report, "away").is_object()) return "";
   const std::string name = end == "self" ? "this node" : string_at(child(report, "peer"), "name");
-  if (end == "probably_peer")
-    return "policy: no relay probes arrive from " + name +
-           ", which may have paths.prefer = \"direct\"\n";
   return "policy: the path stays direct because " + name + " has paths.prefer = \"direct\"\n";
 }
 
@@ -441,7 +459,7 @@ std::string render_why(const Json& report, const Style& style) {
   out += string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
          path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
          ping_loss_line(report) + repair_line(child(report, "repair")) + userspace_lines(report) +
-         policy_line(report);
+         selection_lines(child(report, "selection")) + policy_line(report);
   if (const auto rate = number_at(report, "relay_rate")) {
     out += "limit: the relay limits this node to " + rate_text(*rate) +
            "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";

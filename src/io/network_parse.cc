@@ -55,6 +55,7 @@ std::optional<Interface> parse_interface(ConstBytes payload) {
   out.running = (header->ifi_flags & IFF_RUNNING) != 0;
   out.loopback = (header->ifi_flags & IFF_LOOPBACK) != 0;
   out.point_to_point = (header->ifi_flags & IFF_POINTOPOINT) != 0;
+  out.broadcast = (header->ifi_flags & (IFF_BROADCAST | IFF_NOARP)) == IFF_BROADCAST;
   const std::size_t fixed = netlink_aligned(sizeof *header);
   for_each_attribute(payload.subspan(fixed), [&](unsigned type, ConstBytes value) {
     if (type == IFLA_MTU) out.mtu_bytes = attribute_as_u32(value);
@@ -92,9 +93,14 @@ std::optional<InterfaceAddress> parse_interface_address(ConstBytes payload) {
 
 std::optional<Route> parse_route(ConstBytes payload) {
   const auto header = front_as<rtmsg>(payload);
-  if (!header || !is_ip(header->rtm_family)) return std::nullopt;
   // Skip route cache entries.
-  if ((header->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
+  if (!header || (header->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
+  return parse_resolved_route(payload);
+}
+
+std::optional<Route> parse_resolved_route(ConstBytes payload) {
+  const auto header = front_as<rtmsg>(payload);
+  if (!header || !is_ip(header->rtm_family)) return std::nullopt;
   Route out;
   out.type = static_cast<RouteType>(header->rtm_type);
   out.dynamic = header->rtm_protocol < RTPROT_STATIC || header->rtm_protocol == RTPROT_RA ||

@@ -123,8 +123,13 @@ bool UdpSocket::add_queue(const UdpOptions& options) {
 }
 
 void UdpSocket::set_options(const UdpOptions& options) {
+  egress_ = options.egress;
   set_buffers(fd_, options);
   set_v4_options(fd_, options);
+  if (options.broadcast) {
+    set_option(fd_, SOL_SOCKET, SO_BROADCAST, 1);
+    set_option(fd_, SOL_SOCKET, SO_REUSEADDR, 1);
+  }
   if (family_ == AF_INET6) {
     set_v6_options(fd_, options);
     set_option(fd_, IPPROTO_IPV6, IPV6_V6ONLY, options.bind.address == Address{} ? 0 : 1);
@@ -175,8 +180,19 @@ std::span<const Received> UdpSocket::receive(ReceiveBatch& batch) {
   return batch.received_;
 }
 
-void UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
-  const Outgoing& message = batch.messages_[i];
+// Returns false if no uplink may carry the message.
+bool UdpSocket::steer(Outgoing& message) const {
+  if (!egress_) return true;
+  const auto egress = egress_->resolve(message.to.address, message.source);
+  if (!egress) return false;
+  message.source = egress->source;
+  message.interface = egress->interface;
+  return true;
+}
+
+bool UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
+  Outgoing message = batch.messages_[i];
+  if (!steer(message)) return false;
   msghdr& header = batch.headers_[i].msg_hdr;
   batch.iovecs_[i] = {const_cast<std::byte*>(message.bytes.data()), message.bytes.size()};
   header = {};
@@ -186,6 +202,7 @@ void UdpSocket::prepare(SendBatch& batch, std::size_t i) const {
   header.msg_iovlen = 1;
   header.msg_control = batch.controls_[i].bytes.data();
   header.msg_controllen = write_control(message, family_, true, batch.controls_[i].bytes);
+  return true;
 }
 
 // Prepares the messages for one sendmmsg. Returns 0 if the first one must be sent by segment.
@@ -197,7 +214,8 @@ std::size_t UdpSocket::prepare_messages(SendBatch& batch) const {
     const bool is_segmented =
         message.segment_size != 0 && message.bytes.size() > message.segment_size;
     if (is_segmented && (!use_gso || (end == batch.first_ && batch.offset_ > 0))) break;
-    prepare(batch, end++);
+    if (!prepare(batch, end)) break;
+    ++end;
   }
   return end - batch.first_;
 }
@@ -227,7 +245,8 @@ SendReport UdpSocket::send(SendBatch& batch) {
 }
 
 // Returns 0 or an errno value.
-int UdpSocket::send_one(const Outgoing& message) const {
+int UdpSocket::send_one(Outgoing message) const {
+  if (!steer(message)) return EHOSTUNREACH;
   alignas(cmsghdr) std::array<std::byte, 128> control;
   SocketAddress name;
   iovec vector{const_cast<std::byte*>(message.bytes.data()), message.bytes.size()};
@@ -274,12 +293,15 @@ bool UdpSocket::send_by_segment(SendBatch& batch) {
   return true;
 }
 
-std::uint32_t UdpSocket::drops() const {
+std::uint32_t UdpSocket::drops() const { return memory_info(SK_MEMINFO_DROPS); }
+std::uint32_t UdpSocket::backlog_bytes() const { return memory_info(SK_MEMINFO_RMEM_ALLOC); }
+
+std::uint32_t UdpSocket::memory_info(std::size_t index) const {
   std::array<std::uint32_t, SK_MEMINFO_VARS> info{};
   socklen_t size = sizeof info;
   (void)::getsockopt(fd(), SOL_SOCKET, SO_MEMINFO, info.data(), &size);
-  std::uint32_t total = info[SK_MEMINFO_DROPS];
-  for (const auto& other : other_queues_) total += other->drops();
+  std::uint32_t total = info[index];
+  for (const auto& other : other_queues_) total += other->memory_info(index);
   return total;
 }
 

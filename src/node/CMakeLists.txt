@@ -11,6 +11,7 @@ ginnel_module(node
     gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_certificate_fetcher.cc
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
     hub_client/hub_status.cc hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
+    hub_client/lan_discovery.cc
     hub_client/revoked_hub_probe.cc hub_client/table.cc hub_server/enrollment_server.cc
     hub_server/lease_issuer.cc hub_server/peer_table.cc hub_server/registrar.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
@@ -21,7 +22,7 @@ ginnel_module(node
     messaging/message_sender.cc messaging/messaging.cc messaging/outcomes.cc messaging/pings.cc
     messaging/publishing.cc messaging/record_table.cc messaging/streams.cc
     messaging/subscriptions.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
-    paths/round_trip.cc port_search/port_search_manager.cc relay/peer_relays.cc
+    port_search/port_search_manager.cc relay/peer_relays.cc
     relay/relay_server.cc replication/record_service.cc routes/route_manager.cc
     routes/route_policy.cc routes/router_monitor.cc routes/wg_client_reservations.cc
     session/admission_control.cc session/authorization.cc session/duplicate_detector.cc
@@ -29,9 +30,9 @@ ginnel_module(node
     session/session_manager.cc session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
-    tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc
-    kv/kv_service.cc
+    tcp_fallback/leader.cc tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
+    wg_clients/wg_client_manager.cc wg_clients/wg_client_registry.cc
+    admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
        ginnel::port_search ginnel::records ginnel::kv
@@ -61,6 +62,7 @@ ginnel_module(node
     session_state/peer_timeout_test.cc status/link_map_test.cc testing/message_fuzzer.cc
     wg_clients/wg_client_manager_test.cc)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
+ginnel_test(node_without_hubs_test SOURCES without_hubs_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES

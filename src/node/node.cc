@@ -1,6 +1,8 @@
 #include "node/node.h"
 #include "node/kv/kv_service.h"
 
+#include "node/common/ping_ids.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -38,8 +40,11 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       hub_client_(state_.context(), state_.identity, state_.trust, records_, state_.directory,
                   local_endpoints_, paths_, state_.rng.fork("inquiry")),
       transports_(state_.context(), local_endpoints_, paths_, hub_client_),
+      uplinks_(state_.context(), local_endpoints_, hub_client_, state_.rng),
       revoked_hubs_(state_.context(), authority()),
-      peer_cache_(state_.context(), state_.directory),
+      peer_cache_(state_.context(), state_.directory, local_endpoints_, paths_),
+      lan_discovery_(state_.context(), state_.identity, epoch, local_endpoints_, peer_cache_,
+                     state_.rng),
       election_manager_(state_.context(), state_.identity, state_.trust, state_.rng.fork("master"),
                         epoch),
       locks_(state_.context(), state_.identity, election_manager_, state_.rng.fork("locks")),
@@ -99,6 +104,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
+  lan_discovery_.handle_hubs_changed(now, false);
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
                             (!state_.config.hub || registry().members().size() <= 1);
   cluster_.await_sync(now, is_only_node);
@@ -151,6 +157,7 @@ void Node::leave(Instant now) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
   if (is_hub()) hub_.store_sightings(now);
+  peer_cache_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
 }
@@ -191,8 +198,16 @@ void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<
   reprobe_all_paths(now);
 }
 
+void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
+  if (uplinks == local_endpoints_.uplinks()) return;
+  state_.out.forwarding_changed();
+  if (uplinks_.set_uplinks(now, std::move(uplinks))) handle_uplink_change(now);
+}
+
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
-  if (local_endpoints_.set_tunnels(std::move(tunnels))) paths_.refresh_all(now);
+  if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
+  hub_client_.refresh_endpoints(now);
+  paths_.refresh_all(now);
 }
 
 void Node::set_forwarded(Instant now, const std::optional<path::Candidate>& forwarded) {
@@ -230,16 +245,38 @@ void Node::handle_resume(Instant now) {
 // After a network change, immediately contacts hubs and peers on every candidate path.
 void Node::reprobe_all_paths(Instant now) {
   state_.idle.record_use(now);
+  lan_discovery_.expedite(now);
   local_endpoints_.nat().network_changed(now);
   hub_client_.announce(now);
   paths_.network_changed(now);
   transports_.network_changed(now);
 }
 
+// The hubs come first, because their relays carry the traffic until direct paths are found again.
+// Any packet tells a hub the new address.
+void Node::handle_uplink_change(Instant now) {
+  state_.out.forwarding_changed();
+  for (const auto& [handle, hub] : state_.sessions.hubs()) {
+    const auto endpoint = uplinks_.endpoint_of(*hub);
+    if (!endpoint || !hub->is_direct()) continue;
+    session_manager_.set_route(now, *hub, {kSocket, *endpoint});
+    if (hub->is_to_online_hub())
+      state_.sessions.push_frame(*hub, wire::Ping{.id = kLivenessProbeId});
+  }
+  for (const auto& [handle, session] : state_.sessions.all()) {
+    if (!uplinks_.carries(*session)) continue;
+    transports_.uplink_changed(now, *session);
+    paths_.uplink_changed(now, *session);
+    handle_route_change(now, *session);
+    state_.device.expedite_handshake(now, handle);
+  }
+  reprobe_all_paths(now);
+}
+
 void Node::handle_nat_changes(Instant now) {
   if (!local_endpoints_.nat().poll_event()) return;
   hub_client_.announce(now);
-  paths_.nat_changed(now);
+  paths_.refresh_all(now);
 }
 
 // --- Session events
@@ -263,6 +300,11 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   if (is_new) discovery_.handle_session_up(now, session);
   enrollment_.handle_session_up(now, session);
   election_manager_.handle_session_ready(now, session);
+  peer_cache_.handle_session_changed(now, session);
+  // No peer table announces this peer, and messages may be waiting for its name.
+  const Peer* peer = state_.directory.find(*session.id);
+  if (is_new && !is_hub() && !session.id->is_hub() && peer && !peer->is_online())
+    nodes_changed(now);
 }
 
 void Node::handle_route_change(Instant now, Session& session) {
@@ -274,6 +316,7 @@ void Node::handle_route_change(Instant now, Session& session) {
   handle_outcomes(now, session);
   state_.sessions.wake(session);
   if (!session.id) return;
+  peer_cache_.handle_session_changed(now, session);
   relay_server_.move(*session.id, *session.route);
   state_.out.emit(PeerChanged{*session.id});
 }
@@ -308,6 +351,7 @@ void Node::hubs_changed(Instant now) {
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
+  lan_discovery_.handle_hubs_changed(now, hub_client_.has_online_hub());
 }
 
 void Node::registrations_changed(Instant now) {

@@ -18,7 +18,7 @@
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
 #include "node/gossip/cluster.h"
-#include "node/hub_client/peer_cache.h"
+#include "node/hub_client/lan_discovery.h"
 #include "node/hub_client/revoked_hub_probe.h"
 #include "node/hub_server/enrollment_server.h"
 #include "node/link/link_repair_manager.h"
@@ -39,6 +39,7 @@
 #include "node/session/session_manager.h"
 #include "node/status/link_map.h"
 #include "node/status/status_view.h"
+#include "node/uplinks/uplink_manager.h"
 
 namespace ginnel::node {
 
@@ -107,6 +108,7 @@ class Node final : ChangeObserver,
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
   TransportManager& transports() { return transports_; }
   PortSearchManager& port_searches() { return port_searches_; }
+  LanDiscovery& lan_discovery() { return lan_discovery_; }
   const PeerRecord& self() const { return state_.self; }
   bool is_hub() const { return state_.config.hub.has_value(); }
   // Accepts the syntax of base/peer_spec.h. Fails with kUnknownPeer (unknown or ambiguous) or
@@ -147,6 +149,9 @@ class Node final : ChangeObserver,
   // paths are reprobed.
   void set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<Address> addresses,
                       std::uint16_t port);
+  // Sets the uplinks that may be used, in the order of the host's route preference.
+  void set_uplinks(Instant now, std::vector<path::Uplink> uplinks);
+  std::vector<path::UplinkStatus> uplinks(Instant now) const { return uplinks_.status(now); }
   // Sets the prefixes routed through tunnels, including this overlay. Addresses in them are neither
   // used as paths nor advertised.
   void set_tunnels(Instant now, path::TunnelRanges tunnels);
@@ -197,6 +202,7 @@ class Node final : ChangeObserver,
 
   // node.cc: propagates changes between components
   void reprobe_all_paths(Instant now);
+  void handle_uplink_change(Instant now);
   void handle_nat_changes(Instant now);
   void handle_peer_accepted(Instant now, Session& session,
                             const HelloHandler::Accepted& hello) override;
@@ -264,8 +270,10 @@ class Node final : ChangeObserver,
   Registrar hub_;
   HubClient hub_client_;
   TransportManager transports_;
+  UplinkManager uplinks_;
   RevokedHubProbe revoked_hubs_;
   PeerCache peer_cache_;
+  LanDiscovery lan_discovery_;
   ElectionManager election_manager_;
   LockService locks_;
   AdmissionControl admission_;

@@ -13,6 +13,8 @@ std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   auto transmit = next_datagram(now, slot);
   if (transmit && transmit->path == kSocket && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
+  if (transmit && transmit->path == kProbeSocket && transmit->source.is_unspecified())
+    transmit->source = local_endpoints_.uplink_source(transmit->to.address);
   return transmit;
 }
 
@@ -58,6 +60,7 @@ void Node::handle_idle_change(Instant now) {
   local_endpoints_.nat().set_backoff(now, state_.idle.discovery_backoff());
   hub_client_.handle_idle_change(now);
   peer_cache_.handle_idle_change(now);
+  if (!state_.idle.is_idle()) lan_discovery_.expedite(now);
   cluster_.handle_nodes_changed(now);
 }
 
@@ -89,9 +92,11 @@ void Node::handle_timeout(Instant now) {
   local_endpoints_.nat().handle_timeout(now);
   handle_nat_changes(now);
   hub_client_.handle_timeout(now);
+  if (uplinks_.handle_timeout(now)) handle_uplink_change(now);
   transports_.handle_timeout(now);
   port_searches_.handle_timeout(now);
   peer_cache_.handle_timeout(now);
+  lan_discovery_.handle_timeout(now);
   routes_.handle_timeout(now);
   election_manager_.handle_timeout(now);
   locks_.handle_timeout(now);
@@ -123,11 +128,13 @@ std::optional<Instant> Node::next_timeout() const {
                            local_endpoints_.nat().next_timeout(),
                            hub_client_.next_timeout(),
                            peer_cache_.next_timeout(),
+                           lan_discovery_.next_timeout(),
                            election_manager_.next_timeout(),
                            locks_.next_timeout(),
                            kv_->next_timeout(),
                            access_.next_timeout(),
                            transports_.next_timeout(),
+                           uplinks_.next_timeout(),
                            state_.handshakes.next_timeout(),
                            connector_.next_timeout(),
                            certificate_.next_timeout(),

@@ -68,6 +68,7 @@ set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
 set(options_invariant TIMEOUT 900 ${quiet} COST 1000)
 set(options_invariant_sim TIMEOUT 900 PROPERTIES PROCESSORS 2)
 set(options_readme TIMEOUT 600)
+set(options_uplinks TIMEOUT 900 PROPERTIES COST 1000)
 list(APPEND options_kv_history TIMEOUT 600 PROPERTIES COST 1000)
 list(APPEND options_guides TIMEOUT 1200)
 
@@ -86,3 +87,4 @@ ginnel_script_test(demo_nat REQUIRES ${lab} COMMAND ${demo} ${quiet}
   FAIL_REGULAR_EXPRESSION "On loopback")
 ginnel_script_test(demo_bad_link REQUIRES ${lab} COMMAND ${demo} bad-link ${quiet})
 ginnel_script_test(demo_triangle REQUIRES ${lab} COMMAND ${demo} triangle ${quiet})
+ginnel_script_test(demo_uplinks REQUIRES ${lab} COMMAND ${demo} uplinks ${quiet})

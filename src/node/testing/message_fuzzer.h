@@ -132,6 +132,10 @@ class MessageFuzzer {
   void port_search(Impostor& to) {
     to.send(wire::PortSearch{rng_.below(2), wire::PortSearch::Stage(rng_.below(6))});
   }
+  void search_request(Impostor& to) {
+    to.send(wire::SearchRequest{params_.attacker.id(), rng_.below(2), rng_.below(2) == 0});
+  }
+  void search_grant(Impostor& to) { to.send(wire::SearchGrant{params_.attacker.id(), 1}); }
   void address_check(Impostor& to) { to.send(wire::AddressCheck{params_.attacker.id(), {}, 1}); }
   void address_challenge(Impostor& to) {
     to.send(wire::AddressChallenge{params_.attacker.id(), 1});
@@ -141,10 +145,9 @@ class MessageFuzzer {
                                       UINT32_MAX, UINT16_MAX});
   }
   void measure_ack(Impostor& to) {
-    send_path_frame(
-        to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
-                             path::Preference(rng_.below(3)),
-                             {path::Traffic::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
+    send_path_frame(to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
+                                         path::Preference(rng_.below(3)),
+                                         {path::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);

@@ -67,6 +67,7 @@ struct Config {
     std::vector<HubAddress> hubs;
     std::optional<Prefix> cidr;            // default: from enrollment or the network ID
     std::optional<Nanoseconds> heartbeat;  // default: 2 s to hubs, adaptive to peers
+    bool lan_discovery = true;
     bool metered = false;
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;
@@ -105,6 +106,10 @@ struct Config {
   struct Paths {
     path::Preference prefer = path::Preference::kAuto;
   } paths;
+  struct Uplinks {
+    std::vector<std::string> exclude;  // interface names; a trailing * matches any suffix
+    bool bypass_vpn = false;
+  } uplinks;
   struct Relay {
     bool enable = false;
     std::uint64_t rate = 100'000'000;  // bits per second; 0 is unlimited

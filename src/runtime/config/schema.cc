@@ -159,6 +159,10 @@ AssignError set_heartbeat(Config& c, const Value& v) {
   c.network.heartbeat = interval;
   return std::nullopt;
 }
+AssignError set_lan_discovery(Config& c, const Value& v) {
+  c.network.lan_discovery = v.boolean;
+  return std::nullopt;
+}
 AssignError set_metered(Config& c, const Value& v) {
   c.network.metered = v.boolean;
   return std::nullopt;
@@ -275,6 +279,20 @@ AssignError set_paths_prefer(Config& c, const Value& v) {
                                 Choice{std::string_view("direct"), path::Preference::kDirect},
                                 Choice{std::string_view("fastest"), path::Preference::kFastest}});
 }
+AssignError set_excluded_uplinks(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    const std::string& name = item.text;
+    if (name.empty() || name.find_first_of("/ ,?[") != std::string::npos ||
+        name.find('*') < name.size() - 1)
+      return "must contain interface names, such as \"eth1\" or \"wwan*\"";
+    c.uplinks.exclude.push_back(name);
+  }
+  return std::nullopt;
+}
+AssignError set_bypass_vpn(Config& c, const Value& v) {
+  c.uplinks.bypass_vpn = v.boolean;
+  return std::nullopt;
+}
 AssignError set_probe_port(Config& c, const Value& v) {
   std::uint16_t port = 0;
   AssignError error = assign_in_range(port, v.integer, 1, 65'535);
@@ -328,6 +346,7 @@ constexpr std::array kKeys = {
     Key{"network.connect", KeyType::kString, "\"on-demand\"", set_connect},
     Key{"network.when_hubs_lost", KeyType::kString, "\"continue\"", set_when_hubs_lost},
     Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
+    Key{"network.lan_discovery", KeyType::kBoolean, "true", set_lan_discovery},
     Key{"network.metered", KeyType::kBoolean, "false", set_metered},
     Key{"network.resolve_timeout", KeyType::kString, "\"10s\"", set_resolve_timeout},
     Key{"network.retain", KeyType::kString, "\"30s\"", set_retain},
@@ -352,6 +371,8 @@ constexpr std::array kKeys = {
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
+    Key{"uplinks.exclude", KeyType::kStringList, "[]", set_excluded_uplinks},
+    Key{"uplinks.bypass_vpn", KeyType::kBoolean, "false", set_bypass_vpn},
     Key{"relay.enable", KeyType::kBoolean, "false", set_relay_enable},
     Key{"relay.rate", KeyType::kString, "\"100mbit\"", set_peer_relay_rate},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},

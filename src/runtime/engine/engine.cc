@@ -73,7 +73,9 @@ Result<void, Error> Engine::open_main_socket() {
   if (persist_port) {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
-  io::UdpOptions options{.bind = bind, .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+  io::UdpOptions options{.bind = bind,
+                         .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
+                         .egress = &egress_};
   if (forwarding_threads_) {
     options.queues =
         config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
@@ -97,7 +99,7 @@ Result<void, Error> Engine::open_probe_socket() {
   } else {
     probe.port = 0;
   }
-  auto socket = io::UdpSocket::open({.bind = probe});
+  auto socket = io::UdpSocket::open({.bind = probe, .egress = &egress_});
   if (!socket) return Fail(config::add_probe_port_hint(socket.error(), config()));
   probe_ = *std::move(socket);
   io::mark_as_underlay(probe_->fd());
@@ -109,7 +111,8 @@ Result<void, Error> Engine::open_search_sockets() {
   if (!punched) return Fail(punched.error());
   punched_ = *std::move(punched);
   const io::UdpOptions options{.bind = {main_->local().address, 0},
-                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
+                               .egress = &egress_};
   search_sockets_.emplace(*loop_, *punched_, batch_, options,
                           [this](const port_search::Flow& flow, ConstBytes bytes) {
                             node_->port_searches().handle_datagram(io::now(), flow, bytes);
@@ -172,6 +175,7 @@ node::Config Engine::core_config() const {
   out.allow = config.network.allow;
   out.connect_eagerly = config.network.connect == config::Connect::kEager;
   out.stop_without_hubs = config.network.when_hubs_lost == config::WhenHubsLost::kStop;
+  out.lan_discovery = config.network.lan_discovery;
   out.hubs = hub_addresses();
   out.gossip = gossip_config();
   if (config.hub) {
@@ -249,6 +253,7 @@ Result<void, Error> Engine::open_core() {
   if (!stored) return Fail(stored.error());
   node_ = std::make_unique<node::Node>(core_config(), own_identity(), *stored, next_epoch(),
                                        Rng(*key), io::now(), io::wall());
+  beacons_.emplace(*loop_, batch_, node_->lan_discovery());
   commit_state();  // the epoch must be durable before it is sent
   node_->access().set_local_rules(config().allow);
   if (node::KvServer* server = node_->kv().server()) {
@@ -298,12 +303,15 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
 void Engine::report_socket_drops(Instant now) {
   if (now < next_drop_check_) return;
   next_drop_check_ = now + kTunables.meter.sample_interval / 2;
-  node_->link_repair().set_socket_drops(now, main_->drops() + punched_->drops());
+  const std::uint32_t drops = main_->drops() + punched_->drops();
+  node_->link_repair().set_socket_drops(now, drops);
+  node_->transports().set_socket_load(now, drops, main_->backlog_bytes());
 }
 
 void Engine::pump() {
   const Instant now = io::now();
   report_socket_drops(now);
+  if (!leaving_) beacons_->flush();
   while (const auto command = node_->port_searches().poll_command())
     search_sockets_->execute(*command);
   std::optional<Instant> next;
@@ -331,6 +339,9 @@ void Engine::pump() {
   if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);
+  // The MTU and the port mapping belong to the selected uplink.
+  if (network_ && node_->local_endpoints().selected_uplink() != selected_uplink_)
+    network_->schedule_scan();
   if (learned_resolver_) learned_resolver_->set_backoff(node_->idle().backoff());
   if (hub_resolver_) hub_resolver_->set_backoff(node_->idle().backoff());
 }
@@ -461,6 +472,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
        .prefer = config().paths.prefer});
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
+  if (network_) network_->schedule_scan();
   return plan;
 }
 

@@ -17,12 +17,14 @@
 #include "node/node.h"
 #include "runtime/config/reload.h"
 #include "runtime/engine/advertised_endpoints.h"
+#include "runtime/engine/beacon_socket.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
 #include "runtime/engine/network_watch.h"
 #include "runtime/engine/search_sockets.h"
 #include "runtime/engine/state_writer.h"
+#include "runtime/engine/uplinks.h"
 #include "runtime/hub_sources.h"
 #include "runtime/outbox.h"
 #include "runtime/startup_state.h"
@@ -102,6 +104,7 @@ class Engine {
     return metadata_file_ ? metadata_file_->last_error() : std::nullopt;
   }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
+  const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
   }
@@ -160,7 +163,8 @@ class Engine {
   void watch_nat64(const HostNetwork& network);
   void publish_endpoints();
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
-  void apply_host_network(const HostNetwork& network);
+  void apply_host_network(HostNetwork network);
+  void scan_uplinks(HostNetwork& network);
   void sync_wall_clock();
   void detect_suspend();
   void detect_clock_step();
@@ -173,6 +177,9 @@ class Engine {
   std::function<void(Nanoseconds)> resumed_handler_;
   std::function<void()> renewed_handler_;
   std::unique_ptr<io::EventLoop> loop_;
+  io::EgressPolicy egress_;
+  HostUplinks uplinks_;
+  std::size_t selected_uplink_ = 0;  // at the last network scan
   std::unique_ptr<io::UdpSocket> main_;
   std::unique_ptr<io::UdpSocket> probe_;                        // node::kProbeSocket
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"
@@ -182,6 +189,7 @@ class Engine {
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;
+  std::optional<BeaconSocket> beacons_;
   std::unique_ptr<kv::Driver> kv_driver_;
   bool forwarding_threads_;
   HubResolver::Mode resolver_mode_;
