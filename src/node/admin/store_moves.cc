@@ -3,7 +3,7 @@
 namespace ginnel::node {
 namespace {
 
-constexpr char kMoveAction[] = "move the key-value store";
+constexpr char kMoveAction[] = "move or restore the key-value store";
 
 // Also skips the generations of void records, whose revisions applications may have seen.
 std::uint32_t next_store_generation(const records::RecordSet& set, std::uint32_t current) {

@@ -167,8 +167,9 @@ void KvClient::handle_reply(Instant now, const Id& hub, kv::Reply reply) {
     complete(pending, Fail(kv::to_error(response)));
   } else if (status == Status::kStaleId) {
     if (!pending.has_caller_id && pending.unresolved.empty()) return enqueue(now, pending);
-    complete(pending,
-             Fail(kv::outcome_unknown_error("the store has moved, or has discarded its result")));
+    Error error = kv::outcome_unknown_error("the store has moved, or has discarded its result");
+    error.hint = "read the key to find out";
+    complete(pending, Fail(std::move(error)));
   } else if (status == Status::kDenied || status == Status::kFull) {
     fail(pending, kv::to_error(response));
   } else {

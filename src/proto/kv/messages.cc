@@ -90,6 +90,9 @@ Error to_error(const Response& response) {
       return {Errc::kFenced, "the key was written with a newer fencing token",
               "acquire the lock again"};
     case Status::kNotFound: return {Errc::kUnknownKey, "no such key", "ginnel kv ls"};
+    case Status::kReusedId:
+      return {Errc::kUsage, "the request id was already used for a different write",
+              "repeat that write exactly, or use a new id"};
     case Status::kDenied: return {Errc::kDenied, detail, "ginnel acl show"};
     case Status::kFull:
       return {Errc::kLimit, "the key-value store is full: " + detail,
@@ -103,7 +106,8 @@ Error to_error(const Response& response) {
       return {Errc::kUnavailable, "the key-value store was stopped for a move or restore",
               "if that was interrupted, run `ginnel kv move` or `ginnel kv restore` again"};
     default:
-      return {Errc::kUnavailable, "the key-value store is unavailable: " + detail, "ginnel status"};
+      return {Errc::kUnavailable, "the key-value store is unavailable: " + detail,
+              "check the hubs with `ginnel hubs`, and etcd if they use it"};
   }
 }
 

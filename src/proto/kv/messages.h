@@ -114,6 +114,7 @@ enum class Status : std::uint8_t {
   kConflict,
   kFenced,
   kNotFound,
+  kReusedId,  // the id belongs to a different write
   // This copy had no effect.
   kDenied,
   kFull,
@@ -125,7 +126,7 @@ enum class Status : std::uint8_t {
   // This copy may have an effect.
   kUnknown,
 };
-constexpr bool is_verdict(Status status) { return status <= Status::kNotFound; }
+constexpr bool is_verdict(Status status) { return status <= Status::kReusedId; }
 
 struct Response {
   Status status = Status::kOk;

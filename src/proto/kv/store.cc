@@ -14,6 +14,7 @@ constexpr char kTombstones[] = "f";
 constexpr char kFloors[] = "g";
 constexpr std::size_t kGroupBytes = 1;
 constexpr std::size_t kRowHashBytes = 16;
+constexpr std::size_t kDigestBytes = 8;
 constexpr int kRacesMax = 16;
 // A sweep examines three times as many tombstones as were added since the previous one.
 constexpr std::uint64_t kDeletionsPerSweep = 16;
@@ -48,10 +49,18 @@ std::string receipts_since(std::uint64_t sequence) {
   return std::string(as_string_view(out));
 }
 
-// Covers the whole write, so that a reused id cannot make a different one appear to succeed.
-std::string receipt_key(const Write& x) {
-  return receipts_since(sequence_of(x.id.since)) +
-         row_hash(records::encode(x.id, x.key, x.value, x.expected, x.fence), kRowHashBytes);
+std::string receipt_key(const RequestId& id) {
+  return receipts_since(sequence_of(id.since)) + row_hash(records::encode(id), kRowHashBytes);
+}
+
+struct Receipt {
+  Status verdict{};
+  std::string digest{};
+  static auto fields(auto& x) { return std::tie(x.verdict, x.digest); }
+};
+
+std::string digest_of(const Write& x) {
+  return row_hash(records::encode(x.key, x.value, x.expected, x.fence), kDigestBytes);
 }
 
 // Returns the part of `range` that sorts after `key`.
@@ -73,7 +82,7 @@ struct WriteRows {
     const std::string group = group_of(write.key);
     return {kDataBegin + write.key,
             kTombstones + group + row_hash(bytes_of(write.key), kRowHashBytes), kFloors + group,
-            receipt_key(write)};
+            receipt_key(write.id)};
   }
   // The highest token that may have written the key, or nullopt if a row is corrupt.
   std::optional<std::uint64_t> fence_of(const std::string& key) const {
@@ -244,7 +253,7 @@ Store::Outcome Store::attempt(const Write& write) {
   auto seen = read({WriteRows::keys(write)});
   if (!seen) return Fail(seen.error());
   const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
-  if (rows.receipt.revision != 0) return replay(rows.receipt);
+  if (rows.receipt.revision != 0) return replay(write, rows.receipt);
   if (auto rejection = check_id(write, *seen)) return *std::move(rejection);
   const auto fence = rows.fence_of(write.key);
   if (!fence) return corrupt();
@@ -253,12 +262,11 @@ Store::Outcome Store::attempt(const Write& write) {
   const bool applies = verdict == Status::kOk;
   if (!applies && !write.has_duplicates) return Response{verdict, base_ + seen->sequence};
 
-  Storage::Transaction transaction{.puts = {{rows.receipt.key, records::encode(verdict)}}};
+  Storage::Transaction transaction{
+      .puts = {{rows.receipt.key, records::encode(Receipt{verdict, digest_of(write)})}}};
   if (applies) add_effect(write, rows, std::max(write.fence, *fence), transaction);
   const Outcome done = commit(*seen, std::move(transaction));
-  if (!done)
-    return done.error().status == Status::kFull ? resolve_full(done.error(), rows.receipt.key)
-                                                : done;
+  if (!done) return done.error().status == Status::kFull ? resolve_full(done.error(), write) : done;
   if (applies)
     journal_.push_back(
         {write.key, write.value.value_or(ByteVector()), done->revision, !write.value});
@@ -279,17 +287,18 @@ std::optional<Response> Store::check_id(const Write& write, const Snapshot& seen
                  "start a new generation with `ginnel kv move`");
 }
 
-Store::Outcome Store::replay(const Entry& receipt) const {
-  const auto verdict = decode_row<Status>(receipt);
-  if (!verdict || !is_verdict(*verdict)) return corrupt();
-  return Response{*verdict, base_ + receipt.revision};
+Store::Outcome Store::replay(const Write& write, const Entry& row) const {
+  const auto receipt = decode_row<Receipt>(row);
+  if (!receipt || !is_verdict(receipt->verdict)) return corrupt();
+  if (receipt->digest != digest_of(write)) return failure(Status::kReusedId);
+  return Response{receipt->verdict, base_ + row.revision};
 }
 
 // etcd applies the write that exceeds its quota, and still reports an error.
-Store::Outcome Store::resolve_full(const Response& full, const std::string& receipt_key) {
-  const auto seen = read({{receipt_key}}, Needs::kData);
+Store::Outcome Store::resolve_full(const Response& full, const Write& write) {
+  const auto seen = read({{receipt_key(write.id)}}, Needs::kData);
   if (!seen) return failure(Status::kUnknown, full.detail);
-  return seen->found.front().revision == 0 ? full : replay(seen->found.front());
+  return seen->found.front().revision == 0 ? full : replay(write, seen->found.front());
 }
 
 // --- Expiry. After a failure, a later write tries again.

@@ -5,7 +5,7 @@
 //   f GROUP KEY-HASH    the fencing token of a deleted key
 //   g GROUP             FenceFloors: a summary of the group's expired `f` rows
 //   k KEY               fencing token and value
-//   r SINCE WRITE-HASH  a receipt: the result of a write, for its duplicates
+//   r SINCE ID-HASH     a receipt: the result of a write, for its duplicates
 #pragma once
 #include "proto/kv/storage.h"
 
@@ -74,8 +74,8 @@ class Store {
   Outcome attempt(const Dump& dump);
   Outcome attempt(const Load& load);
   std::optional<Response> check_id(const Write& write, const Snapshot& seen) const;
-  Outcome replay(const Entry& receipt) const;
-  Outcome resolve_full(const Response& full, const std::string& receipt_key);
+  Outcome replay(const Write& write, const Entry& row) const;
+  Outcome resolve_full(const Response& full, const Write& write);
   void expire_receipts(Snapshot seen);
   void expire_tombstones();
 

@@ -73,6 +73,8 @@ TEST_F(KvStore, RepeatsTheFirstResultOfAWrite) {
   EXPECT_EQ(run(rejected).status, Status::kConflict);
   ASSERT_TRUE(run(erase("a")).ok());
   EXPECT_EQ(run(first).revision, revision);
+  EXPECT_EQ(run(Write{.key = "a", .value = ByteVector(2), .id = first.id}).status,
+            Status::kReusedId);
   rejected.has_duplicates = false;  // the delayed first copy
   EXPECT_EQ(run(rejected).status, Status::kConflict);
   EXPECT_TRUE(run(Get{"a"}).entries.empty());

@@ -65,7 +65,7 @@ acl::Rules read_rules(const Field& allow, acl::RuleSource source, std::vector<Pr
     if (source == acl::RuleSource::kNetwork && rule.is_to_everyone()) continue;
     problems.push_back(
         {item.begin, Errc::kConfigValue,
-         "metadata and lock require a network rule (`ginnel acl set`) with to = [\"*\"]", ""});
+         "kv, metadata and lock require a network rule (`ginnel acl set`) with to = [\"*\"]", ""});
   }
   return out;
 }
