@@ -114,6 +114,31 @@ TEST_F(WithoutHubsTest, ReplayedBeaconDoesNotDivertASession) {
   EXPECT_TRUE(delivers(alice, bob, 1s));
 }
 
+TEST_F(WithoutHubsTest, ForgedBeaconsNeitherDivertASessionNorHideANewcomer) {
+  Member &alice = add("alice"), &bob = add("bob"), &carol = add("carol");
+  hub_->host->down = true;
+  run(40s);
+  const Address forger = Address::v4(198, 51, 100, 200);
+  const ByteVector forged = wire::seal_beacon({4000, UINT64_MAX, bob->identity.chain},
+                                              wire::beacon_key(identity_.network), {});
+  int diverted = 0;
+  wire_.tap = [&](const Endpoint&, const Endpoint& to, ConstBytes) {
+    diverted += to.address == forger;
+  };
+  carol->disk.erase("peers");
+  crash_and_start(carol, next_endpoint());
+  for (int i = 0; i < 200; ++i) {
+    wire_.run(50ms, [] { return false; });
+    LanDiscovery& victim = alice->node->lan_discovery();
+    for (int copy = 0; copy < 10; ++copy) victim.handle_datagram(wire_.now(), forger, forged);
+    if (const auto beacon = carol->node->lan_discovery().poll_beacon())
+      victim.handle_datagram(wire_.now(), carol->host->endpoint.address, *beacon);
+  }
+  EXPECT_EQ(diverted, 0);
+  EXPECT_TRUE(sees_online(*carol, "alice"));
+  EXPECT_TRUE(delivers(alice, bob, 200ms));
+}
+
 TEST_F(WithoutHubsTest, PeerIsRememberedRightAfterFirstContact) {
   Member &alice = add("alice", without_beacons), &bob = add("bob", without_beacons);
   ASSERT_TRUE(delivers(alice, bob));

@@ -1,14 +1,15 @@
 #include "node/hub_client/lan_discovery.h"
 
-#include "base/token_bucket.h"
+#include "base/timers.h"
+#include "node/common/ping_ids.h"
 
 namespace ginnel::node {
 namespace {
 
 // A beacon may cost a certificate check and a handshake. The excess is dropped.
 constexpr TokenBucket kBeaconLimit{64, 20ms};
-// A session that has been silent for longer may have neither a path nor valid keys.
-constexpr Nanoseconds kBeaconSilenceMax = 5s;
+// Allows for a handshake, since the keys of an idle session may have expired.
+constexpr Nanoseconds kSuspectTimeout = 2s;
 
 }  // namespace
 
@@ -28,7 +29,26 @@ void LanDiscovery::expedite(Instant now) {
     beacon_at_ = std::min(*beacon_at_, now + kIntervalMin);
 }
 
+std::optional<Instant> LanDiscovery::next_timeout() const {
+  std::optional<Instant> out = beacon_at_;
+  for (const auto& [handle, suspect] : suspects_)
+    out = earlier(out, suspect.since + kSuspectTimeout);
+  return out;
+}
+
+void LanDiscovery::dial_suspects(Instant now) {
+  std::erase_if(suspects_, [&](const auto& entry) {
+    const auto& [handle, suspect] = entry;
+    Session* session = find(handle);
+    if (!session || session->last_activity() >= suspect.since) return true;
+    if (now < suspect.since + kSuspectTimeout) return false;
+    cache_.dial(now, *session, suspect.endpoint);
+    return true;
+  });
+}
+
 void LanDiscovery::handle_timeout(Instant now) {
+  dial_suspects(now);
   if (!beacon_at_ || now < *beacon_at_) return;
   // All nodes of a LAN lose their hubs together, so they need jitter.
   beacon_at_ = now + rng_.between(interval_ / 2, interval_);
@@ -42,17 +62,19 @@ void LanDiscovery::handle_datagram(Instant now, const Address& from, ConstBytes 
   if (!is_enabled() || !local_endpoints_.is_local(from)) return;
   const auto beacon = wire::open_beacon(bytes, key_);
   if (!beacon || equal(beacon->chain, self_.chain)) return;
-  if (!kBeaconLimit.try_consume(now, receive_bucket_)) return;
+  if (!source_limit_.allows(now, from) || !kBeaconLimit.try_consume(now, receive_bucket_)) return;
+  source_limit_.try_consume(now, from);
   Session* session = cache_.open_session(now, beacon->chain);
   if (!session) return;
   const Endpoint at{from, beacon->port};
-  if (session->has_key_pair) {
-    const std::uint64_t known = session->hello.peer_epoch();
-    const bool is_there = session->route == wireguard::Route{kSocket, at};
-    const bool is_alive = session->last_activity() > now - kBeaconSilenceMax;
-    if (is_there ? beacon->epoch == known : is_alive && beacon->epoch <= known) return;
-  }
-  cache_.dial(now, *session, at);
+  if (!session->has_key_pair) return cache_.dial(now, *session, at);
+  // Beacons can be forged, so a session moves only after it has failed a test of our own.
+  const bool is_there = session->route == wireguard::Route{kSocket, at};
+  if (is_there && beacon->epoch == session->hello.peer_epoch()) return;
+  const auto [suspect, is_new] = suspects_.try_emplace(session->handle, Suspect{at, now});
+  if (session->route == wireguard::Route{kSocket, suspect->second.endpoint})
+    suspect->second.endpoint = at;
+  if (is_new) (void)sessions_.push_frame(*session, wire::Ping{.id = kLivenessProbeId});
 }
 
 }  // namespace ginnel::node

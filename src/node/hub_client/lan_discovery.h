@@ -1,6 +1,7 @@
 // Connects the members on a LAN while they have no hub. Such a node broadcasts beacons, and every
 // member that receives one dials it. A beacon is only a hint: the handshake authenticates the peer.
 #pragma once
+#include "base/token_bucket.h"
 #include "node/hub_client/peer_cache.h"
 #include "proto/wire/beacon.h"
 
@@ -25,7 +26,7 @@ class LanDiscovery : Component {
   // Restarts the backoff, because the network has changed or the node is in use again.
   void expedite(Instant now);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const { return beacon_at_; }
+  std::optional<Instant> next_timeout() const;
 
   // --- Driver API (Config::lan_discovery)
   // Whether the driver should listen on wire::kBeaconPort.
@@ -35,6 +36,14 @@ class LanDiscovery : Component {
   std::optional<ByteVector> poll_beacon() { return std::exchange(beacon_, std::nullopt); }
 
  private:
+  // A session that moves to `endpoint` unless the peer responds where it is.
+  struct Suspect {
+    Endpoint endpoint;
+    Instant since;
+  };
+
+  void dial_suspects(Instant now);
+
   crypto::SymmetricKey key_;
   std::uint64_t epoch_;
   const LocalEndpoints& local_endpoints_;
@@ -44,6 +53,8 @@ class LanDiscovery : Component {
   Nanoseconds interval_ = kIntervalMin;
   std::optional<ByteVector> beacon_;
   Instant receive_bucket_;
+  KeyedTokenBucket<Address> source_limit_{{16, 200ms}};
+  std::map<wireguard::PeerHandle, Suspect> suspects_;
 };
 
 }  // namespace ginnel::node
