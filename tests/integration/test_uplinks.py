@@ -164,6 +164,7 @@ def test_excluded_interface_carries_nothing(ginnel, near, excluded, other):
         assert lab.take_bytes(excluded) == 0
 
 
+VPN_DEVICE = ["tuntap add vpn0 mode tun", "address add 10.8.0.2/24 dev vpn0", "link set vpn0 up"]
 VPN_ROUTES = {
     "metric": ["route add default dev vpn0 metric 50"],
     "split": ["route add 0.0.0.0/1 dev vpn0", "route add 128.0.0.0/1 dev vpn0"],
@@ -175,7 +176,7 @@ VPN_ROUTES = {
 @pytest.mark.parametrize("style", VPN_ROUTES)
 def test_dead_vpn_is_bypassed_only_on_request(ginnel, style):
     with uplink_lab(ginnel) as lab:
-        lab.ns.ip(["tuntap add vpn0 mode tun", "address add 10.8.0.2/24 dev vpn0", "link set vpn0 up", *VPN_ROUTES[style]])
+        lab.ns.ip([*VPN_DEVICE, *VPN_ROUTES[style]])
         lab.wait_for_states(eth0="unused", eth1="unused")
         for name in lab.sites:
             lab.fail(name, "iifname wan")  # count only what alice sends
@@ -186,6 +187,40 @@ def test_dead_vpn_is_bypassed_only_on_request(ginnel, style):
         lab.repair("eth0")
         configure(lab.alice, "uplinks.bypass_vpn", "true")
         wait_for("a reply", lambda: can_ping(lab))
+
+
+def test_ipv4_vpn_prevents_failover_over_ipv6(ginnel):
+    with uplink_lab(ginnel, near="portrestricted+v6") as lab:
+        lab.ns.ip([*VPN_DEVICE, *VPN_ROUTES["split"]])
+        lab.wait_for_states(eth0="unused", eth1="unused")
+
+
+def test_bound_tcp_connection_yields_to_a_new_vpn_route(ginnel):
+    with uplink_lab(ginnel, near="udpblocked") as lab:
+        configure(lab.alice, "uplinks.exclude", '["eth0"]')
+        sockets = ("ss", "-Htn", "state", "established", "dst", lab.world.hubs[0].addresses[0])
+        wait_for("a bound connection", lambda: "%eth1" in lab.ns.run(*sockets) and can_ping(lab))
+        lab.ns.ip([*VPN_DEVICE, "route add 203.0.113.0/24 dev vpn0"])
+        wait_for("its end", lambda: "%eth1" not in lab.ns.run(*sockets))
+
+
+def test_ipv6_does_not_draw_traffic_to_the_standby(ginnel):
+    def prepare(lab):
+        lab.ns.sysctl({"net/ipv6/conf/eth0/disable_ipv6": 1})
+    with uplink_lab(ginnel, "symmetric+v6", "symmetric+v6", prepare) as lab, tcp_traffic(lab) as flows:
+        assert lab.mesh.ping_until_direct(lab.alice, lab.bob, count=20).direct is None
+        assert_carries(lab, flows, "eth0")
+
+
+def test_second_ipv6_address_avoids_the_excluded_interface(ginnel):
+    with uplink_lab(ginnel, "symmetric+v6", "open+v6") as lab:
+        backup = lab.sites["eth1"]
+        backup.edge.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
+        lab.ns.ip([f"address add {backup.v6(1, 10)}/64 dev eth1 nodad"])
+        configure(lab.alice, "uplinks.exclude", '["eth0"]')
+        lab.wait_for_states(eth0="unused")
+        lab.alice.cli("ping", lab.bob.name, "-c", "20", "-i", "0.2")
+        assert lab.take_bytes("eth0", "spoofed") == 0
 
 
 def test_doctor_names_the_uplink_that_rp_filter_blocks(ginnel):

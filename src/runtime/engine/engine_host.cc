@@ -23,6 +23,22 @@ bool is_bound_to(const Endpoint& socket, const Address& address) {
   return address.is_v4() || !socket.address.is_v4();
 }
 
+// Returns true if the kernel would send IPv6 through a standby uplink, and no hub depends on that.
+bool is_ipv6_only_on_standby(const node::Node& node, const std::vector<path::Uplink>& uplinks) {
+  const std::size_t selected = node.local_endpoints().selected_uplink();
+  if (node.is_hub() || selected >= uplinks.size() || uplinks[selected].source_for(Address{}))
+    return false;
+  const auto is_dual_stack = [](const path::Uplink& uplink) {
+    return uplink.source_for(Address{}) && uplink.source_for(Address::v4(0));
+  };
+  const auto has_ipv4 = [](const auto& hub) {
+    return std::ranges::any_of(node::HubClient::endpoints_of(*hub.second), &Address::is_v4,
+                               &Endpoint::address);
+  };
+  return std::ranges::any_of(uplinks, is_dual_stack) && !node.sessions().hubs().empty() &&
+         std::ranges::all_of(node.sessions().hubs(), has_ipv4);
+}
+
 }  // namespace
 
 std::vector<HubSource> Engine::hub_sources() const {
@@ -165,6 +181,7 @@ std::optional<io::InterfaceIndex> Engine::uplink(const HostNetwork& network) con
 void Engine::scan_uplinks(HostNetwork& network) {
   const UplinkOptions options{config().uplinks, local().address, io::mark_of(main_->fd())};
   if (auto found = find_uplinks(network, options)) uplinks_ = *std::move(found);
+  if (is_ipv6_only_on_standby(*node_, uplinks_.usable)) uplinks_.rules.by_source[{}] = std::nullopt;
   egress_.set(uplinks_.rules);
   const node::LocalEndpoints& endpoints = node_->local_endpoints();
   selected_uplink_ = endpoints.selected_uplink();
@@ -181,7 +198,6 @@ void Engine::scan_uplinks(HostNetwork& network) {
 void Engine::apply_host_network(HostNetwork network) {
   if (network_handler_) network_handler_(network);
   scan_uplinks(network);
-  if (tcp_transport_) tcp_transport_->set_addresses(network.addresses);
   const auto uplink_index = uplink(network);
   LocalAddresses own = reachable_addresses(network, uplink_index);
   node_->set_tunnels(io::now(), tunnel_ranges(network, uplink_index));
@@ -192,6 +208,7 @@ void Engine::apply_host_network(HostNetwork network) {
   node_->set_interfaces(io::now(), std::move(own.subnets), std::move(own.addresses),
                         main_->local().port);
   node_->set_uplinks(io::now(), uplinks_.usable);
+  if (tcp_transport_) tcp_transport_->set_addresses(network.addresses);
   if (const auto mtu = uplink_index ? interface_mtu(network, *uplink_index) : std::nullopt)
     node_->set_interface_mtu(*mtu);
   if (port_) port_->update(network, egress_);

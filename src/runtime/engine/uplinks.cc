@@ -30,7 +30,9 @@ class UplinkFinder {
                  route.target.address.is_v4() == probe.is_v4();
         });
   }
-  void add_to(HostUplinks& out);
+  // Returns null unless another VPN has a default route.
+  const io::Interface* find_vpn();
+  void add_to(HostUplinks& out, const io::Interface* vpn);
 
  private:
   struct Found {
@@ -46,7 +48,6 @@ class UplinkFinder {
   std::vector<Found> find_all(io::InterfaceIndex preferred);
   std::uint32_t metric_of(io::InterfaceIndex index) const;
   bool is_vpn(const io::Interface& link) const;
-  const io::Interface* find_vpn(io::InterfaceIndex preferred) const;
 
   io::Netlink& netlink_;
   const HostNetwork& network_;
@@ -78,7 +79,7 @@ UplinkFinder::Found UplinkFinder::examine(const io::Interface& link) {
     if (!route_through(egress)) {
       if (!unsourced) continue;
       // IPv6 honors the interface over a better route only if the kernel chooses the source.
-      egress = is_first ? io::Egress{{}, link.index} : io::Egress{address};
+      egress = {{}, link.index};
     }
     out.sources.emplace(is_first ? out.sources.begin() : out.sources.end(), address, egress);
   }
@@ -116,7 +117,8 @@ bool UplinkFinder::is_vpn(const io::Interface& link) const {
 }
 
 // A split default route, or one in another table, may apply to destinations other than the probe.
-const io::Interface* UplinkFinder::find_vpn(io::InterfaceIndex preferred) const {
+const io::Interface* UplinkFinder::find_vpn() {
+  const io::InterfaceIndex preferred = look_up({}).value_or(io::Route{}).index;
   for (const io::Interface& link : network_.interfaces) {
     if (link.index == preferred && is_vpn(link)) return &link;
     for (const io::Route& route : defaults_) {
@@ -129,10 +131,9 @@ const io::Interface* UplinkFinder::find_vpn(io::InterfaceIndex preferred) const 
   return nullptr;
 }
 
-void UplinkFinder::add_to(HostUplinks& out) {
+void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
   const auto best = look_up({});
   if (!best) return;  // possibly because of another VPN's kill switch
-  const io::Interface* vpn = options_.settings.bypass_vpn ? nullptr : find_vpn(best->index);
   // The kernel's choice needs no rule, unless it is excluded or varies with the destination.
   const auto preferred = std::ranges::find(network_.interfaces, best->index, &io::Interface::index);
   if (preferred == network_.interfaces.end()) return;
@@ -146,8 +147,12 @@ void UplinkFinder::add_to(HostUplinks& out) {
       for (const auto& source : sources) excluded.push_back(source.first);
       continue;
     }
-    if (vpn && link->index != best->index) {
-      out.unused[link->name] = "would bypass the VPN on " + vpn->name + "; see uplinks.bypass_vpn";
+    // With a single uplink, the node leaves every choice to the kernel.
+    const bool is_second = !out.usable.empty() && out.usable.front().name != link->name;
+    if (vpn && (link->index != best->index || is_second)) {
+      if (link != vpn)
+        out.unused[link->name] =
+            "would bypass the VPN on " + vpn->name + "; see uplinks.bypass_vpn";
       continue;
     }
     auto uplink = std::ranges::find(out.usable, link->name, &path::Uplink::name);
@@ -178,11 +183,14 @@ Result<HostUplinks, Error> find_uplinks(const HostNetwork& network, const Uplink
   const auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
   out.rules.exempt = specific_routes(network);
-  UplinkFinder(**netlink, network, options, default_route_probe(out.rules.exempt, true))
-      .add_to(out);
-  if (!options.bound.is_v4())
-    UplinkFinder(**netlink, network, options, default_route_probe(out.rules.exempt, false))
-        .add_to(out);
+  UplinkFinder v4(**netlink, network, options, default_route_probe(out.rules.exempt, true));
+  UplinkFinder v6(**netlink, network, options, default_route_probe(out.rules.exempt, false));
+  // Failing over to the other address family would bypass a VPN too.
+  const io::Interface* vpn = v4.find_vpn();
+  if (!vpn) vpn = v6.find_vpn();
+  if (options.settings.bypass_vpn) vpn = nullptr;
+  v4.add_to(out, vpn);
+  if (!options.bound.is_v4()) v6.add_to(out, vpn);
   for (const path::Uplink& uplink : out.usable) out.unused.erase(uplink.name);
   return out;
 }

@@ -168,7 +168,8 @@ bool TcpTransport::start_dial(const Endpoint& to, const DialRoute& route,
   if (!stream) return false;
   stream->reset_on_close();  // avoid TIME_WAIT
   const Nanoseconds timeout = route.is_to_peer() ? kPeerDialTimeout : kHandshakeTimeout;
-  return add_pending({TcpHandshake(*std::move(stream), route, preface), to, io::now() + timeout});
+  return add_pending(
+      {TcpHandshake(*std::move(stream), route, preface), to, io::now() + timeout, *egress});
 }
 
 // A reverse proxy may front a hub on any port, so retry with TLS after an unexpected response to
@@ -224,7 +225,7 @@ void TcpTransport::handle_established(Pending done) {
     return;
   }
   const Established open{group_id, done.handshake.route(), stream.tcp().local().address,
-                         io::now() + tcp_fallback::kLease};
+                         io::now() + tcp_fallback::kLease, done.egress};
   if (established_.try_emplace(done.to, open).second) pool_->add(done.to, kind, std::move(stream));
   if (open.route && !open.route->is_to_peer()) pool_->mark_authenticated(done.to);
   const std::vector<int> others = dials_to(done.to);
@@ -263,6 +264,10 @@ void TcpTransport::close_if(const std::function<bool(const Established&)>& predi
 
 void TcpTransport::set_addresses(const std::vector<io::InterfaceAddress>& own) {
   close_if([&](const Established& entry) {
+    // A bound socket would otherwise bypass a VPN that has started since.
+    if (entry.route && egress_lookup_ &&
+        egress_lookup_(entry.route->first_hop.address) != entry.egress)
+      return true;
     return !entry.local.is_loopback() &&
            std::ranges::count(own, entry.local, &io::InterfaceAddress::address) == 0;
   });

@@ -41,7 +41,7 @@ class TcpTransport {
   void execute(const tcp_fallback::TcpCommand& command);
   // Races `routes` and uses the first that succeeds.
   void dial(const Endpoint& to, const std::vector<DialRoute>& routes);
-  // Closes connections whose local address no longer exists.
+  // Closes connections whose local address no longer exists, or that are on the wrong uplink.
   void set_addresses(const std::vector<io::InterfaceAddress>& own);
   void set_egress_lookup(EgressLookup lookup) { egress_lookup_ = std::move(lookup); }
 
@@ -53,12 +53,14 @@ class TcpTransport {
     TcpHandshake handshake;
     Endpoint to;
     Instant expires_at;
+    io::Egress egress{};
   };
   struct Established {
     tcp_fallback::PoolId group_id;
     std::optional<DialRoute> route;  // unset for inbound connections
     Address local;
     Instant expires_at;
+    io::Egress egress{};
     std::optional<std::uint32_t> owner{};
   };
 
