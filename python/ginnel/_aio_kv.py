@@ -87,6 +87,9 @@ class KvWatch(Receiver[KvEntry]):
                     return entry
         raise StopAsyncIteration
 
+    def _end_iteration(self) -> None:
+        """An unread watch blocks nobody, so it stays open for a later loop."""
+
     def __del__(self) -> None:
         if lib is not None and hasattr(self, "_buffer"):  # opening may have failed
             self._buffer.cancel()

@@ -185,6 +185,21 @@ def test_iterator_raises_a_denial_and_can_continue(api, hub):
         assert next(cursor).key == "secret"
 
 
+def test_asyncio_watch_continues_in_a_later_loop(api, hub):
+    async def first_key(watch):
+        async for entry in watch:
+            return entry.key
+
+    async def main():
+        async with await api.aio.Node.attach(hub.dir) as node:
+            watch = node.kv.watch("")
+            for key in ("a", "b"):
+                await node.kv.put(key, "1")
+                assert await first_key(watch) == key
+
+    asyncio.run(main())
+
+
 def test_waits_end_on_interrupt_and_close(api, hub):
     with api.Node.open(dir=join(hub, "peer").dir) as node:
         node.kv.put("key", "1")
