@@ -249,7 +249,7 @@ TEST_P(Uplinks, StandbyCostsUnderThreeMegabytesADay) {
   // The preferred uplink stalls every two seconds. Its false alarms first use up the burst
   // allowance.
   wan(kFiber).up.set_model([](Instant now, std::size_t) {
-    return std::optional(now + 5ms + std::max(240ms - (now - Instant{}) % 2s, 0ns));
+    return std::optional(now + 5ms + std::max(240ms - (now - Instant{}) % 2030ms, 0ns));
   });
   chat(10min, 2s);
   lines_[kLte].bytes = 0;
