@@ -46,7 +46,8 @@ bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) 
   }
   const bool has_moved = !config_.hub && !before.empty() && !uplinks.empty() &&
                          before[selected_].name != uplinks[selected].name;
-  if (has_moved) (withdrawn_[before[selected_].name] = entries_[selected_].hold).extend(now);
+  if (has_moved) entries_[selected_].hold.extend(now);
+  for (std::size_t i = 0; i < before.size(); ++i) withdrawn_[before[i].name] = entries_[i].hold;
   entries_ = std::move(next);
   selected_ = selected;
   connected_at_ = now;
