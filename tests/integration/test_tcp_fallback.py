@@ -7,11 +7,13 @@ import filecmp
 import json
 import os
 import re
+import signal
 import socket
 import ssl
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -205,6 +207,23 @@ def test_slow_link_stays_on_udp(ginnel):
         iperf(a, b, b.addresses[0], 90, "-C", "cubic")  # paced traffic is probed after a steady minute
         assert "R_TCP_NO_BETTER" in reasons(a, b) | reasons(b, a)
         assert a.path_kind(b) in ("direct", "punched")
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("starved", [0, 1], ids=["sender", "receiver"])
+def test_overloaded_host_stays_on_udp(ginnel, starved):
+    """One daemon may run for only 2 ms in every 100, as under a CPU quota."""
+    with tcp_lab(ginnel, "portrestricted", "open") as lab, ThreadPoolExecutor() as pool:
+        a, b = lab.join()
+        Pinger(a, b)
+        wait_for_path(a, b, "direct", "punched")
+        transfer = pool.submit(iperf, a, b, b.addresses[0], 20, "-C", "cubic")
+        while not transfer.done():
+            for action, seconds in ((signal.SIGSTOP, 0.098), (signal.SIGCONT, 0.002)):
+                lab.nodes[starved].process.send_signal(action)
+                time.sleep(seconds)
+        print(f"  {max(transfer.result()):.1f} Mbit/s at best")
+        assert not {"R_UDP_SLOW", "R_TCP_NO_BETTER"} & (reasons(a, b) | reasons(b, a))
 
 
 def test_shared_secret_network(ginnel):
