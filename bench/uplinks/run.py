@@ -22,12 +22,13 @@ RATE_MBIT = 20
 def connect_mptcp(lab):
     """The server is on the hub's host, because MPTCP cannot traverse bob's NAT."""
     server = lab.world.hubs[0]
+    # A socket uses only the endpoints that exist when it is created.
+    lab.ns.ip([f"mptcp endpoint add {lab.address('eth1')} dev eth1 subflow"])
     sockets = []
     for ns in (lab.ns, server.ns):
         ns.ip(["mptcp limits set subflows 2 add_addr_accepted 2"])
         with ns.entered():
             sockets.append(socket.socket(proto=IPPROTO_MPTCP))
-    lab.ns.ip([f"mptcp endpoint add {lab.address('eth1')} dev eth1 subflow"])
     near, listener = sockets
     with listener:
         listener.bind((server.addresses[0], PORT))
