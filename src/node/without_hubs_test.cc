@@ -80,6 +80,9 @@ TEST_F(WithoutHubsTest, MemberWithAHubReachesOneWithout) {
   };
   crash_and_start(bob, at);
   EXPECT_TRUE(delivers(alice, bob, 20s));
+  EXPECT_FALSE(run(3min, [&] { return !sees_online(*alice, "bob"); }));
+  bob->host->down = true;
+  EXPECT_TRUE(run(61s, [&] { return !sees_online(*alice, "bob"); }));
 }
 
 TEST_F(WithoutHubsTest, StopPolicyStillStopsTraffic) {

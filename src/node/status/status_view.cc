@@ -10,6 +10,8 @@ namespace {
 
 // Traffic within this window shows that a peer is online.
 constexpr Nanoseconds kActivityWindow = 5s;
+// An idle direct path carries at least two keepalives within this window.
+constexpr Nanoseconds kKeepaliveWindow = 60s;
 
 PeerState wg_client_state(Instant now, const Session& session) {
   return WgClientManager::is_online(now, session) ? PeerState::kOnline : PeerState::kDown;
@@ -120,9 +122,12 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   const bool has_path = session && session->has_key_pair && !rejected;
   const PathKind kind = has_path ? path_of(now, *session).kind : PathKind::kNone;
   const bool idle = kind != PathKind::kNone && !is_relay_path(session->route->path);
-  // If a hub is available, its view takes precedence.
+  // If a hub is available, its view takes precedence, unless the peer has answered since then.
   const bool has_hub = config_.hub || hub_client_.has_online_hub();
-  if (idle && !has_hub) return PeerState::kOnline;
+  const bool has_lost_only_hubs = last_received > now - kKeepaliveWindow &&
+                                  peer.last_seen < *last_received - 1s &&
+                                  session->has_direct_path();
+  if (idle && (!has_hub || has_lost_only_hubs)) return PeerState::kOnline;
   const bool is_connecting = session && !session->has_key_pair && !has_hub;
   return is_connecting ? PeerState::kConnecting : PeerState::kDown;
 }
