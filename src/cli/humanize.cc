@@ -52,7 +52,7 @@ std::string age_text(double seconds) {
 }
 
 std::string reason_text(std::string_view code) {
-  if (code.starts_with("R_")) code.remove_prefix(2);
+  if (code.starts_with("R_") || code.starts_with("E_")) code.remove_prefix(2);
   std::string out;
   std::string word;
   const auto add = [&] {

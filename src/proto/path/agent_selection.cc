@@ -161,6 +161,12 @@ Attempt PathAgent::describe_attempt(const CandidatePair& pair) const {
     const bool v4 = local.endpoint.address.is_v4();
     if (v4 != pair.remote().address.is_v4()) continue;
     const bool on_lan = pair.path_kind() == PathKind::kLan;
+    // Of several interfaces, a LAN path uses the one whose address is closest to the peer's.
+    const auto closeness = [&](const Endpoint& at) {
+      const ConstBytes remote = pair.remote().address.wire();
+      return std::ranges::mismatch(remote, at.address.wire()).in1 - remote.begin();
+    };
+    if (on_lan && out.local.port != 0 && closeness(local.endpoint) < closeness(out.local)) continue;
     if (out.local.port == 0 || (local.kind == CandidateKind::kHost) == on_lan)
       out.local = local.endpoint;
   }
