@@ -223,6 +223,11 @@ constexpr std::array kChecks = {
                    "A killed node left entries in /etc/hosts that may now point to the wrong host. "
                    "Running `ginnel up`, `down`, `leave` or `doctor --fix` as root removes them."},
     CheckParagraph{
+        "E_UPLINK",
+        "An interface with a default route reaches no hub, or the only ones left must not be used. "
+        "`ginnel status` lists the uplinks. A backup that blocks UDP is reported too: it still "
+        "takes over through TCP, but only after about ten seconds."},
+    CheckParagraph{
         "E_HUB_PUBLIC",
         "hub.public does not appear to reach this hub: it is not a local address, other hubs see a "
         "different one, and it does not respond. Nodes with new tokens will fail to join. If it is "

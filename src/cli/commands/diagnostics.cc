@@ -49,6 +49,9 @@ diagnostics::Daemon daemon_view(const std::optional<Json>& status) {
   out.tun = number_at(self, "mtu").has_value();
   out.lacks_witness = child(child(*status, "master"), "lacks_witness") == Json(true);
   if (listen.is_array() && !listen.empty() && listen[0].is_string()) out.listen = listen[0];
+  for (const Json& uplink : child(*status, "uplinks")) {
+    if (bool_at(uplink, "selected")) out.selected_uplink = string_at(uplink, "name");
+  }
   for (const Json& entry : child(*status, "health")) {
     if (string_at(entry, "code") == "E_HOST_CHANGED")
       out.host_changes.push_back(string_at(entry, "text"));
@@ -136,7 +139,8 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
     node.hubs = hubs_in_status(status);
     node.addresses = strings_at(child(*status, "self"), "addresses");
   }
-  diagnostics::SurveyOptions options{.want_nat = !status};
+  diagnostics::SurveyOptions options{.want_nat = !status, .uplinks = node.config.uplinks};
+  if (status) options.selected_uplink = daemon_view(status)->selected_uplink;
   if (node.config.node.listen) options.bind = node.config.node.listen->address;
   diagnostics::Survey survey = diagnostics::survey_hubs(node.hubs, options);
   if (survey.error) return Fail(*survey.error);

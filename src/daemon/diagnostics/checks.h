@@ -20,6 +20,7 @@ struct DaemonView {
   // Host settings that the daemon has stopped restoring (E_HOST_CHANGED).
   std::vector<std::string> host_changes{};
   std::vector<Check> problems{};  // from its health report
+  std::string selected_uplink{};
 };
 using Daemon = std::optional<DaemonView>;
 

@@ -94,7 +94,10 @@ Diagnosis diagnose(const DoctorOptions& options) {
   if (!node.joined) node.hubs = options.daemon_hubs;
   node.kill_switch_blocks = ginnel::daemon::HostJournal::is_blocking(options.paths.state);
   const auto bind_error = try_bind(node, daemon);
-  Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});
+  Survey survey =
+      survey_hubs(node.hubs, {.bind = bind_address(node),
+                              .uplinks = node.config.uplinks,
+                              .selected_uplink = daemon ? daemon->selected_uplink : ""});
   const auto is_unreachable = [](const SurveyedHub& hub) { return !hub.result.rtt; };
   if (node.config.link.tcp && std::ranges::any_of(survey.hubs, is_unreachable))
     survey_tcp(node.tcp, survey);

@@ -12,6 +12,7 @@
 #include "io/underlay.h"
 #include "node/endpoints/nat_discovery.h"
 #include "runtime/engine/host_network.h"
+#include "runtime/engine/uplinks.h"
 #include "runtime/outbox.h"
 
 namespace ginnel::diagnostics {
@@ -34,10 +35,12 @@ class Surveyor {
  public:
   using Receive = std::function<void(PathId path, const Endpoint& from, Bytes bytes)>;
 
-  static Result<std::unique_ptr<Surveyor>, Error> open(const Address& bind) {
+  static Result<std::unique_ptr<Surveyor>, Error> open(const Address& bind,
+                                                       const io::EgressPolicy& egress) {
     auto loop = io::EventLoop::make();
     if (!loop) return Fail(loop.error());
-    const io::UdpOptions options{.bind = {bind, 0}, .gro = false, .obey_path_mtu = true};
+    const io::UdpOptions options{
+        .bind = {bind, 0}, .gro = false, .obey_path_mtu = true, .egress = &egress};
     auto main = io::UdpSocket::open(options);
     if (!main) return Fail(main.error());
     auto probe = io::UdpSocket::open(options);
@@ -135,6 +138,21 @@ std::size_t interface_mtu_toward(const std::optional<runtime::HostNetwork>& netw
   return (out ? runtime::interface_mtu(*network, *out) : std::nullopt).value_or(1500);
 }
 
+// The probes must take the same uplink as the daemon's packets.
+io::EgressRules egress_rules(const runtime::HostNetwork& network, const SurveyOptions& options) {
+  auto uplinks = runtime::find_uplinks(network, {options.uplinks, options.bind, io::kUnderlayMark});
+  if (!uplinks) return {};
+  const auto selected =
+      std::ranges::find(uplinks->usable, options.selected_uplink, &path::Uplink::name);
+  if (selected == uplinks->usable.end()) return uplinks->rules;
+  auto& rules = uplinks->rules.by_source;
+  for (const Address& any : {Address::v4(0), Address{}}) {
+    const auto source = selected->source_for(any);
+    if (source && rules.contains(*source)) rules[any] = rules.at(*source);
+  }
+  return uplinks->rules;
+}
+
 std::vector<node::StunServer> stun_servers(const Survey& survey) {
   std::vector<node::StunServer> out;
   for (const SurveyedHub& hub : survey.hubs) {
@@ -187,7 +205,9 @@ Survey survey_hubs(const std::vector<KnownHub>& hubs, const SurveyOptions& optio
   if (auto read = runtime::read_host_network()) network = *std::move(read);
   const auto targets = probe_targets(hubs, network, out);
   const auto key = io::entropy();
-  auto surveyor = Surveyor::open(options.bind);
+  io::EgressPolicy egress;
+  if (network) egress.set(egress_rules(*network, options));
+  auto surveyor = Surveyor::open(options.bind, egress);
   if (!key || !surveyor) {
     out.error = !key ? key.error() : surveyor.error();
     return out;

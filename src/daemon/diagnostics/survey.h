@@ -39,6 +39,8 @@ struct Survey {
 struct SurveyOptions {
   Address bind;           // from node.listen; unspecified for any
   bool want_nat = false;  // adds up to kNatDiscoveryTimeout
+  config::Config::Uplinks uplinks{};
+  std::string selected_uplink{};  // by the daemon; empty for the preferred one
 };
 
 inline constexpr Nanoseconds kNatDiscoveryTimeout = 6s;

@@ -310,7 +310,14 @@ std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
     if (!is_enabled() || (!monitor.last_received() && monitor.silence(now) < monitor.kTimeout))
       continue;
     status.is_alive =
-        (i == selected_ ? option(now, i).health : monitor.health(now)) == path::Health::kAlive;
+        (i == selected_ ? option(now, i).health : monitor.health(now, kUplinkTimeout)) ==
+        path::Health::kAlive;
+    if (!*status.is_alive) {
+      status.rtt.reset();
+      status.reason =
+          monitor.drops_data() ? "large packets are dropped" : "no hub responds over UDP";
+      continue;
+    }
     const auto verdict = i == selected_
                              ? explanation_.verdict
                              : path::judge(option(now, i), option(now, selected_), kUplinkPolicy);

@@ -28,6 +28,24 @@ bool is_premature(const Error& diagnosis, const DaemonInfo& info) {
          (diagnosis.code == Errc::kHubUnreachable || diagnosis.code == Errc::kHandshake);
 }
 
+// Without any hub, a failed uplink cannot be told from an outage of the hubs.
+std::vector<Error> uplink_problems(const node::StatusSnapshot& status, const DaemonInfo& info) {
+  const bool has_hub =
+      std::ranges::count(status.hubs, PeerState::kOnline, &node::HubStatus::state) > 0;
+  std::vector<Error> out;
+  for (const path::UplinkStatus& at : info.uplinks) {
+    if (!has_hub || at.is_selected || at.is_alive.value_or(true)) continue;
+    out.push_back({Errc::kHubUnreachable, "uplink " + at.uplink.name + " is down: " + at.reason,
+                   "check its router and firewall, or add it to uplinks.exclude"});
+  }
+  if (has_hub || !info.uplinks.empty()) return out;
+  for (const auto& [name, reason] : info.unused_uplinks) {
+    out.push_back({Errc::kHubUnreachable, "no usable uplink is left (" + name + ": " + reason + ")",
+                   "connect another interface, or change the setting"});
+  }
+  return out;
+}
+
 json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
   json out = json::array();
   for (const node::HubStatus& hub : status.hubs) {
@@ -52,6 +70,7 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
                       info.tun_error->text},
          {"fix", info.tun_error->hint.empty() ? hint_for("E_NO_TUN") : info.tun_error->hint}});
   }
+  for (const Error& problem : uplink_problems(status, info)) warn("E_UPLINK", problem);
   for (const Error& problem : info.conflicts) warn(code_name(problem.code), problem);
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
