@@ -124,6 +124,9 @@ def test_node_starts_while_the_preferred_uplink_is_dead(ginnel):
         lab.alice.up()
         wait_for("a reply", lambda: can_ping(lab))
         assert "uplink eth1  active" in lab.alice.cli("status")
+        wait_for("a warning", lambda: lab.alice.health("E_UPLINK"))
+        diagnosis = lab.alice.cli("doctor", check=False)
+        assert "uplink eth0 is down" in diagnosis and "not responding" not in diagnosis
 
 
 def test_unprivileged_embedded_node_loses_no_message(ginnel, artifact):
@@ -162,6 +165,27 @@ def test_excluded_interface_carries_nothing(ginnel, near, excluded, other):
         lab.alice.up()
         assert not can_ping(lab)
         assert lab.take_bytes(excluded) == 0
+
+
+def test_nothing_leaks_to_an_excluded_interface_while_routes_change(ginnel):
+    with uplink_lab(ginnel) as lab, tcp_traffic(lab) as flows:
+        configure(lab.alice, "uplinks.exclude", '["eth1"]')
+        lab.wait_for_states(eth1="unused")
+        lab.fail("eth1", "iifname wan")  # count only what alice sends
+        assert_carries(lab, flows, "eth0")
+        lab.ns.ip(["route del default metric 100"])
+        wait_for("the uplink to disappear", lambda: "eth0" not in lab.states())
+        assert lab.take_bytes("eth1") == 0
+        lab.ns.ip([f"route add default via {lab.gateway('eth0')} metric 100"])
+
+
+def test_backup_in_its_own_table_works_as_the_last_uplink(ginnel):
+    with uplink_lab(ginnel, prepare=backup_only_in_own_table) as lab:
+        with tcp_traffic(lab) as flows:
+            lab.ns.ip(["link set eth0 down"])
+            assert_carries(lab, flows, "eth1")
+        lab.ns.ip(["route add unreachable default"])  # another VPN's kill switch
+        wait_for("the uplink to disappear", lambda: not lab.states())
 
 
 VPN_DEVICE = ["tuntap add vpn0 mode tun", "address add 10.8.0.2/24 dev vpn0", "link set vpn0 up"]

@@ -48,6 +48,7 @@ class UplinkFinder {
   std::vector<Found> find_all(io::InterfaceIndex preferred);
   std::uint32_t metric_of(io::InterfaceIndex index) const;
   bool is_vpn(const io::Interface& link) const;
+  bool is_default_blocked() const;
 
   io::Netlink& netlink_;
   const HostNetwork& network_;
@@ -131,17 +132,35 @@ const io::Interface* UplinkFinder::find_vpn() {
   return nullptr;
 }
 
+// Another VPN's kill switch leaves an unreachable or blackhole default route.
+bool UplinkFinder::is_default_blocked() const {
+  return std::ranges::any_of(network_.routes, [&](const io::Route& route) {
+    return route.is_default() && !route.is_unicast() && !io::is_overlay_table(route.table) &&
+           route.target.address.is_v4() == probe_.is_v4();
+  });
+}
+
 void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
-  const auto best = look_up({});
-  if (!best) return;  // possibly because of another VPN's kill switch
-  // The kernel's choice needs no rule, unless it is excluded or varies with the destination.
-  const auto preferred = std::ranges::find(network_.interfaces, best->index, &io::Interface::index);
-  if (preferred == network_.interfaces.end()) return;
+  const io::InterfaceIndex best = look_up({}).value_or(io::Route{}).index;
+  const auto preferred = std::ranges::find(network_.interfaces, best, &io::Interface::index);
+  const bool has_default = preferred != network_.interfaces.end();
+  std::vector<Found> found = find_all(best);
+  if (!has_default) {
+    if (vpn || is_default_blocked()) return;
+    // Only an uplink that the host itself selects by source address remains.
+    std::erase_if(found, [&](const Found& at) {
+      return look_up({at.sources.front().first}).value_or(io::Route{}).index != at.link->index;
+    });
+    if (found.empty() && options_.settings.exclude.empty()) return;
+  }
+  // The kernel's choice needs no rule, unless it varies with the destination or may become an
+  // excluded interface before we learn of the change.
+  const bool may_vary = metric_of({}) != UINT32_MAX || !options_.settings.exclude.empty();
   const bool overrides_kernel =
-      is_excluded(options_.settings, preferred->name) || (!vpn && metric_of({}) != UINT32_MAX);
+      !has_default || is_excluded(options_.settings, preferred->name) || (!vpn && may_vary);
   std::optional<io::Egress> first;
   std::vector<Address> excluded;
-  for (const auto& [link, sources] : find_all(best->index)) {
+  for (const auto& [link, sources] : found) {
     if (is_excluded(options_.settings, link->name)) {
       out.unused[link->name] = "excluded by uplinks.exclude";
       for (const auto& source : sources) excluded.push_back(source.first);
@@ -149,7 +168,7 @@ void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
     }
     // With a single uplink, the node leaves every choice to the kernel.
     const bool is_second = !out.usable.empty() && out.usable.front().name != link->name;
-    if (vpn && (link->index != best->index || is_second)) {
+    if (vpn && (link->index != best || is_second)) {
       if (link != vpn)
         out.unused[link->name] =
             "would bypass the VPN on " + vpn->name + "; see uplinks.bypass_vpn";
@@ -159,7 +178,7 @@ void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
     if (uplink == out.usable.end()) uplink = out.usable.insert(uplink, {link->name, {}});
     for (const auto& [address, egress] : sources) {
       uplink->addresses.push_back(address);
-      if (overrides_kernel || link->index != best->index) out.rules.by_source[address] = egress;
+      if (overrides_kernel || link->index != best) out.rules.by_source[address] = egress;
       if (!first) first = egress;
     }
   }
