@@ -368,11 +368,14 @@ bool holds_store_data(const store::StatePaths& paths) {
   if (!state) return !kv::list_store_files(paths.state).empty();
   const records::Authority authority = read_authority(*state, *own);
   const auto location = authority.store_location();
-  if (!location) return !kv::list_store_files(paths.state).empty();
-  if (location->current.hub != own->id() || !authority.is_hub(own->id())) return false;
-  kv::SqliteStorage storage(paths.state, location->current);
-  const kv::Response found =
-      kv::Store(storage, location->current.generation).execute(kv::Inspect());
+  if (location && (location->current.hub != own->id() || !authority.is_hub(own->id())))
+    return false;
+  // A founder that has never run has no records yet, and only the first generation.
+  const kv::StoreAddress address = location ? location->current : kv::StoreAddress();
+  kv::SqliteStorage storage(paths.state, address);
+  const kv::Response found = kv::Store(storage, address.generation).execute(kv::Inspect());
+  const auto is_other = [&](const auto& file) { return file.stem() != kv::storage_name(address); };
+  if (!location && std::ranges::any_of(kv::list_store_files(paths.state), is_other)) return true;
   return found.ok() ? found.has_more : found.status != kv::Status::kMissing;
 }
 
