@@ -67,6 +67,12 @@ constexpr std::array kGlobalFlags = {
     Flag{"--help", "", "show this help", "", "", false, 'h'},
 };
 
+std::vector<Command> store_commands() {
+  std::vector<Command> out = kv_commands();
+  std::ranges::move(metadata_commands(), std::back_inserter(out));
+  return out;
+}
+
 struct Group {
   std::string_view title;
   std::vector<Command> (*commands)();
@@ -78,9 +84,8 @@ constexpr std::array kGroups = {Group{"Setup", setup_commands},
                                 Group{"Diagnostics", diagnostic_commands},
                                 Group{"Messaging", messaging_commands},
                                 Group{"Administration", admin_commands},
-                                Group{"Key-value", kv_commands},
-                                Group{"Gossip", gossip_commands},
-                                Group{"Metadata", metadata_commands}};
+                                Group{"Stores", store_commands},
+                                Group{"Gossip", gossip_commands}};
 
 constexpr std::array kEverydayCommands = {"init",   "invite", "join", "up",    "down",
                                           "status", "ping",   "why",  "doctor"};
