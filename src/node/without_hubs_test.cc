@@ -80,6 +80,7 @@ TEST_F(WithoutHubsTest, MemberWithAHubReachesOneWithout) {
   };
   crash_and_start(bob, at);
   EXPECT_TRUE(delivers(alice, bob, 20s));
+  run(1min);  // the hub reports bob as offline, which counts until his next keepalive
   EXPECT_FALSE(run(3min, [&] { return !sees_online(*alice, "bob"); }));
   bob->host->down = true;
   EXPECT_TRUE(run(61s, [&] { return !sees_online(*alice, "bob"); }));
