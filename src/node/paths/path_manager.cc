@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "node/common/ping_ids.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -169,6 +171,15 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
     return std::nullopt;
   }
   const auto transmit = session.path.agent->poll_transmit(now, plaintext);
+  // A path may fail because our NAT mapping has changed, which the hubs must learn before they can
+  // relay.
+  const path::ProbedPath* active =
+      transmit && session.id ? session.path.agent->active_path() : nullptr;
+  if (active && active->monitor.unanswered() > 1 && active->monitor.deadline(400ms) <= now &&
+      active->monitor.deadline() > now) {
+    for (const path::Relay& relay : relays_to(*session.id))
+      sessions_.push_frame(*find(relay_hub(relay.path)), wire::Ping{.id = kLivenessProbeId});
+  }
   process_events(now, session);
   return transmit;
 }
