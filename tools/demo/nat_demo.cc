@@ -237,7 +237,8 @@ Result<void, Error> NatDemo::await_uplink(const std::string& name) {
   for (int second = 0; second < 120; ++second) {
     const auto pings = console_.capture(env_.alice, {"ping", "bob", "-c", "5", "-i", "0.25"});
     if (is_cancelled(discard_value(pings))) return discard_value(pings);
-    const auto status = console_.capture(env_.alice, {"status"});
+    const auto status =
+        console_.capture(env_.alice, {"ginnel", "--dir", env_.alice.name, "status"});
     if (status && status->find("uplink " + name + "  active") != std::string::npos)
       return discard_value(console_.ginnel(env_.alice, {"status"}));
   }
