@@ -124,7 +124,7 @@ def test_node_starts_while_the_preferred_uplink_is_dead(ginnel):
         lab.alice.up()
         wait_for("a reply", lambda: can_ping(lab))
         assert "uplink eth1  active" in lab.alice.cli("status")
-        wait_for("a warning", lambda: lab.alice.health("E_UPLINK"))
+        wait_for("a warning", lambda: "E_UPLINK" in str(lab.alice.status()["health"]))
         diagnosis = lab.alice.cli("doctor", check=False)
         assert "uplink eth0 is down" in diagnosis and "not responding" not in diagnosis
 
