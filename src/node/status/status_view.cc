@@ -124,8 +124,9 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   const bool idle = kind != PathKind::kNone && !is_relay_path(session->route->path);
   // If a hub is available, its view takes precedence, unless the peer has answered since then.
   const bool has_hub = config_.hub || hub_client_.has_online_hub();
-  const bool has_lost_only_hubs =
-      last_received > now - kKeepaliveWindow && peer.last_seen < *last_received - 1s;
+  const bool has_lost_only_hubs = !config_.hub && !peer.record.id.is_hub() &&
+                                  last_received > now - kKeepaliveWindow &&
+                                  peer.last_seen < *last_received - 1s;
   if (idle && (!has_hub || has_lost_only_hubs)) return PeerState::kOnline;
   const bool is_connecting = session && !session->has_key_pair && !has_hub;
   return is_connecting ? PeerState::kConnecting : PeerState::kDown;
