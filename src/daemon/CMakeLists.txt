@@ -19,7 +19,7 @@ ginnel_module(daemon COLD
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
     blocked_routes_tag.cc forwarding_monitor.cc
-    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc
+    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc

@@ -10,6 +10,7 @@
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/proxy_names.h"
+#include "daemon/proxy_streams.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/privileges.h"
@@ -92,7 +93,8 @@ Result<void, Error> Daemon::open() {
   if (auto done = open_gateway(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
-  if (auto done = engine_.start_forwarding(device, families); !done) return done;
+  if (auto done = engine_.start_forwarding(device, families, gateway_->diverter()); !done)
+    return done;
   engine_.forwarding()->on_device_gone([this] { on_tun_deleted(); });
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
@@ -201,7 +203,10 @@ Result<void, Error> Daemon::open_gateway() {
   const auto look_up = [this](const std::string& host) {
     return look_up_proxy_name(node(), overlay_dns_, host);
   };
-  auto started = gateway::Gateway::start({tun_ ? tun_->device().name() : "", loop(), look_up});
+  proxy_streams_ = std::make_unique<ProxyStreams>(*this);
+  auto started =
+      gateway::Gateway::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
+                               std::bind_front(&ProxyStreams::open, proxy_streams_.get())});
   if (!started) return Fail(started.error());
   gateway_ = *std::move(started);
   return {};
@@ -308,6 +313,7 @@ void Daemon::trim_memory() {
 }
 
 void Daemon::handle(const node::Event& event) {
+  if (proxy_streams_ && proxy_streams_->handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     log(*notice);
     warnings_.add(io::now(), *notice);

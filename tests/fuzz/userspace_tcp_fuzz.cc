@@ -1,6 +1,11 @@
 #include "daemon/gateway/testing/hostile_peer.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  ginnel::gateway::testing::HostilePeer(std::as_bytes(std::span(data, size))).run();
+  using Mode = ginnel::gateway::TcpStack::Mode;
+  for (const Mode mode : {Mode::kHost, Mode::kTransparent}) {
+    // A contained assertion is still a finding, because it resets the connections of other peers.
+    ginnel::gateway::testing::HostilePeer peer(std::as_bytes(std::span(data, size)), mode);
+    GINNEL_ASSERT(peer.run() == 0);
+  }
   return 0;
 }

@@ -9,6 +9,7 @@ The guide docs/guides/no-root.md covers ssh.
 import contextlib
 import http.server
 import os
+import random
 import re
 import socket
 import socketserver
@@ -122,6 +123,44 @@ def accepted_route(node, router, subnet):
     node.cli("route", "rm", subnet)
 
 
+def listen(ns, address="::", port=SPARE):
+    with ns.entered():
+        listener = socket.create_server((address, port), family=family_of(address), dualstack_ipv6=address == "::")
+    listener.settimeout(TIMEOUT)
+    return listener
+
+
+def accept(listener):
+    server = listener.accept()[0]
+    server.settimeout(TIMEOUT)
+    return server
+
+
+def uses_stream(server):
+    """On a node with a TUN device, connections that arrive over a stream have their own source ports."""
+    return 16384 <= server.getpeername()[1] < 32768
+
+
+def assert_reset(*sockets):
+    for end in sockets:
+        with pytest.raises(ConnectionResetError):
+            end.recv(1)
+
+
+@contextlib.contextmanager
+def only_rule(node, source, destination, service):
+    path = os.path.join(node.dir, "ginnel.toml")
+    size = os.path.getsize(path)
+    with open(path, "a", encoding="ascii") as file:
+        file.write(f"[[allow]]\nfrom = ['{source}']\nto = ['{destination}']\nwhat = ['{service}']\n")
+    try:
+        node.cli("config", "reload")
+        yield
+    finally:
+        os.truncate(path, size)
+        node.cli("config", "reload")
+
+
 @pytest.fixture(scope="module")
 def lab(ginnel):
     with World(["portrestricted"] * 4, hubs=2) as world, Mesh(ginnel, world, peers=False) as mesh, \
@@ -191,9 +230,7 @@ def test_concurrent_transfers(lab):
 
 
 def test_reset_is_not_turned_into_end_of_file(lab):
-    with lab.twin.ns.entered():
-        listener = socket.create_server(("127.0.0.1", SPARE))
-    listener.settimeout(TIMEOUT)
+    listener = listen(lab.twin.ns, "127.0.0.1")
     with listener, connect_by_proxy(lab.box, "twin", 80) as client:
         with listener.accept()[0] as server:
             server.sendall(b"x")
@@ -219,9 +256,7 @@ def test_nc(lab):
 
 
 def test_nc_keeps_sending_after_the_server_half_closes(lab):
-    with lab.office.ns.entered():
-        listener = socket.create_server(("", SPARE))
-    listener.settimeout(TIMEOUT)
+    listener = listen(lab.office.ns)
     with listener, lab.box.start("nc", "office", str(SPARE), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as nc, \
             listener.accept()[0] as server, server.makefile("rb") as reader:
         server.settimeout(TIMEOUT)
@@ -232,17 +267,104 @@ def test_nc_keeps_sending_after_the_server_half_closes(lab):
 
 
 def test_access_rules_apply_in_both_directions(lab, exit_stack):
-    path = os.path.join(lab.box.dir, "ginnel.toml")
-    exit_stack.callback(lab.box.cli, "config", "reload")
-    exit_stack.callback(os.truncate, path, os.path.getsize(path))
-    with open(path, "a", encoding="ascii") as file:
-        file.write(f"[[allow]]\nfrom = ['office']\nto = ['box']\nwhat = ['tcp/{WEB}']\n")
-    lab.box.cli("config", "reload")
+    exit_stack.enter_context(only_rule(lab.box, "office", "box", f"tcp/{WEB}"))
     wait_for("outbound is denied", lambda: nc_error(lab.box, "office", ECHO) == "E_DENIED")
     assert "403" in curl(lab.twin, "box", *CONNECT)
     with pytest.raises(OSError, match="No route to host"):
         connect(lab.office.ns, lab.box.addresses[0], ECHO)
     assert curl(lab.office, "box") == "box"
+
+
+def test_stream_has_the_source_address_of_its_node(lab):
+    for source, destination, host in zip(lab.box.addresses, lab.office.addresses, ("{}", "[{}]")):
+        with listen(lab.office.ns, destination) as listener, \
+                connect_by_proxy(lab.box, host.format(destination), SPARE), accept(listener) as server:
+            assert uses_stream(server) and server.getpeername()[0] == source
+
+
+def test_stream_does_not_reach_loopback_services(lab):
+    for node in (lab.office, lab.twin):
+        with listen(node.ns, "127.0.0.1"), listen(node.ns, "::1"):
+            for address in node.addresses:
+                assert nc_error(lab.box, address, SPARE) == "E_REFUSED"
+
+
+@pytest.mark.parametrize("hook, action, port, error", [
+    ("filter hook input", "reject with tcp reset", ECHO, "E_REFUSED"),
+    ("filter hook input", "reject with icmpx admin-prohibited", ECHO, "E_DENIED"),
+    ("nat hook prerouting", f"redirect to :{ECHO}", 9, None)])
+def test_stream_passes_the_host_firewall(lab, exit_stack, hook, action, port, error):
+    rules = "".join(f"iifname ginnel0 {family} saddr {address} tcp dport {port} {action}\n"
+                    for family, address in zip(("ip", "ip6"), lab.box.addresses))
+    lab.office.ns.run("nft", "-f", "-", text=f"table inet own {{\nchain c {{\ntype {hook} priority 0\n{rules}}}\n}}\n")
+    exit_stack.callback(lab.office.ns.run, "nft", "delete table inet own")
+    for address in lab.office.addresses:
+        assert nc_error(lab.box, address, port) == error
+        assert nc_error(lab.twin, address, port) == (None if error else "E_REFUSED")
+
+
+@pytest.mark.parametrize("enforcer", ["box", "office"])
+def test_changed_rules_reset_only_the_streams_that_they_deny(lab, enforcer):
+    node = lab.mesh.node(enforcer)
+    allowed = connect_by_proxy(lab.box, "office", ECHO)
+    with listen(lab.office.ns) as listener, connect_by_proxy(lab.box, "office", SPARE) as client, \
+            accept(listener) as server, only_rule(node, "box", "office", f"tcp/{ECHO}"):
+        assert_reset(client, server)
+        assert nc_error(lab.box, "office", SPARE) == "E_DENIED"
+        assert echoes(allowed)
+    with only_rule(node, "box", "office", "channel/*"):
+        assert nc_error(lab.box, "office", ECHO) == "E_DENIED"
+
+
+def test_streams_deliver_everything_or_reset(lab):
+    """Either end sends a random amount, and then closes or aborts."""
+    def finish(sender, data, aborts):
+        with sender:
+            sender.sendall(data)
+            sender.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", aborts, 0))
+
+    rng = random.Random(1)
+    for node, port in ((lab.office, SPARE), (lab.twin, 80)):
+        with listen(node.ns) as listener, ThreadPoolExecutor(1) as pool:
+            for _ in range(40):
+                sender, receiver = rng.sample([connect_by_proxy(lab.box, node.name, port), accept(listener)], 2)
+                data, aborts = rng.randbytes(rng.randrange(1 << rng.randrange(23))), rng.random() < 0.4
+                if rng.random() < 0.3:
+                    receiver.shutdown(socket.SHUT_WR)
+                sending = pool.submit(finish, sender, data, aborts)
+                received = bytearray()
+                with receiver, pytest.raises(ConnectionResetError) if aborts else contextlib.nullcontext():
+                    while chunk := receiver.recv(1 << 16):
+                        received += chunk
+                sending.result()
+                assert data.startswith(received) and (aborts or len(received) == len(data))
+
+
+def test_connections_beyond_the_stream_limit_use_packets(lab):
+    def count_streams():
+        with listen(lab.office.ns) as listener, contextlib.ExitStack() as stack:
+            streams = 0
+            for _ in range(130):
+                stack.enter_context(connect_by_proxy(lab.box, "office", SPARE)).sendall(b"x")
+                server = stack.enter_context(accept(listener))
+                assert server.recv(1) == b"x"
+                streams += uses_stream(server)
+            return streams
+    for _ in range(2):
+        wait_for("all earlier streams are released", lambda: count_streams() == 128)
+
+
+def test_streams_of_a_dead_peer_are_reset(lab, exit_stack):
+    for node in (lab.office, lab.box):
+        configure(node, "network.retain", "5s")
+        exit_stack.callback(configure, node, "network.retain", "30s")
+    with listen(lab.office.ns) as listener, connect_by_proxy(lab.twin, "office", SPARE), accept(listener) as server, \
+            connect_by_proxy(lab.box, "twin", ECHO) as client:
+        lab.twin.kill()
+        assert_reset(server, client)
+    lab.twin.up()
+    for node in (lab.office, lab.box):
+        wait_for("the node is back", lambda: curl(node, "twin", *SOCKS) == "twin")
 
 
 @pytest.mark.requires("dnsmasq")
@@ -336,6 +458,18 @@ def test_busy_port_is_reported(lab):
     configure(lab.twin, "proxy.listen", str(PROXY))
     wait_for("the problem clears", lambda: "E_PORT_BUSY" not in lab.twin.cli("status", "--json"))
     assert curl(lab.twin, "box", *SOCKS) == "box"
+
+
+def test_revocation_resets_streams(lab):
+    node = RootlessNode(lab.box.binary, lab.world.peers[3].ns, lab.mesh.workdir, "thief")
+    lab.mesh.peers.append(node)
+    node.cli("join", "--token-file", lab.mesh.token_file("thief"), "--name", node.name)
+    node.cli("config", "set", "proxy.listen", str(PROXY))
+    node.up()
+    node.cli("wait", "--peer", "office")
+    with listen(lab.office.ns) as listener, connect_by_proxy(node, "office", SPARE), accept(listener) as server:
+        lab.hub.cli("revoke", node.name)
+        assert_reset(server)
 
 
 def test_daemon_stops_with_open_connections(lab):

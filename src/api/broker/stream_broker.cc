@@ -1,10 +1,16 @@
 #include "api/broker/stream_broker.h"
 
+#include "proto/wire/proxy_stream.h"
+
 namespace ginnel::broker {
 
 // --- Opening
 
 void StreamBroker::open(Instant now, ClientId client, const Call& call) {
+  if (wire::parse_proxy_channel(call.channel)) {  // it would bypass this host's firewall
+    const Error error{Errc::kUsage, "channel " + call.channel + " is reserved", ""};
+    return notify_(client, Completed{call.call, error});
+  }
   opening_.emplace(++next_id_, Key{client, call.call});
   core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout);
 }

@@ -1,4 +1,5 @@
-// A non-blocking TCP connection, of either the kernel or the userspace stack. Not thread-safe.
+// A non-blocking TCP connection, of the kernel, the userspace stack or a Ginnel stream. Not
+// thread-safe.
 #pragma once
 #include <functional>
 #include <memory>

@@ -63,16 +63,26 @@ bool Dialer::resolve(Instant now, NameInfo& name) {
 // Starts or continues connecting. Returns 0, EINPROGRESS or the errno value of the failure.
 int Dialer::attempt(Instant now, const Endpoint& to) {
   if (!connection_) {
-    auto dialed = overlay_.dial(to);
-    if (!dialed) return dialed.error();
-    connection_ = *std::move(dialed);
-    connection_->set_waker(waker_);
     deadline_ = now + kAttemptTimeout;
+    const int reason = adopt(target_.source ? overlay_.dial_as(*target_.source, to)
+                                            : overlay_.dial_preferring_stream(to));
+    if (reason != 0) return reason;
   }
   if (connection_->is_connecting()) return now < *deadline_ ? EINPROGRESS : ETIMEDOUT;
+  if (connection_->error() == kNoStream) {
+    const int reason = adopt(overlay_.dial(to));
+    return reason != 0 ? reason : attempt(now, to);
+  }
   // These errors follow a successful handshake, so there may be data to deliver.
   const int reason = connection_->error();
   return reason == ECONNRESET || reason == EPIPE ? 0 : reason;
+}
+
+int Dialer::adopt(DialResult dialed) {
+  if (!dialed) return dialed.error();
+  connection_ = *std::move(dialed);
+  connection_->set_waker(waker_);
+  return 0;
 }
 
 Error Dialer::connect_error(int reason) const {

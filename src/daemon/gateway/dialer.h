@@ -2,8 +2,10 @@
 //
 //  1. Look the name up in the network's own names.
 //  2. If that yields resolvers instead of addresses, query them in turn, through the tunnel.
-//  3. Try the addresses in turn.
+//  3. Try the addresses in turn, each over a Ginnel stream if possible, and otherwise with packets.
 #pragma once
+#include <cerrno>
+
 #include "daemon/gateway/connection.h"
 #include "daemon/gateway/dns_lookup.h"
 #include "daemon/gateway/proxy_handshake.h"
@@ -17,12 +19,19 @@ struct NameInfo {
   std::optional<Error> error{};  ///< Set if the name cannot be looked up.
 };
 
+/// The error of a stream whose destination can only be reached with packets.
+inline constexpr int kNoStream = EPROTONOSUPPORT;
+
 /// The services that a Dialer needs.
 class Overlay {
  public:
   /// Calls `done` later, on the caller's thread.
   virtual void look_up(const std::string& name, std::function<void(NameInfo)> done) = 0;
   virtual DialResult dial(const Endpoint& to) = 0;
+  /// Like dial(), but may use a stream, which can later fail with kNoStream.
+  virtual DialResult dial_preferring_stream(const Endpoint& to) = 0;
+  /// Connects to this node as if the peer at `source` had sent packets through the tunnel.
+  virtual DialResult dial_as(const Address& source, const Endpoint& to) = 0;
 
  protected:
   ~Overlay() = default;
@@ -46,6 +55,7 @@ class Dialer {
  private:
   bool resolve(Instant now, NameInfo& name);
   int attempt(Instant now, const Endpoint& to);
+  int adopt(DialResult dialed);
   Error connect_error(int reason) const;
 
   Overlay& overlay_;

@@ -18,8 +18,10 @@ Result<std::unique_ptr<Gateway>, Error> Gateway::start(Options options) {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   std::unique_ptr<Gateway> out(new Gateway(std::move(options), *std::move(loop)));
-  if (out->options_.tun_name.empty()) {
-    auto driver = StackDriver::open(*out->loop_);
+  if (const io::Tun* const tun = out->options_.tun) {
+    out->tun_dialer_ = std::make_unique<TunDialer>(*out->loop_, *tun, out->drops_);
+  } else {
+    auto driver = StackDriver::open(*out->loop_, out->drops_);
     if (!driver) return Fail(driver.error());
     out->driver_ = *std::move(driver);
   }
@@ -38,12 +40,15 @@ void Gateway::run() {
     while (auto accepted = driver_ ? driver_->stack().poll_accepted() : std::nullopt)
       accept_inbound(*std::move(accepted));
     advance_sessions();
-    if (driver_) driver_->flush();
+    flush();
+    if (!woken_.empty()) loop_->wake();  // the stack has restarted
   });
   loop_->run();
   sessions_.clear();
-  if (driver_) driver_->flush();
+  flush();
 }
+
+void Gateway::flush() { driver_ ? driver_->flush() : tun_dialer_->flush(); }
 
 void Gateway::configure(Settings settings) {
   loop_->post_unbounded([this, latest = std::move(settings)] { apply(latest); });
@@ -88,6 +93,7 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
   const auto socket = std::make_shared<io::TcpStream>(std::move(client), Endpoint());
   loop_->post([this, socket, to = std::move(target), response = std::move(format)] {
     if (count_sessions(std::nullopt) >= kOutboundMax) {
+      drops_.count(Drop::kLimit);
       const std::string text = std::to_string(kOutboundMax) + " connections are already open";
       socket->write(bytes_of(response(Fail(Error{Errc::kLimit, text, "close some of them"}))));
       return;
@@ -97,12 +103,23 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
   });
 }
 
+// The caller limits the number of streams.
+std::shared_ptr<StreamPipe> Gateway::accept_stream(const Address& source, const Endpoint& to,
+                                                   ResponseFormat format) {
+  auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
+  loop_->post_unbounded([this, pipe, source, to, response = std::move(format)] {
+    add_session(source, pipe->make_connection(), Target{to.address.text(), to.port, source},
+                response);
+  });
+  return pipe;
+}
+
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
 void Gateway::accept_inbound(TcpStack::Accepted accepted) {
   const Address& source = accepted.flow.remote.address;
   if (sessions_.size() - count_sessions(std::nullopt) >= TcpStack::kInboundMax ||
       count_sessions(source) >= TcpStack::kInboundPerAddressMax)
-    return;
+    return drops_.count(Drop::kLimit);
   if (auto server = dial_served(accepted.flow.local_port))
     add_session(source, std::move(accepted.connection), *std::move(server));
 }
@@ -149,9 +166,22 @@ void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> don
 // user.
 DialResult Gateway::dial(const Endpoint& to) {
   if (!is_routable(to.address)) return Fail(ENETUNREACH);
-  if (!driver_) return HostConnection::dial(*loop_, to, options_.tun_name);
+  if (!driver_) return HostConnection::dial(*loop_, to, options_.tun->name());
   const bool is_own = std::ranges::count(settings_.addresses, to.address) > 0;
   return is_own ? dial_served(to.port) : driver_->stack().dial(to);
+}
+
+// With a TUN device, a stream would bypass this host's firewall.
+DialResult Gateway::dial_preferring_stream(const Endpoint& to) {
+  if (!driver_ || std::ranges::count(settings_.addresses, to.address) > 0) return dial(to);
+  const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
+  pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
+  options_.control_loop.post_unbounded([this, to, pipe] { options_.open_stream(to, pipe); });
+  return pipe->make_connection();
+}
+
+DialResult Gateway::dial_as(const Address& source, const Endpoint& to) {
+  return tun_dialer_ ? tun_dialer_->dial(source, to) : dial_served(to.port);
 }
 
 DialResult Gateway::dial_served(std::uint16_t port) {

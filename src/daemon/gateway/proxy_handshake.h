@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/address.h"
 #include "base/bytes.h"
 
 namespace ginnel::gateway {
@@ -13,6 +14,7 @@ namespace ginnel::gateway {
 struct Target {
   std::string host;  ///< A name or an address.
   std::uint16_t port = 0;
+  std::optional<Address> source{};  ///< Set if the client is a peer.
   friend bool operator==(const Target&, const Target&) = default;
 };
 

@@ -50,6 +50,8 @@ class SessionTest : public ::testing::Test, protected Overlay {
     servers.push_back({.to = to, .is_connecting = true});
     return std::unique_ptr<Connection>(new FakeConnection(servers.back()));
   }
+  DialResult dial_preferring_stream(const Endpoint& to) override { return dial(to); }
+  DialResult dial_as(const Address&, const Endpoint&) override { return Fail(EINVAL); }
   bool advance(Nanoseconds time = 0s) { return session.advance(now = now + time); }
   FakeSocket& establish() {
     advance();

@@ -5,34 +5,34 @@
 
 #include <lwip/priv/tcp_priv.h>
 
+#include "daemon/gateway/lwip_runtime.h"
+
 namespace ginnel::gateway {
-namespace {
 
-// An application's own keepalives end at the local socket, so the stack must detect dead peers.
-constexpr u32_t kKeepaliveIdleMilliseconds = 10 * 60 * 1000;
-
-}  // namespace
-
-StackConnection::StackConnection(tcp_pcb* pcb) : pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
+// Callbacks are assigned directly, because lwIP's setters contain assertions.
+StackConnection::StackConnection(tcp_pcb* pcb, std::set<StackConnection*>& registry)
+    : registry_(registry), pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
+  registry_.insert(this);
   pcb->flags |= TF_NODELAY;  // the application's socket has already applied Nagle's algorithm
-  pcb->so_options |= SOF_KEEPALIVE;
-  pcb->keep_idle = kKeepaliveIdleMilliseconds;
-  tcp_arg(pcb, this);
-  tcp_recv(pcb, [](void* self, tcp_pcb*, pbuf* data, err_t) -> err_t {
+  pcb->callback_arg = this;
+  pcb->recv = [](void* self, tcp_pcb*, pbuf* data, err_t) -> err_t {
     static_cast<StackConnection*>(self)->handle_data(data);
+    if (data) pbuf_free(data);
     return ERR_OK;
-  });
-  tcp_sent(pcb, [](void* self, tcp_pcb*, u16_t) -> err_t {
+  };
+  pcb->sent = [](void* self, tcp_pcb*, u16_t) -> err_t {
+    const lwip::FatalScope fatal;
     static_cast<StackConnection*>(self)->wake();
     return ERR_OK;
-  });
-  tcp_err(pcb, [](void* self, err_t reason) {
+  };
+  pcb->errf = [](void* self, err_t reason) {
     static_cast<StackConnection*>(self)->handle_failure(reason == ERR_RST ? ECONNRESET : ETIMEDOUT);
-  });
+  };
 }
 
 StackConnection::~StackConnection() {
-  if (pcb_) tcp_abort(release());
+  if (pcb_) lwip::run([&] { tcp_abort(release()); });
+  registry_.erase(this);
 }
 
 Connection::IoResult StackConnection::read(Bytes out) {
@@ -44,7 +44,7 @@ Connection::IoResult StackConnection::read(Bytes out) {
       static_cast<u16_t>(std::min<std::size_t>({out.size(), received_.size(), UINT16_MAX}));
   std::memcpy(out.data(), received_.data(), size);
   received_.erase(received_.begin(), received_.begin() + size);
-  if (pcb_) tcp_recved(pcb_, size);
+  if (pcb_) lwip::run([&] { tcp_recved(pcb_, size); });
   return {Status::kOk, size};
 }
 
@@ -53,18 +53,20 @@ Connection::IoResult StackConnection::read(Bytes out) {
 Connection::IoResult StackConnection::write(ConstBytes bytes) {
   if (!pcb_) return {Status::kFailed};
   if (is_connecting_) return {Status::kWouldBlock};  // the peer can still lower the MSS
-  // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
-  pcb_->snd_wnd_max = UINT16_MAX;
   ConstBytes rest = bytes;
-  while (!rest.empty()) {
-    const auto size = static_cast<u16_t>(std::min<std::size_t>(rest.size(), pcb_->mss));
-    const u8_t flags =
-        size < rest.size() ? TCP_WRITE_FLAG_COPY | TCP_WRITE_FLAG_MORE : TCP_WRITE_FLAG_COPY;
-    if (tcp_write(pcb_, rest.data(), size, flags) != ERR_OK) break;
-    rest = rest.subspan(size);
-  }
+  lwip::run([&] {
+    // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
+    pcb_->snd_wnd_max = UINT16_MAX;
+    while (!rest.empty()) {
+      const auto size = static_cast<u16_t>(std::min<std::size_t>(rest.size(), pcb_->mss));
+      const u8_t flags =
+          size < rest.size() ? TCP_WRITE_FLAG_COPY | TCP_WRITE_FLAG_MORE : TCP_WRITE_FLAG_COPY;
+      if (tcp_write(pcb_, rest.data(), size, flags) != ERR_OK) break;
+      rest = rest.subspan(size);
+    }
+    if (rest.size() < bytes.size()) tcp_output(pcb_);
+  });
   if (rest.size() == bytes.size()) return {Status::kWouldBlock};
-  tcp_output(pcb_);
   return {Status::kOk, bytes.size() - rest.size()};
 }
 
@@ -72,18 +74,22 @@ Connection::IoResult StackConnection::write(ConstBytes bytes) {
 // the stream if that is a retransmission, or if lwIP later splits it to fit a small window.
 void StackConnection::shutdown_write() {
   if (!pcb_ || is_connecting_ || std::exchange(fin_queued_, true)) return;
-  if (tcp_enqueue_flags(pcb_, TCP_FIN) != ERR_OK) {
-    tcp_abort(release());
-    return handle_failure(ENOMEM);
-  }
-  pcb_->state = pcb_->state == CLOSE_WAIT ? LAST_ACK : FIN_WAIT_1;
-  tcp_output(pcb_);
-  release_if_closed();
+  lwip::run([&] {
+    if (tcp_enqueue_flags(pcb_, TCP_FIN) != ERR_OK) {
+      return tcp_abort(pcb_);
+    }
+    pcb_->state = pcb_->state == CLOSE_WAIT ? LAST_ACK : FIN_WAIT_1;
+    tcp_output(pcb_);
+    release_if_closed();
+  });
 }
 
-bool StackConnection::has_unacknowledged() const { return pcb_ && tcp_sndqueuelen(pcb_) > 0; }
+bool StackConnection::has_unacknowledged() const {
+  return pcb_ && !lwip::has_failed() && tcp_sndqueuelen(pcb_) > 0;
+}
 
 void StackConnection::handle_connected() {
+  const lwip::FatalScope fatal;
   is_connecting_ = false;
   wake();
 }
@@ -94,12 +100,12 @@ void StackConnection::abandon(int reason) {
 }
 
 void StackConnection::handle_data(pbuf* data) {
+  const lwip::FatalScope fatal;
   if (data) {
     for (const pbuf* part = data; part; part = part->next) {
       const auto* const payload = static_cast<const std::byte*>(part->payload);
       received_.insert(received_.end(), payload, payload + part->len);
     }
-    pbuf_free(data);
   } else {
     fin_received_ = true;
     release_if_closed();
@@ -108,7 +114,10 @@ void StackConnection::handle_data(pbuf* data) {
 }
 
 void StackConnection::handle_failure(int reason) {
-  pcb_ = nullptr;  // lwIP frees it
+  const lwip::FatalScope fatal;
+  const bool has_ended = error_ != 0 || (!pcb_ && fin_received_ && fin_queued_);
+  pcb_ = nullptr;
+  if (has_ended) return;
   error_ = std::exchange(is_connecting_, false) && reason == ECONNRESET ? ECONNREFUSED : reason;
   wake();
 }
@@ -119,10 +128,10 @@ void StackConnection::release_if_closed() {
 }
 
 tcp_pcb* StackConnection::release() {
-  tcp_arg(pcb_, nullptr);
-  tcp_recv(pcb_, nullptr);
-  tcp_sent(pcb_, nullptr);
-  tcp_err(pcb_, nullptr);
+  pcb_->callback_arg = nullptr;
+  pcb_->recv = nullptr;
+  pcb_->sent = nullptr;
+  pcb_->errf = nullptr;
   return std::exchange(pcb_, nullptr);
 }
 

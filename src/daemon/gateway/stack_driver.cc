@@ -13,20 +13,21 @@ constexpr int kPacketsPerBatch = 64;
 
 }  // namespace
 
-Result<std::unique_ptr<StackDriver>, Error> StackDriver::open(io::EventLoop& loop) {
+Result<std::unique_ptr<StackDriver>, Error> StackDriver::open(io::EventLoop& loop,
+                                                              DropCounters& drops) {
   const auto entropy = io::entropy();
   if (!entropy) return Fail(entropy.error());
   auto link = io::Tun::open_socket_pair();
   if (!link) return Fail(link.error());
-  std::unique_ptr<StackDriver> out(new StackDriver(loop, *std::move(link), Rng(*entropy)));
+  std::unique_ptr<StackDriver> out(new StackDriver(loop, *std::move(link), Rng(*entropy), drops));
   const auto watched = loop.watch(out->link_.first->fd(), {.read = true},
                                   [driver = out.get()](io::Ready) { driver->receive(); });
   if (!watched) return Fail(watched.error());
   return out;
 }
 
-StackDriver::StackDriver(io::EventLoop& loop, io::Tun::Pair link, Rng rng)
-    : loop_(loop), link_(std::move(link)), stack_(std::move(rng)) {}
+StackDriver::StackDriver(io::EventLoop& loop, io::Tun::Pair link, Rng rng, DropCounters& drops)
+    : loop_(loop), link_(std::move(link)), stack_(std::move(rng), drops) {}
 
 StackDriver::~StackDriver() {
   loop_.unwatch(link_.first->fd());

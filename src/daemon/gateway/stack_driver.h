@@ -10,7 +10,7 @@ namespace ginnel::gateway {
 class StackDriver {
  public:
   /// Errors: kInternal (out of descriptors).
-  static Result<std::unique_ptr<StackDriver>, Error> open(io::EventLoop& loop);
+  static Result<std::unique_ptr<StackDriver>, Error> open(io::EventLoop& loop, DropCounters& drops);
   ~StackDriver();
 
   TcpStack& stack() { return stack_; }
@@ -20,7 +20,7 @@ class StackDriver {
   void flush();
 
  private:
-  StackDriver(io::EventLoop& loop, io::Tun::Pair link, Rng rng);
+  StackDriver(io::EventLoop& loop, io::Tun::Pair link, Rng rng, DropCounters& drops);
   void receive();
   bool is_writable() const;
 

@@ -2,11 +2,11 @@
 
 #include <cerrno>
 
-#include <lwip/init.h>
 #include <lwip/ip.h>
 #include <lwip/priv/tcp_priv.h>
 
 #include "base/assert.h"
+#include "daemon/gateway/lwip_runtime.h"
 #include "daemon/gateway/segment_guard.h"
 #include "daemon/gateway/stack_connection.h"
 #include "dataplane/checksum.h"
@@ -19,6 +19,9 @@ static_assert(TcpStack::kTickInterval == std::chrono::milliseconds(TCP_TMR_INTER
 // RFC 6335 section 6.
 constexpr std::uint32_t kFirstEphemeralPort = 49152;
 constexpr std::uint32_t kEphemeralPorts = 16384;
+// Below the ports that the peer itself uses, with this stack or with Linux.
+constexpr std::uint32_t kFirstTransparentPort = 16384;
+constexpr Nanoseconds kProbeInterval = 5s;
 // Bounds the memory behind each out-of-order segment.
 constexpr std::size_t kInputPacketBytesMax = 1500;
 
@@ -29,10 +32,12 @@ ip_addr_t to_lwip(const Address& address) {
   return out;
 }
 
-Address remote_address(const tcp_pcb& pcb) {
-  const ConstBytes bytes = std::as_bytes(std::span(&pcb.remote_ip.u_addr, 1));
-  return Address::from_wire(bytes.first(pcb.remote_ip.type == IPADDR_TYPE_V4 ? 4 : 16));
+Address from_lwip(const ip_addr_t& address) {
+  const ConstBytes bytes = std::as_bytes(std::span(&address.u_addr, 1));
+  return Address::from_wire(bytes.first(address.type == IPADDR_TYPE_V4 ? 4 : 16));
 }
+
+Address remote_address(const tcp_pcb& pcb) { return from_lwip(pcb.remote_ip); }
 
 tcp_pcb* find_pcb(tcp_pcb* list, const Flow& flow) {
   for (tcp_pcb* pcb = list; pcb; pcb = pcb->next) {
@@ -62,13 +67,26 @@ void guard_persist_timer(tcp_pcb& pcb) {
   if (pcb.persist_backoff > 0) pcb.snd_wnd = std::min<tcpwnd_size_t>(pcb.snd_wnd, UINT16_MAX);
 }
 
-// A connection in CLOSING has no owner, and lwIP stops retransmitting if a peer acknowledges part
-// of a segment and shrinks its window. This applies the timeout that lwIP has for LAST-ACK.
-void expire_closing() {
+// Only a sequence number that the peer has acknowledged is certain to elicit a response.
+void send_probe(tcp_pcb& pcb) {
+  const u32_t next = std::exchange(pcb.snd_nxt, pcb.lastack);
+  tcp_keepalive(&pcb);
+  pcb.snd_nxt = next;
+}
+
+// An application's own keepalives end at the local socket, and lwIP's cover only two states. Call
+// once for each value of tcp_ticks.
+void detect_dead_peers() {
   for (tcp_pcb* next = tcp_active_pcbs; next;) {
     tcp_pcb* const pcb = std::exchange(next, next->next);
-    if (pcb->state == CLOSING && tcp_ticks - pcb->tmr > 2 * TCP_MSL / TCP_SLOW_INTERVAL)
+    const Nanoseconds silence =
+        std::chrono::milliseconds(TCP_SLOW_INTERVAL) * (tcp_ticks - pcb->tmr);
+    if (silence >= TcpStack::kPeerTimeout) {
       tcp_abort(pcb);
+    } else if (pcb->state >= ESTABLISHED && silence >= TcpStack::kPeerTimeout / 2 &&
+               silence % kProbeInterval == 0s) {
+      send_probe(*pcb);
+    }
   }
 }
 
@@ -101,10 +119,23 @@ std::optional<T> pop_first(std::deque<T>& queue) {
 
 // lwIP's ports and initial sequence numbers would be the same after every restart. It derives the
 // latter from its tick count.
-TcpStack::TcpStack(Rng rng) : interface_(std::make_unique<netif>()), port_counter_(rng.u32()) {
-  [[maybe_unused]] static const bool kInitialized = (lwip_init(), true);
+TcpStack::TcpStack(Rng rng, DropCounters& drops, Mode mode)
+    : drops_(drops), mode_(mode), port_counter_(rng.u32()) {
   GINNEL_ASSERT(netif_default == nullptr);
   tcp_ticks = rng.u32();
+  start();
+}
+
+TcpStack::~TcpStack() {
+  for (StackConnection* connection : connections_) connection->handle_failure(ECONNABORTED);
+  lwip::reset();
+}
+
+// Depends on no packet, so an assertion here is our own bug.
+void TcpStack::start() {
+  lwip::reset();
+  listeners_.clear();
+  interface_ = std::make_unique<netif>();
   const auto initialize = [](netif* interface) -> err_t {
     const auto send = [](netif* from, pbuf* packet, const auto* /*next_hop*/) -> err_t {
       static_cast<TcpStack*>(from->state)->output(*packet);
@@ -119,19 +150,41 @@ TcpStack::TcpStack(Rng rng) : interface_(std::make_unique<netif>()), port_counte
   netif_set_default(interface_.get());
   netif_set_link_up(interface_.get());
   netif_set_up(interface_.get());
+  apply_addresses();
+  apply_ports();
 }
 
-TcpStack::~TcpStack() {
-  accepted_.clear();
-  set_listening_ports({});
-  while (tcp_active_pcbs) tcp_abort(tcp_active_pcbs);
-  while (tcp_tw_pcbs) tcp_abort(tcp_tw_pcbs);
-  netif_remove(interface_.get());
+// Peers get a reset in response to their next segment.
+void TcpStack::restart_if_failed() {
+  if (!lwip::has_failed()) return;
+  drops_.count(Drop::kStackRestart);
+  for (StackConnection* connection : connections_) connection->handle_failure(ECONNABORTED);
+  start();
+}
+
+// Returns false if `function` has restarted the stack.
+bool TcpStack::run(const auto& function) {
+  restart_if_failed();  // in a call to a connection
+  const bool has_completed = lwip::run(function);
+  restart_if_failed();
+  return has_completed;
 }
 
 void TcpStack::set_addresses(const std::vector<Address>& addresses) {
   addresses_ = addresses;
-  for (const Address& address : addresses) {
+  run([&] { apply_addresses(); });
+}
+
+// Unlike lwIP's setters, this keeps the connections of the previous address.
+void TcpStack::assume_address(const Address& address) {
+  addresses_ = {address};
+  (address.is_v4() ? interface_->ip_addr : interface_->ip6_addr[0]) = to_lwip(address);
+  interface_->netmask.u_addr.ip4.addr = UINT32_MAX;
+  interface_->ip6_addr_state[0] = IP6_ADDR_PREFERRED;
+}
+
+void TcpStack::apply_addresses() {
+  for (const Address& address : addresses_) {
     const ip_addr_t own = to_lwip(address);
     if (address.is_v4()) {
       const ip4_addr_t host_mask{UINT32_MAX};
@@ -144,10 +197,15 @@ void TcpStack::set_addresses(const std::vector<Address>& addresses) {
 }
 
 void TcpStack::set_listening_ports(const std::set<std::uint16_t>& ports) {
+  ports_ = ports;
+  run([&] { apply_ports(); });
+}
+
+void TcpStack::apply_ports() {
   std::erase_if(listeners_, [&](const auto& entry) {
-    return !ports.contains(entry.first) && tcp_close(entry.second) == ERR_OK;
+    return !ports_.contains(entry.first) && tcp_close(entry.second) == ERR_OK;
   });
-  for (const std::uint16_t port : ports) {
+  for (const std::uint16_t port : ports_) {
     if (!listeners_.contains(port)) listeners_[port] = listen(port);
   }
 }
@@ -164,42 +222,85 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
   tcp_accept(pcb, [](void* self, tcp_pcb* client, err_t error) -> err_t {
     if (error != ERR_OK) return error;
     const Flow flow{client->local_port, {remote_address(*client), client->remote_port}};
-    static_cast<TcpStack*>(self)->accepted_.push_back(
-        {flow, std::make_unique<StackConnection>(client)});
+    const lwip::FatalScope fatal;
+    TcpStack& stack = *static_cast<TcpStack*>(self);
+    stack.accepted_.push_back(
+        {flow, std::make_unique<StackConnection>(client, stack.connections_)});
     return ERR_OK;
   });
   return pcb;
 }
 
-DialResult TcpStack::dial(const Endpoint& to) {
+DialResult TcpStack::dial(const Endpoint& to) { return connect(std::nullopt, to); }
+
+DialResult TcpStack::dial_as(const Address& source, const Endpoint& to) {
+  restart_if_failed();
+  if (!has_capacity(source)) return Fail(ENOBUFS);
+  assume_address(source);
+  return connect(source, to);
+}
+
+DialResult TcpStack::connect(const std::optional<Address>& source, const Endpoint& to) {
   if (!is_routable(to.address) || std::ranges::count(addresses_, to.address) > 0)
     return Fail(ENETUNREACH);
-  limit_time_wait();
   const ip_addr_t remote = to_lwip(to.address);
-  tcp_pcb* const pcb = tcp_new_ip_type(remote.type);
+  tcp_pcb* pcb = nullptr;
+  run([&] {
+    limit_time_wait();
+    pcb = tcp_new_ip_type(remote.type);
+  });
   if (!pcb) return Fail(ENOMEM);
-  std::unique_ptr<Connection> out = std::make_unique<StackConnection>(pcb);
-  if (!bind_ephemeral_port(pcb)) return Fail(EADDRNOTAVAIL);
-  pcb->so_options |= SOF_REUSEADDR;
+  std::unique_ptr<Connection> out = std::make_unique<StackConnection>(pcb, connections_);
   const auto on_connected = [](void* connection, tcp_pcb*, err_t) -> err_t {
     static_cast<StackConnection*>(connection)->handle_connected();
     return ERR_OK;
   };
-  if (tcp_connect(pcb, &remote, to.port, on_connected) != ERR_OK) return Fail(ENETUNREACH);
+  int error = EADDRNOTAVAIL;
+  run([&] {
+    if (!bind_ephemeral_port(pcb)) return;
+    if (source) pcb->local_ip = to_lwip(*source);
+    pcb->so_options |= SOF_REUSEADDR;
+    error = tcp_connect(pcb, &remote, to.port, on_connected) == ERR_OK ? 0 : ENETUNREACH;
+  });
+  if (error != 0) return Fail(error);
   return out;
 }
 
+// Binds to any address, so that a Flow identifies its connection in both modes.
 bool TcpStack::bind_ephemeral_port(tcp_pcb* pcb) {
   const ip_addr_t any = pcb->local_ip;
+  const std::uint32_t first = mode_ == Mode::kHost ? kFirstEphemeralPort : kFirstTransparentPort;
   for (std::uint32_t i = 0; i < kEphemeralPorts; ++i) {
-    const auto port = static_cast<u16_t>(kFirstEphemeralPort + port_counter_++ % kEphemeralPorts);
+    const auto port = static_cast<u16_t>(first + port_counter_++ % kEphemeralPorts);
     if (!listeners_.contains(port) && tcp_bind(pcb, &any, port) == ERR_OK) return true;
   }
   return false;
 }
 
+bool TcpStack::is_transparent_port(std::uint16_t port) {
+  return port >= kFirstTransparentPort && port < kFirstTransparentPort + kEphemeralPorts;
+}
+
+std::set<TcpStack::Endpoints> TcpStack::open_connections() {
+  restart_if_failed();
+  std::set<Endpoints> out;
+  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
+    out.emplace(Endpoint{from_lwip(pcb->local_ip), pcb->local_port},
+                Endpoint{remote_address(*pcb), pcb->remote_port});
+  }
+  return out;
+}
+
 void TcpStack::handle_packet(const dataplane::TunPacket& packet) {
-  if (packet.segment_bytes(0) > kInputPacketBytesMax) return;
+  const Address& peer = mode_ == Mode::kHost ? packet.ip().source : packet.ip().destination;
+  if (quarantined_.contains(peer)) return drops_.count(Drop::kQuarantined);
+  if (mode_ == Mode::kTransparent) assume_address(peer);
+  if (!run([&] { handle_segments(packet); }) && quarantined_.size() < kQuarantinedMax)
+    quarantined_[peer] = kQuarantineTime;
+}
+
+void TcpStack::handle_segments(const dataplane::TunPacket& packet) {
+  if (packet.segment_bytes(0) > kInputPacketBytesMax) return drops_.count(Drop::kUnsupported);
   if (packet.segments() > 1 && try_input_whole(packet)) return;
   std::array<std::byte, kInputPacketBytesMax> buffer;
   for (std::size_t i = 0; i < packet.segments(); ++i)
@@ -214,7 +315,7 @@ bool TcpStack::try_input_whole(const dataplane::TunPacket& packet) {
   if (!segment || packet.bytes().size() > UINT16_MAX) return false;
   tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, segment->flow);
   if (!pcb || pcb->ooseq || pcb->rcv_nxt != segment->sequence) return false;
-  if (guard_segment(*pcb, *segment)) input_whole(packet);
+  if (passes_guard(*pcb, *segment)) input_whole(packet);
   return true;
 }
 
@@ -225,15 +326,25 @@ void TcpStack::handle_single(ConstBytes packet) {
   if (const auto* segment = std::get_if<TcpSegment>(&kind)) handle_segment(packet, *segment);
   if (const auto* error = std::get_if<Unreachable>(&kind)) handle_unreachable(*error);
   if (std::holds_alternative<Stateless>(kind)) input(packet);
+  if (std::holds_alternative<Unwanted>(kind)) drops_.count(Drop::kUnsupported);
+}
+
+bool TcpStack::passes_guard(tcp_pcb& pcb, const TcpSegment& segment) {
+  if (guard_segment(pcb, segment)) return true;
+  drops_.count(Drop::kBadSegment);
+  return false;
 }
 
 void TcpStack::handle_segment(ConstBytes packet, const TcpSegment& segment) {
   tcp_pcb* pcb = find_pcb(tcp_active_pcbs, segment.flow);
   if (!pcb && segment.has(TCP_SYN) && !admit(segment.flow)) return;
-  if (pcb && !guard_segment(*pcb, segment)) return;
+  if (pcb && !passes_guard(*pcb, segment)) return;
   input(packet);
   pcb = find_pcb(tcp_active_pcbs, segment.flow);
-  if (pcb && skip_entries(pcb->ooseq, kOutOfOrderMax)) tcp_free_ooseq(pcb);
+  if (pcb && skip_entries(pcb->ooseq, kOutOfOrderMax)) {
+    drops_.count(Drop::kQueueFull);
+    tcp_free_ooseq(pcb);
+  }
 }
 
 bool TcpStack::admit(const Flow& flow) {
@@ -242,13 +353,19 @@ bool TcpStack::admit(const Flow& flow) {
   if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, flow)) tcp_abort(previous);
   if (!listeners_.contains(flow.local_port)) return true;  // lwIP responds with a reset
   limit_time_wait();
+  return has_capacity(flow.remote.address);
+}
+
+bool TcpStack::has_capacity(const Address& peer) {
   std::size_t total = 0, from_address = 0;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
-    if (!pcb->listener) continue;
+    if (mode_ == Mode::kHost && !pcb->listener) continue;
     ++total;
-    if (remote_address(*pcb) == flow.remote.address) ++from_address;
+    if (from_lwip(mode_ == Mode::kHost ? pcb->remote_ip : pcb->local_ip) == peer) ++from_address;
   }
-  return total < kInboundMax && from_address < kInboundPerAddressMax;
+  if (total < kInboundMax && from_address < kInboundPerAddressMax) return true;
+  drops_.count(Drop::kLimit);
+  return false;
 }
 
 void TcpStack::input(ConstBytes packet) {
@@ -267,19 +384,33 @@ void TcpStack::input_whole(const dataplane::TunPacket& packet) {
 }
 
 void TcpStack::output(const pbuf& packet) {
-  if (packets_.size() == kQueuedPacketsMax) return;
-  pbuf_copy_partial(&packet, packets_.emplace_back(packet.tot_len).data(), packet.tot_len, 0);
+  if (packets_.size() == kQueuedPacketsMax) return drops_.count(Drop::kQueueFull);
+  const lwip::FatalScope fatal;
+  ByteVector& out = packets_.emplace_back();
+  for (const pbuf* part = &packet; part; part = part->next) {
+    const auto* const payload = static_cast<const std::byte*>(part->payload);
+    out.insert(out.end(), payload, payload + part->len);
+  }
 }
 
 // lwIP's other timers serve protocols that the packet filter excludes.
 void TcpStack::tick() {
-  for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
-  expire_closing();
-  tcp_tmr();
+  for (auto& [address, remaining] : quarantined_) remaining -= kTickInterval;
+  std::erase_if(quarantined_, [](const auto& entry) { return entry.second <= 0s; });
+  run([] {
+    for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
+    const u32_t before = tcp_ticks;
+    tcp_tmr();
+    if (tcp_ticks != before) detect_dead_peers();
+  });
 }
 
-bool TcpStack::needs_ticks() const { return tcp_active_pcbs || tcp_tw_pcbs; }
-void TcpStack::flush_acks() { tcp_fasttmr(); }
+bool TcpStack::needs_ticks() const {
+  return tcp_active_pcbs || tcp_tw_pcbs || !quarantined_.empty();
+}
+void TcpStack::flush_acks() {
+  run([] { tcp_fasttmr(); });
+}
 
 std::optional<TcpStack::Accepted> TcpStack::poll_accepted() { return pop_first(accepted_); }
 std::optional<ByteVector> TcpStack::poll_packet() { return pop_first(packets_); }

@@ -5,6 +5,7 @@
 //   while (auto out = stack.poll_packet()) send(*out);
 //
 // Debian builds lwIP with malloc instead of fixed pools, so this class enforces the memory limits.
+// If lwIP fails an assertion, the stack restarts and its connections fail with ECONNABORTED.
 // lwIP's state is global: only one TcpStack may exist at a time. Not thread-safe.
 #pragma once
 #include <deque>
@@ -13,6 +14,7 @@
 
 #include "base/rng.h"
 #include "daemon/gateway/connection.h"
+#include "daemon/gateway/drops.h"
 #include "daemon/gateway/packet_filter.h"
 #include "dataplane/tun_packet.h"
 
@@ -21,6 +23,8 @@ struct pbuf;
 struct tcp_pcb;
 
 namespace ginnel::gateway {
+
+class StackConnection;
 
 class TcpStack {
  public:
@@ -36,13 +40,26 @@ class TcpStack {
   static constexpr std::size_t kOutOfOrderMax = 128;
   /// Further outgoing packets are dropped.
   static constexpr std::size_t kQueuedPacketsMax = 8192;
+  /// A connection is probed after half of this time without a segment, and then reset.
+  static constexpr Nanoseconds kPeerTimeout = 60s;
+  /// A peer whose packet restarts the stack is ignored for this long.
+  static constexpr Nanoseconds kQuarantineTime = 10min;
+  /// Further addresses are not quarantined.
+  static constexpr std::size_t kQuarantinedMax = 1024;
+
+  enum class Mode : std::uint8_t {
+    kHost,         ///< Has this node's addresses.
+    kTransparent,  ///< Acts for any address, and only supports dial_as().
+  };
+  /// Local and remote.
+  using Endpoints = std::pair<Endpoint, Endpoint>;
 
   struct Accepted {
     Flow flow;
     std::unique_ptr<Connection> connection;
   };
 
-  explicit TcpStack(Rng rng);
+  TcpStack(Rng rng, DropCounters& drops, Mode mode = Mode::kHost);
   TcpStack(const TcpStack&) = delete;
   ~TcpStack();
 
@@ -52,12 +69,18 @@ class TcpStack {
   void set_listening_ports(const std::set<std::uint16_t>& ports);
   /// Errors: ENETUNREACH (`to` is local or not unicast), EADDRNOTAVAIL, ENOMEM.
   DialResult dial(const Endpoint& to);
+  /// Connects from the address of a peer. The limits for inbound connections apply (ENOBUFS).
+  DialResult dial_as(const Address& source, const Endpoint& to);
+  /// Whether dial_as() can choose this source port.
+  static bool is_transparent_port(std::uint16_t port);
+  /// Excludes those in TIME-WAIT.
+  std::set<Endpoints> open_connections();
 
   void handle_packet(const dataplane::TunPacket& packet);
   /// Call every kTickInterval while needs_ticks().
   void tick();
   bool needs_ticks() const;
-  /// Sends delayed ACKs. Call after each batch of packets.
+  /// Sends delayed ACKs. Call after each batch of packets or of calls to connections.
   void flush_acks();
 
   std::optional<Accepted> poll_accepted();
@@ -65,6 +88,16 @@ class TcpStack {
   bool has_packets() const { return !packets_.empty(); }
 
  private:
+  void start();
+  void restart_if_failed();
+  bool run(const auto& function);
+  void apply_addresses();
+  void apply_ports();
+  void assume_address(const Address& address);
+  DialResult connect(const std::optional<Address>& source, const Endpoint& to);
+  bool has_capacity(const Address& peer);
+  void handle_segments(const dataplane::TunPacket& packet);
+  bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
   bool bind_ephemeral_port(tcp_pcb* pcb);
   bool try_input_whole(const dataplane::TunPacket& packet);
@@ -75,10 +108,15 @@ class TcpStack {
   void input_whole(const dataplane::TunPacket& packet);
   void output(const pbuf& packet);
 
+  DropCounters& drops_;
+  const Mode mode_;
   std::unique_ptr<netif> interface_;
   std::vector<Address> addresses_;
+  std::set<std::uint16_t> ports_;
   std::map<std::uint16_t, tcp_pcb*> listeners_;
   std::uint32_t port_counter_;
+  std::map<Address, Nanoseconds> quarantined_;  // the time that remains
+  std::set<StackConnection*> connections_;
   std::deque<Accepted> accepted_;
   std::deque<ByteVector> packets_;
 };

@@ -1,15 +1,26 @@
 #include "daemon/gateway/tcp_stack.h"
 
 #include <gtest/gtest.h>
+#include <lwip/priv/tcp_priv.h>
 
 #include "daemon/gateway/testing/hostile_peer.h"
 #include "daemon/gateway/testing/stack_peer.h"
+#include "io/signals_blocked.h"
 
 namespace ginnel::gateway::testing {
 namespace {
 
+// Almost every function of lwIP asserts that a connection is not in this state.
+void corrupt_newest_connection() {
+  if (tcp_active_pcbs) tcp_active_pcbs->state = LISTEN;
+}
+
 class TcpStackTest : public ::testing::Test, protected StackPeer {
  protected:
+  void TearDown() override {
+    stack.flush_acks();
+    EXPECT_EQ(drops[Drop::kStackRestart], expected_restarts);
+  }
   void run_for(Nanoseconds time) {
     for (; time > 0s; time -= TcpStack::kTickInterval) stack.tick();
     last_sent();
@@ -46,6 +57,7 @@ class TcpStackTest : public ::testing::Test, protected StackPeer {
     return exchange(segment).value().acknowledged - next.sequence;
   }
 
+  std::uint64_t expected_restarts = 0;
   Segment next;
   ByteVector buffer = ByteVector(1 << 17);
 };
@@ -94,7 +106,7 @@ TEST_F(TcpStackTest, BuffersOneWindowAndDeliversItAfterAReset) {
   EXPECT_EQ(connection->read(buffer).status, Connection::Status::kFailed);
 }
 
-// lwIP aborts the process in the next four cases unless the wrapper intervenes.
+// lwIP fails an assertion in the next four cases unless the wrapper intervenes.
 TEST_F(TcpStackTest, IgnoresAnMssOptionAfterTheHandshake) {
   next.window = 0;
   const auto connection = establish(next);
@@ -243,7 +255,91 @@ TEST(TcpStackRandomTest, SurvivesAHostilePeer) {
   ByteVector script(2000);
   for (std::uint64_t seed = 0; seed < 5000; ++seed) {
     Rng::from_seed(seed).fill(script);
-    HostilePeer(script).run();
+    ASSERT_EQ(HostilePeer(script).run(), 0u) << seed;
+    if (seed % 10 != 0) continue;
+    ASSERT_EQ(HostilePeer(script, TcpStack::Mode::kTransparent).run(), 0u) << seed;
+  }
+}
+
+TEST(TcpStackRandomTest, SurvivesAssertionsAtAnyTime) {
+  ByteVector script(2000);
+  std::uint64_t restarts = 0;
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    Rng rng = Rng::from_seed(seed);
+    rng.fill(script);
+    const auto mode = seed % 2 == 0 ? TcpStack::Mode::kHost : TcpStack::Mode::kTransparent;
+    restarts += HostilePeer(script, mode).run([&] {
+      if (rng.u32() % 32 == 0) corrupt_newest_connection();
+    });
+  }
+  EXPECT_GT(restarts, 100u);
+}
+
+TEST_F(TcpStackTest, RestartsAfterAnAssertionInAnyCall) {
+  std::unique_ptr<Connection> connection;
+  const std::function<void()> calls[] = {[&] { run_for(1s); }, [&] { connection->read(buffer); },
+                                         [&] { connection.reset(); },
+                                         [&] {
+                                           tcp_active_pcbs->state = ESTABLISHED;
+                                           tcp_active_pcbs->snd_queuelen = 1;
+                                           connection->write(buffer);
+                                         },
+                                         [&] { stack.set_addresses({Address::v4(10, 66, 0, 9)}); }};
+  const std::size_t blocks = lwip::allocated_blocks();
+  for (const auto& call : calls) {
+    Segment other{.from = {kPeerAddress, 1}};
+    const auto bystander = establish(other);
+    next.payload_bytes = 1;
+    connection = establish(next);
+    EXPECT_GT(lwip::allocated_blocks(), blocks);
+    corrupt_newest_connection();
+    io::thread_without_signals(call).join();
+    stack.flush_acks();
+    ++expected_restarts;
+    EXPECT_EQ(bystander->error(), ECONNABORTED);
+    EXPECT_EQ(lwip::allocated_blocks(), blocks);
+  }
+}
+
+TEST_F(TcpStackTest, QuarantinesThePeerThatCausedARestart) {
+  const auto connection = establish(next);
+  corrupt_newest_connection();
+  exchange(next);
+  expected_restarts = 1;
+  EXPECT_FALSE(exchange({.flags = kSyn}));
+  EXPECT_EQ(drops[Drop::kQuarantined], 1u);
+  Segment other{.from = {Address::v4(10, 66, 0, 3), 1}};
+  EXPECT_TRUE(establish(other));
+  run_for(TcpStack::kQuarantineTime);
+  EXPECT_TRUE(establish(next));
+}
+
+TEST(LwipRuntimeDeathTest, OtherAbortsStayFatal) {
+  lwip::reset();
+  EXPECT_DEATH(std::abort(), "");
+  const auto abort_in_callback = [] {
+    const lwip::FatalScope fatal;
+    std::abort();
+  };
+  EXPECT_DEATH(lwip::run(abort_in_callback), "");
+}
+
+TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
+  StackPeer host(TcpStack::Mode::kTransparent);
+  const Endpoint service{kOwnAddress, 22};
+  std::vector<std::unique_ptr<Connection>> connections;
+  for (const Address& source : {kPeerAddress, Address::v4(10, 66, 0, 3)}) {
+    while (auto dialed = host.stack.dial_as(source, service))
+      connections.push_back(*std::move(dialed));
+  }
+  ASSERT_EQ(connections.size(), 2 * TcpStack::kInboundPerAddressMax);
+  for (const auto& connection : connections) {
+    const ByteVector syn = host.stack.poll_packet().value();
+    const Endpoint from{dataplane::IpPacket::parse(syn)->source, dataplane::u16be_at(syn, 20)};
+    EXPECT_TRUE(TcpStack::is_transparent_port(from.port));
+    host.inject(Segment{service, from, kSyn | kAck, 0, dataplane::u32be_at(syn, 24) + 1}.packet());
+    EXPECT_FALSE(connection->is_connecting());
+    EXPECT_EQ(connection->error(), 0);
   }
 }
 
@@ -261,10 +357,29 @@ TEST_F(TcpStackTest, OnlyAMatchingIcmpErrorEndsAConnectionAttempt) {
   EXPECT_FALSE(stack.needs_ticks());
 }
 
-TEST_F(TcpStackTest, DetectsADeadPeer) {
-  const auto connection = establish(next);
-  run_for(25min);
-  EXPECT_EQ(connection->error(), ETIMEDOUT);
+TEST_F(TcpStackTest, KeepsALivePeerAndReleasesADeadOneInEveryState) {
+  const std::size_t blocks = lwip::allocated_blocks();
+  for (int variant = 0; variant < 16; ++variant) {
+    SCOPED_TRACE(variant);
+    const bool is_stalled = variant & 1, sends_fin = variant & 2, gets_fin = variant & 4;
+    const bool has_data_in_flight = variant & 8;
+    if (sends_fin && gets_fin && !is_stalled) continue;  // an orderly close
+    next.window = is_stalled ? 0 : 1000;
+    const auto connection = establish(next);
+    if (is_stalled) connection->write(ByteVector(100));
+    if (sends_fin) connection->shutdown_write();
+    if (sends_fin && !is_stalled) ++next.acknowledged;
+    if (gets_fin) next.sequence += send_at(0, 0, kFin | kAck);
+    for (Nanoseconds time = 0s; time < 10min; time += TcpStack::kTickInterval) {
+      stack.tick();
+      if (last_sent()) exchange(next);
+    }
+    EXPECT_EQ(stack.open_connections().size(), 1u);
+    if (has_data_in_flight) connection->write(ByteVector(100));
+    run_for(TcpStack::kPeerTimeout);
+    EXPECT_EQ(connection->error(), sends_fin && gets_fin ? 0 : ETIMEDOUT);
+    EXPECT_EQ(lwip::allocated_blocks(), blocks);
+  }
 }
 
 TEST_F(TcpStackTest, FollowsAnAddressChange) {

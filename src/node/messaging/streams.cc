@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/proxy_stream.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -139,7 +140,10 @@ void Streams::handle_opened(Session& session, const KcpStreamKey& kcp_stream) {
                     kcp_stream.stream};
   if (id.locally_initiated) return handle_accepted(id, kcp_stream);
   if (reset_if_denied(id, kcp_stream.channel)) return;
-  if (!subscriptions_.contains({KcpStreamKind::kStream, kcp_stream.channel})) {
+  const std::string subscription = wire::parse_proxy_channel(kcp_stream.channel)
+                                       ? std::string(wire::kProxyChannelPrefix)
+                                       : kcp_stream.channel;
+  if (!subscriptions_.contains({KcpStreamKind::kStream, subscription})) {
     return send_reset(id, kcp_stream.channel, Code::kNotServed);
   }
   // A stream can outlive its KCP streams, so it needs its own limit.

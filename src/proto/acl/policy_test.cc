@@ -41,6 +41,7 @@ TEST(Rule, ChannelWildcardExcludesFilesAndForwards) {
   EXPECT_TRUE(all.covers(Service::stream("logs")));
   EXPECT_FALSE(all.covers(Service::stream("ginnel.files")));
   EXPECT_FALSE(all.covers(Service::stream("tcp:22")));
+  EXPECT_EQ(Service::stream("ginnel.tcp:[fd00::1]:22").text(), "tcp/22");
   EXPECT_TRUE(Service::parse("tcp/22")->covers(Service::stream("tcp:22")));
   EXPECT_FALSE(Service::parse("channel/job")->covers(Service::messages("jobs")));
 }

@@ -6,6 +6,7 @@
 #include "proto/wire/fields.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/lock.h"
+#include "proto/wire/proxy_stream.h"
 
 namespace ginnel::acl {
 namespace {
@@ -141,6 +142,7 @@ Service Service::messages(std::string_view name) {
 
 Service Service::stream(std::string_view name) {
   if (name == kFilesChannel) return {Kind::kFiles};
+  if (const auto to = wire::parse_proxy_channel(name)) return ip(kTcp, to->port);
   if (!name.starts_with(kForwardChannel)) return messages(name);
   const auto port = parse_number<std::uint16_t>(name.substr(kForwardChannel.size()));
   return port ? ip(kTcp, *port) : messages(name);

@@ -271,8 +271,9 @@ Result<void, Error> Engine::open_core() {
   return {};
 }
 
-Result<void, Error> Engine::start_forwarding(const io::Tun* tun, dataplane::Families families) {
-  auto plane = ForwardingPlane::start(*node_, *main_, *punched_, tcp(), tun, families);
+Result<void, Error> Engine::start_forwarding(const io::Tun* tun, dataplane::Families families,
+                                             forwarding::PacketDiverter* diverter) {
+  auto plane = ForwardingPlane::start(*node_, *main_, *punched_, tcp(), tun, families, diverter);
   if (!plane) return Fail(plane.error());
   plane_ = *std::move(plane);
   return loop_->watch(plane_->fd(), {.read = true}, [this](io::Ready) { plane_->receive(); });

@@ -57,8 +57,9 @@ class Engine {
   // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
   // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
   Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
-  // `tun` must outlive the engine. If null, host traffic is not forwarded.
-  Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
+  // Both pointers must outlive the engine. Without `tun`, host traffic is not forwarded.
+  Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families,
+                                       forwarding::PacketDiverter* diverter = nullptr);
   // The number of UDP sockets, which the TUN device's queues should match.
   std::size_t queues() const { return main_->queues(); }
   // Returns null before start_forwarding().

@@ -8,13 +8,15 @@ using forwarding::ControlItem;
 
 Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(
     node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
-    tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families) {
+    tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families,
+    forwarding::PacketDiverter* diverter) {
   forwarding::ForwardingOptions options;
   options.relay_capacity = node::ForwardingControl::relay_capacity(node);
   options.relay_rate = node::ForwardingControl::relay_rate(node);
   options.tcp = tcp;
   options.punched = &punched;
   options.families = families;
+  options.diverter = diverter;
   auto threads = forwarding::ForwardingThreads::start(socket, tun, options);
   if (!threads) return Fail(threads.error());
   std::unique_ptr<ForwardingPlane> plane(new ForwardingPlane(node, *std::move(threads)));

@@ -23,7 +23,8 @@ class ForwardingPlane {
   // Errors: kInternal.
   static Result<std::unique_ptr<ForwardingPlane>, Error> start(
       node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
-      tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families);
+      tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families,
+      forwarding::PacketDiverter* diverter);
   ForwardingPlane(const ForwardingPlane&) = delete;
 
   // Readable when receive() has work to do.

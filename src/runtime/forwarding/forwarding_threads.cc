@@ -67,9 +67,9 @@ Result<void, Error> ForwardingThreads::add_transmitter(io::UdpSocket& socket, co
   if (!wakeup) return Fail(wakeup.error());
   const std::size_t queue = transmitters_.size();
   auto& worker = transmitters_.emplace_back(Worker<TransmitLoop>{*std::move(wakeup)});
-  worker.loop = std::make_unique<TransmitLoop>(
-      TransmitLoop::Dependencies{socket, options_.tcp, options_.punched, tun, tables_.add_reader(),
-                                 add_control_queue(), worker.wakeup, stop_, queue});
+  worker.loop = std::make_unique<TransmitLoop>(TransmitLoop::Dependencies{
+      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), add_control_queue(),
+      worker.wakeup, stop_, queue, options_.diverter});
   start_worker(worker, "ginnel-tx" + std::to_string(queue));
   return {};
 }

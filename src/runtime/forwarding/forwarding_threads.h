@@ -30,6 +30,7 @@ struct ForwardingOptions {
   std::size_t items_max = 1024;
   tcp_transport::TcpConnectionPool* tcp = nullptr;  // must outlive the threads
   io::PunchedSockets* punched = nullptr;            // likewise
+  PacketDiverter* diverter = nullptr;               // likewise
 };
 
 struct ForwardingCounters {

@@ -43,6 +43,7 @@ bool TransmitLoop::process_batch() {
   for (int i = 0; i < kReadsMax && batch_.bytes() < kSendBytes; ++i) {
     const io::TunResult read = deps_.tun.read(buffer_);
     if (read.status == io::TunStatus::kOk) {
+      if (deps_.diverter && deps_.diverter->divert(Bytes(buffer_).first(read.size))) continue;
       // Load the table after each read, since an application may send in response to a table being
       // published.
       push(now, *deps_.tables.enter(), Bytes(buffer_).first(read.size));

@@ -6,6 +6,7 @@
 #include "dataplane/rcu_publisher.h"
 #include "dataplane/transmitter.h"
 #include "io/tun.h"
+#include "runtime/forwarding/packet_diverter.h"
 #include "runtime/forwarding/sender.h"
 
 namespace ginnel::forwarding {
@@ -28,6 +29,7 @@ class TransmitLoop {
     const io::Wakeup& wakeup;  // signals `stop`
     const std::atomic<bool>& stop;
     std::size_t queue;
+    PacketDiverter* diverter;  // may be null
   };
   explicit TransmitLoop(const Dependencies& deps);
   TransmitLoop(const TransmitLoop&) = delete;

@@ -2,28 +2,36 @@
 // its segments at the boundaries of the real windows and of the sequence space.
 //
 // Aborts if the stack alters either byte stream, exceeds its receive window or its MTU, or keeps a
-// connection that both ends have abandoned.
+// connection or memory that both ends have abandoned.
 #pragma once
 #include "base/assert.h"
 #include "base/reader.h"
+#include "daemon/gateway/lwip_runtime.h"
 #include "daemon/gateway/testing/stack_peer.h"
 
 namespace ginnel::gateway::testing {
 
 class HostilePeer : StackPeer {
  public:
-  explicit HostilePeer(ConstBytes script) : script_(script) {}
+  explicit HostilePeer(ConstBytes script, TcpStack::Mode mode = TcpStack::Mode::kHost)
+      : StackPeer(mode), script_(script), is_transparent_(mode == TcpStack::Mode::kTransparent) {}
 
-  void run() {
+  // Returns the number of assertions that lwIP has failed. `inject_fault` precedes each step.
+  std::uint64_t run(const std::function<void()>& inject_fault = [] {}) {
+    const std::size_t blocks = lwip::allocated_blocks();
     open();
     while (script_.remaining() > 0) {
+      inject_fault();
       step();
       observe();
       if (!stack.needs_ticks() || rarely(2)) open();
     }
     state_ = {};
     tick(3min / TcpStack::kTickInterval);
+    if (drops[Drop::kStackRestart] > 0) tick(TcpStack::kQuarantineTime / TcpStack::kTickInterval);
     GINNEL_ASSERT(!stack.needs_ticks());
+    GINNEL_ASSERT(lwip::allocated_blocks() == blocks);
+    return drops[Drop::kStackRestart];
   }
 
  private:
@@ -56,11 +64,13 @@ class HostilePeer : StackPeer {
 
   void open() {
     state_ = {};
-    const bool is_v6 = rarely(128), is_outbound = rarely(128);
+    const bool is_v6 = rarely(128), is_outbound = rarely(128) || is_transparent_;
     last_.from = {is_v6 ? kPeerAddress6 : kPeerAddress, ++port_};
     last_.to = {is_v6 ? kOwnAddress6 : kOwnAddress, kServedPort};
     state_.rcv_nxt = offset();
-    if (is_outbound) state_.connection = *stack.dial(last_.from);
+    if (is_outbound)
+      state_.connection =
+          *(is_transparent_ ? stack.dial_as(last_.to.address, last_.from) : stack.dial(last_.from));
     observe();
     if (is_outbound && rarely(32)) return;
     send(in_order(is_outbound ? kSyn | kAck : kSyn));
@@ -147,6 +157,7 @@ class HostilePeer : StackPeer {
     if (rarely(16)) {
       const ConstBytes raw = script_.take(script_.u8());
       const auto ip = dataplane::IpPacket::parse(raw);
+      if (is_transparent_) return;  // TunDialer passes only the packets of open connections
       if (ip && ip->protocol == dataplane::kProtocolTcp &&
           (ip->source == kPeerAddress || ip->source == kPeerAddress6))
         return;
@@ -223,6 +234,7 @@ class HostilePeer : StackPeer {
   }
 
   Reader script_;
+  const bool is_transparent_;
   State state_;
   Segment last_;  // the last one that the peer sent
   std::uint16_t port_ = 0;

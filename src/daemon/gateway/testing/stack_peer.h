@@ -55,7 +55,9 @@ struct Segment {
 
 class StackPeer {
  public:
-  StackPeer() {
+  explicit StackPeer(TcpStack::Mode mode = TcpStack::Mode::kHost)
+      : stack(Rng::from_seed(1), drops, mode) {
+    if (mode == TcpStack::Mode::kTransparent) return;
     stack.set_addresses({kOwnAddress, kOwnAddress6});
     stack.set_listening_ports({kServedPort});
   }
@@ -93,7 +95,8 @@ class StackPeer {
     return stack.poll_accepted().value().connection;
   }
 
-  TcpStack stack{Rng::from_seed(1)};
+  DropCounters drops;
+  TcpStack stack;
 };
 
 }  // namespace ginnel::gateway::testing

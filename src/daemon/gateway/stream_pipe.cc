@@ -1,0 +1,97 @@
+#include "daemon/gateway/stream_pipe.h"
+
+#include <cstring>
+
+namespace ginnel::gateway {
+namespace {
+
+// Smaller chunks are extended, so that their overhead cannot multiply the memory of a queue.
+constexpr std::size_t kChunkBytesMin = 1024;
+
+class StreamConnection final : public Connection {
+ public:
+  using State = StreamPipe::State;
+
+  explicit StreamConnection(std::shared_ptr<StreamPipe> pipe) : pipe_(std::move(pipe)) {
+    pipe_->gateway.waker = [this] { wake(); };
+  }
+  ~StreamConnection() override {
+    pipe_->gateway.waker = nullptr;
+    pipe_->with_state([](State& state) { state.is_abandoned = true; });
+    pipe_->wake(pipe_->control);
+  }
+
+  IoResult read(Bytes out) override {
+    return pipe_->with_state([&](State& state) -> IoResult {
+      StreamPipe::Queue& queue = state.from_peer;
+      if (queue.is_empty()) return {queue.end};
+      if (queue.is_full()) pipe_->wake(pipe_->control);
+      const std::size_t size = std::min(out.size(), queue.front().size());
+      std::memcpy(out.data(), queue.front().data(), size);
+      queue.pop(size);
+      return {Status::kOk, size};
+    });
+  }
+
+  IoResult write(ConstBytes bytes) override {
+    const IoResult result = pipe_->with_state([&](State& state) -> IoResult {
+      if (state.error != 0) return {Status::kFailed};
+      if (state.to_peer.is_full()) return {Status::kWouldBlock};
+      state.to_peer.push(bytes);
+      return {Status::kOk, bytes.size()};
+    });
+    if (result.size > 0) pipe_->wake(pipe_->control);
+    return result;
+  }
+
+  void shutdown_write() override {
+    pipe_->with_state([](State& state) { state.to_peer.end = Status::kEof; });
+    pipe_->wake(pipe_->control);
+  }
+
+  bool is_connecting() const override {
+    return pipe_->with_state([](State& state) { return state.is_connecting; });
+  }
+  int error() const override {
+    return pipe_->with_state([](State& state) { return state.error; });
+  }
+  bool has_unacknowledged() const override {
+    return pipe_->with_state(
+        [](State& state) { return state.is_in_flight || !state.to_peer.is_empty(); });
+  }
+
+ private:
+  const std::shared_ptr<StreamPipe> pipe_;
+};
+
+}  // namespace
+
+void StreamPipe::Queue::push(ConstBytes data) {
+  if (data.empty()) return;
+  if (chunks_.empty() || chunks_.back().size() >= kChunkBytesMin) chunks_.emplace_back();
+  chunks_.back().insert(chunks_.back().end(), data.data(), data.data() + data.size());
+  bytes_ += data.size();
+}
+
+void StreamPipe::Queue::pop(std::size_t bytes) {
+  bytes_ -= bytes;
+  offset_ += bytes;
+  if (offset_ < chunks_.front().size()) return;
+  chunks_.pop_front();
+  offset_ = 0;
+}
+
+std::unique_ptr<Connection> StreamPipe::make_connection() {
+  return std::make_unique<StreamConnection>(shared_from_this());
+}
+
+// Each end has at most one task in its loop's queue.
+void StreamPipe::wake(End& end) {
+  if (end.is_woken.exchange(true)) return;
+  end.loop.post_unbounded([keep_alive = shared_from_this(), &end] {
+    end.is_woken = false;
+    if (const Waker waker = end.waker) waker();  // a copy, because it may clear itself
+  });
+}
+
+}  // namespace ginnel::gateway
