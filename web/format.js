@@ -28,7 +28,7 @@ export function duration(seconds) {
 // "R_SYMMETRIC_NAT" becomes "symmetric NAT".
 export function reasonText(code) {
   const words = (code ?? "").replace(/^[RE]_/, "").replaceAll("_", " ").toLowerCase();
-  return words.replace(/\b(nat|cgnat|udp|tcp|mtu)\b/g, (word) => word.toUpperCase());
+  return words.replace(/\b(nat|cgnat|tun|udp|tcp|mtu)\b/g, (word) => word.toUpperCase());
 }
 
 export const pathText = ({ kind, via }) => (kind === "none" ? DASH : via ? `${kind} via ${via}` : kind);

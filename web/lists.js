@@ -1,9 +1,7 @@
-// The hub, route, member and event lists.
+// The hub, route and event lists.
 import { byId, h, patch } from "./dom.js";
-import { byName } from "./network.js";
 import { stateBadge, tag } from "./components.js";
 
-const MEMBERS_MAX = 100; // the rest are reachable through the search filter
 const MEMBER_EVENT_TEXT = {
   join: "joined", update: "changed its tags", alive: "recovered", leave: "left",
   reap: "was removed", suspect: "is suspected of failure", fail: "failed",
@@ -28,16 +26,6 @@ const routesCard = (routes) =>
   card("Routes", "", routes.map(({ range, via, state, note }) =>
     item(range, [via && `via ${via}`, h("small", {}, note)], state)));
 
-function membersCard(members, matches) {
-  const tags = (member) => Object.entries(member.tags).map((pair) => pair.join("="));
-  const isAlive = (member) => member.state === "alive";
-  const filtered = members.filter((member) => matches(member.name, member.state, ...tags(member)))
-    .sort((a, b) => isAlive(a) - isAlive(b) || byName(a.name, b.name));
-  return card("Members", `${members.filter(isAlive).length} of ${members.length} alive`,
-    filtered.slice(0, MEMBERS_MAX).map((member) => item(member.name, tags(member).map(tag), member.state)),
-    filtered.length > MEMBERS_MAX && h("li", { class: "muted" }, `and ${filtered.length - MEMBERS_MAX} more`));
-}
-
 function eventText({ text, event, member, name = "" }) {
   return text ?? (member ? `${member.name} ${MEMBER_EVENT_TEXT[event] ?? event}` : `${event} ${name}`);
 }
@@ -50,9 +38,8 @@ function eventItem(event) {
     h("p", {}, eventText(event), " ", event.code && h("code", {}, event.code)));
 }
 
-export function renderLists({ status, matches }, { members, events }) {
+export function renderLists({ status, matches }, { events }) {
   patch(byId("hubs"), hubsCard(status));
   patch(byId("routes"), status.routes?.length > 0 && routesCard(status.routes));
-  patch(byId("members"), membersCard(members?.members ?? [], matches));
   patch(byId("events"), events.filter((event) => event.time && matches(eventText(event))).map(eventItem));
 }

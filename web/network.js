@@ -62,7 +62,9 @@ function advertisedRoutes(name, { routes = [] }) {
 
 // Joins the nodes in `status` with the entries in `nodes`. On hubs and admin nodes, those
 // include machines that `status` lacks. Elsewhere, they have only tags and expiry.
-function buildMachines(known, { status, nodes, clockOffset }) {
+function buildMachines(known, { status, nodes, members, clockOffset }) {
+  const gossip = new Map((members?.members ?? []).map((member) => [member.name, member]));
+  const pairs = (tags = {}) => Object.entries(tags).map((pair) => pair.join("="));
   const isGone = ({ state, ephemeral, stopped }) => state === "revoked" || state === "left" || (ephemeral && stopped);
   const entries = new Map((nodes?.nodes ?? []).filter((entry) => !isGone(entry))
     .map((entry) => [entry.id ?? entry.name, entry]));
@@ -71,20 +73,25 @@ function buildMachines(known, { status, nodes, clockOffset }) {
     if (name && !all.has(key)) all.set(key, { key, name, role, addresses: address ? [address] : [], state: "down" });
   }
   return [...all.values()].map((node) => {
-    const { state, tags = {}, version, until, ephemeral, last_seen } = entries.get(node.key) ?? {};
+    const { state, tags, version, until, ephemeral, last_seen, health, owner } = entries.get(node.key) ?? {};
     const offlineState = state && state !== "online" ? state : "offline";
     return {
       ...node,
       state: node.state === "down" ? offlineState : node.state,
       age: secondsSince(last_seen, clockOffset) ?? node.age,
-      tags: Object.entries(tags).map((pair) => pair.join("=")),
+      reachable: Boolean(node.path) && node.state !== "down",
+      health: node.health ?? health,
+      tags: pairs(tags),
+      memberTags: pairs(gossip.get(node.name)?.tags).filter((text) => text !== `role=${node.role}`),
+      gossipState: gossip.get(node.name)?.state,
+      owner,
       routes: advertisedRoutes(node.name, status),
       version: node.version ?? version,
       until,
       remaining: -secondsSince(until, clockOffset),
       ephemeral,
     };
-  }).sort((a, b) => byName(a.name, b.name));
+  }).sort((a, b) => (b.reachable || b.state === "online") - (a.reachable || a.state === "online") || byName(a.name, b.name));
 }
 
 export function buildNetwork(state, filter) {
@@ -93,13 +100,16 @@ export function buildNetwork(state, filter) {
   const matches = (...texts) =>
     !terms.length || terms.some((term) => texts.join(" ").toLowerCase().includes(term));
   const compare = (a, b) => (b.role === "hub") - (a.role === "hub") || byName(a.name, b.name);
-  const self = { ...status.self, key: status.self.id, state: "online" };
+  const self = { ...status.self, key: status.self.id, state: "online", health: status.health };
   const peers = status.peers.map((entry) => buildPeer(entry, state)).sort(compare);
-  const machines = buildMachines([self, ...peers], state).filter((machine) => matches(machine.name, ...machine.addresses,
-    machine.state, machine.path?.kind, ...machine.tags, ...machine.routes, machine.version));
+  const all = buildMachines([self, ...peers], state);
+  const unhealthy = all.filter(({ key, health }) => key !== self.key && health?.length);
+  const machines = all.filter((machine) => matches(machine.name, ...machine.addresses,
+    machine.state, machine.path?.kind, ...machine.tags, ...machine.routes, machine.version,
+    ...machine.memberTags, machine.owner, ...(machine.health ?? []).map(({ code }) => code)));
   const matching = new Set(machines.map(({ key }) => key));
   const isShown = (peer) => peer.state !== "down" && matching.has(peer.key);
   const nodes = [self, ...peers.filter((peer) => peer.role === "hub" || isShown(peer))];
   const links = buildLinks(self, nodes, map?.links ?? []);
-  return { status, self, peers, filtered: peers.filter(isShown), machines, nodes, links, matches };
+  return { status, self, peers, unhealthy, machines, nodes, links, matches };
 }

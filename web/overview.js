@@ -1,7 +1,9 @@
-// The overview at the top of the page: a one-line network summary and the local node's health problems.
+// The overview at the top of the page: a one-line network summary and the health problems.
 import { byId, h, patch } from "./dom.js";
 import { chart, stat, ratePair } from "./components.js";
 import { pluralize, duration } from "./format.js";
+
+const REMOTE_PROBLEMS_MAX = 5; // the node table has the rest
 
 // [class, text] for each part of "14 peers reachable, 2 relayed, 1 offline". Machines are often
 // switched off, so red is reserved for problems that the health section explains.
@@ -30,9 +32,9 @@ function traffic(peers) {
     h("p", { class: "axis" }, h("span", {}, "5 min ago"), h("span", {}, "now")));
 }
 
-function stats({ self, hubs, master, health }) {
+function stats({ self, hubs, master }, problems) {
   return h("dl", { class: "stats" },
-    stat("Health", health.length ? pluralize(health.length, "problem") : "no problems"),
+    stat(self.role === "hub" ? "Network health" : "Health of this node", problems ? pluralize(problems, "problem") : "no problems"),
     stat("Hubs", `${hubs.filter((hub) => hub.state === "online").length} of ${hubs.length}`),
     stat("Master", master?.name ?? "none"),
     stat("Address", self.addresses[0]),
@@ -44,11 +46,15 @@ const problem = ({ severity, code, text, fix }) =>
   h("div", { class: `note ${severity}` }, h("p", {}, text, " ", h("code", {}, code)),
     fix && h("p", { class: "fix" }, fix));
 
-export function renderOverview({ status, self, peers }) {
+export function renderOverview({ status, self, peers, unhealthy }) {
+  const remote = unhealthy.flatMap(({ name, health }) => health.map((entry) => ({ ...entry, text: `${name}: ${entry.text}` })))
+    .sort((a, b) => (b.severity === "error") - (a.severity === "error"));
   const parts = headlineParts(peers, status.health);
+  if (unhealthy.length) parts.push(["slow", `${unhealthy.length} unhealthy`]);
   const headline = parts.map(([color, text], i) => [i > 0 && ", ", h("span", { class: color }, text)]);
   document.title = `${self.name}: ${parts.map(([, text]) => text).join(", ")} · Ginnel`;
   patch(byId("node-name"), h("b", {}, self.name), ` in ${status.network}`);
-  patch(byId("overview"), h("div", {}, h("h1", {}, headline), stats(status)), traffic(peers));
-  patch(byId("health"), status.health.map(problem));
+  patch(byId("overview"), h("div", {}, h("h1", {}, headline), stats(status, status.health.length + remote.length)), traffic(peers));
+  patch(byId("health"), [...status.health, ...remote.slice(0, REMOTE_PROBLEMS_MAX)].map(problem),
+    remote.length > REMOTE_PROBLEMS_MAX && h("p", { class: "muted" }, `and ${remote.length - REMOTE_PROBLEMS_MAX} more`));
 }

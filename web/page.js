@@ -1,20 +1,20 @@
 // Entry point of the web UI: live.js receives updates, network.js builds the model, and views render
 // it.
+import { showAdminViews } from "./admin.js";
 import { byId, patch } from "./dom.js";
 import { renderLists } from "./lists.js";
 import { subscribe } from "./live.js";
-import { machinesView } from "./machines.js";
 import { mapView } from "./map.js";
 import { matrixView } from "./matrix.js";
 import { buildNetwork } from "./network.js";
-import { peersView } from "./peers.js";
+import { nodesView } from "./nodes.js";
 import { renderOverview } from "./overview.js";
 import { peerDetailsView } from "./peer_details.js";
 
 const state = { events: [], clockOffset: 0, disconnectedAt: null };
 const filter = byId("filter");
 const peerDetails = peerDetailsView();
-const views = [mapView, matrixView, peersView, machinesView]
+const views = [mapView, matrixView, nodesView]
   .map((view) => view({ redraw, openDetails: peerDetails.open }));
 let frame = 0;
 
@@ -48,3 +48,4 @@ window.addEventListener("keydown", (event) => {
   filter.focus();
 });
 subscribe(state, redraw);
+showAdminViews();

@@ -42,6 +42,15 @@ function suggestions({ attempts = [], error }, { path, state }) {
 const aclDenials = ({ refused = [] }) => refused.map(({ at, text }) =>
   h("p", { class: "note warning" }, text, h("small", {}, `denied at ${new Date(at).toLocaleTimeString()}`)));
 
+const problems = ({ health }) => health?.map(({ severity, text, code }) =>
+  h("p", { class: `note ${severity}` }, text, " ", h("code", {}, code)));
+
+const dropList = ({ drops = [] }) => drops.length > 0 && [
+  h("h3", {}, "Packets that this node dropped, for all peers"),
+  h("ul", { class: "list" }, drops.map(({ packets, text, at }) =>
+    h("li", {}, h("b", {}, packets), h("p", {}, text, h("small", {}, `last at ${new Date(at).toLocaleString()}`))))),
+];
+
 const attemptList = ({ attempts = [] }) =>
   attempts.length > 0 && [h("h3", {}, "Path attempts"), h("ul", { class: "list" }, attempts.map(attempt))];
 
@@ -66,11 +75,11 @@ export function peerDetailsView() {
       h("header", {}, h("h2", { id: "peer-name" }, peer.name), stateBadge(peer.state),
         h("button", { class: "pill", onclick: () => dialog.close() }, "Close")),
       h("p", { class: "summary" }, summary(peer, diagnosis)),
-      diagnosis && [suggestions(diagnosis, peer), aclDenials(diagnosis)],
+      diagnosis && [problems(diagnosis), suggestions(diagnosis, peer), aclDenials(diagnosis)],
       h("div", { class: "traffic" }, h("p", {}, ratePair(peer.rx_rate, peer.tx_rate)), chart(peer.history)),
       stats(peer),
       diagnosis && comparisonList(diagnosis),
-      diagnosis && attemptList(diagnosis)));
+      diagnosis && [attemptList(diagnosis), dropList(diagnosis)]));
   }
 
   async function poll() {

@@ -64,9 +64,17 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Automatic renewal has not succeeded. Run `ginnel doctor` on that node and on the hubs."
       - alert: GinnelUnhealthy
-        expr: ginnel_health_problems{severity="error"} > 0
-        for: 5m
+        expr: ginnel_health_problems{severity="error"} > 0 or ginnel_health_problems{code=~"E_FORWARDING|E_NAMES"} > 0
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
           description: "Run `ginnel status` on that node for a suggested fix."
+      # Hubs export every node's problems, so this covers the nodes that are not scraped.
+      - alert: GinnelNodeUnhealthy
+        expr: ginnel_node_problems{severity="error"} > 0 or ginnel_node_problems{code=~"E_FORWARDING|E_NAMES"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} reports {{ $labels.code }}"
+          description: "Run `ginnel nodes` on a hub for details, and `ginnel status` on that node for a suggested fix."

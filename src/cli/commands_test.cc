@@ -468,9 +468,10 @@ TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
       R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b"}]})");
   EXPECT_EQ(
       ginnel({"nodes"}).out,
-      "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  EXPIRES     ENROLLED VIA         TAGS\n"
-      "bob   C1  10.1.0.1  left    -          -        2026-12-20  token 7f25           -\n"
-      "eve   C2  10.1.0.2  online  -          0.1.0    ephemeral   token 82bf by hub-b  "
+      "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  HEALTH  EXPIRES     ENROLLED VIA         "
+      "TAGS\n"
+      "bob   C1  10.1.0.1  left    -          -        -       2026-12-20  token 7f25           -\n"
+      "eve   C2  10.1.0.2  online  -          0.1.0    -       ephemeral   token 82bf by hub-b  "
       "role=db,a=b\n");
 }
 

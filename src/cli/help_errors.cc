@@ -192,6 +192,12 @@ constexpr std::array kChecks = {
                    "retries only every ten minutes, except that it always restores routing rules "
                    "and firewall tables."},
     CheckParagraph{
+        "E_NAMES",
+        "Programs on this host cannot resolve the names of members. The node checks this by "
+        "looking up its own full name, as `getent ahosts` would. Usually /etc/hosts has been "
+        "replaced by a file that the daemon cannot write, or /etc/nsswitch.conf or "
+        "/etc/resolv.conf bypasses the place where the names are published."},
+    CheckParagraph{
         "E_EXPIRES_SOON",
         "A certificate expires within 14 days, usually because its node has been offline for "
         "weeks. The node renews it as soon as it reaches a hub. `ginnel nodes` shows the "

@@ -294,6 +294,22 @@ std::string expiry_text(const Json& node) {
                                     : or_dash(string_at(node, "until").substr(0, kDateLength));
 }
 
+std::string health_text(const Json& health) {
+  if (!health.is_array()) return "-";
+  if (health.empty()) return "ok";
+  return string_at(health.front(), "severity");  // errors come first
+}
+
+std::string reported_problems(const std::string& name, const Json& health, const Style& style) {
+  Json entries = Json::array();
+  for (const Json& problem : health) {
+    entries.push_back({{"severity", string_at(problem, "severity")},
+                       {"text", name + ": " + string_at(problem, "text") + " [" +
+                                    string_at(problem, "code") + "]"}});
+  }
+  return render_health(entries, style);
+}
+
 // The enrollment token's ID, as in `invite --list`, and its admin key, or a client's gateway.
 std::string enrolled_by(const Json& node) {
   const std::string by = string_at(node, "let_in_by");
@@ -316,15 +332,18 @@ std::string render_node_tags(const Json& node) {
 }
 
 std::string render_nodes(const Json& nodes, const Style& style) {
-  Table table({"NAME", "ID", "ADDRESS", "STATE", "LAST SEEN", "VERSION", "EXPIRES", "ENROLLED VIA",
-               "TAGS"});
+  Table table({"NAME", "ID", "ADDRESS", "STATE", "LAST SEEN", "VERSION", "HEALTH", "EXPIRES",
+               "ENROLLED VIA", "TAGS"});
+  std::string problems;
   for (const Json& node : child(nodes, "nodes")) {
+    problems += reported_problems(string_at(node, "name"), child(node, "health"), style);
     table.add({or_dash(string_at(node, "name")), or_dash(string_at(node, "id")),
                or_dash(string_at(node, "address")), state_text(node, style),
                age_at(node, "last_seen", style), or_dash(string_at(node, "version")),
-               expiry_text(node), enrolled_by(node), or_dash(render_node_tags(node))});
+               health_text(child(node, "health")), expiry_text(node), enrolled_by(node),
+               or_dash(render_node_tags(node))});
   }
-  return table.text();
+  return table.text() + problems;
 }
 
 std::string render_invites(const Json& invites, const Style&) {
@@ -432,6 +451,28 @@ std::string policy_line(const Json& report) {
   return "policy: the path stays direct because " + name + " has paths.prefer = \"direct\"\n";
 }
 
+// Older drops, which are unlikely to explain a current problem, appear only with --json.
+std::string drop_lines(const Json& drops, const Style& style) {
+  constexpr std::chrono::minutes kRecent{10};
+  std::string out;
+  for (const Json& drop : drops) {
+    const auto time = parse_rfc3339(string_at(drop, "at"));
+    if (!time || style.now - *time > kRecent) continue;
+    out += "  " + dump_compact(child(drop, "packets")) + " " + string_at(drop, "reason") + " (" +
+           age_at(drop, "at", style) + "): " + string_at(drop, "text") + "\n";
+  }
+  return out.empty() ? out : "\npackets that this node dropped, for all peers:\n" + out;
+}
+
+std::string losses_line(const Json& losses) {
+  std::string out;
+  for (const auto& loss : losses.items()) {
+    if (loss.value() == 0) continue;
+    out += (out.empty() ? "" : ", ") + dump_compact(loss.value()) + " " + loss.key();
+  }
+  return out.empty() ? out : "discarded for this peer: " + out + "\n";
+}
+
 std::string comparison_table(const Json& paths) {
   if (paths.size() < 2) return "";
   Table table({"PATH", "RTT", "LOSS", "COST", "AGE", "STATE"});
@@ -450,16 +491,16 @@ std::string comparison_table(const Json& paths) {
                   : "");
 }
 
-}  // namespace
-
-std::string render_why(const Json& report, const Style& style) {
+std::string path_report(const Json& report, const Style& style) {
   const Json& peer = child(report, "peer");
   std::string out = route_lines(child(report, "route"));
   if (!out.empty() && !peer.is_object()) return out;
   out += string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
          path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
          ping_loss_line(report) + repair_line(child(report, "repair")) + userspace_lines(report) +
-         selection_lines(child(report, "selection")) + policy_line(report);
+         selection_lines(child(report, "selection")) + policy_line(report) +
+         losses_line(child(report, "losses")) +
+         reported_problems(string_at(peer, "name"), child(report, "health"), style);
   if (const auto rate = number_at(report, "relay_rate")) {
     out += "limit: the relay limits this node to " + rate_text(*rate) +
            "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";
@@ -489,6 +530,12 @@ std::string render_why(const Json& report, const Style& style) {
   out += table.text();
   for (const std::string& fix : fixes) out += "  -> " + fix + "\n";
   return out + comparison_table(child(report, "comparison"));
+}
+
+}  // namespace
+
+std::string render_why(const Json& report, const Style& style) {
+  return path_report(report, style) + drop_lines(child(report, "drops"), style);
 }
 
 std::string render_pong(const Json& line) {

@@ -1,7 +1,7 @@
 add_subdirectory(gateway)
 
 ginnel_module(daemon COLD
-  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc kill_switch.cc
+  SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
     run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
@@ -18,7 +18,7 @@ ginnel_module(daemon COLD
     gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
-    blocked_routes_tag.cc forwarding_monitor.cc
+    drop_log.cc forwarding_monitor.cc
     api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
@@ -45,7 +45,7 @@ target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
 # Configures the host: DNS, routes and firewall.
 ginnel_module(daemon_host COLD
   SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
-    dns/name_publisher.cc dns/query_resolver.cc dns/short_names.cc
+    dns/name_publisher.cc dns/query_resolver.cc dns/resolver_probe.cc dns/short_names.cc
     dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc

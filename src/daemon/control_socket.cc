@@ -79,8 +79,8 @@ Result<void, Error> ControlSocket::grant_group_access() const {
 }
 
 void ControlSocket::handle_request(const local_api::Request& request,
-                                   const local_api::Responder& responder) {
-  if (api_) return api_->handle_request(ApiRole::kApplication, request, responder);
+                                   const local_api::Responder& responder, ApiRole role) {
+  if (api_) return api_->handle_request(role, request, responder);
   responder.fail({Errc::kFile, "the node has no control socket", "ginnel help E_DISK"});
 }
 

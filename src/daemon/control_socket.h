@@ -26,8 +26,9 @@ class ControlSocket {
   // up. Errors: kAlreadyRunning, kPermission, kFile.
   Result<void, Error> open();
   void handle(const node::Event& event);
-  // Handles an in-process request with the application role.
-  void handle_request(const local_api::Request& request, const local_api::Responder& responder);
+  // Handles an in-process request.
+  void handle_request(const local_api::Request& request, const local_api::Responder& responder,
+                      ApiRole role = ApiRole::kApplication);
 
  private:
   Result<void, Error> listen();

@@ -17,6 +17,7 @@
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
 
@@ -103,13 +104,15 @@ Result<void, Error> Daemon::open() {
   names_changed();
   ports_.emplace(*gateway_, socket_path_);
   update_gateway();
+  next_health_report_ = io::now() + kHealthInterval;
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
   if (auto done = etcd_.open(); !done) return done;
   memory_alarm_ = loop().add_alarm([this] { trim_memory(); });
   trim_memory();
   log_start();
-  web_ui_ = std::make_unique<NodeWebUi>(engine_, *control_, rates_);
+  web_ui_ = std::make_unique<NodeWebUi>(engine_, *control_, rates_,
+                                        [this] { return sample_drops().totals(); });
   emit(NodeEvents::plain("started", "ginnel " + std::string(kVersion) + " started", event_time()));
   return loop().watch(signals_->fd(), {.read = true}, [this](io::Ready) {
     while (const auto number = signals_->next()) {
@@ -248,6 +251,7 @@ void Daemon::open_names() {
   options.addresses = tun_->reachable(node().self().addresses);
   options.network = engine_.startup_state().identity.enrollment.network_name;
   options.id = node().self().id;
+  options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
@@ -304,7 +308,25 @@ void Daemon::sample_traffic() {
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
+  if (now >= next_health_report_) {
+    sample_drops();
+    next_health_report_ = report_health(engine_, status_info());
+  }
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
+}
+
+const DropLog& Daemon::sample_drops() {
+  DropCounts counts = engine_drops(engine_);
+  if (routes_) counts.merge(routes_->firewall_drops());
+  for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
+  const auto add_dns = [&](const DnsServer& server) {
+    counts["dns_limit"] += server.drops().over_limit;
+    counts["dns_client"] += server.drops().not_a_client;
+  };
+  for (const auto& server : overlay_dns_.servers()) add_dns(*server);
+  if (names_ && names_->server()) add_dns(*names_->server());
+  drops_.sample(io::wall(), counts);
+  return drops_;
 }
 
 void Daemon::trim_memory() {
@@ -472,6 +494,7 @@ DaemonInfo Daemon::status_info() const {
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
+  if (names_) out.names_error = names_->resolution_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "daemon/dns/name_publisher.h"
+#include "daemon/drop_log.h"
 #include "daemon/etcd_backend.h"
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
@@ -52,6 +53,8 @@ class Daemon {
   io::EventLoop& loop() { return engine_.loop(); }
   admin::AdminApi& admin() { return *admin_; }
   DaemonInfo status_info() const;
+  // Reads the drop counters of all filters and limits.
+  const DropLog& sample_drops();
   // Overlay addresses reachable from this host. Empty without a TUN device.
   std::vector<Address> tun_addresses() const;
   // Returns true if `peer` (or every peer, if empty) resolves on this host, or if name publishing
@@ -125,6 +128,8 @@ class Daemon {
   std::optional<Id> master_;  // last one reported
   NodeEvents events_;
   Instant started_;
+  Instant next_health_report_;
+  DropLog drops_;
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
   DiskFullTag disk_tag_;

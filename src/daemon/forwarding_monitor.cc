@@ -3,6 +3,7 @@
 #include "base/writer.h"
 #include "daemon/host_network/firewall_fix.h"
 #include "dataplane/checksum.h"
+#include "io/clock.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -10,6 +11,9 @@ namespace {
 // Documentation ranges (RFC 5737, RFC 3849) stand in for the internet.
 constexpr Prefix kExampleIpv4{Address::v4(192, 0, 2, 0), io::kV4Offset + 24};
 constexpr Prefix kExampleIpv6{Address{{0x20, 0x01, 0x0d, 0xb8}}, 32};
+
+// Clients leave a blocked router, so no later traffic may show that its firewall has been fixed.
+constexpr Nanoseconds kTrafficEvidenceLifetime = 5min;
 
 // An empty UDP datagram, preceded by a virtio header. Firewalls often exempt ICMP.
 ByteVector forwarding_probe(const Address& source, const Address& destination) {
@@ -54,7 +58,8 @@ std::optional<Address> sample_address(const Prefix& range, const Ranges& exclude
                                                          : std::nullopt;
 }
 
-void ForwardingMonitor::check(const Firewall& firewall, const std::string& table) {
+void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& network,
+                              const std::string& table) {
   const std::vector<AdvertisedRoute>& routes = firewall.advertised;
   blocked_.clear();
   std::erase_if(states_, [&](const auto& entry) {
@@ -66,6 +71,10 @@ void ForwardingMonitor::check(const Firewall& firewall, const std::string& table
   if (std::exchange(table_, table) != table) counters_.clear();
   std::vector<Probe> probes;
   for (const AdvertisedRoute& route : routes) {
+    if (is_disconnected(network, route.range)) {
+      probes.push_back(Probe::kNoRoute);
+      continue;
+    }
     // Probing a selective firewall would only fill its log.
     probes.push_back(states_[route.range].is_selective
                          ? Probe::kSkipped
@@ -76,6 +85,22 @@ void ForwardingMonitor::check(const Firewall& firewall, const std::string& table
     if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i]))
       blocked_.emplace(routes[i].range, *std::move(error));
   }
+}
+
+// Probes pass the firewall even if the subnet's interface has no carrier, or if its route is gone
+// and the default route has taken over.
+bool ForwardingMonitor::is_disconnected(const NetworkView& network, const Prefix& range) {
+  bool& had_route = states_[range].had_route;
+  for (const io::Route& route : network.routes) {
+    const bool applies =
+        is_exit(range) ? route.is_default() && route.target.address.is_v4() == range.address.is_v4()
+                       : !route.is_default() && covers(route.target, range);
+    if (!applies || !route.is_unicast() || route.index == tun_.index()) continue;
+    had_route = true;
+    const auto link = std::ranges::find(network.interfaces, route.index, &io::Interface::index);
+    if (link == network.interfaces.end() || link->running) return false;
+  }
+  return had_route;
 }
 
 // The kernel forwards the packet during the write.
@@ -113,6 +138,12 @@ std::optional<bool> ForwardingMonitor::passes(const std::string& traffic) {
 
 std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std::string& number,
                                                  Probe probe) {
+  if (probe == Probe::kNoRoute) {
+    return Error{Errc::kUnreachable,
+                 "this host advertises " + range.text() + " but has no route to it",
+                 "connect that network, or run `ginnel route rm " + range.text() + "`"};
+  }
+  const Instant now = io::now(), expiry = now + kTrafficEvidenceLifetime;
   const bool v4 = range.address.is_v4();
   RouteState& state = states_[range];
   const bool failed_before = state.probe_failed;
@@ -120,23 +151,20 @@ std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std:
     state.probe_failed = probe != Probe::kSkipped && !has_increased("probe" + number);
   if (const auto passed = passes("route" + number))
     state.is_selective = *passed && failed_before && state.probe_failed;
-  if (const auto passed = passes("replies" + number)) state.drops_replies = !*passed;
+  if (const auto passed = passes("replies" + number))
+    state.drops_replies_until = *passed ? now : expiry;
   if (const auto passed = passes(v4 ? "dns4" : "dns6"))
-    state.drops_dns = is_exit(range) && !*passed;
+    state.drops_dns_until = *passed || !is_exit(range) ? now : expiry;
 
   const auto firewall_error = [&](const std::string& traffic, NftHook hook) {
     return Error{Errc::kDenied, "the host firewall drops " + traffic,
                  firewall_fix(hook, tun_.name(), v4)};
   };
-  if (state.probe_failed && !state.is_selective) {
-    if (probe != Probe::kNoRoute)
-      return firewall_error("packets forwarded to " + range.text(), NftHook::kForward);
-    return Error{Errc::kUnreachable,
-                 "this host advertises " + range.text() + " but has no route to it",
-                 "connect that network, or run `ginnel route rm " + range.text() + "`"};
-  }
-  if (state.drops_replies) return firewall_error("replies from " + range.text(), NftHook::kForward);
-  if (state.drops_dns)
+  if (state.probe_failed && !state.is_selective)
+    return firewall_error("packets forwarded to " + range.text(), NftHook::kForward);
+  if (now < state.drops_replies_until)
+    return firewall_error("replies from " + range.text(), NftHook::kForward);
+  if (now < state.drops_dns_until)
     return firewall_error("DNS queries from the users of this exit node", NftHook::kInput);
   return std::nullopt;
 }

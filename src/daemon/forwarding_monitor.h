@@ -2,6 +2,7 @@
 // Writes a probe into the TUN device, and compares the counters of Firewall::main_table(). That
 // table drops the probe before it can leave the host. Event loop thread only.
 #pragma once
+#include "base/instant.h"
 #include "daemon/host_network/firewall.h"
 #include "io/netlink.h"
 #include "io/tun.h"
@@ -16,7 +17,7 @@ class ForwardingMonitor {
   explicit ForwardingMonitor(const io::Tun& tun) : tun_(tun) {}
 
   // `table` must currently contain firewall.main_table().
-  void check(const Firewall& firewall, const std::string& table);
+  void check(const Firewall& firewall, const NetworkView& network, const std::string& table);
   // The advertised ranges that do not work, as of the last check.
   const std::map<Prefix, Error>& blocked() const { return blocked_; }
 
@@ -25,11 +26,13 @@ class ForwardingMonitor {
     bool probe_failed = false;
     // Real connections pass although probes do not, so the firewall allows selected traffic.
     bool is_selective = false;
-    bool drops_replies = false;
-    bool drops_dns = false;
+    Instant drops_replies_until;
+    Instant drops_dns_until;
+    bool had_route = false;  // for a subnet, other than the default route
   };
   enum class Probe : std::uint8_t { kSkipped, kNoRoute, kSent };
 
+  bool is_disconnected(const NetworkView& network, const Prefix& range);
   Probe send_probe(io::Netlink& netlink, const Firewall& firewall, const Prefix& range) const;
   std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe);
   bool has_increased(const std::string& counter);

@@ -1,5 +1,6 @@
 #include "daemon/node_web_ui.h"
 
+#include <grp.h>
 #include <pwd.h>
 #include <spdlog/spdlog.h>
 #include <unistd.h>
@@ -8,10 +9,11 @@
 #include <charconv>
 
 #include "base/rfc3339.h"
-#include "daemon/counters.h"
+#include "daemon/web_ui/metrics.h"
 #include "daemon/web_ui/tap.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/health.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -33,6 +35,35 @@ std::optional<uid_t> lookup_user(const std::string& name) {
   if (const passwd* entry = getpwnam(name.c_str())) return entry->pw_uid;
   spdlog::warn("http.users: unknown user {} [E_CONFIG_VALUE]", name);
   return std::nullopt;
+}
+
+std::set<uid_t> local_admins(const std::string& admin_group) {
+  std::set<uid_t> out{0, geteuid()};
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up groups
+  const group* entry = admin_group.empty() ? nullptr : getgrnam(admin_group.c_str());
+  for (std::size_t i = 0; entry && entry->gr_mem[i]; ++i) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): likewise
+    if (const passwd* user = getpwnam(entry->gr_mem[i])) out.insert(user->pw_uid);
+  }
+  return out;
+}
+
+web_ui::Counters collect_counters(const node::Node& node, DropCounts drops) {
+  web_ui::Counters out{.drops = std::move(drops),
+                       .handshakes = node.status().counters().handshakes,
+                       .handshakes_failed = node.status().counters().handshakes_failed};
+  if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
+  const auto add = [&](const node::PeerRecord& record) {
+    if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
+    const nlohmann::json health = reported_health(node, record.id);
+    if (!node.is_hub() || health.is_null()) return;
+    web_ui::ProblemCounts& counts = out.health[record.is_ephemeral ? "(ephemeral)" : record.name];
+    for (const nlohmann::json& problem : health)
+      ++counts[{string_at(problem, "code"), string_at(problem, "severity")}];
+  };
+  add(node.self());
+  for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
+  return out;
 }
 
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
@@ -59,10 +90,12 @@ std::string with_known_nodes(const std::string& registry, node::Node& node) {
 
 }  // namespace
 
-NodeWebUi::NodeWebUi(runtime::Engine& engine, ControlSocket& control, const TrafficRates& rates)
+NodeWebUi::NodeWebUi(runtime::Engine& engine, ControlSocket& control, const TrafficRates& rates,
+                     std::function<DropCounts()> drops)
     : engine_(engine),
       control_(control),
       rates_(rates),
+      drops_(std::move(drops)),
       retry_alarm_(engine.loop().add_alarm([this] { listen(); })),
       server_(engine.loop(), std::bind_front(&NodeWebUi::handle_request, this)) {
   configure();
@@ -88,13 +121,16 @@ void NodeWebUi::configure() {
 
 web_ui::AccessPolicy NodeWebUi::configured_policy() const {
   const config::Config::Http& http = engine_.config().http;
-  web_ui::AccessPolicy out{.names = http.names};
+  web_ui::AccessPolicy out{.names = http.names,
+                           .admins = local_admins(engine_.config().control.admin_group)};
   if (http.listen && !http.listen->address.is_loopback()) {
+    // The proxy and the userspace stack connect to such an address on behalf of others.
+    out.admins.erase(geteuid());
     const std::string& name = engine_.node().self().name;
     const std::string& network = engine_.startup_state().identity.enrollment.network_name;
     out.names.insert(out.names.end(), {name, name + "." + network + ".ginnel.internal"});
   } else if (std::ranges::count(http.users, std::string("*")) == 0) {
-    out.users = std::set<uid_t>{0, geteuid()};
+    out.users = out.admins;
     for (const std::string& name : http.users) {
       if (const auto user = lookup_user(name)) out.users->insert(*user);
     }
@@ -141,9 +177,12 @@ void NodeWebUi::handle_request(const local_api::Request& request,
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
   if (request.target == "/v1/nodes")
     return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
+  if (web_ui::is_admin_path(request.target))  // AccessPolicy has checked the user
+    return control_.handle_request(request, responder, ApiRole::kAdmin);
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
-                                         fetch_document("/v1/members"), collect_counters(engine_)));
+                                         fetch_document("/v1/members"),
+                                         collect_counters(engine_.node(), drops_())));
 }
 
 // Only for endpoints that respond synchronously.

@@ -2,6 +2,7 @@
 // Event loop thread only.
 #pragma once
 #include "daemon/control_socket.h"
+#include "daemon/drop_log.h"
 #include "daemon/web_ui/liveness_probe.h"
 #include "daemon/web_ui/web_server.h"
 #include "runtime/engine/engine.h"
@@ -11,7 +12,8 @@ namespace ginnel::daemon {
 
 class NodeWebUi {
  public:
-  NodeWebUi(runtime::Engine& engine, ControlSocket& control, const TrafficRates& rates);
+  NodeWebUi(runtime::Engine& engine, ControlSocket& control, const TrafficRates& rates,
+            std::function<DropCounts()> drops);
   ~NodeWebUi();
 
   // Applies the current configuration. Browsers stay connected if it is unchanged.
@@ -31,6 +33,7 @@ class NodeWebUi {
   runtime::Engine& engine_;
   ControlSocket& control_;
   const TrafficRates& rates_;
+  std::function<DropCounts()> drops_;
   std::optional<Endpoint> configured_endpoint_;  // unset for any free port
   web_ui::AccessPolicy policy_;
   std::optional<Endpoint> endpoint_;  // unset if not listening

@@ -29,6 +29,7 @@ class OverlayDns {
   void update(const std::vector<Address>& addresses);
   // Null if there are no clients or the server failed to start (see failure()).
   const DnsServer* server() const { return servers_.empty() ? nullptr : servers_.front().get(); }
+  std::span<const std::unique_ptr<DnsServer>> servers() const { return servers_; }
   const std::optional<Error>& failure() const { return failure_; }
 
  private:

@@ -162,8 +162,11 @@ void RouteManager::reconcile() {
       io::now(), firewall_, network_.interfaces,
       {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
   if (router_failure().has_value() != had_failed) update_policy();
-  if (tun_.is_active() && !router_failure()) monitor_.check(firewall_, host_.main_table_name());
-  blocked_tag_.update(engine_.node(), blocked());
+  if (tun_.is_active() && !router_failure())
+    monitor_.check(firewall_, network_view(), host_.main_table_name());
+  Ranges blocked_ranges;
+  for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
+  engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
   report_drift(outcome_.drift);
   engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
 }
@@ -252,7 +255,9 @@ void RouteManager::report_router_changes() {
 void RouteManager::report_drift(const std::string& drift) {
   if (drift.empty() || io::now() < next_drift_report_) return;
   next_drift_report_ = io::now() + kDriftReportInterval;
-  callbacks_.on_drift({false, "the overlay routes: " + drift + "; restored"});
+  const std::optional<Error>& failure = outcome_.firewall ? outcome_.firewall : outcome_.routes;
+  callbacks_.on_drift({false, "the overlay routes: " + drift +
+                                  (failure ? "; cannot restore: " + failure->text : "; restored")});
 }
 
 std::optional<Error> RouteManager::router_failure() const {
@@ -293,12 +298,10 @@ std::map<Prefix, Error> RouteManager::broken() const {
   for (const Prefix& range : firewall_.scope.overlay) {
     if (range.address.is_v4() || tun_.families().v6) look_up(range, outside);
   }
-  if (reported_routers_.empty()) return out;
-  const auto blocked_at_router = BlockedRoutesTag::read(engine_.node());
   for (const auto& [range, router] : reported_routers_) {
     look_up(range,
             is_exit(range) ? firewall_.host.exit_exceptions : firewall_.host.subnet_exceptions);
-    if (!blocked_at_router.contains({router, range})) continue;
+    if (!engine_.node().health().is_blocked(router, range)) continue;
     const std::string name = lookup_peer(engine_.node(), router).name;
     out.emplace(range, Error{Errc::kUnreachable, name + " cannot forward " + range.text(),
                              "on " + name + ": ginnel status"});

@@ -4,7 +4,6 @@
 // Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
 // loop thread only.
 #pragma once
-#include "daemon/blocked_routes_tag.h"
 #include "daemon/forwarding_monitor.h"
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
@@ -29,6 +28,7 @@ class RouteManager {
   // Call when a peer changes. Changes in one loop iteration are coalesced.
   void members_changed();
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
+  NftCounters firewall_drops() const { return host_.drops(); }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
   std::optional<Error> routes_failure() const;
@@ -62,7 +62,6 @@ class RouteManager {
   Callbacks callbacks_;
   HostConfigurator host_;
   ForwardingMonitor monitor_;
-  BlockedRoutesTag blocked_tag_;
   io::Alarm alarm_;
   runtime::HostNetwork network_;
   Firewall firewall_;

@@ -21,6 +21,7 @@ enum class Drop : std::uint8_t {
   kUnknownInner,   // neither an IP packet nor a frame
   kReservedOuter,  // first byte 0x81..0xff
   kRelay,          // misaddressed or rejected relay header
+  kRelayRate,      // the sender exceeded its share of the relay's rate
   // In both directions.
   kAclDenied,
   kCount,

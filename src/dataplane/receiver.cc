@@ -60,7 +60,9 @@ void Receiver::handle_relay(const RxContext& rx, Bytes bytes, ReceiveOutput& out
   if (!relay_ || (already_relayed && relay::is_nested(bytes))) return drops_.count(Drop::kRelay);
   const auto [transmit, advice] = relay_->forward(rx.now, bytes);
   if (advice) out.control.push_back({.kind = RxEvent::Kind::kAdvice, .advice = *advice});
-  if (!transmit) return drops_.count(Drop::kRelay);  // RelayTable::dropped counts the reason
+  if (!transmit)
+    return drops_.count(transmit.error() == relay::Drop::kOverQuota ? Drop::kRelayRate
+                                                                    : Drop::kRelay);
   forward(rx, *transmit, bytes, out);
 }
 

@@ -29,6 +29,7 @@ ginnel_module(node
     session/evictor.cc session/hello_handler.cc session/node_reaper.cc session/packet_builder.cc
     session/session_manager.cc session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
+    health/health_reports.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
     wg_clients/wg_client_manager.cc wg_clients/wg_client_registry.cc
@@ -61,6 +62,7 @@ ginnel_module(node
     session_state/message_duplicator_test.cc session_state/peer_link_test.cc
     session_state/peer_timeout_test.cc status/link_map_test.cc testing/message_fuzzer.cc
     wg_clients/wg_client_manager_test.cc)
+ginnel_test(node_health_test SOURCES health/health_reports_test.cc DEPS ginnel_node)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
 ginnel_test(node_without_hubs_test SOURCES without_hubs_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)

@@ -56,8 +56,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       discovery_(state_.context(), state_.directory, hub_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
       wg_registry_(state_.context(), state_.identity, state_.trust, wg_clients_),
-      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_,
-              records_),
+      health_(state_.context()),
+      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_, records_,
+              health_),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
@@ -289,12 +290,14 @@ void Node::handle_peer_accepted(Instant now, Session& session,
     hub_.unfollow(*session.id);
     link_repair_.reset_session(now, session);
     kv_->handle_session_reset(now, *session.id);
+    health_.handle_session_reset(*session.id);
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
   if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
     cluster_.session_up(now, session);
     records_.handle_session_up(session, hello.records_digest);
+    health_.handle_session_up(session);
   }
   routes_.schedule_reconcile(now);
   if (is_new) discovery_.handle_session_up(now, session);

@@ -18,6 +18,7 @@
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
 #include "node/gossip/cluster.h"
+#include "node/health/health_reports.h"
 #include "node/hub_client/lan_discovery.h"
 #include "node/hub_client/revoked_hub_probe.h"
 #include "node/hub_server/enrollment_server.h"
@@ -101,6 +102,8 @@ class Node final : ChangeObserver,
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
   const IdleTracker& idle() const { return state_.idle; }
+  HealthReports& health() { return health_; }
+  const HealthReports& health() const { return health_; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
   RelayServer& relay_server() { return relay_server_; }
@@ -283,6 +286,7 @@ class Node final : ChangeObserver,
   ChannelDiscovery discovery_;
   WgClientManager wg_clients_;
   WgClientRegistry wg_registry_;
+  HealthReports health_;
   RouteManager routes_;
   Connector connector_;
   ForwardingTableBuilder table_builder_;

@@ -49,12 +49,13 @@ void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes
 // Relay headers are nested when the destination's hub is only reachable through another hub.
 void Node::handle_relayed(Instant now, std::size_t relays, Bytes bytes) {
   const auto header = relay::parse_header(bytes);
-  if (!header || relays >= kRelaysMax) return;
+  if (!header || relays >= kRelaysMax) return state_.out.count_drop(DropReason::kRelay);
   if (header->hops != relay::kHopsFromHub) {
     // Drop packets with a third relay header, which would allow forwarding loops between hubs.
-    if (relays > 0 && relay::is_nested(bytes)) return;
-    if (const auto transmit = relay_server_.forward(now, bytes)) send_relayed(*transmit, bytes);
-    return;
+    if (relays > 0 && relay::is_nested(bytes)) return state_.out.count_drop(DropReason::kRelay);
+    if (const auto transmit = relay_server_.forward(now, bytes))
+      return send_relayed(*transmit, bytes);
+    return state_.out.count_drop(DropReason::kRelay);
   }
   // Identify the sending relay by trying each key.
   for (const auto& [handle, session] : state_.sessions.hubs()) {
@@ -63,6 +64,7 @@ void Node::handle_relayed(Instant now, std::size_t relays, Bytes bytes) {
   for (const wireguard::PeerHandle handle : peer_relays_.in_use()) {
     if (unwrap_relayed(now, *find(handle), relays, bytes)) return;
   }
+  state_.out.count_drop(DropReason::kRelay);
 }
 
 // Returns false if the packet is not from `via`.
@@ -137,12 +139,12 @@ void Node::handle_plaintext(Instant now, Session& session, const wireguard::Rout
                             Bytes plaintext) {
   switch (wire::inner_kind(plaintext)) {
     case wire::InnerKind::kIp:
-      if (connector_.is_stopped(session)) return;
+      if (connector_.is_stopped(session)) return state_.out.count_drop(DropReason::kNotReady);
       if (session.wg_client || session.is_ready()) {
         session.mark_used(now);
-        handle_ip(now, session, plaintext);
+        return handle_ip(now, session, plaintext);
       }
-      return;
+      return state_.out.count_drop(DropReason::kNotReady);
     case wire::InnerKind::kFrames:
       // Safe to drop: KCP retransmits unacknowledged data.
       if (session.wg_client || connector_.is_stopped(session)) return;
@@ -222,6 +224,7 @@ bool Node::authorize_frame(Instant now, Session& session, const wire::Frame& fra
 // overtake HELLO.
 void Node::drop_unauthorized(Instant now, Session& session, std::string_view type_name) {
   ++state_.sessions.losses_of(session).frames;
+  state_.out.count_drop(session.is_ready() ? DropReason::kUnauthorized : DropReason::kNotReady);
   if (!session.is_ready() || !session.id || type_name.empty()) return;
   state_.out.warn_rate_limited(
       now, session.next_notice, "",
@@ -314,9 +317,10 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
   const auto header = dataplane::IpPacket::parse(packet);
   if (!header || !table_builder_.is_allowed_source(session, header->source)) {
     ++state_.sessions.losses_of(session).ip_packets;
-    return;
+    return state_.out.count_drop(header ? DropReason::kWrongSource : DropReason::kNotIp);
   }
-  if (!access_.allow_inbound(now, session, packet, *header)) return;
+  if (!access_.allow_inbound(now, session, packet, *header))
+    return state_.out.count_drop(DropReason::kAclDenied);
   state_.idle.record_use(now);
   if (table_builder_.should_forward(session, header->destination))
     return handle_tun_packet(now, packet);
@@ -380,6 +384,7 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kCertificateRequest: return hub_.handle_certificate_request(session, body);
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
     case ControlType::kDenied: return access_.handle_denied(now, session, body);
+    case ControlType::kHealth: return health_.handle_report(session, body);
     case ControlType::kChannelList: return discovery_.handle_list(now, session, body);
     case ControlType::kChannelSync: return discovery_.handle_sync(session, body);
     case ControlType::kChannelSynced: return discovery_.handle_synced(now, session, body);
@@ -405,7 +410,9 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
 
 void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   const auto header = dataplane::IpPacket::parse(packet);
-  if (!header || !access_.allow_outbound(now, packet, *header)) return;
+  if (!header) return state_.out.count_drop(DropReason::kNotIp);
+  if (!access_.allow_outbound(now, packet, *header))
+    return state_.out.count_drop(DropReason::kAclDenied);
   Session* session = nullptr;
   if (const Peer* peer = state_.directory.find_address(header->destination)) {
     session = session_manager_.ensure_session(now, peer->record.id);
@@ -414,7 +421,8 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   } else {
     session = wg_clients_.find_by_address(header->destination);
   }
-  if (!session || connector_.is_stopped(*session)) return;
+  if (!session) return state_.out.count_drop(DropReason::kNoRoute);
+  if (connector_.is_stopped(*session)) return state_.out.count_drop(DropReason::kNotReady);
   if (link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
     session->mark_used(now);
     return state_.sessions.wake(*session);
@@ -422,6 +430,7 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   if (session->packets.size() >= kSessionPacketsMax) {
     session->packets.pop_front();
     ++state_.sessions.losses_of(*session).ip_packets;
+    state_.out.count_drop(DropReason::kSessionQueue);
   }
   session->packets.push_back(to_vector(packet.first(header->size)));
   const bool begins = !session->has_key_pair && !session->is_backing_off();

@@ -18,6 +18,7 @@
 #include "proto/tunnel_arq/fec_codec.h"
 #include "proto/wire/channel_list.h"
 #include "proto/wire/dns_settings.h"
+#include "proto/wire/health.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/loss_report.h"
@@ -67,6 +68,7 @@ TEST(BodyVectors, Hubs) {
   expect_vector("CERTIFICATE_REQUEST", parse_certificate_request, {{node_id(), hub_id()}});
   expect_vector("CERTIFICATES", parse_certificates, {{bytes_of("one"), bytes_of("two")}});
   expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
+  expect_vector("HEALTH", parse_health, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
   expect_vector("LINKS_REQUEST", parse_links_request, {});
   expect_vector("LINKS", parse_links, {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
 }

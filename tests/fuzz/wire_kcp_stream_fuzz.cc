@@ -1,6 +1,7 @@
 #include "base/assert.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_list.h"
+#include "proto/wire/health.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/record.h"
@@ -56,6 +57,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kChannelList: return check_channel_list(body);
     case ControlType::kChannelSync: return check(parse_channel_sync(body), body);
     case ControlType::kChannelSynced: return check(parse_channel_synced(body), body);
+    case ControlType::kHealth: return check(parse_health(body), body);
     case ControlType::kLinks: return check(parse_links(body), body);
     case ControlType::kLockRequest: return check(parse_lock_request(body), body);
     case ControlType::kLockResponse: return check(parse_lock_response(body), body);

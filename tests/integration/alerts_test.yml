@@ -23,7 +23,9 @@ tests:
       - {series: 'ginnel_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 5184000+0x30}
       - {series: 'ginnel_health_problems{instance="faulty",code="E_DISK",severity="error"}', values: 1+0x30}
       - {series: 'ginnel_health_problems{instance="healthy",code="E_NO_TUN",severity="warning"}', values: 1+0x30}
+      - {series: 'ginnel_node_problems{instance="faulty",node="n",code="E_FORWARDING",severity="warning"}', values: 1+0x30}
+      - {series: 'ginnel_node_problems{instance="healthy",node="n",code="E_NO_TUN",severity="warning"}', values: 1+0x30}
     promql_expr_test:
       - expr: count by (instance) (count by (instance, alertname) (ALERTS{alertstate="firing"}))
         eval_time: 30m
-        exp_samples: [{labels: '{instance="faulty"}', value: 9}]
+        exp_samples: [{labels: '{instance="faulty"}', value: 10}]

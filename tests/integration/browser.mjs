@@ -19,7 +19,9 @@ const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
 const [requests, errors, results] = [[], [], []];
 page.on("request", (request) => requests.push(request.url()));
 page.on("pageerror", (error) => errors.push(error.stack));
-page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
+// Only hubs and admins' nodes have the audit log.
+page.on("console", (message) => message.type() === "error" && !message.location().url.endsWith("/v1/audit") &&
+  errors.push(message.text()));
 
 const texts = (selector) => page.locator(selector).allTextContents();
 const values = (selector, name) => page.$$eval(selector, (all, key) => all.map((one) => one.getAttribute(key)), name);
@@ -83,10 +85,12 @@ await check("table, map and matrix agree with status --json", async () => {
   const { self } = query("status");
   const peers = query("status").peers.filter(({ state }) => state !== "down");
   equal((await texts("#matrix tbody tr")).length, peers.length + 1);
-  equal((await texts("#peers tbody tr")).length, peers.length);
+  deepEqual((await texts("#nodes td.col-name > :first-child")).sort(),
+    [self, ...query("status").peers].map(({ name }) => name).sort());
+  equal((await texts("main table")).length, 2); // with the matrix
   for (const { name } of peers) await eventually(async () => {
     const { id, state, path, rtt, loss, repair, addresses } = query("status").peers.find((peer) => peer.name === name);
-    const cells = await texts(`#peers [data-key="${id ?? name}"] td`);
+    const cells = await texts(`#nodes [data-key="${id ?? name}"] td`);
     ok(cells[0].startsWith(name) && cells[0].endsWith(addresses[0]) && cells[1].startsWith(state), cells.join());
     assertDisplays(cells[3], rtt, 1000);
     assertDisplays(cells[4], repair.mode === "on" ? repair.loss : loss, 100);
@@ -112,15 +116,15 @@ await check("links between other nodes agree with map --json", () => eventually(
 
 await check("Master, members, events and rate history", () => eventually(async () => {
   ok((await texts("#hubs header"))[0].includes(`${query("status").master.name} is Master`));
-  match((await texts("#members"))[0], /9 of \d+ alive.*app=postgres/);
+  match((await texts("#nodes"))[0], /app=postgres/);
   match((await texts("#events"))[0], /bob is online/);
-  match((await texts("#peers tr:has-text('nas') .chart"))[0], /up to .*bit/);
+  match((await texts("#nodes tr:has-text('nas') .chart"))[0], /up to .*bit/);
 }));
 
-const machineRow = (name) => texts(`#machines tr:has(:text-is("${name}")) td`).then((cells) => cells.join("|"));
+const machineRow = (name) => texts(`#nodes tr:has(:text-is("${name}")) td`).then((cells) => cells.join("|"));
 
 await check("a peer lists machines with tags, routes and expiry", () => eventually(async () => {
-  match(await machineRow("db"), /\|online\|role=db\|172\.30\.0\.0\/24\|–\|in 8\d\sd/);
+  match(await machineRow("db"), /\|online\|.*\|role=db.*routes 172\.30\.0\.0\/24\|–\|in 8\d\sd/);
   match(await machineRow("laptop"), /\|offline\d+\s\w+ ago\|/);
 }));
 
@@ -153,7 +157,7 @@ await check("peer details compare paths", async () => {
   const comparison = [{ via: null, rtt: 0.24, loss: 0.15, cost: 0.459, age: 40 },
     { via: "hub-a", rtt: 0.06, loss: 0, cost: 0.06, selected: true }];
   await page.route("**/v1/why/*", (route) => route.fulfill({ json: { comparison } }));
-  await page.click("#peers button:text-is('ship')");
+  await page.click("#nodes button:text-is('ship')");
   await eventually(async () =>
     match((await texts(".comparison li")).join(), /direct.*15% loss.*cost 459 ms, measured .*via hub-a.*selected/s));
   await press("Escape");
@@ -168,7 +172,7 @@ await check("peer details list ACL denials", async () => {
     ginnel("alice", "config", "reload");
   };
   configure(`${before}\n[[allow]]\nfrom = ["alice"]\nto = ["db"]\nwhat = ["tcp/5432"]\n`);
-  await page.click("#peers button:text-is('nas')");
+  await page.click("#nodes button:text-is('nas')");
   await eventually(async () => ok((await texts("dialog"))[0].includes(query("why", "nas").refused[0].text)));
   await sleep(3000);
   await eventually(async () => match((await texts("h1"))[0], /^8 peers reachable/)); // our pings still pass
@@ -186,7 +190,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
     equal((await focused()).split(":")[0], before);
   };
   await press("/", "n", "a", "s");
-  await eventually(async () => deepEqual(await texts("#peers td button"), ["nas"]));
+  await eventually(async () => deepEqual(await texts("#nodes td button"), ["nas"]));
   await press("Escape");
   await eventually(async () => equal((await texts(".base .node")).length, 9));
   await press("Tab", ...Array(4).fill("ArrowRight"));
@@ -195,26 +199,59 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await press("Tab", "ArrowRight");
   await assertOpens("hub-b");
   await press("Tab", "Tab", "Tab", "Tab", "Enter");
-  await eventually(async () => equal((await texts("#peers td button"))[0], "ship")); // the longest RTT
-  await press("Tab", "Tab", "Tab");
+  await eventually(async () => equal((await texts("#nodes td button"))[0], "ship")); // the longest RTT
+  await press(...Array(7).fill("Tab"));
   await assertOpens("ship");
   const stops = [];
   while (stops.length < 50 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
-  deepEqual(stops.slice(-6), ["Events", "Hubs", "Routes", "Members", "JSON", "Metrics"]);
+  deepEqual(stops.slice(-6), ["Events", "Hubs", "Routes", "Policy", "JSON", "Metrics"]);
 });
 
 await check("HTML in tags and events is escaped", async () => {
   ginnel("bob", "tags", "set", `note=${HOSTILE}`);
   ginnel("bob", "event", HOSTILE);
-  await eventually(async () => ok((await texts("#members, #events")).every((text) => text.includes(HOSTILE))));
+  await eventually(async () => ok((await texts("#nodes, #events")).every((text) => text.includes(HOSTILE))));
   deepEqual(await texts("main img"), []);
+});
+
+await check("a hub shows other nodes' problems, but no policy or audit log to a remote viewer", async () => {
+  const address = `${query("status", "hub-a").peer.addresses[0]}:7780`;
+  ginnel("hub-a", "config", "set", "http.listen", address);
+  ginnel("hub-a", "config", "reload");
+  const setPolicy = (policy) => execSync(`nsenter -n -t ${lab.nodes.db.pid} iptables -P FORWARD ${policy}`);
+  const hubPage = await browser.newPage({ viewport: page.viewportSize() });
+  await hubPage.goto(`http://${address}`);
+  const assertHealth = (text) => eventually(async () =>
+    equal(await hubPage.textContent('#nodes tr:has(:text-is("db")) .col-health'), text));
+  await assertHealth("ok");
+  setPolicy("DROP");
+  await assertHealth("forwarding");
+  match(await hubPage.textContent("#health"), /db: the host firewall drops/);
+  match(await hubPage.textContent("#overview"), /1 unhealthy.*1 problem/);
+  equal((await hubPage.textContent("#admin")).trim(), "");
+  await hubPage.screenshot({ path: `${lab.outputDir}/hub.png`, fullPage: true });
+  setPolicy("ACCEPT");
+  await assertHealth("ok");
+  await hubPage.close();
+});
+
+await check("a local admin sees the policy and the audit log", async () => {
+  ginnel("alice", "admin", "add", "--root-key", `${lab.nodes["hub-a"].dir}/state/root.key`);
+  await eventually(async () => query("audit"));
+  await page.reload();
+  await eventually(async () => {
+    deepEqual(await texts("#policy pre"), [query("policy", "show").toml]);
+    deepEqual(await values("#audit li", "data-key"), query("audit").records.map(({ id }) => id).reverse());
+    ok((await texts("#audit ins")).some((text) => text.includes("db")));
+  });
+  await screenshot("admin");
 });
 
 for (const [name, what] of [["carol", "an idle peer"], ["nas", "a busy peer"], ["hub-c", "a hub"]]) {
   await check(`${what} is killed`, async () => {
     const { id } = query("status", name).peer;
     const shown = (state) => page.waitForFunction((selector) => document.querySelector(selector) && Date.now(),
-      `#machines [data-key="${id}"] ${state}`, { polling: 20 }).then((time) => time.jsonValue());
+      `#nodes [data-key="${id}"] ${state}`, { polling: 20 }).then((time) => time.jsonValue());
     await shown(".online");
     const killed = Date.now();
     process.kill(lab.nodes[name].pid, "SIGKILL");
@@ -261,12 +298,15 @@ await check("a hub lists its whole registry, and 270 offline machines raise no a
   nodes.nodes.push(...jobs.map((job) => ({ ...entry, ...job })),
     { ...entry, id: "Cold", name: "attic", state: "expired", until: "2020-01-01T00:00:00Z", tags: { note: HOSTILE } });
   await replay([{ status: { ...status, health: [] }, nodes }]);
+  await page.fill("#filter", "attic");
   await eventually(async () => match(await machineRow("attic"), /\|note=<img.*\|expired2020-01-01$/));
+  await page.fill("#filter", "");
+  await page.waitForSelector("#nodes .more");
   await screenshot("machines");
   deepEqual(await texts("h1 .bad, #matrix [title^=runner], .base [aria-label^=runner]"), []);
   await page.fill("#filter", "role=db");
-  await eventually(async () => deepEqual(await texts("#machines td button"), ["db"]));
-  deepEqual(await texts("#machines td.col-version"), [status.self.version]);
+  await eventually(async () => deepEqual(await texts("#nodes td button"), ["db"]));
+  deepEqual(await texts("#nodes td.col-version"), [status.self.version]);
 });
 
 // Certificates cannot contain such names, so inject them into captured responses.
@@ -274,7 +314,7 @@ await check("HTML in names is escaped everywhere", async () => {
   const real = JSON.stringify({ status: query("status"), members: query("members"), why: query("why", "ship") });
   const keys = ["name", "network", "via", "endpoint", "text", "fix", "remote"];
   await replay([JSON.parse(real, (key, value) => (value && keys.includes(key) ? HOSTILE : value))]);
-  await page.click("#peers td button");
+  await page.click("#nodes td button");
   await page.waitForSelector("dialog li");
   deepEqual(await texts("dialog h2, #node-name b"), [HOSTILE, HOSTILE]);
   deepEqual([await values("img", "src"), await page.evaluate(() => window.hacked), errors], [["icon.svg"], undefined, []]);
@@ -295,7 +335,7 @@ await check("500 nodes from the simulator", async () => {
   const gaps = await measured;
   const [note] = await texts("#map-note");
   await page.fill("#filter", "node-499");
-  await eventually(async () => deepEqual(await texts("#peers td button"), ["node-499"]));
+  await eventually(async () => deepEqual(await texts("#nodes td button"), ["node-499"]));
   deepEqual(errors, []);
   return `${note.split(" ·")[0]} drawn after ${Math.round(drawn)} ms; frame times during typing, scrolling and updates: ` +
     `median ${gaps[300]} ms, 95% ${gaps[569]} ms, longest ${gaps.at(-1)} ms`;

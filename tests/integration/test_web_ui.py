@@ -11,11 +11,12 @@ import socket
 import subprocess
 import termios
 import time
+from pathlib import Path
 
 import pytest
 
 from support import SOURCE_DIR
-from support.daemon import join, start_hub
+from support.daemon import Daemon, join, start_hub
 from support.isolation import network_namespace
 from support.polling import TIMEOUT, wait_until
 
@@ -154,6 +155,31 @@ def test_access_control(alice):
         configure(alice, "http.users", users)
         assert [request(address, "/", user=user).status for user in (NOBODY, 4711)] == [200, other_status], \
             f"http.users = {users}"
+
+
+def test_only_local_admins_read_the_policy_and_the_audit_log(hub):
+    def statuses(address, **options):
+        return {request(address, path, **options).status for path in ("/v1/policy", "/v1/audit", "/v1/audit?x")}
+    configure(hub, "http.users", '["*"]')
+    configure(hub, "http.names", '["proxy.example"]')
+    assert statuses(http_address(hub), user=NOBODY) == {403}
+    assert statuses(http_address(hub), Host="proxy.example") == {403}, "a reverse proxy may run as root"
+    configure(hub, "http.listen", "0.0.0.0:9003")
+    assert statuses("127.0.0.1:9003") == {403}, "the daemon connects on behalf of other nodes"
+    configure(hub, "http.listen", "auto")
+    assert statuses(http_address(hub)) == {200}
+
+
+def test_ephemeral_nodes_have_no_series_of_their_own(hub):
+    job = Daemon(hub.program, os.path.join(hub.workdir, "job"))
+    token = Path(job.dir + ".token")
+    token.touch(0o600)
+    token.write_text(hub.run("invite", "--ephemeral"))
+    job.up("--token-file", token, "--name", "job-1", "--no-tun")
+    assert wait_until(lambda: samples(http_address(hub)).get('ginnel_node_healthy{node="(ephemeral)"}'))
+    assert not [name for name in samples(http_address(hub)) if "job-1" in name]
+    assert job.status()["self"]["id"] not in "".join(samples(http_address(job)))
+    job.stop()
 
 
 def test_listen_addresses(alice):

@@ -9,6 +9,7 @@
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/local_api/percent_encoding.h"
+#include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
 
@@ -149,7 +150,9 @@ void ApiRouter::resolve(const std::string& peer, const Responder& responder) {
 
 void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {
   const auto routed = routes_.explain(peer);
-  if (routed && !routed->router) return responder.ok(dump({{"v", 1}, {"route", routed->route}}));
+  const json drops = daemon_.sample_drops().document();
+  if (routed && !routed->router)
+    return responder.ok(dump({{"v", 1}, {"route", routed->route}, {"drops", drops}}));
   const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
   if (!id) return responder.fail(id.error());
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
@@ -167,6 +170,9 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
       {"userspace", {{"self", daemon_.is_userspace()}, {"peer", daemon_.is_userspace_peer(*id)}}},
       {"comparison", comparison_json(daemon_.node().status().path_comparison(io::now(), *id))},
       {"pinned_by", text_or_null(daemon_.node().status().path_pinned_by(*id))},
+      {"drops", drops},
+      {"losses", losses_json(info.losses)},
+      {"health", reported_health(daemon_.node(), *id)},
       {"attempts", std::move(attempts)}};
   if (info.path.kind != PathKind::kNone) {
     const auto [verdict, last_change] = daemon_.node().status().path_explanation(*id);

@@ -74,6 +74,8 @@ json advertised_route_json(const node::Node& node, const node::RouteEntry& entry
     return route_json(entry.range.text(), router.name, "blocked", broken.at(entry.range).text);
   if (is_in_use(node, entry) && is_router_down(node, router))
     return route_json(entry.range.text(), router.name, "blocked", "the router is down");
+  if (entry.is_accepted && !entry.conflict && node.health().is_blocked(entry.router, entry.range))
+    return route_json(entry.range.text(), router.name, "blocked", "the router does not forward it");
   const char* state = entry.conflict           ? "clash"
                       : !entry.is_accepted     ? "offered"
                       : is_in_use(node, entry) ? "active"

@@ -82,8 +82,14 @@ DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& q
   return {{dns::Rcode::kRefused}, std::move(resolvers)};
 }
 
+bool DnsServer::admit(const Address& source) {
+  if (options_.is_client(source)) return true;
+  ++drops_.not_a_client;
+  return false;
+}
+
 void DnsServer::handle_datagram(const io::Received& received) {
-  if (!options_.is_client(received.from.address)) return;
+  if (!admit(received.from.address)) return;
   const auto query = dns::parse_query(received.bytes);
   if (!query) return;
   Decision decision = decide(received.from.address, *query);
@@ -100,7 +106,7 @@ void DnsServer::accept() {
     loop_.set_interest(listener_->fd(), {});  // until expire_exchanges()
     return loop_.set_if_earlier(alarm_, io::now() + kIdleTimeout);
   }
-  if (!stream || !options_.is_client(stream->peer().address)) return;
+  if (!stream || !admit(stream->peer().address)) return;
   Exchange* exchange = start_exchange(stream->peer());
   if (!exchange) return;
   exchange->connection.emplace(*std::move(stream), dns::Transport::kTcp);
@@ -156,7 +162,10 @@ void DnsServer::send(const Endpoint& to, ConstBytes response) {
 DnsServer::Exchange* DnsServer::start_exchange(const Endpoint& client) {
   const auto client_count = std::ranges::count(exchanges_, client.address,
                                                [](const Exchange& e) { return e.client.address; });
-  if (exchanges_.size() >= kExchangesMax || client_count >= kExchangesPerClientMax) return nullptr;
+  if (exchanges_.size() >= kExchangesMax || client_count >= kExchangesPerClientMax) {
+    ++drops_.over_limit;
+    return nullptr;
+  }
   exchanges_.push_back({client, io::now() + kIdleTimeout});
   loop_.set_if_earlier(alarm_, exchanges_.back().deadline);
   return &exchanges_.back();

@@ -31,6 +31,11 @@ class DnsServer {
   static constexpr std::size_t kExchangesMax = 256;
   static constexpr std::ptrdiff_t kExchangesPerClientMax = 64;
 
+  struct Drops {
+    std::uint64_t over_limit = 0;
+    std::uint64_t not_a_client = 0;
+  };
+
   // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
   static Result<std::unique_ptr<DnsServer>, Error> open(io::EventLoop& loop,
                                                         DnsServerOptions options);
@@ -38,6 +43,7 @@ class DnsServer {
   DnsServer(const DnsServer&) = delete;
 
   const Endpoint& local() const { return socket_->local(); }
+  const Drops& drops() const { return drops_; }
 
  private:
   // A forwarded UDP query, or a TCP connection, which handles one query at a time.
@@ -57,6 +63,7 @@ class DnsServer {
   Decision decide(const Address& client, const dns::Query& query) const;
   void handle_datagram(const io::Received& received);
   void accept();
+  bool admit(const Address& source);
   void handle_connection(Exchange& exchange);
   void forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
                std::vector<Endpoint> resolvers);
@@ -72,6 +79,7 @@ class DnsServer {
   std::unique_ptr<io::UdpSocket> socket_;
   std::unique_ptr<io::TcpListener> listener_;
   ResolverHealth health_;
+  Drops drops_;
   std::list<Exchange> exchanges_;
   io::ReceiveBatch in_{16, dns::kQueryBytesMax};
   io::SendBatch out_{1};

@@ -39,7 +39,10 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       notify_(std::move(notify)),
       reconciler_("peer names"),
       short_names_(loop, [this] { publish(); }),
-      table_(options.network, {}) {
+      table_(options.network, {}),
+      probe_(loop, options.name + "." + table_.domain(), options.addresses, [this] {
+        if (!resolved_was_down_) schedule_reconcile();
+      }) {
   alarm_ = loop_.add_alarm([this] { reconcile(); });
   open_resolved();
   if (!resolved_) open_hosts();
@@ -148,6 +151,23 @@ std::optional<Error> NamePublisher::conflict_error() const {
       "use the full name, such as " + *names.begin() + "." + network_domain(options_.network)};
 }
 
+std::optional<Error> NamePublisher::resolution_error() const {
+  if (probe_.failure().empty()) return std::nullopt;
+  const char* hint =
+      "check that the hosts line of /etc/nsswitch.conf starts with `files`, and that /etc/hosts "
+      "has no other entry for this name";
+  if (!hosts_) {
+    hint =
+        "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
+        "loopback traffic, or restart the node";
+  } else if (!written_ || !problem().empty()) {
+    hint =
+        "make /etc/hosts writable for the daemon (under systemd, restart the unit), or set "
+        "dns.names = \"off\"";
+  }
+  return Error{Errc::kUnreachable, probe_.failure(), hint};
+}
+
 // Warns about a failed write only if an earlier write succeeded; `ginnel doctor` reports a file
 // that was never writable. Such a failure usually means that the file was replaced, which ends the
 // systemd unit's write access to it.
@@ -188,8 +208,7 @@ void NamePublisher::reconcile() {
   if (is_intact()) {
     reconciler_.handle_intact(now);
   } else if (reconciler_.handle_drift(now, drift)) {
-    const auto done = restore();
-    hosts_ ? handle_write_result(done) : warn_on_error(done);
+    reconciler_.handle_restore(now, restore());
   }
   while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
   publish();  // other hosts entries may have changed

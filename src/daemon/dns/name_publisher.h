@@ -9,6 +9,7 @@
 
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/hosts_file.h"
+#include "daemon/dns/resolver_probe.h"
 #include "daemon/dns/short_names.h"
 #include "daemon/dns/split_dns.h"
 #include "daemon/host_network/reconciler.h"
@@ -25,6 +26,7 @@ struct NamePublisherOptions {
   std::vector<Address> addresses;  // this node's overlay addresses, IPv4 first
   std::string network;
   Id id;
+  std::string name;  // of this node
   ResolverFilter may_forward;
 };
 
@@ -43,6 +45,10 @@ class NamePublisher {
   bool is_published(std::string_view name);
   // Reports short names that are claimed by another network on this host.
   std::optional<Error> conflict_error() const;
+  // Set while this node's own name does not resolve through the system resolver.
+  std::optional<Error> resolution_error() const;
+  // Null when using /etc/hosts.
+  const DnsServer* server() const { return server_.get(); }
   // Describes a persistent failure to publish names. Empty if healthy.
   const std::string& problem() const {
     return reconciler_.problem().empty() ? write_error_ : reconciler_.problem();
@@ -66,6 +72,7 @@ class NamePublisher {
   Reconciler reconciler_;
   ShortNames short_names_;
   NameTable table_;
+  ResolverProbe probe_;
   NameTable::Names names_;  // the candidates for short names
   bool has_split_domains_ = false;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_

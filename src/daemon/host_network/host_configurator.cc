@@ -48,6 +48,14 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   return out;
 }
 
+NftCounters HostConfigurator::drops() const {
+  NftCounters out = main_.drops();
+  for (const PersistentTable* table : {&fallback_, &forwarding_, &kill_switch_}) {
+    for (const auto& [reason, packets] : table->drops()) out[reason] += packets;
+  }
+  return out;
+}
+
 Result<void, Error> HostConfigurator::load_main_table(Instant now, const std::string& body) {
   if (failure_ && failure_->body == body && now < failure_->retry_at) return Fail(failure_->error);
   failure_.reset();

@@ -24,6 +24,8 @@ class HostConfigurator {
   std::string main_table_name() const {
     return main_.was_loaded() ? main_.name() : fallback_.name();
   }
+  // The packets that the tables have dropped, by reason.
+  NftCounters drops() const;
 
  private:
   struct Failure {

@@ -83,6 +83,14 @@ std::size_t count_rules(const std::string& table) {
   return out;
 }
 
+NftCounters with_drops_of(const std::string& table, NftCounters totals) {
+  constexpr std::string_view kPrefix = "drop_";
+  for (const auto& [name, packets] : read_counters(table)) {
+    if (name.starts_with(kPrefix)) totals[name.substr(kPrefix.size())] += packets;
+  }
+  return totals;
+}
+
 }  // namespace
 
 Result<void, Error> PersistentTable::load(const std::string& body) {
@@ -93,12 +101,18 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
   if (!body.empty()) commands += table + " {\n" + body + "}\n";
   auto child = spawn_nft("--file=-");
   if (!child) return Fail(child.error());
+  NftCounters drops_before = drops();
   const std::string output = child->communicate(commands).value_or("");
   if (child->wait().code != 0) return Fail(nft_error(output));
   body_ = body;
+  earlier_drops_ = std::move(drops_before);
   // Counting zero rules means that the table has already been removed again.
   rules_ = body.empty() ? 0 : std::max<std::size_t>(count_rules(name_), 1);
   return {};
+}
+
+NftCounters PersistentTable::drops() const {
+  return rules_ > 0 ? with_drops_of(name_, earlier_drops_) : earlier_drops_;
 }
 
 bool PersistentTable::has_rules() const { return count_rules(name_) > 0; }
@@ -123,6 +137,7 @@ Result<void, Error> OwnedTable::load(const std::string& body) {
     stop_nft(*child);
     return Fail(nft_error(output.value_or("no response")));
   }
+  earlier_drops_ = drops();
   if (owner_) stop_nft(*owner_);
   owner_ = *std::move(child);
   body_ = body;
@@ -130,10 +145,14 @@ Result<void, Error> OwnedTable::load(const std::string& body) {
   return {};
 }
 
+NftCounters OwnedTable::drops() const {
+  return owner_ ? with_drops_of(name(), earlier_drops_) : earlier_drops_;
+}
+
 bool OwnedTable::is_damaged() const { return owner_ && count_rules(name()) == 0; }
 
-std::map<std::string, std::uint64_t> read_counters(const std::string& table) {
-  std::map<std::string, std::uint64_t> out;
+NftCounters read_counters(const std::string& table) {
+  NftCounters out;
   dump_objects(NFT_MSG_GETOBJ, table, [&](int, ConstBytes object) {
     const ConstBytes data = find_attribute(object, NFTA_OBJ_DATA);
     out[string_attribute(object, NFTA_OBJ_NAME)] =

@@ -10,6 +10,9 @@
 
 namespace ginnel::daemon {
 
+// Packet counts by name.
+using NftCounters = std::map<std::string, std::uint64_t>;
+
 // A table that remains until it is deleted.
 class PersistentTable {
  public:
@@ -21,12 +24,15 @@ class PersistentTable {
   // Returns true if another program deleted the table, or added or deleted rules.
   bool is_damaged() const;
   bool has_rules() const;
+  // The counters named drop_REASON, by reason, including those of earlier contents.
+  NftCounters drops() const;
   const std::string& name() const { return name_; }
 
  private:
   std::string name_;
   std::optional<std::string> body_;  // unknown at first
   std::size_t rules_ = 0;
+  NftCounters earlier_drops_;
 };
 
 // A table with `flags owner`, held by an idle nft process. No other program can change it, not even
@@ -43,6 +49,8 @@ class OwnedTable {
   bool was_loaded() const { return owner_.has_value(); }
   // Returns true if the nft process was killed.
   bool is_damaged() const;
+  // See PersistentTable::drops().
+  NftCounters drops() const;
   // Changes with the contents.
   std::string name() const { return prefix_ + "_" + std::to_string(generation_); }
 
@@ -51,10 +59,11 @@ class OwnedTable {
   std::uint64_t generation_ = 0;
   std::string body_;
   std::optional<io::ChildProcess> owner_;
+  NftCounters earlier_drops_;
 };
 
 // Returns the packet counts of a table's named counters.
-std::map<std::string, std::uint64_t> read_counters(const std::string& table);
+NftCounters read_counters(const std::string& table);
 
 struct NftChain {
   std::string family, table, name;

@@ -1,7 +1,5 @@
 #include "daemon/tun/tun_reconciler.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "daemon/host_network/device_drift.h"
@@ -52,9 +50,7 @@ void TunReconciler::reconcile(const runtime::HostNetwork& network) {
   if (!drift.any()) {
     reconciler_.handle_intact(now);
   } else if (reconciler_.handle_drift(now, drift.text)) {
-    if (const auto done = restore(); !done)
-      spdlog::warn("cannot restore the TUN device: {} [{}]", done.error().text,
-                   code_name(done.error().code));
+    reconciler_.handle_restore(now, restore());
   }
   while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
   loop_.set(alarm_, reconciler_.next_timeout());

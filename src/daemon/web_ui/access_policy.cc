@@ -41,6 +41,8 @@ std::string forbidden_text(uid_t user) {
 
 }  // namespace
 
+bool is_admin_path(std::string_view path) { return path == "/v1/policy" || path == "/v1/audit"; }
+
 std::optional<Rejection> AccessPolicy::check(const local_api::Request& request) const {
   if (!is_allowed_host(request.host, names)) {
     return Rejection{421, "This hostname is not allowed. An IP address always works.\n" +
@@ -49,6 +51,10 @@ std::optional<Rejection> AccessPolicy::check(const local_api::Request& request) 
   if (users && !users->contains(request.uid)) return Rejection{403, forbidden_text(request.uid)};
   if (request.method != "GET" && request.method != "HEAD")
     return Rejection{405, "Only GET and HEAD are allowed here.\n"};
+  // A name in Host suggests a reverse proxy, whose user says nothing about its clients.
+  const bool is_admin = admins.contains(request.uid) && is_allowed_host(request.host, {});
+  if (!is_admin && is_admin_path(request.target.substr(0, request.target.find('?'))))
+    return Rejection{403, "Only local admins may read this; see control.admin_group.\n"};
   return std::nullopt;
 }
 

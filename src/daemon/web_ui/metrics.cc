@@ -14,9 +14,10 @@ using EntriesByName = std::map<std::string, const json*>;
 
 // Prometheus rejects duplicate label sets, so fall back to the Id or endpoint if a name is missing
 // or not unique.
-EntriesByName by_name(const json& entries) {
+EntriesByName by_name(const json& entries, const std::set<std::string>& excluded_ids = {}) {
   EntriesByName out;
   for (const json& entry : entries) {
+    if (excluded_ids.contains(string_at(entry, "id"))) continue;
     for (const char* key : {"name", "id", "endpoint"}) {
       const std::string name = string_at(entry, key);
       if (!name.empty() && out.emplace(name, &entry).second) break;
@@ -37,23 +38,34 @@ void add_counts(MetricsText& out, const json& entries, std::string_view label,
   for (const auto& [value, count] : counts) out.add(count, {{label, value}});
 }
 
-void add_self(MetricsText& out, const json& status) {
+void add_self(MetricsText& out, const json& status, const Counters& counters) {
   const json& self = child(status, "self");
+  const std::string id = string_at(self, "id");
   out.family("node_info", "Identity of this node; always 1.");
   out.add(1, {{"network", string_at(status, "network")},
               {"name", string_at(self, "name")},
-              {"id", string_at(self, "id")},
+              {"id", counters.ephemeral_ids.contains(id) ? std::string() : id},
               {"role", string_at(self, "role")},
               {"version", string_at(self, "version")}});
   out.family("uptime_seconds", "Time since the node started.");
   out.add(number_at(self, "uptime").value_or(0));
-  std::map<std::pair<std::string, std::string>, std::size_t> problems;
+  ProblemCounts problems;
   for (const json& entry : child(status, "health")) {
     ++problems[{string_at(entry, "code"), string_at(entry, "severity")}];
   }
   out.family("health_problems", "Health problems reported by `ginnel status`.");
   for (const auto& [kind, count] : problems) {
     out.add(count, {{"code", kind.first}, {"severity", kind.second}});
+  }
+}
+
+void add_node_health(MetricsText& out, const std::map<std::string, ProblemCounts>& nodes) {
+  out.family("node_healthy", "On a hub, 1 if the node reports no problem.");
+  for (const auto& [name, problems] : nodes) out.add(problems.empty(), {{"node", name}});
+  out.family("node_problems", "On a hub, the health problems that each node reports.");
+  for (const auto& [name, problems] : nodes) {
+    for (const auto& [kind, count] : problems)
+      out.add(count, {{"node", name}, {"code", kind.first}, {"severity", kind.second}});
   }
 }
 
@@ -94,14 +106,14 @@ void add_master(MetricsText& out, const json& status) {
   }
 }
 
-void add_peers(MetricsText& out, const json& peers) {
+void add_peers(MetricsText& out, const json& peers, const EntriesByName& named) {
   out.family("peers", "Nodes and WireGuard clients, by state.");
   add_counts(out, peers, "state", state_of, {"online", "connecting", "down"});
   out.family("paths", "Peers by path type.");
   add_counts(out, peers, "path", path_of,
              {"none", "lan", "direct", "punched", "direct-tcp", "relay-udp", "relay-tcp"});
   out.family("peer_up", "1 if the peer is online.");
-  for (const auto& [name, peer] : by_name(peers)) {
+  for (const auto& [name, peer] : named) {
     out.add(state_of(*peer) == "online", {{"peer", name}});
   }
 }
@@ -182,13 +194,14 @@ std::string metrics_text(std::string_view status_text, std::string_view members_
                          const Counters& counters) {
   const json status = json::parse(status_text, nullptr, false);
   const json members = json::parse(members_text, nullptr, false);
-  const EntriesByName peers = by_name(child(status, "peers"));
+  const EntriesByName peers = by_name(child(status, "peers"), counters.ephemeral_ids);
   MetricsText out("ginnel_");
-  add_self(out, status);
+  add_self(out, status, counters);
+  add_node_health(out, counters.health);
   add_hubs(out, child(status, "hubs"));
   add_uplinks(out, by_name(child(status, "uplinks")));
   if (counters.certificate_expiry) add_master(out, status);
-  add_peers(out, child(status, "peers"));
+  add_peers(out, child(status, "peers"), peers);
   add_paths(out, peers);
   add_losses(out, peers);
   out.family("members", "Gossip cluster members, by state.");

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -11,13 +12,19 @@
 
 namespace ginnel::web_ui {
 
+// By code and severity.
+using ProblemCounts = std::map<std::pair<std::string, std::string>, std::size_t>;
+
 // Values that are not in the `status` and `members` documents.
 struct Counters {
-  std::map<std::string_view, std::uint64_t> drops;  // by reason
+  std::map<std::string, std::uint64_t> drops;  // by reason
   std::uint64_t handshakes = 0;
   std::uint64_t handshakes_failed = 0;
   // Unset in a shared-secret network, which also has no Master.
   std::optional<Wall> certificate_expiry;
+  // These get no series of their own, since each start of one would add more.
+  std::set<std::string> ephemeral_ids{};
+  std::map<std::string, ProblemCounts> health{};  // on a hub, by node
 };
 
 std::string metrics_text(std::string_view status, std::string_view members,

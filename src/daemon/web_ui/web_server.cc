@@ -21,7 +21,8 @@ constexpr Nanoseconds kThrottleMax = 2s;
 bool is_served(std::string_view path) {
   constexpr auto kPaths = std::to_array<std::string_view>(
       {kLive, "/metrics", "/v1/status", "/v1/members", "/v1/master", "/v1/rates"});
-  return std::ranges::count(kPaths, path) > 0 || path.starts_with("/v1/why/");
+  return std::ranges::count(kPaths, path) > 0 || path.starts_with("/v1/why/") ||
+         is_admin_path(path);
 }
 
 local_api::ServerOptions server_options() {

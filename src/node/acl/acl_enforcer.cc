@@ -252,6 +252,11 @@ void AclEnforcer::handle_denied(Instant now, const Session& session, ConstBytes 
 // With forwarding threads this runs four times per second.
 void AclEnforcer::handle_timeout(Instant now) {
   if (network_.rollback_at() && *network_.rollback_at() <= now) network_.refresh(now);
+  if (const std::uint64_t count = log_.take_suppressed(now)) {
+    out_.notice(
+        Notice::Level::kInfo, std::string(code_name(Errc::kDenied)),
+        "denials omitted from the log in the last minute: at least " + std::to_string(count));
+  }
   if (!access_policy()) return;
   for (std::size_t n = 0; n < dataplane::DeniedFlowQueue::kCapacity; ++n) {
     const auto in = access_policy_->denied_in->poll();

@@ -52,7 +52,9 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // rechecked.
   bool pump(Instant now);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const { return network_.rollback_at(); }
+  std::optional<Instant> next_timeout() const {
+    return earlier(network_.rollback_at(), log_.summary_at());
+  }
 
  private:
   struct Denial {

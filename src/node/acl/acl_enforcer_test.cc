@@ -326,6 +326,14 @@ TEST_F(AclEnforcerTest, PortScanDoesNotFloodLog) {
   }
   EXPECT_LT(count<Notice>(bob_), 40);
   EXPECT_EQ(bob_->node->access().denials().entries().size(), DenialLog::kEntriesPerPeerMax);
+  bob_->events.clear();
+  run_for(3 * DenialLog::kRepeatInterval);
+  EXPECT_EQ(bob_->node->status().drops()[static_cast<std::size_t>(DropReason::kAclDenied)], 1000u);
+  const auto is_summary = [](const Event& event) {
+    const auto* notice = std::get_if<Notice>(&event);
+    return notice && notice->text.ends_with("in the last minute: at least 968");  // 32 were logged
+  };
+  EXPECT_EQ(std::ranges::count_if(bob_->events, is_summary), 1);
 }
 
 TEST_F(AclEnforcerTest, TagOverrideAppliesDespiteOldCertificate) {

@@ -4,6 +4,7 @@
 #include <list>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/token_bucket.h"
 
@@ -34,12 +35,22 @@ class DenialLog {
     }
     Entry& entry = entries_.back();
     entry.last = now;
-    if (entry.last_logged && now - *entry.last_logged < kRepeatInterval) return false;
-    if (!peer_limiter_.allows(now, peer) || !kGlobalLimit.try_consume(now, bucket_state_))
+    const bool is_repeat = entry.last_logged && now - *entry.last_logged < kRepeatInterval;
+    if (is_repeat || !peer_limiter_.allows(now, peer) ||
+        !kGlobalLimit.try_consume(now, bucket_state_)) {
+      if (suppressed_++ == 0) summary_at_ = now + kRepeatInterval;
       return false;
+    }
     entry.last_logged = now;
     return peer_limiter_.try_consume(now, peer);
   }
+  // Returns the number of denials that were not logged, or 0 before summary_at().
+  std::uint64_t take_suppressed(Instant now) {
+    if (!summary_at_ || now < *summary_at_) return 0;
+    summary_at_.reset();
+    return std::exchange(suppressed_, 0);
+  }
+  std::optional<Instant> summary_at() const { return summary_at_; }
   // Oldest first.
   const std::list<Entry>& entries() const { return entries_; }
 
@@ -56,6 +67,8 @@ class DenialLog {
   std::list<Entry> entries_;
   KeyedTokenBucket<std::string> peer_limiter_{{32, 10s}};
   Instant bucket_state_;
+  std::uint64_t suppressed_ = 0;
+  std::optional<Instant> summary_at_;
 };
 
 }  // namespace ginnel::node

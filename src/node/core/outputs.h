@@ -2,9 +2,11 @@
 // Node::poll_transmit().
 #pragma once
 #include <algorithm>
+#include <array>
 #include <deque>
 
 #include "base/per_peer_quota.h"
+#include "node/core/drop_reason.h"
 #include "node/core/events.h"
 
 namespace ginnel::node {
@@ -45,11 +47,15 @@ class Outputs {
   std::uint64_t forwarding_changes() const { return forwarding_changes_; }
   // `sender` is the originating node's relay index.
   void send(Transmit transmit, ConstBytes bytes, std::uint32_t sender = kLocalSender) {
-    if (!quota_.has_capacity(sender)) return;
+    if (!quota_.has_capacity(sender)) return count_drop(DropReason::kReplyQueueFull);
     quota_.add(sender);
     transmit.size = bytes.size();
     datagrams_.push_back({transmit, to_vector(bytes), sender});
   }
+  void count_drop(DropReason reason, std::uint64_t packets = 1) {
+    drops_[static_cast<std::size_t>(reason)] += packets;
+  }
+  std::span<const std::uint64_t> drops() const { return drops_; }
 
   std::optional<Event> poll_event() {
     if (events_.empty()) return std::nullopt;
@@ -88,6 +94,7 @@ class Outputs {
   bool forwarding_threads_;
   std::uint64_t forwarding_changes_ = 0;
   std::uint64_t last_ticket_ = 0;
+  std::array<std::uint64_t, static_cast<std::size_t>(DropReason::kCount)> drops_{};
   std::deque<Event> events_;
   std::deque<Datagram> datagrams_;
   PerPeerQuota<std::uint32_t> quota_{{.total = kDatagramsMax, .per_owner = kDatagramsPerSenderMax}};

@@ -62,7 +62,8 @@ void LanDiscovery::handle_datagram(Instant now, const Address& from, ConstBytes 
   if (!is_enabled() || !local_endpoints_.is_local(from)) return;
   const auto beacon = wire::open_beacon(bytes, key_);
   if (!beacon || equal(beacon->chain, self_.chain)) return;
-  if (!source_limit_.allows(now, from) || !kBeaconLimit.try_consume(now, receive_bucket_)) return;
+  if (!source_limit_.allows(now, from) || !kBeaconLimit.try_consume(now, receive_bucket_))
+    return out_.count_drop(DropReason::kRequestLimit);
   source_limit_.try_consume(now, from);
   Session* session = cache_.open_session(now, beacon->chain);
   if (!session) return;

@@ -131,7 +131,8 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
     return;
   }
   const bool changed = !is_known || before->chain != peer->record.chain;
-  if (changed && !update_limiter_.try_consume(now, *session.id)) return;  // the node will retry
+  if (changed && !update_limiter_.try_consume(now, *session.id))
+    return out_.count_drop(DropReason::kRequestLimit);  // the node will retry
   const RelaySlot* slot = relay_.acquire(*session.id, from);
   if (!slot) return;
   const auto& [index, key] = *slot;

@@ -65,7 +65,9 @@ bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
   PeerLink& link = use_link(now, session, rtt);
   grant_capacity(now, link, PeerLink::Direction::kOut);
-  if (!link.push(now, packet)) ++sessions_.losses_of(session).ip_packets;
+  if (link.push(now, packet)) return true;
+  ++sessions_.losses_of(session).ip_packets;
+  out_.count_drop(DropReason::kCongestion);
   return true;
 }
 

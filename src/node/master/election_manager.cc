@@ -171,7 +171,8 @@ void ElectionManager::handle_election(Instant now, Session& session, ConstBytes 
   // Other messages can make us verify or send a certificate.
   const bool is_routine =
       is_member && !message->certificate && message->config == raft_->certificate().id();
-  if (!is_routine && !costly_messages_.try_consume(now, *session.id)) return;
+  if (!is_routine && !costly_messages_.try_consume(now, *session.id))
+    return out_.count_drop(DropReason::kRequestLimit);
   raft_->handle_message(now, *session.id, *message);
   pump(now);
 }

@@ -83,7 +83,8 @@ void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes 
   const auto request = wire::parse_search_request(body);
   if (!request) return;
   if (request->is_finished) return site_budget_.finish(now, *opener.id, request->id);
-  if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket.spent_until)) return;
+  if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket.spent_until))
+    return out_.count_drop(DropReason::kRequestLimit);
   const Session* peer = find(request->peer);
   if (!peer || !peer->route || !opener.route) return;
   if (site_budget_.request(now, *opener.id, request->id,

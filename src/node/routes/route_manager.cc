@@ -319,7 +319,7 @@ void RouteManager::check_routers(Instant now) {
   for (auto& [range, routers] : ranges_) {
     if (routers.all.size() < 2) continue;
     next_health_check_ = now + RouterMonitor::kInterval;
-    const Peer* next = directory_.find(monitor_.choose(now, routers.current, routers.all));
+    const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
     if (!next || next->record.id == routers.current) continue;
     routers.current = next->record.id;
     out_.forwarding_changed();

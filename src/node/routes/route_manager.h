@@ -30,7 +30,8 @@ class RouteManager : Component {
  public:
   RouteManager(const NodeContext& node, const TrustStore& trust,
                const LocalEndpoints& local_endpoints, const WgClientManager& local_clients,
-               WgClientRegistry& client_records, RecordService& records)
+               WgClientRegistry& client_records, RecordService& records,
+               const HealthReports& health)
       : Component(node),
         admission_(node.services.admission),
         registered_(node.services.registered),
@@ -39,7 +40,7 @@ class RouteManager : Component {
         local_clients_(local_clients),
         client_records_(client_records),
         records_(records),
-        monitor_(node) {}
+        monitor_(node, health) {}
   void start(Instant now);
 
   // --- Application API

@@ -16,14 +16,24 @@ constexpr Nanoseconds kRouterLivenessWindow = 1500ms;
 
 }  // namespace
 
-Id RouterMonitor::choose(Instant now, const Id& current, const std::vector<Id>& routers) {
-  if (!is_in_use(now, current)) return current;
-  for (const Id& router : routers) ping_if_silent(now, router);
-  if (routers_[current].unanswered < kRouterPingsMax) return current;
-  const auto alive = std::ranges::find_if(routers, [&](const Id& router) {
-    return router != current && received_since(now + -kRouterLivenessWindow, router);
-  });
-  return alive == routers.end() ? current : *alive;
+Id RouterMonitor::choose(Instant now, const Prefix& range, const Id& current,
+                         const std::vector<Id>& routers) {
+  const bool is_used = is_in_use(now, current), is_blocked = health_.is_blocked(current, range);
+  if (!is_used && !is_blocked) return current;
+  for (const Id& router : routers) {
+    const Peer* peer = directory_.find(router);
+    if (is_used || (peer && peer->is_online() && !health_.is_blocked(router, range)))
+      ping_if_silent(now, router);
+  }
+  const bool is_dead = routers_[current].unanswered >= kRouterPingsMax;
+  if (!is_dead && !is_blocked) return current;
+  Id out = current;
+  for (const Id& router : routers) {
+    if (router == current || !received_since(now + -kRouterLivenessWindow, router)) continue;
+    if (!health_.is_blocked(router, range)) return router;
+    if (is_dead && is_used) out = router;  // its firewall may allow selected traffic
+  }
+  return out;
 }
 
 bool RouterMonitor::is_in_use(Instant now, const Id& router) {

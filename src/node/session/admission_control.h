@@ -41,7 +41,9 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
 
   bool consume_signature_budget(Instant now, Session& session) override {
-    return signatures_.allow(now, session.signature_bucket, !session.id);
+    if (signatures_.allow(now, session.signature_bucket, !session.id)) return true;
+    out_.count_drop(DropReason::kRequestLimit);
+    return false;
   }
   void report_rejection(Instant now, Session& session, const Rejection& reason) override;
 

@@ -70,6 +70,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
      "CERTIFICATE_REQUEST"},  // handler checks registration
     {ControlType::kSnapshotRequest, From::kRegistered, To::kHub, "SNAPSHOT_REQUEST"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
+    {ControlType::kHealth, From::kMember, To::kAnyNode, "HEALTH"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
     {ControlType::kMessageAck, From::kMember, To::kAnyNode, "MESSAGE_ACK"},

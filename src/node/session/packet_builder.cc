@@ -158,8 +158,10 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
 PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& session,
                                                      bool throttle_bulk, Bytes out) {
   if (!session.link()) return {};
+  const std::uint64_t drops_before = session.link()->queue_drops();
   const std::size_t size =
       session.link()->write_repaired(now, out, paths_.overhead_to(*session.route), throttle_bulk);
+  out_.count_drop(DropReason::kCongestion, session.link()->queue_drops() - drops_before);
   if (size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
   if (size == 0 ||
       size <= paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0))

@@ -59,6 +59,8 @@ std::uint64_t PeerLink::recovered() const {
   return recovered_ + (sender_ ? sender_->stats().recovered : 0);
 }
 
+std::uint64_t PeerLink::queue_drops() const { return sender_ ? sender_->stats().dropped : 0; }
+
 void PeerLink::reset_sender() {
   recovered_ = recovered();
   sender_.reset();

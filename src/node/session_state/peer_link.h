@@ -97,6 +97,8 @@ class PeerLink {
   // IP packets delivered despite an initial loss, since reset_stats().
   std::uint64_t recovered() const;
   void reset_stats();
+  // IP packets that the send queue has dropped since reset_sender().
+  std::uint64_t queue_drops() const;
   Instant last_push() const { return last_push_; }  // of an IP packet or a message
 
  private:

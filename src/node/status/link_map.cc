@@ -26,7 +26,7 @@ Result<Id, Error> LinkMap::request() {
 void LinkMap::handle_request(Instant now, Session& session) {
   if (!config_.hub ||
       !kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until))
-    return;
+    return out_.count_drop(DropReason::kRequestLimit);
   sessions_.send_control(session, ControlType::kLinks, wire::to_bytes(collect_links()));
 }
 

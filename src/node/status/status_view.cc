@@ -178,7 +178,7 @@ std::vector<PeerActivity> StatusView::activity(Instant now) const {
   return out;
 }
 
-StatusSnapshot StatusView::snapshot(Instant now) const {
+StatusSnapshot StatusView::snapshot_without_peers(Instant now) const {
   StatusSnapshot out;
   out.network = config_.network_name;
   out.id = self_.id;
@@ -195,6 +195,11 @@ StatusSnapshot StatusView::snapshot(Instant now) const {
   for (HubStatus& hub : out.hubs) transports_.describe(hub);
   out.nat = local_endpoints_.nat().nat();
   out.udp = udp_state(now);
+  return out;
+}
+
+StatusSnapshot StatusView::snapshot(Instant now) const {
+  StatusSnapshot out = snapshot_without_peers(now);
   for (const auto& [id, peer] : directory_.peers()) {
     if (!admission_->is_allowed(id)) continue;
     if (auto info = peer_info(now, id)) out.peers.push_back(*std::move(info));

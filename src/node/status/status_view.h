@@ -25,6 +25,7 @@ class StatusView : Component {
         transports_(transports) {}
 
   StatusSnapshot snapshot(Instant now) const;
+  StatusSnapshot snapshot_without_peers(Instant now) const;
   std::vector<PeerActivity> activity(Instant now) const;  // for the peers in snapshot()
   // Returns nullopt for an unknown node.
   std::optional<PeerInfo> peer_info(Instant now, const Id& id) const;
@@ -38,6 +39,7 @@ class StatusView : Component {
   path::Explanation path_explanation(const Id& id) const;
   // Returns the link report for REGISTER: hubs first, then peers by most recent activity.
   std::vector<wire::LinkReport> links(Instant now) const;
+  std::span<const std::uint64_t> drops() const { return out_.drops(); }  // by DropReason
   NodeCounters& counters() { return counters_; }
   const NodeCounters& counters() const { return counters_; }
 

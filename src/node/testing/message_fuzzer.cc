@@ -153,6 +153,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"CHANNEL_LIST", &MessageFuzzer::channel_list},
       {"CHANNEL_SYNC", &MessageFuzzer::channel_sync},
       {"CHANNEL_SYNCED", &MessageFuzzer::channel_synced},
+      {"HEALTH", &MessageFuzzer::health},
       {"DENIED", &MessageFuzzer::denied},
       {"RESYNC_REQUEST", &MessageFuzzer::resync_request},
       {"RESYNC_RESPONSE", &MessageFuzzer::resync_response},

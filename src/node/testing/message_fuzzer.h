@@ -14,6 +14,7 @@
 #include "proto/wire/channel_list.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
+#include "proto/wire/health.h"
 #include "proto/wire/join.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
@@ -277,6 +278,7 @@ class MessageFuzzer {
   void channel_sync(Impostor& to) { to.send(wire::ChannelSync{1}); }
   void channel_synced(Impostor& to) { to.send(wire::ChannelSynced{1, false}); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
+  void health(Impostor& to) { to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text"}}}); }
   void links_request(Impostor& to) { to.send(wire::LinksRequest{}); }
   void links(Impostor& to) {
     to.send(wire::Links{

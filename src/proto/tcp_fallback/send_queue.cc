@@ -20,8 +20,10 @@ void SendQueue::push(Instant now, ConstBytes batch, std::size_t segment_size,
   flow.bytes += flow.batches.back().memory();
   bytes_ += flow.batches.back().memory();
   while (bytes_ > capacity) {
-    remove_first(
-        std::ranges::max_element(flows_, {}, [](auto& entry) { return entry.second.bytes; }));
+    const auto largest =
+        std::ranges::max_element(flows_, {}, [](auto& entry) { return entry.second.bytes; });
+    drops_ += largest->second.batches.front().datagrams();
+    remove_first(largest);
   }
 }
 
@@ -37,6 +39,8 @@ bool SendQueue::pop(Instant now, ByteVector& out) {
       // Prevent a flow that repeatedly empties from always going first.
       virtual_time_ = flow.sent + (flow.batches.size() == 1 ? batch.bytes.size() : 0);
       flow.sent += batch.bytes.size();
+    } else {
+      drops_ += batch.datagrams();
     }
     remove_first(next);
     if (is_fresh) return true;

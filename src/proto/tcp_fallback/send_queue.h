@@ -3,6 +3,7 @@
 #pragma once
 #include <list>
 #include <map>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/instant.h"
@@ -26,6 +27,8 @@ class SendQueue {
   // Appends the next batch to `out` as a record. Returns false if there is none.
   bool pop(Instant now, ByteVector& out);
   std::size_t bytes() const { return bytes_; }  // including overhead
+  // Returns the number of datagrams dropped since the last call.
+  std::uint64_t take_drops() { return std::exchange(drops_, 0); }
 
  private:
   // Flows hash into this many queues, which bounds the linear scans.
@@ -34,6 +37,7 @@ class SendQueue {
     Instant expires;
     ByteVector bytes;
     std::size_t segment_size = 0;
+    std::size_t datagrams() const { return (bytes.size() + segment_size - 1) / segment_size; }
     std::size_t memory() const { return bytes.size() + 2 * sizeof(Batch); }
   };
   struct Flow {
@@ -47,6 +51,7 @@ class SendQueue {
   Nanoseconds age_max_;
   Flows flows_;
   std::size_t bytes_ = 0;
+  std::uint64_t drops_ = 0;
   std::uint64_t virtual_time_ = 0;  // `sent` of the last flow served
 };
 

@@ -1,7 +1,7 @@
 ginnel_module(wire
   SOURCES acknowledgement.cc beacon.cc control_message.cc datagram.cc dns_settings.cc fields.cc
     fragment.cc frame.cc gossip.cc hello.cc identity.cc join.cc
-    kcp_stream.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
+    health.cc kcp_stream.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
     network_info.cc ping.cc port_search.cc registration.cc
     channel_list.cc record.cc
     route_advertisement.cc shared_secret.cc signing.cc table.cc token.cc

@@ -38,6 +38,7 @@ enum class ControlType : std::uint8_t {
   kChannelSynced = 0x3d,
   kLinksRequest = 0x27,
   kLinks = 0x28,
+  kHealth = 0x29,
   kRecords = 0x1e,
   kKvRequest = 0x23,
   kKvResponse = 0x24,

@@ -3,6 +3,7 @@
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/documents.h"
+#include "runtime/status/health.h"
 
 namespace ginnel::admin {
 namespace {
@@ -30,7 +31,7 @@ std::string signer_name(const node::Node& node, const records::Key& key) {
 
 // Adds the fields that do not apply to this kind of row.
 json node_row(const json& fields) {
-  json out{{"tags", json::object()}, {"ephemeral", false}, {"stopped", false}};
+  json out{{"tags", json::object()}, {"ephemeral", false}, {"stopped", false}, {"health", nullptr}};
   for (const char* key : {"id", "address", "since", "until", "last_seen", "version", "serial",
                           "token", "let_in_by", "creator", "revoked", "revoked_by"})
     out[key] = nullptr;
@@ -176,6 +177,7 @@ json member_json(const node::Node& node, const records::Member& member) {
                 {"version", text_or_null(is_self ? GINNEL_VERSION : seen.software_version)},
                 {"ephemeral", membership.terms().is_ephemeral},
                 {"stopped", !is_online && (seen.has_stopped || departure)},
+                {"health", reported_health(node, member.id)},
                 {"serial", membership.lease->version},
                 {"revoked", date_or_null(departure ? departure->time : 0)}});
   if (membership.terms().expiry == 0) return out;

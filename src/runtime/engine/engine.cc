@@ -304,7 +304,7 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
 void Engine::report_socket_drops(Instant now) {
   if (now < next_drop_check_) return;
   next_drop_check_ = now + kTunables.meter.sample_interval / 2;
-  const std::uint32_t drops = main_->drops() + punched_->drops();
+  const std::uint32_t drops = socket_drops();
   node_->link_repair().set_socket_drops(now, drops);
   node_->transports().set_socket_load(now, drops, main_->backlog_bytes());
 }

@@ -105,6 +105,9 @@ class Engine {
     return metadata_file_ ? metadata_file_->last_error() : std::nullopt;
   }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
+  // Datagrams dropped by the UDP sockets' receive buffers, and by the TCP transport.
+  std::uint32_t socket_drops() const { return main_->drops() + punched_->drops(); }
+  std::uint64_t tcp_drops() const { return tcp_transport_ ? tcp_transport_->pool().drops() : 0; }
   const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;

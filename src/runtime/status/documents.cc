@@ -74,6 +74,7 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
   for (const Error& problem : info.conflicts) warn(code_name(problem.code), problem);
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
+  if (info.names_error) warn("E_NAMES", *info.names_error);
   for (const Error& problem : info.full_disks) warn("E_DISK", problem);
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
@@ -142,6 +143,14 @@ json repair_json(const RepairInfo& repair) {
           {"paced", repair.pacing == Pacing::kNone ? json() : json(pacing_name(repair.pacing))}};
 }
 
+json losses_json(const Losses& losses) {
+  return {{"messages_not_sent", losses.messages_not_sent},
+          {"messages_unknown", losses.messages_unknown},
+          {"lane_packets", losses.kcp_packets},
+          {"ip_packets", losses.ip_packets},
+          {"frames", losses.frames}};
+}
+
 json peer_json(const PeerInfo& peer, const TrafficRate& rate) {
   json out{{"id", peer.id.is_nil() ? json() : json(peer.id.text())},
            {"name", peer.name},
@@ -155,12 +164,7 @@ json peer_json(const PeerInfo& peer, const TrafficRate& rate) {
            {"tx_bytes", peer.tx_bytes},
            {"rx_rate", rate.rx},
            {"tx_rate", rate.tx},
-           {"losses",
-            {{"messages_not_sent", peer.losses.messages_not_sent},
-             {"messages_unknown", peer.losses.messages_unknown},
-             {"lane_packets", peer.losses.kcp_packets},
-             {"ip_packets", peer.losses.ip_packets},
-             {"frames", peer.losses.frames}}},
+           {"losses", losses_json(peer.losses)},
            {"last_seen", peer.last_seen ? json(rfc3339(*peer.last_seen)) : json()}};
   for (const Id& id : peer.former_ids) out["former_ids"].push_back(id.text());
   return out;

@@ -30,6 +30,7 @@ struct DaemonInfo {
   std::vector<Error> forwarding_problems;
   std::map<Prefix, Error> broken_routes;  // also listed in forwarding_problems
   std::vector<Error> full_disks;          // on other hubs
+  std::optional<Error> names_error;       // set if members' names do not resolve on this host
   std::size_t mtu = 0;
   bool hub = false;
   bool lacks_public_address = false;   // hub with no address to put in tokens
@@ -44,6 +45,7 @@ bool is_direct(PathKind kind);
 
 nlohmann::json path_json(const PathInfo& path);
 nlohmann::json repair_json(const RepairInfo& repair);
+nlohmann::json losses_json(const Losses& losses);
 nlohmann::json peer_json(const PeerInfo& peer, const TrafficRate& rate);
 nlohmann::json hub_json(const node::HubStatus& hub);
 // When the peer was last seen, and which hub reported it offline.

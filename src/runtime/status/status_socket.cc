@@ -4,6 +4,7 @@
 
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/health.h"
 #include "runtime/status/responses.h"
 
 namespace ginnel {
@@ -11,6 +12,7 @@ namespace ginnel {
 StatusSocket::StatusSocket(runtime::Engine& engine)
     : engine_(engine),
       started_(io::now()),
+      next_health_report_(started_ + kHealthInterval),
       traffic_alarm_(engine.loop().add_alarm([this] { sample_traffic(); })) {
   sample_traffic();
 }
@@ -48,6 +50,8 @@ void StatusSocket::respond(const std::string& call, const local_api::Responder& 
 void StatusSocket::sample_traffic() {
   const Instant now = io::now();
   rates_.sample(now, engine_.node().status().activity(now));
+  if (now >= next_health_report_)
+    next_health_report_ = report_health(engine_, engine_info(engine_, started_, warnings_, rates_));
   engine_.loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
 

@@ -28,6 +28,7 @@ class StatusSocket {
 
   runtime::Engine& engine_;
   const Instant started_;
+  Instant next_health_report_;
   const io::Alarm traffic_alarm_;
   RecentWarnings warnings_;
   TrafficRates rates_;

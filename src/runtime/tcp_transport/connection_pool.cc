@@ -113,8 +113,12 @@ void TcpConnectionPool::read(Instant now, Group& group, Connection& connection, 
   while (const auto record = tcp_fallback::take_record(records)) {
     probe_done = probe_done || record->ends_filler();
     if (record->is_filler()) continue;
-    group.datagrams += (record->bytes.size() - 1) / record->segment_size + 1;
-    if (!group.is_authenticated && group.datagrams > kUnauthenticatedDatagramsMax) continue;
+    const std::size_t datagrams = (record->bytes.size() - 1) / record->segment_size + 1;
+    group.datagrams += datagrams;
+    if (!group.is_authenticated && group.datagrams > kUnauthenticatedDatagramsMax) {
+      drops_ += datagrams;
+      continue;
+    }
     received_.push_back({group.to, {}, record->bytes, record->segment_size});
     count_bulk_bytes(group, record->bytes.size());
   }
@@ -126,6 +130,7 @@ void TcpConnectionPool::read(Instant now, Group& group, Connection& connection, 
 void TcpConnectionPool::update_state(Instant now, Group& group, std::size_t index) {
   Slot& slot = group.connections[index];
   if (!slot) return;
+  drops_ += slot->connection.queue().take_drops();
   if (slot->connection.is_broken()) return close(group, index);
   const std::size_t queued = slot->connection.queue().bytes();
   queued_ += queued - std::exchange(slot->accounted_bytes, queued);

@@ -49,6 +49,8 @@ class TcpConnectionPool {
   void send_probe(Instant now, const Endpoint& to, std::size_t bytes, Instant until);
   int event_fd() const { return wakeup_.fd(); }
   std::set<std::pair<Endpoint, Event>> take_events();
+  // Datagrams dropped by send queues or by the limit for unauthenticated endpoints. Thread-safe.
+  std::uint64_t drops() const { return drops_; }
 
  private:
   // Connections serviced per receive().
@@ -88,6 +90,7 @@ class TcpConnectionPool {
   io::Fd epoll_;
   io::Wakeup wakeup_;
   std::atomic<std::size_t> queued_{0};  // total bytes
+  std::atomic<std::uint64_t> drops_{0};
   std::atomic<bool> is_empty_{true};
   std::unique_ptr<std::byte[]> memory_;  // this and received_: receiving thread only
   std::vector<io::Received> received_;

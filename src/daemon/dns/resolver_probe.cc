@@ -1,0 +1,67 @@
+#include "daemon/dns/resolver_probe.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "io/clock.h"
+#include "io/resolve.h"
+#include "io/signals_blocked.h"
+
+namespace ginnel::daemon {
+namespace {
+
+constexpr Nanoseconds kLookupInterval = 10s;
+// The answer is local, so it needs far less.
+constexpr Nanoseconds kLookupTimeout = 1s;
+// Tolerates a restart of the resolver, or a change that is about to be reverted.
+constexpr int kLookupFailuresMax = 3;
+
+}  // namespace
+
+ResolverProbe::ResolverProbe(io::EventLoop& loop, std::string name, std::vector<Address> addresses,
+                             std::function<void()> on_failure)
+    : loop_(loop),
+      name_(std::move(name)),
+      addresses_(std::move(addresses)),
+      on_failure_(std::move(on_failure)),
+      alarm_(loop.add_alarm([this] { lookup_.valid() ? check_lookup() : start_lookup(); })) {
+  loop_.set(alarm_, io::now() + kLookupTimeout);
+}
+
+// The thread is detached, because a lookup cannot be canceled and must not delay a shutdown.
+void ResolverProbe::start_lookup() {
+  std::packaged_task<std::vector<Endpoint>()> task([name = name_] { return io::resolve(name, 0); });
+  lookup_ = task.get_future();
+  try {
+    const io::SignalsBlocked blocked;
+    std::thread(std::move(task)).detach();
+  } catch (const std::system_error&) {
+    lookup_ = {};  // retried by the alarm
+  }
+  loop_.set(alarm_, io::now() + kLookupTimeout);
+}
+
+void ResolverProbe::check_lookup() {
+  const bool is_done = lookup_.wait_for(0s) == std::future_status::ready;
+  const std::string failure = evaluate(is_done ? lookup_.get() : std::vector<Endpoint>());
+  if (!failure.empty()) on_failure_();
+  failures_ = failure.empty() ? 0 : std::min(failures_ + 1, kLookupFailuresMax);
+  const bool is_certain = failures_ == 0 || failures_ == kLookupFailuresMax;
+  loop_.set(alarm_, io::now() + (is_done && is_certain ? kLookupInterval : kLookupTimeout));
+  if (!is_certain || std::exchange(failure_, failure) == failure) return;
+  if (failure.empty()) return spdlog::info("names: {} resolves again", name_);
+  spdlog::warn("names: {} [E_NAMES]", failure);
+}
+
+std::string ResolverProbe::evaluate(const std::vector<Endpoint>& found) const {
+  if (found.empty()) return "the system resolver does not find " + name_;
+  for (const Endpoint& at : found) {
+    if (std::ranges::count(addresses_, at.address) == 0)
+      return "the system resolver returns the wrong address " + at.address.text() + " for " + name_;
+  }
+  return "";
+}
+
+}  // namespace ginnel::daemon

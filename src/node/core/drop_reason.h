@@ -1,0 +1,22 @@
+// Why the control thread dropped a packet. Forwarding threads use dataplane::Drop.
+#pragma once
+#include <cstdint>
+
+namespace ginnel::node {
+
+enum class DropReason : std::uint8_t {
+  kNotIp,
+  kNoRoute,
+  kNotReady,     // the session is not authenticated yet, or is stopped
+  kWrongSource,  // the inner source address does not belong to the peer
+  kAclDenied,
+  kRelay,
+  kUnauthorized,    // the sender's role does not permit the frame
+  kRequestLimit,    // too many expensive control messages
+  kSessionQueue,    // too many packets await a handshake or path
+  kCongestion,      // AQM or overflow in a managed path's queue
+  kReplyQueueFull,  // see Outputs::send()
+  kCount,
+};
+
+}  // namespace ginnel::node

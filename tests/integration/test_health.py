@@ -1,0 +1,120 @@
+"""Health reflects what works on a host, reaches the hubs, and moves routes to a standby router."""
+import time
+from pathlib import Path
+
+import pytest
+
+from support.host_lab import LAPTOP, Lab, assert_reaches, in_mounts_of
+from support.lab import World
+from support.mesh import Mesh
+from support.netns import Namespace, call
+from support.polling import wait_for
+from support.probes import can_ping, route_states
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("iptables")]
+
+SUBNET, PRINTER = "10.1.0.0/24", "10.1.0.9"
+# The commands that break and repair a router.
+FAULTS = {
+    "firewall": ("iptables -P FORWARD DROP", "iptables -P FORWARD ACCEPT"),
+    "interface down": ("ip link set office down", "ip link set office up"),
+    "no carrier": ("ip -n {switch} link set {port} down", "ip -n {switch} link set {port} up"),
+    "dropped replies": ("iptables -A FORWARD -i office -j DROP", None),
+}
+
+
+@pytest.fixture
+def lab(ginnel, exit_stack):
+    return Lab(ginnel, exit_stack)
+
+
+def wait_for_codes(hub, node, *codes):
+    def matches():
+        health = hub.json("nodes", "--name", node.name)["nodes"][0]["health"]
+        return health is not None and {problem["code"] for problem in health} == set(codes)
+    wait_for(f"the hub lists {codes} for {node.name}", matches)
+
+
+def connect_office(world, routers, stack):
+    switch = Namespace(f"{world.prefix}office")
+    call("ip", "netns", "add", switch.name)
+    stack.callback(call, "ip", "netns", "del", switch.name)
+    switch.ip(["link add lan up type bridge", f"address add {PRINTER}/24 dev lan"])
+    for i, router in enumerate(routers):
+        router.ns.ip([f"link add office up type veth peer name port{i} netns {switch.name}",
+                      f"address add 10.1.0.{i + 1}/24 dev office"])
+        switch.ip([f"link set port{i} master lan up"])
+        router.cli("route", "add", SUBNET)
+    return switch
+
+
+def test_standby_takes_over_from_a_router_that_does_not_forward(ginnel, exit_stack):
+    world = exit_stack.enter_context(World(["open"] * 3))
+    mesh = exit_stack.enter_context(Mesh(ginnel, world))
+    hub, (client, *routers) = mesh.hubs[0], mesh.peers
+    switch = connect_office(world, routers, exit_stack)
+    client.cli("route", "accept", SUBNET, "--via", routers[0].name, "--via", routers[1].name)
+    for fault, (damage, repair) in FAULTS.items():
+        wait_for("both routers work", lambda: sorted(route_states(client, SUBNET).values()) == ["active", "standby"])
+        assert_reaches(client.ns, PRINTER)
+        states = route_states(client, SUBNET)
+        active, standby = sorted(routers, key=lambda router: states[router.name])
+        names = {"switch": switch.name, "port": f"port{routers.index(active)}"}
+        start = time.monotonic()
+        active.ns.run(*damage.format(**names).split())
+        assert_reaches(client.ns, PRINTER)
+        print(f"{fault}: the standby took over after {time.monotonic() - start:.1f} s")
+        assert route_states(client, SUBNET) == {active.name: "blocked", standby.name: "active"}
+        wait_for_codes(hub, active, "E_FORWARDING")
+        assert f"! {active.name}: " in hub.cli("nodes")
+        if repair:
+            active.ns.run(*repair.format(**names).split())
+    wait_for_codes(hub, standby)
+
+
+def test_names_that_cannot_be_restored_are_reported(lab):
+    replacement = lab.dir / "replacement"
+    replacement.write_text("127.0.0.1 localhost\n")
+    wait_for_codes(lab.hub, lab.laptop)
+    in_mounts_of(lab.laptop.process, f"mount --bind -o ro {replacement} /etc/hosts")
+    wait_for_codes(lab.hub, lab.laptop, "E_HOST_CHANGED", "E_NAMES")
+    log = Path(lab.laptop.log)
+    assert "cannot restore" in log.read_text() and "restored" not in log.read_text()
+    in_mounts_of(lab.laptop.process, "mount -o remount,bind,rw /etc/hosts")
+    wait_for("the names are restored", lambda: "restored" in log.read_text())
+    assert lab.hub.addresses[0] in in_mounts_of(lab.laptop.process, "getent ahosts hub.lab.ginnel.internal")
+
+
+@pytest.mark.slow
+def test_a_resolver_that_ignores_the_hosts_file_is_reported(lab):
+    config = lab.dir / "nsswitch.conf"
+    config.write_text("hosts: dns\n")
+    in_mounts_of(lab.laptop.process, f"mount --bind {config} /etc/nsswitch.conf")
+    wait_for_codes(lab.hub, lab.laptop, "E_NAMES")
+    assert "nsswitch.conf" in lab.laptop.cli("doctor", check=False)
+    config.write_text("hosts: files dns\n")
+    wait_for_codes(lab.hub, lab.laptop)
+
+
+def test_why_counts_drops(lab):
+    def count(node, peer, reason):
+        return sum(drop["packets"] for drop in node.json("why", peer.name)["drops"] if drop["reason"] == reason)
+
+    address = lab.laptop.addresses[0]
+    lab.cafe.ip([f"route add {address} via {LAPTOP[0]}"])
+    for expected in (1, 2):
+        assert not can_ping(lab.cafe, address)
+        lab.laptop.cli("route", "add", f"172.30.{expected}.0/24")  # replaces the firewall table
+        assert count(lab.laptop, lab.hub, "lan_to_overlay") == expected
+    assert "2 lan_to_overlay" in lab.laptop.cli("why", "198.51.100.1")
+
+    assert not can_ping(lab.laptop.ns, lab.hub.addresses[0], "-I", LAPTOP[0])
+    wait_for("the spoofed packet is counted", lambda: count(lab.hub, lab.laptop, "wrong_source") == 1)
+
+    with open(f"{lab.hub.dir}/ginnel.toml", "a", encoding="ascii") as config:
+        config.write('\n[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
+    lab.hub.cli("config", "reload")
+    for _ in range(5):
+        assert not can_ping(lab.laptop.ns, lab.hub.addresses[0])
+    wait_for("denied packets are counted", lambda: count(lab.hub, lab.laptop, "refused") == 5)
+    wait_for("one line is logged", lambda: Path(lab.hub.log).read_text().count("allows icmp from") == 1)
