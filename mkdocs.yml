@@ -20,6 +20,7 @@ nav:
       - guides/wireguard-clients.md
       - guides/administration.md
       - guides/admin-keys.md
+      - guides/people.md
       - guides/fleets.md
       - guides/runbooks.md
       - guides/access-rules.md

@@ -4,6 +4,9 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/rfc3339.h"
+#include "io/clock.h"
+#include "runtime/config/values.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::cli {
@@ -58,6 +61,26 @@ std::string names_line(const Json& json, std::string_view key, const std::string
   std::string names;
   for (const std::string& name : strings_at(json, key)) names += (names.empty() ? "" : ", ") + name;
   return names.empty() ? "" : title + ": " + names + "\n";
+}
+
+Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body) {
+  constexpr Nanoseconds kDurationMax = 100 * 365 * 24h;
+  const std::string owner = arguments.get("--owner"), until = arguments.get("--until");
+  if (arguments.has("--owner")) body["owner"] = owner == "none" ? "" : owner;
+  if (!arguments.has("--until")) return {};
+  if (until == "never" || parse_rfc3339(until)) {
+    body["end"] = until;
+  } else if (parse_rfc3339(until + "T23:59:59Z")) {
+    body["end"] = until + "T23:59:59Z";
+  } else if (const auto duration = config::parse_duration(until);
+             duration && *duration <= kDurationMax) {
+    body["end"] = rfc3339(io::wall() + *duration);
+  } else {
+    return Fail(usage(
+        arguments.command,
+        "--until " + until + ": expected 2030-06-30, 2030-06-30T18:00:00+02:00, 30d or never"));
+  }
+  return {};
 }
 
 std::string held_admin_keys_text(const Json& revoked) {

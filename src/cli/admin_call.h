@@ -15,6 +15,12 @@ Result<std::string, Error> prompt_passphrase(const Context& context, const std::
 Result<Json, Error> call_as_admin(const Context& context, const Arguments& arguments,
                                   const char* target, Json& body);
 
+inline constexpr Flag kOwnerFlag{"--owner", "NAME", "who it belongs to, or none"};
+inline constexpr Flag kUntilFlag{"--until", "DATE",
+                                 "end of access: 2030-06-30 (inclusive, UTC), 30d or never"};
+// Copies these two flags to a request. Errors: kUsage.
+Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body);
+
 using Render = std::function<std::string(const Json&)>;
 // Prints a response: verbatim with --json, otherwise through `render`.
 Outcome print_response(Context& context, const Arguments& arguments,

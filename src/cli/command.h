@@ -87,9 +87,10 @@ std::vector<Command> setup_commands();
 std::vector<Command> shutdown_commands();   // in setup_commands()
 std::vector<Command> hub_moved_commands();  // in setup_commands()
 std::vector<Command> status_commands();
-Command map_command();  // in status_commands()
-Command top_command();  // in status_commands()
-Command ip_command();   // in status_commands()
+Command audit_command();  // in status_commands()
+Command map_command();    // in status_commands()
+Command top_command();    // in status_commands()
+Command ip_command();     // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();

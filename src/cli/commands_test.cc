@@ -157,6 +157,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
       {"cannot be",
        {{"nodes", "tag", "x", "a=1", "--del", "a"},
         {"invite", "--list", "--uses", "2"},
+        {"revoke", "bob", "--owner", "alice"},
         {"invite", "--cancel", "1", "--list"},
         {"map", "--dot", "--json"},
         {"ip", "-4", "-6"},

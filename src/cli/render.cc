@@ -310,6 +310,14 @@ std::string reported_problems(const std::string& name, const Json& health, const
   return render_health(entries, style);
 }
 
+void add_tenure_columns(Table& table, const Json& rows) {
+  for (const auto& [title, key] : {std::pair("OWNER", "owner"), std::pair("UNTIL", "end")}) {
+    std::vector<std::string> cells;
+    for (const Json& row : rows) cells.push_back(string_at(row, key));
+    table.add_optional_column(title, cells);
+  }
+}
+
 // The enrollment token's ID, as in `invite --list`, and its admin key, or a client's gateway.
 std::string enrolled_by(const Json& node) {
   const std::string by = string_at(node, "let_in_by");
@@ -343,6 +351,7 @@ std::string render_nodes(const Json& nodes, const Style& style) {
                health_text(child(node, "health")), expiry_text(node), enrolled_by(node),
                or_dash(render_node_tags(node))});
   }
+  add_tenure_columns(table, child(nodes, "nodes"));
   return table.text() + problems;
 }
 
@@ -361,6 +370,7 @@ std::string render_invites(const Json& invites, const Style&) {
                count("redeemed") + " of " + count("uses") + (is_overused ? " (overused)" : ""),
                string_at(invite, "expires")});
   }
+  add_tenure_columns(table, child(invites, "invites"));
   return table.text();
 }
 

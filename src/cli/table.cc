@@ -19,6 +19,12 @@ std::size_t display_width(std::string_view text) {
   return width;
 }
 
+void Table::add_optional_column(std::string title, const std::vector<std::string>& cells) {
+  if (std::ranges::all_of(cells, [](const std::string& cell) { return cell.empty(); })) return;
+  rows_.front().push_back(std::move(title));
+  for (std::size_t i = 0; i < cells.size(); ++i) rows_.at(i + 1).push_back(or_dash(cells[i]));
+}
+
 std::string Table::text() const {
   std::vector<std::size_t> widths(rows_[0].size());
   for (const auto& row : rows_) {

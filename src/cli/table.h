@@ -17,6 +17,8 @@ class Table {
   explicit Table(std::vector<std::string> header) { rows_.push_back(std::move(header)); }
   // `row` must have as many cells as the header.
   void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
+  // Appends a column with one cell per row, unless all cells are empty.
+  void add_optional_column(std::string title, const std::vector<std::string>& cells);
   std::string text() const;
 
  private:

@@ -26,7 +26,7 @@ constexpr std::string_view kApplicationCalls[] = {
     "POST /v1/served", "POST /v1/tags"};
 
 // These identify the object of an admin action. Other fields may hold secrets.
-constexpr const char* kAuditedFields[] = {"peer", "name", "id", "range", "via"};
+constexpr const char* kAuditedFields[] = {"peer", "name", "id", "range", "via", "owner"};
 constexpr std::size_t kAuditTextBytesMax = 256;
 
 ApiRole required_role(std::string_view call) {

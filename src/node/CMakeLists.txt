@@ -33,7 +33,7 @@ ginnel_module(node
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
     wg_clients/wg_client_manager.cc wg_clients/wg_client_registry.cc
-    admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc
+    admin/owners.cc admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
        ginnel::port_search ginnel::records ginnel::kv
@@ -72,5 +72,5 @@ set_source_files_properties(session/authorization_test.cc PROPERTIES
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
-  DEPS ginnel_node)
+  admin/owners_test.cc DEPS ginnel_node)
 ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ginnel_node)

@@ -116,6 +116,53 @@ TEST_F(LifecycleTest, EphemeralNodesGetASuffixOnlyIfTheNameIsTaken) {
   EXPECT_TRUE(try_join(bound, "other", hub_).value().self.name.starts_with("alice-"));
 }
 
+// The next one enrolls at either hub, at once or later, and the other hub may miss the GOODBYE.
+TEST_F(LifecycleTest, EphemeralNodeThatStopsCleanlyGetsItsNameBack) {
+  for (int round = 0; round < 36; ++round) {
+    SCOPED_TRACE(round);
+    const Host via = round % 4 < 2 ? hub_ : hub_b_, next = (round + 1) % 4 < 2 ? hub_ : hub_b_;
+    wire::Token token = *wire::parse_token(ephemeral_token());
+    token.hubs = {{via->node->self().session_key, {via->host->endpoint.text()}}};
+    const Host job = launch(wire::encode_token(token), "grafana", via->host->endpoint);
+    const Id id = job->node->self().id;
+    const auto knows_job = [&](const Host& host) {
+      const auto member = host->node->cluster().agent()->member("grafana");
+      return host->node->resolve("grafana").value_or(Id()) == id && member &&
+             member->state == swim::State::kAlive &&
+             (!host->node->is_hub() || host->node->hub().is_registered(id));
+    };
+    ASSERT_TRUE(wire_.run(wire_.drop ? 45s : 5s,
+                          [&] { return std::ranges::all_of(residents(), knows_job); }));
+    ASSERT_EQ(job->node->self().name, "grafana");
+    ASSERT_TRUE(delivers(alice_, job) && delivers(job, alice_));
+    wire_.drop = nullptr;
+    job->node->cluster().leave(wire_.now());
+    run_for(100ms);
+    if (round % 3 == 2) {
+      wire_.drop = [source = job->host->endpoint, hub = next->host->endpoint](const Endpoint& from,
+                                                                              const Endpoint& to) {
+        return from == source && to != hub;
+      };
+    }
+    job->node->leave(wire_.now());
+    ASSERT_TRUE(wire_.run(1s, [&] { return !next->node->hub().is_registered(id); }));
+    kill(job);
+    if (rng_.chance(0.3)) run_for(3s);
+  }
+}
+
+TEST_F(LifecycleTest, NameStaysReservedAfterACrashAndForAPermanentNode) {
+  const Host job = launch(ephemeral_token(), "job");
+  ASSERT_TRUE(delivers(job, alice_));
+  kill(job);
+  alice_->node->leave(wire_.now());
+  run_for(100ms);
+  kill(alice_);
+  run_for(kEphemeralTimeout / 2);
+  for (const std::string name : {"job", "alice"})
+    EXPECT_NE(try_join(ephemeral_token(), name, hub_).value().self.name, name);
+}
+
 TEST_F(LifecycleTest, OnlyOfflineEphemeralNodesVanish) {
   const Host gone = launch(ephemeral_token(), "gone"), idle = launch(ephemeral_token(), "idle");
   const Host bob = launch(invite({}), "bob");

@@ -110,9 +110,11 @@ void Node::handle_timeout(Instant now) {
   connector_.handle_timeout(now);
   deregistration_.handle_timeout(now);
   certificate_.handle_timeout(now);
-  reaper_.handle_timeout(now);
+  if (reaper_.handle_timeout(now)) hub_client_.retry_entries(now);
   admission_.handle_timeout(now);
-  if (admission_.is_revalidation_due(now)) evictor_.revalidate_sessions(now);
+  if (!admission_.is_revalidation_due(now)) return;
+  evictor_.handle_trust_changed(now);
+  nodes_changed(now);
 }
 
 std::optional<Instant> Node::next_timeout() const {

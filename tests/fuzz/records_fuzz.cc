@@ -1,5 +1,6 @@
 // Parses the input as a certificate, a route advertisement, a record and a list of records.
 #include "base/assert.h"
+#include "proto/records/audit.h"
 #include "proto/records/registry.h"
 #include "proto/records/testing/samples.h"
 #include "proto/wire/signing.h"
@@ -59,6 +60,8 @@ void check_records(const Samples& samples, const Id& self, const std::vector<Rec
   restarted.load(stored);
   GINNEL_ASSERT(restarted.set().digest(Audience::kHistory) ==
                 authority.set().digest(Audience::kHistory));
+  GINNEL_ASSERT(audit_log(restarted, AuditScope::kWithVoid) ==
+                audit_log(authority, AuditScope::kWithVoid));
   authority.remove_expired(to_wall(kSecondsMax));
 }
 

@@ -84,12 +84,71 @@ def master_name(node):
 
 
 def history(node, *flags):
-    return [record["id"] for record in json.loads(node.run("admin", "log", "--json", *flags))["records"]]
+    return [record["id"] for record in json.loads(node.run("audit", "--json", *flags))["records"]]
 
 
 def warns_of_keys(hub):
     checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
     return next(check for check in checks if check["code"] == "E_HUB_KEYS")["severity"] == "warning"
+
+
+def test_audit_log_is_the_same_everywhere_and_has_old_values(net):
+    bob = net.start("bob", net.admin.run("invite", "--tag", "role=web"))
+    wait_for("the enrollment", lambda: entry(net.admin, "bob").get("state") == "online")
+    for command in ("tag bob role=db", "rename bob db", "tag db --del role", "tag db --owner ann --until 2099-06-30"):
+        net.admin.run("nodes", *command.split())
+    bob.run("leave", "--forget")
+    wait_for("the departure", lambda: "leave db" in net.admin.run("audit"))
+    wait_for("one log", lambda: len({node.run("audit", "--json") for node in (net.admin, net.hub_a, net.hub_b)}) == 1)
+    log = json.loads(net.hub_b.run("audit", "--json"))["records"][-6:]
+    assert log[0]["what"].startswith("join bob")
+    assert [(row["admin"], c["field"], c["old"], c["new"]) for row in log[1:] for c in row["changes"]] == [
+        ("admin", "tag role", "web", "db"), ("admin", "name", "bob", "db"), ("admin", "tag role", "db", None),
+        ("admin", "owner", None, "ann"), ("admin", "end", None, "2099-06-30T23:59:59.000Z"),
+        ("(node)", "state", "member", "left")]
+    assert "tag role: db -> (none)" in net.hub_a.run("audit")
+    assert "last signed here" in net.admin.run("audit", "--all")
+
+
+def test_end_dates_and_offboarding(net):
+    admin, export = net.admin, ("wg", "export", "--endpoint", "vpn.example.org:7700")
+    token = admin.run("invite", "--owner", "ann", "--uses", "5")
+    laptop = net.start("laptop", token)
+    laptop.run("admin", "add", *net.root)
+    laptop.run(*export, "tablet")
+    admin.run(*export, "phone", "--owner", "ann", "--until", "3s")
+    wait_for("the phone ends", lambda: entry(admin, "phone").get("state") == "ended")
+    admin.run("nodes", "tag", "phone", "--until", "never")
+    wait_for("the phone returns", lambda: entry(admin, "phone").get("state") == "offline")
+    owned = json.loads(admin.run("nodes", "--json", "--owner", "ann"))["nodes"]
+    assert [node["name"] for node in owned] == ["laptop", "phone", "tablet"]
+
+    before = history(admin)
+    for node, command, error in (
+            (admin, "invite --owner Ann", "not a valid owner"), (admin, "invite --hub --owner ann", "a hub has no"),
+            (admin, "invite --until 1969-01-01", "has passed"), (admin, "invite --until 2099-02-30", "expected"),
+            (admin, "nodes tag laptop a=b --until 2020-01-01", "has passed"),
+            (admin, "nodes tag laptop --del typo --owner ben", "no tag"), (admin, "nodes tag admin --until 1d", "own end"),
+            (admin, "revoke --owner anne", "E_UNKNOWN_PEER"), (laptop, "revoke --owner ann", "cannot revoke itself"),
+            (net.hub_b, " ".join(export) + " pc --until 1d", "no admin key")):
+        assert error in node.call(*command.split()).stderr, command
+    assert history(admin) == before
+
+    report = admin.run("revoke", "--owner", "ann")
+    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
+        assert text in report
+    wait_for("the revocation", lambda: all(entry(hub, name).get("state") == "revoked" for hub in (net.hub_a, net.hub_b)
+                                           for name in ("laptop", "phone", "tablet")))
+    assert "E_TOKEN_REVOKED" in net.join_error(token)
+
+
+def test_ephemeral_node_keeps_its_name_across_clean_restarts(net):
+    token = net.admin.run("invite", "--ephemeral", "--uses", "3")
+    for _ in range(3):
+        grafana = net.start_ephemeral("grafana", token)
+        wait_for("its name leads to it", lambda: reaches(net.admin, "grafana"))
+        assert grafana.status()["self"]["name"] == "grafana"
+        grafana.stop()
 
 
 def test_hub_without_keys_cannot_administer(net):
@@ -298,7 +357,7 @@ def test_admin_restored_from_a_backup(net):
         admin.up(wait_online=True)
         admin.run("nodes", "tag", "hub-b", tag)
         heads += ["--last-good", history(admin, "--admin", "admin")[-1]]
-    assert "fork" in admin.run("admin", "log")
+    assert "fork" in admin.run("audit")
     assert "admin remove" in admin.call("admin", "rotate", *net.root).stderr, "a fork could be a thief's"
     admin.run("admin", "remove", "admin", *heads, *net.root)
     admin.run("admin", "add", *net.root)

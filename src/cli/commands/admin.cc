@@ -59,7 +59,28 @@ Outcome check_wg_client_removed(Context& context, const Arguments& arguments,
   return 0;
 }
 
+std::string offboarded_text(const Json& json) {
+  std::string out = "offboarded " + string_at(json, "owner") + "\n" +
+                    names_line(json, "nodes", "revoked nodes") +
+                    names_line(json, "wg_clients", "revoked WireGuard clients") +
+                    names_line(json, "tokens", "canceled tokens");
+  for (const std::string& id : strings_at(json, "open_tokens"))
+    out +=
+        "warning: one of these nodes joined with another token, which is still valid: `ginnel "
+        "invite --cancel " +
+        id + "`\n";
+  for (const std::string& name : strings_at(json, "admin_keys"))
+    out +=
+        "warning: a revoked node holds an admin key, which stays valid until `ginnel admin "
+        "remove " +
+        name + "`\n";
+  return out;
+}
+
 Outcome run_revoke(Context& context, const Arguments& arguments) {
+  if (arguments.has("--owner"))
+    return show_as_admin(context, arguments, "/v1/offboard", {{"owner", arguments.get("--owner")}},
+                         offboarded_text);
   Json body = {{"peer", arguments.positional[0]}};
   const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
   if (!revoked) return Fail(revoked.error());
@@ -127,20 +148,24 @@ std::vector<Command> admin_commands() {
   std::vector<Command> out = {
       {"revoke",
        "PEER",
-       "Permanently revoke a node or WireGuard client (admin)",
-       {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff"},
-       {},
+       "Permanently revoke a node, client or owner (admin)",
+       {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff",
+        "ginnel revoke --owner alice"},
+       {{"Offboarding",
+         {{"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        {1, 3, 4, 5, 6},
        1,
        1,
        run_revoke,
-       {},
+       "--owner",
        {},
        "A revoked machine can rejoin under a new identity if it has a valid token. This command "
        "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
        "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are revoked "
        "too. Revoking a hub leaves the nodes that no other hub vouches for unconfirmed. A gateway "
-       "needs no admin key to revoke its own WireGuard clients."},
+       "needs no admin key to revoke its own WireGuard clients.",
+       {},
+       {"--owner"}},
       {.name = "hub retire",
        .synopsis = "HUB",
        .summary = "Permanently remove a hub that was not stolen (admin)",

@@ -1,4 +1,4 @@
-// admin add, remove, rotate, ls, log, move-root, passphrase.
+// admin add, remove, rotate, ls, move-root, passphrase; audit.
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/table.h"
@@ -57,7 +57,7 @@ std::string new_admin_key_line(const Json& key) {
 }
 
 std::string records_table(const Json& list) {
-  Table table({"ID", "PREVIOUS", "TIME", "ADMIN", "WHAT", "NOTES"});
+  Table table({"ID", "PREVIOUS", "TIME", "WHO", "WHAT"});
   for (const Json& record : list) {
     std::string notes;
     for (const auto& [key, text] : {std::pair("void", "void"), std::pair("fork", "fork"),
@@ -67,7 +67,12 @@ std::string records_table(const Json& list) {
     // A thief's tags must not be able to forge a row, even if the output goes to a pager.
     table.add({string_at(record, "id"), or_dash(string_at(record, "previous")),
                or_dash(string_at(record, "time")), string_at(record, "admin"),
-               printable(string_at(record, "what")), or_dash(notes)});
+               (notes.empty() ? "" : "[" + notes + "] ") + printable(string_at(record, "what"))});
+    for (const Json& change : child(record, "changes"))
+      table.add(
+          {"", "", "", "",
+           "  " + printable(string_at(change, "field") + ": " + string_at(change, "old", "(none)") +
+                            " -> " + string_at(change, "new", "(none)"))});
   }
   return table.text();
 }
@@ -122,8 +127,9 @@ Outcome run_admin_ls(Context& context, const Arguments& arguments) {
   });
 }
 
-Outcome run_admin_log(Context& context, const Arguments& arguments) {
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/admin/log"});
+Outcome run_audit(Context& context, const Arguments& arguments) {
+  const auto response = call_daemon(
+      context, arguments, {"GET", arguments.has("--all") ? "/v1/audit/all" : "/v1/audit"});
   if (!response) return Fail(response.error());
   const Json all = parse_document(*response);
   const std::string admin = arguments.get("--admin");
@@ -194,6 +200,22 @@ Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
 
 }  // namespace
 
+Command audit_command() {
+  return {
+      .name = "audit",
+      .summary = "Show who changed what, with old and new values",
+      .examples = {"ginnel audit", "ginnel audit --admin laptop"},
+      .groups = {{"Filters",
+                  {{"--admin", "NAME", "only the key with this name or fingerprint"},
+                   {"--all", "", "add this node's void records, and mark the last it signed"}}}},
+      .exits = {1, 3, 4},
+      .run = run_audit,
+      .notes =
+          "The same on all hubs and nodes with an admin key. Each record names the previous one "
+          "from the same machine, so a fork means that the key was copied or its node was "
+          "restored from a backup. A thief can choose any time."};
+}
+
 std::vector<Command> admin_key_commands() {
   const Flag root_key = {"--root-key", "FILE", "file with the root key", "state/root.key"};
   return {
@@ -224,7 +246,7 @@ std::vector<Command> admin_key_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_admin_remove,
-       .notes = "NAME may be a fingerprint, and `ginnel admin log` shows the IDs. Without --yes, "
+       .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, "
                 "only prints the records that would be void and the nodes that would lose access, "
                 "if there are any. Run it again to correct a mistake."},
       {.name = "admin rotate",
@@ -240,15 +262,6 @@ std::vector<Command> admin_key_commands() {
        .examples = {"ginnel admin ls"},
        .exits = {1, 3, 4},
        .run = run_admin_ls},
-      {.name = "admin log",
-       .summary = "Show what the root key and the admin keys have signed",
-       .examples = {"ginnel admin log", "ginnel admin log --admin laptop"},
-       .groups = {{"Filters", {{"--admin", "NAME", "only the key with this name or fingerprint"}}}},
-       .exits = {1, 3, 4},
-       .run = run_admin_log,
-       .notes = "Works on hubs and on nodes with an admin key. Each record names the previous one "
-                "from the same machine, so a fork means that the key was copied or its node was "
-                "restored from a backup. A thief can choose any time."},
       {.name = "admin move-root",
        .synopsis = "FILE",
        .summary = "Move the root key out of the state directory",

@@ -8,19 +8,24 @@ namespace {
 Outcome run_nodes_tag(Context& context, const Arguments& arguments) {
   const auto tags = parse_tag_args(std::span(arguments.positional).subspan(1), "nodes tag");
   if (!tags) return Fail(tags.error());
-  if (tags->empty() && !arguments.has("--del")) {
-    return Fail(usage("nodes tag",
-                      "specify KEY=VALUE or --del KEY; `ginnel nodes` shows the current tags"));
+  if (tags->empty() && !arguments.has("--del") && !arguments.has("--owner") &&
+      !arguments.has("--until")) {
+    return Fail(usage(
+        "nodes tag",
+        "specify KEY=VALUE, --del, --owner or --until; `ginnel nodes` shows the current tags"));
   }
   for (const std::string& key : arguments.all("--del")) {
     if (tags->contains(key))
       return Fail(usage("nodes tag", "the tag " + key + " cannot be both set and removed"));
   }
-  const Json body = {
-      {"peer", arguments.positional[0]}, {"set", *tags}, {"del", arguments.all("--del")}};
+  Json body = {{"peer", arguments.positional[0]}, {"set", *tags}, {"del", arguments.all("--del")}};
+  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
   return show_as_admin(context, arguments, "/v1/nodes/tag", body, [](const Json& node) {
     const std::string all = render_node_tags(node);
-    return string_at(node, "name") + (all.empty() ? " has no tags" : " has tags " + all) + "\n";
+    const std::string owner = string_at(node, "owner"), end = string_at(node, "end");
+    return string_at(node, "name") + (all.empty() ? " has no tags" : " has tags " + all) +
+           (owner.empty() ? "" : "; owner " + owner) + (end.empty() ? "" : "; access ends " + end) +
+           "\n";
   });
 }
 
@@ -45,9 +50,11 @@ std::vector<Command> node_attribute_commands() {
   return {
       {.name = "nodes tag",
        .synopsis = "PEER [KEY=VALUE…]",
-       .summary = "Change a node's ACL tags (admin)",
-       .examples = {"ginnel nodes tag bob role=db site=berlin", "ginnel nodes tag bob --del role"},
-       .groups = {{"Tags", {{"--del", "KEY", "remove this tag", "", "", true}}}},
+       .summary = "Change a node's ACL tags, owner or end date (admin)",
+       .examples = {"ginnel nodes tag bob role=db site=berlin", "ginnel nodes tag bob --del role",
+                    "ginnel nodes tag bob --owner alice --until 90d"},
+       .groups = {{"Tags", {{"--del", "KEY", "remove this tag", "", "", true}}},
+                  {"Ownership", {kOwnerFlag, kUntilFlag}}},
        .exits = {1, 3, 4, 5, 6},
        .args_min = 1,
        .args_max = SIZE_MAX,

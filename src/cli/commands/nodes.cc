@@ -10,13 +10,14 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired",
+constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired", "ended",
                                             "unconfirmed", "revoked", "left"};
 
 struct NodeFilter {
   std::string name;                 // a shell pattern; empty matches all
   std::vector<std::string> states;  // any of them
   swim::serf::Tags tags;            // all of them
+  std::string owner;                // empty matches all
 
   bool matches(const Json& node) const {
     const auto has_tag = [&](const auto& tag) {
@@ -24,6 +25,7 @@ struct NodeFilter {
     };
     return (name.empty() || ::fnmatch(name.c_str(), string_at(node, "name").c_str(), 0) == 0) &&
            (states.empty() || std::ranges::count(states, string_at(node, "state")) > 0) &&
+           (owner.empty() || string_at(node, "owner", "none") == owner) &&
            std::ranges::all_of(tags, has_tag);
   }
 };
@@ -35,7 +37,8 @@ Result<NodeFilter, Error> parse_node_filter(const Arguments& arguments) {
     if (std::ranges::count(kNodeStates, state) == 0)
       return Fail(usage("nodes", "--state " + state + ": unknown state"));
   }
-  return NodeFilter{arguments.get("--name"), arguments.all("--state"), *std::move(tags)};
+  return NodeFilter{arguments.get("--name"), arguments.all("--state"), *std::move(tags),
+                    arguments.get("--owner")};
 }
 
 Outcome run_nodes(Context& context, const Arguments& arguments) {
@@ -100,9 +103,10 @@ std::vector<Command> nodes_commands() {
                     "ginnel nodes --all"},
        .groups = {{"Filters",
                    {{"--name", "PATTERN", "only names that match, such as 'ci-*'"},
-                    {"--state", "STATE", "online, offline, expired, unconfirmed, revoked or left",
-                     "", "", true},
+                    {"--state", "STATE",
+                     "online, offline, expired, ended, unconfirmed, revoked or left", "", "", true},
                     {"--tag", "K=V", "only nodes with this ACL tag", "", "", true},
+                    {"--owner", "NAME", "only nodes with this owner, or none"},
                     {"--all", "", "include ephemeral nodes that have stopped"}}}},
        .exits = {1, 3, 4, 5},
        .run = run_nodes,

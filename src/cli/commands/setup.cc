@@ -168,6 +168,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   if (arguments.has("--name")) body["name"] = arguments.get("--name");
   if (arguments.has("--ephemeral")) body["ephemeral"] = true;
   if (arguments.has("--replace")) body["replace"] = arguments.get("--replace");
+  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
   return show_as_admin(context, arguments, "/v1/invite", body,
                        [](const Json& json) { return string_at(json, "token") + "\n"; });
 }
@@ -454,7 +455,9 @@ std::vector<Command> setup_commands() {
           {"--name", "NAME", "name for the new node"},
           {"--ephemeral", "", "the nodes store nothing, and vanish a minute after going offline"},
           {"--replace", "NODE", "the new node takes over NODE's name, addresses and tags"},
-          {"--tag", "K=V", "ACL tag for the new nodes", "", "", true}}},
+          {"--tag", "K=V", "ACL tag for the new nodes", "", "", true},
+          kOwnerFlag,
+          kUntilFlag}},
         {"Existing tokens",
          {{"--list", "", "list tokens and their state"},
           {"--cancel", "ID", "cancel a token; enrolled nodes are not affected"},

@@ -190,6 +190,7 @@ std::vector<Command> status_commands() {
       ip_command(),
       map_command(),
       top_command(),
+      audit_command(),
       {"events",
        "",
        "Show recent peer, path, hub and address events",

@@ -118,6 +118,7 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
   Json body = {{"name", arguments.positional[0]}, {"public_key", keys->public_key},
                {"via", text_or_null("--via")},    {"endpoint", text_or_null("--endpoint")},
                {"tags", arguments.all("--tag")},  {"exit", arguments.has("--exit")}};
+  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
   const auto response = call_as_admin(context, arguments, "/v1/wg/export", body);
   if (!response) return Fail(response.error());
   print_exported(context, arguments, *response, keys->private_key);
@@ -147,6 +148,8 @@ std::vector<Command> wg_commands() {
           {"--qr", "", "print a QR code for the WireGuard app"},
           {"--exit", "", "route all client traffic through the exit node"},
           {"--tag", "K=V", "ACL tag; may be repeated", "", "", true},
+          kOwnerFlag,
+          kUntilFlag,
           {"--public-key", "KEY", "use this key instead of generating a key pair"},
           {"--endpoint", "HOST:PORT", "gateway address for the client", "its public address"}}}},
        {1, 3, 4, 5, 6},
@@ -158,7 +161,8 @@ std::vector<Command> wg_commands() {
        "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
        "public address. A remote gateway must list this node in control.wg_admins. With an admin "
        "key on this node, a client of a hub can have any tags, and access rules can select it by "
-       "name. Otherwise it can have only tags of its gateway.",
+       "name. Otherwise it can have only tags of its gateway. --owner and --until need an admin "
+       "key too; by default, those of this node apply.",
        {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }

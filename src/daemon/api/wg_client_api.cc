@@ -6,6 +6,7 @@
 #include "daemon/daemon.h"
 #include "daemon/wg_export.h"
 #include "io/clock.h"
+#include "runtime/admin/calls.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
 #include "runtime/local_api/error_document.h"
@@ -76,7 +77,7 @@ bool WgClientApi::handle_request(const local_api::Request& request, const json& 
   if (request.target == "/v1/revoke")
     return revoke(string_at(body, "peer"), admin::respond_to(responder));
   if (request.target != "/v1/wg/export") return false;
-  export_client(body, admin::respond_to(responder));
+  export_with_tenure(body, admin::respond_to(responder));
   return true;
 }
 
@@ -97,6 +98,42 @@ bool WgClientApi::revoke(const std::string& name, const Done& done) {
 WgClientApi::ApiResult WgClientApi::save_removal(const std::string& name) {
   if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
   return json{{"v", 1}, {"id", nullptr}, {"name", name}};
+}
+
+// The owner and end date are validated first, and signed once the gateway has accepted the key as
+// new. If that fails, the caller gets no configuration that could outlast them.
+void WgClientApi::export_with_tenure(const json& body, const Done& done) {
+  const node::Node& node = daemon_.node();
+  const auto tenure = admin::tenure_at(body);
+  if (!tenure) return done(Fail(tenure.error()));
+  const auto via = node.resolve(string_at(body, "via", node.self().id.text()));
+  if (!via) return done(Fail(via.error()));
+  const auto key = crypto::SessionPublic::from_base64(string_at(body, "public_key"));
+  if (tenure->empty() || !key) return export_client(body, done);
+  const wire::WgClient client{.name = string_at(body, "name"), .addresses = {}, .key = *key};
+  const auto ownership = daemon_.node().admin().plan_ownership(
+      io::now(), client.id(node.authority().network(), *via), *tenure);
+  if (!ownership) return done(Fail(ownership.error()));
+
+  const auto check = [this] {
+    return admin::to_response(daemon_.node().admin_signer().check("set an owner or end date"));
+  };
+  const auto sign = [=, this] {
+    return admin::to_response(daemon_.node().admin().set_ownership(io::now(), *ownership));
+  };
+  const Done on_exported = [=, this](const ApiResult& exported) {
+    if (!exported) return done(exported);
+    daemon_.admin().run(body, sign, [=](const ApiResult& result) {
+      if (result) return done(exported);
+      done(Fail(Error{
+          result.error().code,
+          client.name + " was added, but may lack its owner and end date: " + result.error().text,
+          "run `ginnel revoke " + client.name + "`, and export it again"}));
+    });
+  };
+  daemon_.admin().run(body, check, [=, this](const ApiResult& checked) {
+    checked ? export_client(body, on_exported) : done(checked);
+  });
 }
 
 void WgClientApi::export_client(const json& body, const Done& done) {

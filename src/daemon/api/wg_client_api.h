@@ -25,6 +25,7 @@ class WgClientApi {
   using Done = admin::AdminApi::Done;
 
   bool revoke(const std::string& name, const Done& done);
+  void export_with_tenure(const nlohmann::json& body, const Done& done);
   void export_client(const nlohmann::json& body, const Done& done);
   void export_approved(const node::KnownWgClient& client, const nlohmann::json& body,
                        const Done& done);

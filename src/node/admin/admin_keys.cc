@@ -73,7 +73,7 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
       };
       if (std::ranges::count_if(all, matches) != 1)
         return Fail(Error{Errc::kUsage, id + " does not identify a record of " + std::string(admin),
-                          "ginnel admin log; if several keys have had that name, use a fingerprint "
+                          "ginnel audit; if several keys have had that name, use a fingerprint "
                           "from `ginnel admin ls`"});
       for (RecordPtr record = *std::ranges::find_if(all, matches); record;) {
         kept.insert(record->hash);

@@ -65,7 +65,7 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
                           " has a version that no honest admin key would sign",
-                      "find its key with `ginnel admin log`, and remove that key"});
+                      "find its key with `ginnel audit`, and remove that key"});
   }
   // The head is local, so that this chain never comes to include a thief's records.
   records::RecordPtr previous = head_ ? authority_.set().get(*head_) : nullptr;

@@ -25,6 +25,12 @@ const KnownWgClient* Administration::find_client(std::string_view peer) const {
   return client && !is_name_in_use(client->name, Id()) ? client : nullptr;
 }
 
+std::optional<records::AdvertisedClient> Administration::find_advertised(const Id& id) const {
+  const std::vector<records::AdvertisedClient> clients = registry_.wg_clients();
+  const auto found = std::ranges::find(clients, id, &records::AdvertisedClient::id);
+  return found == clients.end() ? std::nullopt : std::optional(*found);
+}
+
 Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) const {
   if (const KnownWgClient* client = find_client(peer))
     return client->id(trust_.network(), client->via);
@@ -32,6 +38,13 @@ Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) co
   if (spec.id && registry_.find(*spec.id)) return *spec.id;
   std::vector<records::Member> matches = registry_.find_name(spec.name);
   if (matches.empty()) {
+    // Any gateway can advertise any name, so one that has ended counts only if it is unambiguous.
+    std::vector<records::AdvertisedClient> ended = registry_.wg_clients();
+    std::erase_if(ended, [&](const records::AdvertisedClient& entry) {
+      return (entry.client.name != spec.name && entry.id != spec.id) || entry.is_revoked ||
+             wall(now) < records::end_of(entry.tenure);
+    });
+    if (ended.size() == 1 && !is_name_in_use(spec.name, Id())) return ended.front().id;
     for (const records::RecordPtr& record : authority_.all<records::Revocation>()) {
       const auto& revoked = record->as<records::Revocation>();
       if (!spec.name.empty() && revoked.name == spec.name && !names_->resolve(peer))
@@ -190,8 +203,8 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   const records::RecordPtr earlier = authority_.current<records::Revocation>(*id);
   records::Revocation revocation =
       earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
-  if (const KnownWgClient* client = find_client(peer))
-    revocation = {.id = *id, .name = client->name, .is_wg_client = true};
+  if (const auto advertised = find_advertised(*id))
+    revocation = {.id = *id, .name = advertised->client.name, .is_wg_client = true};
   if (const auto member = registry_.find(*id))
     revocation.name = trust_.pins().contains(*id)
                           ? trust_.pins().name_of(*id)
@@ -222,6 +235,10 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
     return Fail(allowed.error());
   const auto member = find_member(now, peer);
   if (!member) return Fail(member.error());
+  if (trust_.end_of(member->membership.provenance()) <= wall(now))
+    return Fail(Error{Errc::kRevoked,
+                      "cannot readmit " + member->name + ": its end date has passed",
+                      "ginnel nodes tag " + member->name + " --until DATE"});
   if (is_name_in_use(member->name, member->id))
     return Fail(Error{Errc::kNameTaken,
                       "cannot readmit " + std::string(peer) + ": another node has its name",

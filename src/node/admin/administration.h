@@ -11,6 +11,14 @@
 
 namespace ginnel::node {
 
+// Fields that are not set stay as they are.
+struct TenureOptions {
+  std::optional<std::string> owner{};  // empty for nobody
+  std::optional<std::uint64_t> end{};  // Unix seconds; 0 for never
+
+  bool empty() const { return !owner && !end; }
+};
+
 struct InviteOptions {
   Role role = Role::kPeer;
   std::chrono::seconds ttl = std::chrono::hours(1);
@@ -19,6 +27,7 @@ struct InviteOptions {
   std::string name{};         // required node name; empty allows any
   bool is_ephemeral = false;  // peers only
   std::string replace{};      // the peer that the new node replaces
+  TenureOptions tenure{};     // peers only; the token expires no later than the end
 };
 
 struct RevokeOptions {
@@ -70,6 +79,19 @@ class Administration : Component {
   // advertised yet. Fails like tag().
   Result<Id, Error> approve_wg_client(Instant now, const KnownWgClient& client);
 
+  // --- Owners and end dates (owners.cc)
+  // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
+  Result<records::Ownership, Error> plan_ownership(Instant now, const Id& id,
+                                                   const TenureOptions& options) const;
+  // The same for an existing peer or WireGuard client, which may have ended. Errors: kUnknownPeer,
+  // kRevoked, kUsage (also for a hub, and for an end date of this node).
+  Result<records::Ownership, Error> plan_ownership(Instant now, std::string_view peer,
+                                                   const TenureOptions& options) const;
+  Result<void, Error> set_ownership(Instant now, const records::Ownership& change);
+  // Revokes the owner's tokens, nodes and WireGuard clients, including those that this node has not
+  // heard of. Errors: kUnknownPeer (no record has that owner), kUsage (it owns this node).
+  Result<void, Error> offboard(Instant now, const std::string& owner);
+
   // --- Settings (settings.cc)
   // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_rules() reaches it
   // first. Fails with kUsage if the rules are too large or the timeout too long.
@@ -102,6 +124,8 @@ class Administration : Component {
   Result<void, Error> sign(Instant now, records::Body body,
                            const records::RecordPtr& replaced = nullptr);
   const KnownWgClient* find_client(std::string_view peer) const;
+  std::optional<records::AdvertisedClient> find_advertised(const Id& id) const;
+  std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(Instant now, const records::Membership& membership,

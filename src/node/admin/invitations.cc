@@ -54,8 +54,7 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   if (former.is_ephemeral) return fail("it is ephemeral", "ginnel invite --ephemeral");
   terms.name = member->name;
   terms.tags = former.tags;
-  terms.owner = former.owner;
-  terms.end = former.end;
+  terms.tenure = authority_.tenure_of(member->membership.provenance());
   terms.predecessors = former.predecessors;
   // The first predecessor determines the IPv6 address.
   if (terms.predecessors.size() == records::kPredecessorsMax)
@@ -99,10 +98,24 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
     if (auto added = add_predecessor(now, options.replace, terms); !added)
       return Fail(added.error());
   }
+  const auto ownership = plan_ownership(now, Id(options.role, {}), options.tenure);
+  if (!ownership) return Fail(ownership.error());
+  terms.tenure = ownership->applied_to(terms.tenure);
+  if (records::end_of(terms.tenure) <= wall(now))
+    return Fail(Error{Errc::kUsage,
+                      "cannot replace " + options.replace + ": its end date has passed",
+                      "add --until DATE"});
+  if (terms.tenure.end != 0)
+    token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
-  const auto invitation = signer_.sign(now, std::move(terms));
+  // Hubs reject a replacement token that is older than the last change of owner or end date.
+  const records::RecordPtr inherited =
+      terms.predecessors.empty()
+          ? nullptr
+          : authority_.current<records::Ownership>(terms.predecessors.back());
+  const auto invitation = signer_.sign(now, std::move(terms), inherited);
   if (!invitation) return Fail(invitation.error());
   token.records = records::encode_records(std::array{appointment, *invitation});
   // A hub's list of hosts can be long.

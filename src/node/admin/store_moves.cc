@@ -18,7 +18,7 @@ std::uint32_t next_store_generation(const records::RecordSet& set, std::uint32_t
 
 Error concurrent_move_error() {
   return {Errc::kConflict, "another move or restore of the key-value store has started",
-          "ginnel admin log"};
+          "ginnel audit"};
 }
 
 }  // namespace

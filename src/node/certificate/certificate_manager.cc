@@ -60,7 +60,7 @@ void CertificateManager::lease_to_self(Instant now, const Address& ipv4) {
       own_.identity, own_.network,
       {records::next_version(wall(now), next.lease->version), records::to_seconds(wall(now))},
       lease);
-  if (!is_acceptable(now, next)) return;  // the invitation's end date has passed
+  if (!is_acceptable(now, next)) return;  // the clock is out of range
   if (config_.hub) records_.publish(now, next.lease);
   reissue(now, next);
 }

@@ -2,6 +2,7 @@
 #pragma once
 #include <map>
 
+#include "base/instant.h"
 #include "proto/wire/route_advertisement.h"
 
 namespace ginnel::node {
@@ -9,6 +10,7 @@ namespace ginnel::node {
 struct KnownWgClient : wire::WgClient {
   Id via;                    // its gateway node
   bool is_approved = false;  // by an admin, so that rules can select it by name
+  Wall end{};                // when it, its creator or its gateway loses access
   friend bool operator==(const KnownWgClient&, const KnownWgClient&) = default;
 };
 

@@ -82,6 +82,8 @@ class PinReclaimer {
   /// Releases the pins that the verified `claimant` supersedes. Closes no session before it
   /// returns.
   virtual void reclaim_for(Instant now, const PeerRecord& claimant) = 0;
+  /// Releases `name` if its holder is ephemeral and has sent GOODBYE to this hub.
+  virtual void reclaim_if_stopped(Instant now, const std::string& name) = 0;
 
  protected:
   ~PinReclaimer() = default;

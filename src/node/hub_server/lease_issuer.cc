@@ -107,8 +107,11 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
                   : "the name belonged to a revoked node and needs a token that is bound to it"});
   }
   const auto former = registry_.find(terms.predecessors.empty() ? id : terms.predecessors.back());
+  const auto ownership = former ? authority_.current<records::Ownership>(former->id) : nullptr;
+  const bool has_new_tenure =
+      ownership && ownership->version > authority_.set().get(enrollment.invitation)->version;
   if (!terms.predecessors.empty() &&
-      (!former || former->name != name || former->verdict == Verdict::kReplaced))
+      (!former || former->name != name || has_new_tenure || former->verdict == Verdict::kReplaced))
     return Fail(
         Rejection{RejectCode::kNotAllowed, name + " has changed since the token was created"});
   const bool may_inherit =
@@ -148,9 +151,13 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
   if (const auto rejection = token_rejection(state);
       rejection && !(is_repeat && state == records::InvitationState::kUsed))
     return Fail(*rejection);
-  if (authority_.is_revoked(id) || (known && known->verdict == Verdict::kInvitationRevoked))
+  if (authority_.is_revoked(id) || (known && known->verdict >= Verdict::kInvitationRevoked))
     return Fail(
         Rejection{RejectCode::kRevoked, "this node was revoked and must join with a new identity"});
+  if (is_member) {
+    if (const auto ended = trust_.check_standing(known->membership.provenance(), wall(now)))
+      return Fail(*ended);
+  }
   if (known && !is_repeat &&
       (!terms.predecessors.empty() || terms.is_ephemeral != known->membership.terms().is_ephemeral))
     return Fail(Rejection{RejectCode::kNotAllowed, "this token requires a new identity"});
@@ -162,15 +169,19 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
       is_member && !is_repeat &&
       ((!terms.tags.empty() &&
         terms.tags != wire::to_tags(authority_.tags_of(known->membership))) ||
+       (terms.tenure != records::Tenure() &&
+        terms.tenure != authority_.tenure_of(known->membership.provenance())) ||
        (!terms.name.empty() && terms.name != known->name));
   if (has_other_terms && wall(now) < known->not_after)
-    return Fail(Rejection{RejectCode::kNotAllowed,
-                          "a token cannot change a member's tags or name; use `ginnel nodes tag` "
-                          "or `ginnel nodes rename`"});
+    return Fail(Rejection{
+        RejectCode::kNotAllowed,
+        "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes tag` "
+        "or `ginnel nodes rename`"});
   if (is_member && !has_other_terms) {
     if (auto extended = extend(now, known->membership)) return *extended;
     return Fail(full);
   }
+  reclaimer_->reclaim_if_stopped(now, enrollment.name);
   const auto lease = first_lease(now, enrollment, id, terms);
   if (!lease) return Fail(lease.error());
   const auto membership = has_quota_for(invitation->hash) ? sign(now, *lease) : std::nullopt;

@@ -242,6 +242,7 @@ void Registrar::unregister(Instant now, const Id& id) {
 
 void Registrar::mark_offline(Instant now, const Id& id) {
   record_seen(now, id, peer_table_.find(id)->last_seen);
+  mutable_directory_.record_seen(id, peer_table_.find(id)->last_seen);
   peer_table_.remove(now, id);
   emit(PeerChanged{id});
   out_.forwarding_changed();

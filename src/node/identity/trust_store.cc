@@ -1,5 +1,6 @@
 #include "node/identity/trust_store.h"
 
+#include "base/rfc3339.h"
 #include "proto/records/registry.h"
 
 namespace ginnel::node {
@@ -18,6 +19,7 @@ std::optional<Rejection> rejection_for(records::Verdict verdict) {
       return Rejection{RejectCode::kRevoked,
                        "its invitation was signed by an admin key that was removed"};
     case kInvitationRevoked: return Rejection{RejectCode::kRevoked, "its invitation was revoked"};
+    case kOffboarded: return Rejection{RejectCode::kRevoked, "its owner was offboarded"};
     case kReplaced: return Rejection{RejectCode::kRevoked, "another node has replaced it"};
     case kLeft:
     case kRevoked: break;
@@ -91,8 +93,17 @@ std::optional<PeerRecord> TrustStore::find_enrolled(const Id& id) const {
   return describe(member->membership);
 }
 
+std::optional<Rejection> TrustStore::check_standing(const records::Provenance& from,
+                                                    Wall wall) const {
+  if (auto rejection = rejection_for(authority_.check(from))) return rejection;
+  if (wall < end_of(from)) return std::nullopt;
+  return Rejection{RejectCode::kRevoked,
+                   "its access ended at " + rfc3339(end_of(from)) +
+                       "; an admin can extend it with `ginnel nodes tag --until`"};
+}
+
 std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {
-  if (auto rejection = rejection_for(authority_.check(record.provenance))) return rejection;
+  if (auto rejection = check_standing(record.provenance, wall)) return rejection;
   if (record.not_after <= wall)
     return Rejection{RejectCode::kCertificateExpired, "certificate has expired"};
   const auto conflict = pins_.find_conflict(record);

@@ -46,7 +46,14 @@ class TrustStore {
   PeerRecord describe(const records::Certificate& certificate, SharedBytes chain) const;
   // Describes a node that may be offline, from its lease. Ignores the expiry, but not a revocation.
   std::optional<PeerRecord> find_enrolled(const Id& id) const;
-  // Returns why the node is not, or no longer, a member.
+  // When the node loses access, unless an admin extends it. Far in the future if it has no end
+  // date.
+  Wall end_of(const records::Provenance& from) const {
+    return records::end_of(authority_.tenure_of(from));
+  }
+  // Returns why the record set does not support the node at this time.
+  std::optional<Rejection> check_standing(const records::Provenance& from, Wall wall) const;
+  // Also checks the certificate's expiry and the pins.
   std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;
 
  private:

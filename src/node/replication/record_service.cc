@@ -113,6 +113,8 @@ void RecordService::log(const records::Record& record) {
            ", signed by " + name_of(record.signer);
   } else if (const auto* removal = record.get_if<records::Removal>()) {
     text = "removed the admin key " + name_of(removal->admin);
+  } else if (const auto* offboarding = record.get_if<records::Offboarding>()) {
+    text = "offboarded " + offboarding->owner.name + ", signed by " + name_of(record.signer);
   } else if (record.get_if<records::Departure>()) {
     text = wire::derive_id(own_.network, Role::kPeer, record.signer).text() +
            " deregistered; name and address released";
@@ -267,6 +269,7 @@ std::vector<RecordPtr> RecordService::proof() const {
   append_new(out, authority_.all<records::Removal>());
   for (const auto& [id, membership] : authority_.hubs()) append_new(out, proof_of_hub(id));
   append_new(out, {authority_.confirmation_of(self_.provenance.enrollment)});
+  append_new(out, authority_.all<records::Ownership>(self_.id));
   for (const RecordPtr& record : authority_.all<records::Revocation>()) {
     if (record->as<records::Revocation>().id.is_hub()) append_new(out, {record});
   }

@@ -129,6 +129,7 @@ void RouteManager::advertise(Instant now, std::vector<wire::WgClient> clients) {
 }
 
 void RouteManager::handle_timeout(Instant now) {
+  if (next_client_end_ && *next_client_end_ <= wall(now)) reconcile(now);
   if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
   if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
 }
@@ -188,6 +189,8 @@ std::vector<KnownWgClient> RouteManager::client_candidates() const {
       const Id id = advertised.id(trust_.network(), gateway);
       KnownWgClient client{advertised, gateway, authority.assigned_name(id) == advertised.name};
       if (is_revoked(client, gateway, authority) || !is_eligible(client, overlay)) continue;
+      client.end =
+          std::min(end_of(client, gateway, trust_), trust_.end_of(certificate.provenance()));
       std::erase_if(client.tags, exceeds_gateway);
       client.tags = authority.retag(id, client.tags);
       if (!gateway.is_hub()) std::erase_if(client.tags, exceeds_gateway);
@@ -206,6 +209,11 @@ bool RouteManager::reconcile_clients(Instant now) {
     grants.merge(std::set(claims.begin(), claims.end()));
   }
   std::vector<KnownWgClient> candidates = client_candidates();
+  std::erase_if(candidates, [&](const KnownWgClient& client) { return client.end <= wall(now); });
+  next_client_end_.reset();
+  for (const KnownWgClient& client : candidates) {
+    if (client.end < next_client_end_.value_or(records::end_of({}))) next_client_end_ = client.end;
+  }
   std::ranges::stable_sort(candidates, std::greater(), [&](const KnownWgClient& client) {
     const KnownWgClient* holder = wg_clients_.find(client.name);
     return std::pair(holder && holder->via == client.via && holder->addresses == client.addresses,

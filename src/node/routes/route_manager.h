@@ -70,7 +70,8 @@ class RouteManager : Component {
   void refresh(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(next_reconcile_, next_health_check_);
+    const auto next = earlier(next_reconcile_, next_health_check_);
+    return next_client_end_ ? earlier(next, clock_.to_instant(*next_client_end_)) : next;
   }
 
  private:
@@ -105,6 +106,7 @@ class RouteManager : Component {
   std::set<std::uint8_t, std::greater<>> lengths_;  // prefix lengths in ranges_
   std::optional<Instant> next_reconcile_, next_health_check_;
   Instant reconcile_bucket_;
+  std::optional<Wall> next_client_end_;
 };
 
 }  // namespace ginnel::node

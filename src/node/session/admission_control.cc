@@ -76,8 +76,7 @@ bool AdmissionControl::verify(const Id& id) {
 Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
                                                        const records::Certificate& certificate,
                                                        PeerRecord record, const Session* sender) {
-  if (auto rejection = rejection_for(trust_.authority().check(record.provenance)))
-    return Fail(*rejection);
+  if (auto rejection = trust_.check_standing(record.provenance, wall(now))) return Fail(*rejection);
   if (auto rejection = check_dates(certificate, wall(now))) return Fail(*rejection);
   // Otherwise a hub could capture the traffic to any address, by leasing it to itself.
   if (!config_.overlay_v4.contains(*record.ipv4()))
@@ -102,6 +101,7 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
     return Fail(trust_.check(record, wall(now))
                     .value_or(Rejection{RejectCode::kNameTaken, "too many pinned names"}));
   if (*pinned && record.is_verified) schedule_store(now);
+  track_end(record);
   leases_.handle_admitted(now, certificate);
   return record;
 }
@@ -170,6 +170,11 @@ void AdmissionControl::track_expiry(Wall not_after) {
   if (!earliest_expiry_ || not_after < *earliest_expiry_) earliest_expiry_ = not_after;
 }
 
+void AdmissionControl::track_end(const PeerRecord& record) {
+  const records::Tenure tenure = trust_.authority().tenure_of(record.provenance);
+  if (tenure.end != 0) track_expiry(records::end_of(tenure));
+}
+
 // --- Allowlist
 
 bool AdmissionControl::is_on_allowlist(const PeerRecord& record) const {
@@ -197,7 +202,8 @@ void AdmissionControl::report_rejection(Instant now, Session& session, const Rej
     return warn_rate_limited(now, session, std::string(code_name(Errc::kDenied)),
                              "rejected: " + reason.text);
   }
-  if (!reason.conflict) return;
+  // Hubs hand over the name of an ephemeral node at slightly different times.
+  if (!reason.conflict || trust_.pins().ephemeral().contains(reason.conflict->holder)) return;
   warn_rate_limited(now, session, "E_NAME_CLASH",
                     reason.conflict->value + " belongs to " + reason.conflict->holder.text() +
                         " and is claimed by " + reason.conflict->claimant.text());

@@ -51,7 +51,9 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   void schedule_store(Instant now);
   // Registers the expiry of a certificate that a session depends on.
   void track_expiry(Wall not_after);
-  // Returns true once a tracked certificate has expired.
+  // Registers the end date, if any, of a node in the directory.
+  void track_end(const PeerRecord& record);
+  // Returns true once a tracked time has passed.
   bool is_revalidation_due(Instant now) const {
     return earliest_expiry_ && *earliest_expiry_ <= wall(now);
   }

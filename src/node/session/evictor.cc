@@ -24,6 +24,7 @@ void Evictor::handle_trust_changed(Instant now) {
     nodes_.remove(id);
     emit(PeerChanged{id});
   }
+  for (const auto& [id, peer] : directory_.peers()) admission_.track_end(peer.record);
   out_.forwarding_changed();
 }
 
@@ -42,7 +43,8 @@ void Evictor::revalidate_sessions(Instant now) {
     Session* session = find(handle);
     if (!session) continue;
     const Id id = *session->id;
-    const std::string reason = rejection.code == RejectCode::kRevoked ? " was revoked"
+    const std::string detail = rejection.text == kNodeWasRevoked ? "" : " (" + rejection.text + ")";
+    const std::string reason = rejection.code == RejectCode::kRevoked ? " was revoked" + detail
                                : rejection.code == RejectCode::kCertificateExpired
                                    ? " has an expired certificate"
                                    : " needs a new lease";

@@ -22,13 +22,13 @@ class Evictor : Component {
         packets_(packets) {}
 
   /// Applies new names and tags to the directory, and removes the nodes that are no longer members.
+  /// Call it also when a certificate has expired or an end date has passed.
   void handle_trust_changed(Instant now);
-  /// Evicts peers whose certificates have been revoked or have expired.
-  void revalidate_sessions(Instant now);
   /// Evicts peers that are not in Config::allow.
   void evict_disallowed(Instant now);
 
  private:
+  void revalidate_sessions(Instant now);
   void send_final_rejection(Instant now, Session& session, wire::RejectCode code,
                             std::string_view text);
   void evict(Instant now, Session& session, const Error& reason);

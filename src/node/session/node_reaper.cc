@@ -15,12 +15,32 @@ bool NodeReaper::is_present(Instant now, const Id& id) const {
   return last_activity && now - *last_activity <= kSweepInterval;
 }
 
+bool NodeReaper::has_stopped(const Id& id) const {
+  const auto seen = hub_.sightings().find(id);
+  return seen != hub_.sightings().end() && seen->second.has_stopped;
+}
+
 // A hub may reassign a name before this node's own timeout for its holder has passed.
 bool NodeReaper::yields_to(const Id& holder, const PeerRecord& claimant) const {
-  if (!pins_.ephemeral().contains(holder) || is_listed(holder)) return false;
-  // A holder that has only just enrolled may not be listed yet.
-  return records::to_wall(pins_.find(holder)->enrolled_at) + kEphemeralTimeout / 2 <
-         records::to_wall(claimant.enrolled_at);
+  if (!pins_.ephemeral().contains(holder) || has_stopped(claimant.id)) return false;
+  if (has_stopped(holder)) return true;
+  if (is_listed(holder)) return false;
+  const Pins::Entry& pin = *pins_.find(holder);
+  const Nanoseconds lead =
+      records::to_wall(claimant.enrolled_at) - records::to_wall(pin.enrolled_at);
+  // A holder that has only just enrolled may not be listed yet. That is not the reason if it has
+  // come and gone, or if its own hub has reassigned the name.
+  const Session* session = find(holder);
+  const Peer* peer = directory_.find(holder);
+  const bool has_gone = peer && (peer->last_seen || !session || !session->is_ready());
+  const bool is_reassigned = pin.provenance.issuer == claimant.provenance.issuer;
+  return has_gone || is_reassigned ? lead >= 0s : lead > kEphemeralTimeout / 2;
+}
+
+void NodeReaper::reclaim_if_stopped(Instant now, const std::string& name) {
+  const auto holder = pins_.holder_of_name(name);
+  if (holder && pins_.ephemeral().contains(*holder) && has_stopped(*holder))
+    release_ephemeral(now, *holder, name);
 }
 
 void NodeReaper::reclaim_for(Instant now, const PeerRecord& claimant) {
@@ -31,8 +51,12 @@ void NodeReaper::reclaim_for(Instant now, const PeerRecord& claimant) {
     released_.insert(former);
   }
   while (const auto conflict = pins_.find_conflict(claimant)) {
-    if (!yields_to(conflict->holder, claimant)) return;
-    release_ephemeral(now, conflict->holder, pins_.name_of(conflict->holder));
+    const Id& holder = conflict->holder;
+    if (!yields_to(holder, claimant)) {
+      if (pins_.ephemeral().contains(holder) && is_listed(holder)) contested_.insert(holder);
+      return;
+    }
+    release_ephemeral(now, holder, pins_.name_of(holder));
   }
 }
 
@@ -68,17 +92,21 @@ void NodeReaper::forget(Instant now, const Id& id) {
   emit(PeerChanged{id});
 }
 
-void NodeReaper::handle_timeout(Instant now) {
+bool NodeReaper::handle_timeout(Instant now) {
   if (next_sweep_ <= now) sweep(now);
-  if (released_.empty()) return;
+  const bool has_vacancy =
+      std::erase_if(contested_, [&](const Id& id) { return !is_listed(id); }) > 0;
+  if (released_.empty()) return has_vacancy;
   for (const Id& id : std::exchange(released_, {})) forget(now, id);
   out_.forwarding_changed();
   observer_->registry_changed(now);
   observer_->nodes_changed(now);
+  return has_vacancy;
 }
 
 std::optional<Instant> NodeReaper::next_timeout() const {
-  if (!released_.empty()) return Instant{};
+  const auto is_vacant = [&](const Id& id) { return !is_listed(id); };
+  if (!released_.empty() || std::ranges::any_of(contested_, is_vacant)) return Instant{};
   if (tracked_.empty() && pins_.ephemeral().empty()) return std::nullopt;
   return next_sweep_;
 }

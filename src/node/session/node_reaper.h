@@ -31,7 +31,9 @@ class NodeReaper final : Component, public PinReclaimer {
         cluster_(cluster) {}
 
   void reclaim_for(Instant now, const PeerRecord& claimant) override;
-  void handle_timeout(Instant now);
+  void reclaim_if_stopped(Instant now, const std::string& name) override;
+  /// Returns true if a claim that was rejected may now succeed.
+  bool handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 
  private:
@@ -44,6 +46,7 @@ class NodeReaper final : Component, public PinReclaimer {
 
   bool is_listed(const Id& id) const;
   bool is_present(Instant now, const Id& id) const;
+  bool has_stopped(const Id& id) const;
   bool yields_to(const Id& holder, const PeerRecord& claimant) const;
   void sweep(Instant now);
   void release_ephemeral(Instant now, const Id& id, const std::string& name);
@@ -59,6 +62,7 @@ class NodeReaper final : Component, public PinReclaimer {
   GossipCluster& cluster_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
   std::set<Id> released_;          // unpinned; forgotten at the next timeout
+  std::set<Id> contested_;         // ephemeral nodes that kept their pins because they were listed
   Instant next_sweep_;
 };
 

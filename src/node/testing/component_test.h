@@ -47,6 +47,7 @@ struct FakeServices final : NameResolver,
     return admit(now, chain);
   }
   bool verify(const Id&) override { return true; }
+  void reclaim_if_stopped(Instant, const std::string&) override {}
   void reclaim_for(Instant, const PeerRecord&) override {}
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }

@@ -40,6 +40,8 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Vote{other.id(), false},
       Recovery{me.id(), params_.epoch, rng_.u32() % 64, 0},
       StoreLocation{{2, {}, me.id()}},
+      Ownership{Id(Role::kPeer, other.id().uuid()), Owner{"mallory"}, 1},
+      Offboarding{{"mallory"}},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},

@@ -19,9 +19,18 @@ WgClientConfig to_tunnel_config(const wire::WgClient& client) {
 
 }  // namespace
 
+Wall end_of(const wire::WgClient& client, const Id& gateway, const TrustStore& trust) {
+  const Wall own =
+      records::end_of(trust.authority().tenure_of(client.id(trust.network(), gateway)));
+  const Pins::Entry* creator =
+      client.creator == gateway ? nullptr : trust.pins().find(client.creator);
+  return creator ? std::min(own, trust.end_of(creator->provenance)) : own;
+}
+
 bool is_revoked(const wire::WgClient& client, const Id& gateway,
                 const records::Authority& authority) {
-  return authority.is_revoked(client.id(authority.network(), gateway)) ||
+  const Id id = client.id(authority.network(), gateway);
+  return authority.is_revoked(id) || authority.is_offboarded(authority.tenure_of(id).owner) ||
          authority.is_revoked(client.creator);
 }
 
@@ -101,6 +110,8 @@ Result<void, Error> WgClientRegistry::add(Instant now, wire::WgClient client) {
   if (auto allowed = check_creator(client); !allowed) return allowed;
   if (is_revoked(client, self_.id, trust_.authority()))
     return reject(Errc::kRevoked, "its key was revoked", "generate a new key");
+  if (end_of(client, self_.id, trust_) <= wall(now))
+    return reject(Errc::kRevoked, "its end date has passed", "generate a new key");
   if (auto checked = tunnels_.check(to_tunnel_config(client)); !checked) return checked;
   const auto collides = [&](const wire::WgClient& other) {
     return other.name == client.name || other.key == client.key;
@@ -206,7 +217,8 @@ Session* WgClientRegistry::tunnel_of(const wire::WgClient& client) const {
 
 void WgClientRegistry::update_tunnel(Instant now, const wire::WgClient& client) {
   Session* tunnel = tunnel_of(client);
-  if (!is_creator_member(client) || is_revoked(client, self_.id, trust_.authority())) {
+  if (!is_creator_member(client) || end_of(client, self_.id, trust_) <= wall(now) ||
+      is_revoked(client, self_.id, trust_.authority())) {
     if (!tunnel) return;
     tunnels_.remove(client.name);
     out_.notice(Notice::Level::kInfo, "", "removed WireGuard client " + client.name);

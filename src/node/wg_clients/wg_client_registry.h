@@ -9,7 +9,9 @@
 
 namespace ginnel::node {
 
-// Whether the client, or the node that created it, is revoked.
+// The client's end date, or that of the node that created it, whichever is earlier.
+Wall end_of(const wire::WgClient& client, const Id& gateway, const TrustStore& trust);
+// Whether the client, its owner, or the node that created it, is revoked.
 bool is_revoked(const wire::WgClient& client, const Id& gateway,
                 const records::Authority& authority);
 

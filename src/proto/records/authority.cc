@@ -149,7 +149,7 @@ Verdict Authority::check_chain(const Provenance& provenance) const {
   for (const RecordPtr& record : all<Cancellation>(provenance.invitation)) {
     if (record->as<Cancellation>().revokes_nodes) return Verdict::kInvitationRevoked;
   }
-  return Verdict::kValid;
+  return is_offboarded(tenure_of(provenance).owner) ? Verdict::kOffboarded : Verdict::kValid;
 }
 
 // A revoked hub's lease counts if it predates a confirmation, so that revoking a hub interrupts no
@@ -220,13 +220,38 @@ NodeTags Authority::tags_of(const Membership& membership) const {
   return retag(membership.id(), out);
 }
 
+// --- Owners
+
+Tenure Authority::tenure_of(const Id& id, Tenure invited) const {
+  std::vector<RecordPtr> changes = all<Ownership>(id);
+  std::ranges::stable_sort(changes, {}, &Record::version);
+  for (const RecordPtr& change : changes) invited = change->as<Ownership>().applied_to(invited);
+  return invited;
+}
+
+bool Authority::is_offboarded(const Owner& owner) const {
+  const auto covers = [&](const RecordPtr& record) {
+    return owner.generation <= record->as<Offboarding>().owner.generation;
+  };
+  return !owner.name.empty() &&
+         std::ranges::any_of(all<Offboarding>(hash_of(bytes_of(owner.name))), covers);
+}
+
+// If a thief has used up the generations, the owner stays offboarded until that key is removed.
+Owner Authority::current_owner(const std::string& name) const {
+  Owner out{name};
+  for (const RecordPtr& record : all<Offboarding>(hash_of(bytes_of(name))))
+    out.generation = std::max(out.generation, record->as<Offboarding>().owner.generation + 1);
+  return out;
+}
+
 // --- Checkpoints
 
 // The records that take access away. Every node keeps all of them, so a count reveals a gap.
 std::vector<RecordPtr> Authority::counted_records() const {
   std::vector<RecordPtr> out;
-  for (const auto& list :
-       {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(), all<Naming>()}) {
+  for (const auto& list : {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(),
+                           all<Naming>(), all<Ownership>(), all<Offboarding>()}) {
     std::ranges::copy_if(list, std::back_inserter(out), [&](const RecordPtr& record) {
       return audience_of(*record) == Audience::kEveryone;
     });

@@ -32,6 +32,7 @@ enum class Verdict : std::uint8_t {
   kUnconfirmed,  // no hub in good standing vouches for it
   kAdminRemoved,
   kInvitationRevoked,
+  kOffboarded,
   kReplaced,
   kLeft,
   kRevoked,
@@ -92,7 +93,7 @@ class Authority {
   std::set<Hash> enrollments_of(const Hash& invitation) const;
   // Skips the records that are in the set. Also checks that the root key is this network's.
   [[nodiscard]] bool verify_signatures(const Membership& membership) const;
-  // Ignores expiry.
+  // Ignores expiry and the end date.
   Verdict check(const Provenance& provenance) const;
   // Whether this Id has been revoked or replaced, or has left.
   bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
@@ -104,6 +105,14 @@ class Authority {
   // Applies the admins' changes for `id` to `tags`.
   NodeTags retag(const Id& id, const NodeTags& tags) const;
   NodeTags tags_of(const Membership& membership) const;
+
+  // --- Owners
+  // Applies the admins' changes for `id` to what it was invited with.
+  Tenure tenure_of(const Id& id, Tenure invited = {}) const;
+  Tenure tenure_of(const Provenance& from) const { return tenure_of(from.id, from.tenure); }
+  bool is_offboarded(const Owner& owner) const;
+  // The generation that follows the last offboarding of `name`.
+  Owner current_owner(const std::string& name) const;
 
   // Until the key-value store is first moved, the founding hub's invitation names its location.
   std::optional<StoreLocation> store_location() const;

@@ -2,8 +2,10 @@
 
 #include "base/rng.h"
 #include "crypto/sign.h"
+#include "proto/records/audit.h"
 #include "proto/records/registry.h"
 #include "proto/records/replicator.h"
+#include "proto/records/testing/samples.h"
 
 namespace ginnel::records {
 namespace {
@@ -17,6 +19,8 @@ class RecordsTest : public ::testing::Test {
   const T& pick(const std::vector<T>& list) {
     return list[rng_.below(list.size())];
   }
+
+  Owner any_owner() { return {rng_.chance(0.5) ? "ann" : "ben", rng_.u32() % 2}; }
 
   RecordPtr sign(const SigningKey& key, Body body) {
     return signed_.emplace_back(
@@ -50,7 +54,7 @@ class RecordsTest : public ::testing::Test {
       const SigningKey& admin = pick(admins);
       const Membership member = pick(members_);
       SigningKey key = new_key();
-      switch (rng_.below(10)) {
+      switch (rng_.below(13)) {
         case 0:
           enroll(admin, pick(hubs), key, Role::kHub);
           hubs.push_back(std::move(key));
@@ -63,6 +67,12 @@ class RecordsTest : public ::testing::Test {
         case 6: sign(admin, Naming{member.id(), "n" + std::to_string(i)}); break;
         case 7: sign(admin, Cancellation{member.invitation->hash, rng_.chance(0.3)}); break;
         case 8: sign(admin, Policy{}); break;
+        case 9:
+        case 10:
+          if (!member.id().is_hub())
+            sign(admin, Ownership{member.id(), any_owner(), rng_.below(3)});
+          break;
+        case 11: sign(admin, Offboarding{any_owner()}); break;
         default:
           KeptRecords kept;
           for (const RecordPtr& record : signed_) {
@@ -86,10 +96,10 @@ class RecordsTest : public ::testing::Test {
   }
 
   auto view(const Authority& authority) const {
-    std::vector<std::tuple<Verdict, std::string, NodeTags>> nodes;
+    std::vector<std::tuple<Verdict, std::string, NodeTags, Tenure>> nodes;
     for (const Membership& member : members_)
       nodes.emplace_back(authority.check(member.provenance()), authority.name_of(member),
-                         authority.tags_of(member));
+                         authority.tags_of(member), authority.tenure_of(member.provenance()));
     return std::tuple(nodes, authority.set().digest(Audience::kEveryone));
   }
 
@@ -101,6 +111,25 @@ class RecordsTest : public ::testing::Test {
   std::vector<Membership> members_;
   std::map<Key, RecordPtr> appointments_;
 };
+
+TEST(AuditLog, ComparesAPolicyWithTheLastConfirmedOne) {
+  const testing::Samples samples;
+  Authority authority = samples.authority_of(samples.hub_id);
+  std::uint64_t version = samples.all.back()->version;
+  const auto changes_of = [&](Body body) {
+    authority.insert(sign_record(samples.admin, samples.network, {++version}, std::move(body)));
+    return audit_log(authority).back().changes;
+  };
+  const Policy ssh{{acl::testing::rule("*", "db", "tcp/22")}},
+      web{{acl::testing::rule("*", "db", "tcp/80")}};
+  changes_of(ssh);
+  const auto trial = changes_of(PendingPolicy{web, 60});
+  ASSERT_EQ(trial.size(), 2u);
+  EXPECT_NE(trial[0].before.value().find("tcp/22"), std::string::npos);
+  EXPECT_NE(trial[1].after.value().find("tcp/80"), std::string::npos);
+  EXPECT_EQ(changes_of(web), trial);
+  EXPECT_TRUE(changes_of(web).empty());
+}
 
 TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
   for (int run = 0; run < 30; ++run) {
@@ -114,6 +143,8 @@ TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
     Authority loaded(network_, hub_);
     loaded.load(signed_);
     ASSERT_EQ(view(first), view(loaded)) << run;
+    ASSERT_EQ(audit_log(first), audit_log(loaded)) << run;
+    ASSERT_EQ(audit_log(first), audit_log(receive_in_random_order(hub_))) << run;
 
     Authority newcomer(network_, peer_);
     Replicator sender(first, hub_), receiver(newcomer, peer_);

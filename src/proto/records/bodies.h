@@ -61,6 +61,24 @@ struct Removal {
 
 // --- Signed by an admin key
 
+// The person or team that a node belongs to.
+struct Owner {
+  std::string name{};  // empty for nobody
+  // Increases when an owner returns after an offboarding. Unlike a time, it shows that the signer
+  // knew of that offboarding.
+  std::uint32_t generation = 0;
+  static auto fields(auto& x) { return std::tie(x.name, x.generation); }
+  friend bool operator==(const Owner&, const Owner&) = default;
+};
+
+// Whose a node or WireGuard client is, and for how long. Hubs have neither an owner nor an end.
+struct Tenure {
+  Owner owner{};
+  std::uint64_t end = 0;  // when it loses access; 0 for never
+  static auto fields(auto& x) { return std::tie(x.owner, x.end); }
+  friend bool operator==(const Tenure&, const Tenure&) = default;
+};
+
 struct Invitation {
   // The token holds the private half. A direct invitation has no token: this is then a node's
   // identity key, `expiry` is 0, and the node needs no hub to vouch for it.
@@ -72,8 +90,7 @@ struct Invitation {
   std::string name{};  // empty allows any
   std::vector<wire::Tag> tags{};
   std::vector<Id> predecessors{};  // oldest first; the last one is the node to replace
-  std::string owner{};
-  std::optional<std::uint64_t> end{};  // when its nodes lose access
+  Tenure tenure{};                 // of its nodes
   Checkpoint checkpoint{};
 
   std::chrono::seconds lease_lifetime() const {
@@ -81,7 +98,7 @@ struct Invitation {
   }
   static auto fields(auto& x) {
     return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.tags, x.predecessors,
-                    x.owner, x.end, x.checkpoint);
+                    x.tenure, x.checkpoint);
   }
 };
 
@@ -169,6 +186,25 @@ struct StoreLocation {
   friend bool operator==(const StoreLocation&, const StoreLocation&) = default;
 };
 
+// Changes the owner or the end date of a peer or WireGuard client.
+struct Ownership {
+  Id id;
+  std::optional<Owner> owner{};
+  std::optional<std::uint64_t> end{};
+
+  Tenure applied_to(const Tenure& before) const {
+    return {owner.value_or(before.owner), end.value_or(before.end)};
+  }
+  static auto fields(auto& x) { return std::tie(x.id, x.owner, x.end); }
+};
+
+// Revokes the invitations, nodes and WireGuard clients of an owner up to this generation, whether
+// or not the signer knows of them.
+struct Offboarding {
+  Owner owner;
+  static auto fields(auto& x) { return std::tie(x.owner); }
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -243,7 +279,8 @@ struct Departure {
 // The index is the kind on the wire. A kind comes after those that it depends on.
 using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                           Revocation, Tagging, Naming, Policy, PendingPolicy, Dns, Vote, Recovery,
-                          StoreLocation, Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
+                          StoreLocation, Ownership, Offboarding, Lease, UseCount, HubInfo,
+                          ClientGrants, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

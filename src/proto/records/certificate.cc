@@ -50,8 +50,7 @@ Address Membership::ipv6() const {
 }
 
 Wall Membership::not_after() const {
-  return std::min({to_wall(grant().expiry), not_before() + lifetime(),
-                   to_wall(terms().end.value_or(kSecondsMax))});
+  return std::min(to_wall(grant().expiry), not_before() + lifetime());
 }
 
 Provenance Membership::provenance() const {
@@ -64,7 +63,8 @@ Provenance Membership::provenance() const {
                        terms().expiry == 0,
           .issuer = wire::derive_id(network(), Role::kHub, lease->signer),
           .sponsor = grant().sponsor,
-          .issued = lease->time};
+          .issued = lease->time,
+          .tenure = terms().tenure};
 }
 
 std::optional<Certificate> parse_certificate(ConstBytes bytes) {

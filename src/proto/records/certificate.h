@@ -18,9 +18,10 @@ struct Provenance {
   Id issuer;               // of the lease
   std::optional<Id> sponsor;
   std::uint64_t issued = 0;
+  Tenure tenure{};  // as invited; see Authority::tenure_of()
   static auto fields(auto& x) {
     return std::tie(x.id, x.admin, x.invitation, x.enrollment, x.is_direct, x.issuer, x.sponsor,
-                    x.issued);
+                    x.issued, x.tenure);
   }
   friend bool operator==(const Provenance&, const Provenance&) = default;
 };
@@ -47,7 +48,7 @@ struct Membership {
   Address ipv6() const;
   std::chrono::seconds lifetime() const { return terms().lease_lifetime(); }
   Wall not_before() const { return to_wall(lease->time); }
-  // Limited by the lifetime of a lease and by the invitation's end date.
+  // Of the lease. The node's end date is separate, because admins can change it.
   Wall not_after() const;
   Provenance provenance() const;
 };

@@ -22,9 +22,10 @@ struct detail::WireCodec<wire::RouteAdvertisement> {
 namespace {
 
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
-    "appointment", "kept",   "removal", "invitation", "cancellation", "confirmation", "revocation",
-    "tagging",     "naming", "policy",  "pending",    "dns",          "vote",         "recovery",
-    "store",       "lease",  "uses",    "hub",        "grants",       "routes",       "departure"};
+    "appointment", "kept",     "removal", "invitation", "cancellation", "confirmation",
+    "revocation",  "tagging",  "naming",  "policy",     "pending",      "dns",
+    "vote",        "recovery", "store",   "ownership",  "offboarding",  "lease",
+    "uses",        "hub",      "grants",  "routes",     "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -33,10 +34,16 @@ struct LimitCheck {
   bool operator()(const Appointment& x) const { return wire::is_valid_name(x.name); }
   bool operator()(const KeptRecords& x) const { return x.hashes.size() <= kHashesPerRecordMax; }
   bool operator()(const Removal& x) const { return x.kept.size() <= kHashesPerRecordMax; }
+  bool operator()(const Tenure& x) const {
+    return (x.owner == Owner() || is_valid_owner(x.owner.name)) && x.end <= kSecondsMax;
+  }
+  bool operator()(const Ownership& x) const { return !x.id.is_hub() && (*this)(x.applied_to({})); }
+  bool operator()(const Offboarding& x) const { return is_valid_owner(x.owner.name); }
   bool operator()(const Invitation& x) const {
     const bool is_permanent_peer = x.role == Role::kPeer && !x.is_ephemeral;
     return x.uses > 0 && is_name_or_empty(x.name) && wire::are_valid_tags(x.tags) &&
-           !(x.is_ephemeral && x.role == Role::kHub) && x.owner.size() <= wire::kNameBytesMax &&
+           (x.role != Role::kHub || (!x.is_ephemeral && x.tenure == Tenure())) &&
+           (*this)(x.tenure) &&
            x.predecessors.size() <= (is_permanent_peer ? kPredecessorsMax : 0) &&
            std::ranges::none_of(x.predecessors, &Id::is_hub) &&
            x.checkpoint.size() <= 2 * kAdminsMax;
@@ -82,6 +89,11 @@ ByteVector enrollment_signing_input(const Enrollment& x) {
 }
 
 }  // namespace
+
+bool is_valid_owner(std::string_view name) {
+  return !name.empty() && name.size() <= wire::kNameBytesMax && name.find_first_of(".-_+@") != 0 &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+@") == name.npos;
+}
 
 std::uint64_t next_version(Wall wall, std::uint64_t last) {
   return std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(wall.ns, 0) / 1000), last + 1);

@@ -152,6 +152,7 @@ RecordSet::Entry Authority::make_entry(const RecordPtr& record) const {
     if constexpr (requires { body.admin; }) return body.admin;
     if constexpr (requires { body.invitation; }) return body.invitation;
     if constexpr (std::is_same_v<T, Invitation>) return record->hash;
+    if constexpr (std::is_same_v<T, Offboarding>) return hash_of(bytes_of(body.owner.name));
     if constexpr (std::is_same_v<T, Lease>)
       return wire::derive_id(network_, body.enrollment.role, body.enrollment.identity);
     return record->signer_type() == SignerType::kHub ? Subject(hub_id(record->signer)) : Subject();

@@ -43,6 +43,27 @@ std::vector<Member> Registry::find_name(std::string_view name) const {
   return out;
 }
 
+std::vector<AdvertisedClient> Registry::wg_clients() const {
+  std::vector<AdvertisedClient> out;
+  for (const RecordPtr& record : authority_.all<Routes>()) {
+    const Provenance gateway = parse_certificate(record->as<Routes>().certificate)->provenance();
+    for (const wire::WgClient& client : record->as<Routes>().advertisement.wg_clients) {
+      const Id id = client.id(authority_.network(), gateway.id);
+      const auto member = find(client.creator);
+      const Provenance creator = member ? member->membership.provenance() : gateway;
+      Tenure tenure = authority_.tenure_of(id, {authority_.tenure_of(creator).owner});
+      bool is_revoked = authority_.is_revoked(id) || authority_.is_revoked(client.creator) ||
+                        authority_.is_offboarded(tenure.owner);
+      for (const Provenance& node : {creator, gateway}) {
+        tenure.end = std::ranges::min(tenure, authority_.tenure_of(node), {}, end_of).end;
+        is_revoked |= authority_.check(node) > Verdict::kUnconfirmed;
+      }
+      out.push_back({id, gateway.id, client, tenure, is_revoked});
+    }
+  }
+  return out;
+}
+
 std::vector<Membership> Registry::leases_of(const Membership& membership) const {
   const Hash enrollment = hash_of(membership.grant().enrollment);
   std::vector<Membership> out;
@@ -80,7 +101,8 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   return std::ranges::any_of(candidates, [&](const Id& id) {
     const auto member = id == except ? std::nullopt : find(id);
     return member && (member->verdict == Verdict::kUnconfirmed ||
-                      member->verdict == Verdict::kInvitationRevoked);
+                      member->verdict == Verdict::kInvitationRevoked ||
+                      member->verdict == Verdict::kOffboarded);
   });
 }
 
@@ -109,7 +131,8 @@ std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& 
 InvitationState Registry::state_of(const Record& invitation, Wall wall,
                                    const std::optional<Key>& hub) const {
   const Invitation& terms = invitation.as<Invitation>();
-  if (!authority_.stands(invitation) || authority_.current<Cancellation>(invitation.hash))
+  if (!authority_.stands(invitation) || authority_.current<Cancellation>(invitation.hash) ||
+      authority_.is_offboarded(terms.tenure.owner))
     return InvitationState::kCanceled;
   if (to_wall(terms.expiry) <= wall) return InvitationState::kExpired;
   return uses_of(invitation.hash, hub) < terms.uses ? InvitationState::kOpen

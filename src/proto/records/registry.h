@@ -12,6 +12,16 @@ struct Member {
   Wall not_after;  // the latest expiry among equally good leases
 };
 
+// A WireGuard client as its gateway advertises it, whether or not it has access.
+struct AdvertisedClient {
+  Id id;
+  Id gateway;
+  wire::WgClient client;
+  // Its owner defaults to that of its creator. It ends no later than its creator and its gateway.
+  Tenure tenure;
+  bool is_revoked = false;  // itself, or through its owner, creator or gateway
+};
+
 enum class InvitationState : std::uint8_t { kOpen, kUsed, kExpired, kCanceled };
 
 class Registry {
@@ -25,6 +35,7 @@ class Registry {
   std::vector<Member> find_name(std::string_view name) const;
   // Ordered by Id. Includes revoked and expired members.
   std::vector<Member> members() const;
+  std::vector<AdvertisedClient> wg_clients() const;
   // Every hub's lease for the same enrollment.
   std::vector<Membership> leases_of(const Membership& membership) const;
   // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.

@@ -27,7 +27,9 @@ bool AdminApi::handle_request(std::string_view call, const json& body, const Don
   if (call == "GET /v1/nodes") return done(list_nodes(node_)), true;
   if (call == "GET /v1/invites") return done(list_invitations(node_)), true;
   if (call == "GET /v1/admins") return done(list_admins(node_)), true;
-  if (call == "GET /v1/admin/log") return done(list_history(node_)), true;
+  if (call == "GET /v1/audit") return done(list_audit(node_)), true;
+  if (call == "GET /v1/audit/all")
+    return done(list_audit(node_, records::AuditScope::kWithVoid)), true;
   if (const Command command = find_command(call)) {
     run(body, [=, this] { return command(node_, body); }, done);
   } else if (call == "POST /v1/admin/add") {

@@ -1,5 +1,6 @@
 // The implementations of AdminApi's calls. They may throw json::exception if a field is mistyped.
 #pragma once
+#include "proto/records/audit.h"
 #include "runtime/admin/admin_api.h"
 #include "runtime/store/signing_key_file.h"
 
@@ -9,6 +10,8 @@ namespace ginnel::admin {
 using Command = Response (*)(node::Node& node, const json& body);
 // Returns null for any other call.
 Command find_command(std::string_view call);
+// Reads the optional fields `owner` and `end`. Does not throw. Fails with kUsage.
+Result<node::TenureOptions, Error> tenure_at(const json& body);
 
 // --- Calls that sign with the request's `root_key` (key_commands.cc)
 Response add_key(runtime::Engine& engine, const json& body);
@@ -23,10 +26,12 @@ std::optional<store::SigningKeyFile> active_admin_key(runtime::Engine& engine);
 Response list_nodes(node::Node& node);
 Response list_invitations(const node::Node& node);
 Response list_admins(const node::Node& node);
-Response list_history(node::Node& node);
+// Fails with kDenied unless this node has the history. `what` completes "cannot list ...".
+Result<void, Error> check_history(const node::Node& node, const std::string& what);
+// The fields `owner` and `end`.
+json tenure_json(const records::Tenure& tenure);
 json member_json(const node::Node& node, const records::Member& member);
 json admin_json(const node::Node& node, const records::Key& key);
-json record_json(const node::Node& node, const records::Record& record);
 json tags_json(const auto& tags) {
   json out = json::object();
   for (const auto& [key, value] : tags) out[key] = value;
@@ -40,5 +45,9 @@ inline std::string name_of(const node::Node& node, const records::StoreAddress& 
 // The names of the members that are valid in `before`, and not in `after`.
 std::vector<std::string> lost_members(const std::vector<records::Member>& before,
                                       const records::Registry& after);
+
+// --- The audit log (audit_listing.cc)
+Response list_audit(node::Node& node, records::AuditScope scope = records::AuditScope::kStanding);
+json audit_json(const records::AuditEntry& entry);
 
 }  // namespace ginnel::admin

@@ -27,6 +27,8 @@ std::ptrdiff_t count_rules_naming(const node::Node& node, const std::string& nam
 }
 
 Response invite(node::Node& node, const json& body) {
+  const auto tenure = tenure_at(body);
+  if (!tenure) return Fail(tenure.error());
   const node::InviteOptions options{
       .role = body.value("hub", false) ? Role::kHub : Role::kPeer,
       .ttl = std::chrono::duration_cast<std::chrono::seconds>(seconds_at(body, "ttl", 1h)),
@@ -34,10 +36,14 @@ Response invite(node::Node& node, const json& body) {
       .tags = wire::to_tags(body.value("tags", TagMap())),
       .name = string_at(body, "name"),
       .is_ephemeral = body.value("ephemeral", false),
-      .replace = string_at(body, "replace")};
+      .replace = string_at(body, "replace"),
+      .tenure = *tenure};
   const auto token = node.admin().invite(io::now(), options);
   if (!token) return Fail(token.error());
-  return json{{"token", *token}, {"expires", rfc3339(io::wall() + options.ttl)}};
+  const auto parsed = wire::parse_token(*token);
+  if (!parsed)
+    return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
+  return json{{"token", *token}, {"expires", rfc3339(records::to_wall(parsed->expiry_seconds))}};
 }
 
 Response cancel_invite(node::Node& node, const json& body) {
@@ -63,6 +69,20 @@ json open_token_json(const records::Registry& registry, const Id& id) {
           {"left", member->membership.terms().uses - registry.uses_of(invitation.hash)}};
 }
 
+// The names of the admin keys that are still valid although their holders are not.
+json keys_of_former_members(const node::Node& node) {
+  json out = json::array();
+  for (const auto& [key, entry] : node.authority().admins()) {
+    if (entry.removal) continue;
+    const auto& appointed = entry.appointment->as<records::Appointment>();
+    const auto holder = node.registry().find(appointed.holder);
+    if (holder ? holder->verdict != records::Verdict::kValid
+               : node.authority().is_revoked(appointed.holder))
+      out.push_back(appointed.name);
+  }
+  return out;
+}
+
 Response revoke_with(node::Node& node, const json& body, const node::RevokeOptions& options) {
   const records::Authority& authority = node.authority();
   const node::WgClientList clients = node.clients();
@@ -76,7 +96,7 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
            {"name_retired", node.registry().is_retired(revocation.name)},
            {"open_token", open_token_json(node.registry(), *id)},
            {"unconfirmed", lost_members(others, node.registry())}};
-  out["hubs"] = out["wg_clients"] = out["admin_keys"] = json::array();
+  out["hubs"] = out["wg_clients"] = json::array();
   for (const auto& [hub, membership] : authority.hubs()) {
     if (id->is_hub()) out["hubs"].push_back(authority.name_of(membership));
   }
@@ -87,16 +107,44 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
   for (const auto& [name, client] : clients.all()) {
     if (is_lost(client.via) || is_lost(client.creator)) out["wg_clients"].push_back(name);
   }
-  for (const auto& [key, entry] : authority.admins()) {
-    if (entry.removal) continue;
-    const auto& appointed = entry.appointment->as<records::Appointment>();
-    // This includes a node that the revoked one had replaced.
-    if (is_lost(appointed.holder)) out["admin_keys"].push_back(appointed.name);
-  }
+  out["admin_keys"] = keys_of_former_members(node);
   return out;
 }
 
 Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
+
+Response offboard(node::Node& node, const json& body) {
+  const records::Registry& registry = node.registry();
+  const std::string owner = string_at(body, "owner");
+  const auto members = registry.members();
+  std::set<Id> clients;
+  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+    if (!entry.is_revoked) clients.insert(entry.id);
+  }
+  std::set<std::string> tokens, other_tokens;
+  for (const records::RecordPtr& record : node.authority().all<records::Invitation>()) {
+    if (record->as<records::Invitation>().tenure.owner.name == owner &&
+        registry.state_of(*record, io::wall()) == records::InvitationState::kOpen)
+      tokens.insert(records::short_id(record->hash));
+  }
+  if (auto done = node.admin().offboard(io::now(), owner); !done) return Fail(done.error());
+
+  for (const records::Member& member : members) {
+    if (node.authority().tenure_of(member.membership.provenance()).owner.name != owner) continue;
+    if (const json token = open_token_json(registry, member.id); !token.is_null())
+      other_tokens.insert(string_at(token, "id"));
+  }
+  std::set<std::string> lost_clients;
+  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
+  }
+  return json{{"owner", owner},
+              {"nodes", lost_members(members, registry)},
+              {"wg_clients", lost_clients},
+              {"tokens", tokens},
+              {"open_tokens", other_tokens},
+              {"admin_keys", keys_of_former_members(node)}};
+}
 
 // Revoking the only voter would leave nobody to hand the election over, so it is demoted first.
 // Fails with kWouldBlock until that has happened.
@@ -139,20 +187,42 @@ Response readmit(node::Node& node, const json& body) {
   return json{{"nodes", json::array({member_json(node, *node.registry().find(*id))})}};
 }
 
-Response tag(node::Node& node, const json& body) {
-  const auto id = node.admin().tag(io::now(), string_at(body, "peer"), body.value("set", TagMap()),
-                                   strings_at(body, "del"));
-  if (!id) return Fail(id.error());
-  const std::string name = name_of(node, *id);
-  if (const auto member = node.registry().find(*id))
-    return json{{"id", id->text()},
-                {"name", name},
-                {"tags", tags_json(node.authority().tags_of(member->membership))}};
+json attributes_json(const node::Node& node, const Id& id) {
+  const records::Authority& authority = node.authority();
+  const std::string name = name_of(node, id);
+  json out{{"id", nullptr}, {"name", name}};
+  if (const auto member = node.registry().find(id)) {
+    out["id"] = id.text();
+    out["tags"] = tags_json(authority.tags_of(member->membership));
+    out.update(tenure_json(authority.tenure_of(member->membership.provenance())));
+    return out;
+  }
   // The list of clients is rebuilt later.
   const node::KnownWgClient* client = node.clients().find(name);
-  return json{{"id", nullptr},
-              {"name", name},
-              {"tags", tags_json(node.authority().retag(*id, client ? client->tags : NodeTags()))}};
+  out["tags"] = tags_json(authority.retag(id, client ? client->tags : NodeTags()));
+  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
+    if (entry.id == id) out.update(tenure_json(entry.tenure));
+  }
+  return out;
+}
+
+// Validates both changes before it signs either.
+Response tag(node::Node& node, const json& body) {
+  const std::string peer = string_at(body, "peer");
+  const TagMap set = body.value("set", TagMap());
+  const std::vector<std::string> del = strings_at(body, "del");
+  const auto tenure = tenure_at(body);
+  if (!tenure) return Fail(tenure.error());
+  const auto ownership = node.admin().plan_ownership(io::now(), peer, *tenure);
+  if (!ownership) return Fail(ownership.error());
+  if (tenure->empty() || !set.empty() || !del.empty()) {
+    if (auto done = node.admin().tag(io::now(), peer, set, del); !done) return Fail(done.error());
+  }
+  if (!tenure->empty()) {
+    if (auto done = node.admin().set_ownership(io::now(), *ownership); !done)
+      return Fail(done.error());
+  }
+  return attributes_json(node, ownership->id);
 }
 
 Response rename(node::Node& node, const json& body) {
@@ -226,6 +296,7 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/invite", invite},
     {"POST /v1/invite/cancel", cancel_invite},
     {"POST /v1/revoke", revoke},
+    {"POST /v1/offboard", offboard},
     {"POST /v1/nodes/rm", remove_node},
     {"POST /v1/nodes/readmit", readmit},
     {"POST /v1/nodes/tag", tag},
@@ -240,6 +311,18 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/hub/recover", recover_election}};
 
 }  // namespace
+
+Result<node::TenureOptions, Error> tenure_at(const json& body) {
+  const json &owner = child(body, "owner"), &end = child(body, "end");
+  const auto date = parse_rfc3339(string_at(body, "end"));
+  if (!(owner.is_null() || owner.is_string()) || !(end.is_null() || date || end == "never"))
+    return Fail(local_api::malformed_request_error());
+  node::TenureOptions out;
+  if (owner.is_string()) out.owner = string_at(body, "owner");
+  // A date before 1970 must not come to mean never.
+  if (end.is_string()) out.end = date ? std::max<std::uint64_t>(records::to_seconds(*date), 1) : 0;
+  return out;
+}
 
 Command find_command(std::string_view call) {
   for (const auto& [name, command] : kCommands) {

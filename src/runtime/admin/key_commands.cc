@@ -131,7 +131,7 @@ Response rotate_key(runtime::Engine& engine, const json& body) {
     return Fail(Error{Errc::kDenied,
                       "cannot rotate: the key has signed records outside this machine's chain, so "
                       "it was copied or this node was restored from a backup",
-                      "review `ginnel admin log`, then run `ginnel admin remove " + name +
+                      "review `ginnel audit`, then run `ginnel admin remove " + name +
                           "` and `ginnel admin add`"});
 
   const std::string passphrase = old->is_encrypted() ? string_at(body, "passphrase") : "";
@@ -157,14 +157,15 @@ Response remove_key(node::Node& node, const json& body) {
     return Fail(
         Error{Errc::kUsage,
               "cannot remove the key: without the records that would be void, no hub would be left",
-              "keep the hubs' invitations with --last-good or --keep; see `ginnel admin log`"});
+              "keep the hubs' invitations with --last-good or --keep; see `ginnel audit`"});
   json out{
       {"kept", plan->kept.size()},
       {"voided", json::array()},
       {"lose_access", lost_members(node.registry().members(), {after, node.self().identity_key})},
       {"synced", knows_all_records(node, string_at(body, "name"))}};
-  for (const records::RecordPtr& record : plan->voided) {
-    if (node.authority().stands(*record)) out["voided"].push_back(record_json(node, *record));
+  const std::set voided(plan->voided.begin(), plan->voided.end());
+  for (const records::AuditEntry& entry : records::audit_log(node.authority())) {
+    if (voided.contains(entry.record)) out["voided"].push_back(audit_json(entry));
   }
   out["done"] = bool_at(body, "yes") || (out["voided"].empty() && bool_at(out, "synced"));
   if (bool_at(out, "done")) {

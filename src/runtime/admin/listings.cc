@@ -1,4 +1,4 @@
-// The lists of nodes, invitations, admin keys and administrative records.
+// The lists of nodes, invitations and admin keys.
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
@@ -15,25 +15,11 @@ json date_or_null(std::uint64_t seconds) {
   return seconds == 0 ? json() : json(rfc3339(records::to_wall(seconds)));
 }
 
-Result<void, Error> check_history(const node::Node& node, const std::string& what) {
-  if (node.is_hub() || node.has_history()) return {};
-  return Fail(Error{Errc::kDenied,
-                    "cannot list " + what + ": this node is not a hub and has no admin key",
-                    "run this on a node from `ginnel hubs` or `ginnel admin ls`"});
-}
-
-std::string signer_name(const node::Node& node, const records::Key& key) {
-  if (key == records::root_key(node.authority().network())) return "(root)";
-  const RecordPtr appointment = node.authority().current<records::Appointment>(key);
-  return appointment ? appointment->as<records::Appointment>().name
-                     : node::AdminKeys::fingerprint(key);
-}
-
 // Adds the fields that do not apply to this kind of row.
 json node_row(const json& fields) {
   json out{{"tags", json::object()}, {"ephemeral", false}, {"stopped", false}, {"health", nullptr}};
   for (const char* key : {"id", "address", "since", "until", "last_seen", "version", "serial",
-                          "token", "let_in_by", "creator", "revoked", "revoked_by"})
+                          "token", "let_in_by", "creator", "revoked", "revoked_by", "owner", "end"})
     out[key] = nullptr;
   out.update(fields);
   return out;
@@ -55,83 +41,34 @@ json wg_client_json(node::Node& node, const node::KnownWgClient& client) {
                    {"last_seen", is_online ? json(rfc3339(io::wall())) : json()}});
 }
 
-const char* member_state(const records::Member& member, bool is_online) {
+const char* member_state(const records::Member& member, const records::Tenure& tenure,
+                         bool is_online) {
   if (member.verdict == Verdict::kLeft) return "left";
   if (member.verdict == Verdict::kUnconfirmed) return "unconfirmed";
   if (member.verdict != Verdict::kValid) return "revoked";
+  if (records::end_of(tenure) <= io::wall()) return "ended";
   return is_online ? "online" : member.not_after <= io::wall() ? "expired" : "offline";
 }
 
-std::string tags_text(const std::vector<wire::Tag>& tags) {
-  std::string out;
-  for (const auto& [key, value] : tags) out.append(" ").append(key).append("=").append(value);
-  return out;
+}  // namespace
+
+Result<void, Error> check_history(const node::Node& node, const std::string& what) {
+  if (node.is_hub() || node.has_history()) return {};
+  return Fail(Error{Errc::kDenied,
+                    "cannot list " + what + ": this node is not a hub and has no admin key",
+                    "run this on a node from `ginnel hubs` or `ginnel admin ls`"});
 }
 
-// Describes a record's body in the words of the command that signs it.
-struct Describer {
-  const node::Node& node;
-
-  std::string operator()(const records::Appointment& x) const {
-    return "admin add " + x.name + " on " + name_of(node, x.holder);
-  }
-  std::string operator()(const records::Removal& x) const {
-    return "admin remove " + signer_name(node, x.admin);
-  }
-  std::string operator()(const records::Invitation& x) const {
-    return std::string("invite ") +
-           (x.role == Role::kHub ? "hub"
-            : x.is_ephemeral     ? "ephemeral"
-                                 : "peer") +
-           (x.name.empty() ? "" : " " + x.name) + tags_text(x.tags) +
-           (x.predecessors.empty() ? "" : " (replacement)") +
-           (x.uses == 1 ? "" : " (" + std::to_string(x.uses) + " uses)");
-  }
-  std::string operator()(const records::Cancellation& x) const {
-    return "cancel " + records::short_id(x.invitation) + (x.revokes_nodes ? " and its nodes" : "");
-  }
-  std::string operator()(const records::Confirmation& x) const {
-    return "confirm nodes: " + std::to_string(x.enrollments.size());
-  }
-  std::string operator()(const records::Revocation& x) const {
-    return "revoke " + name_of(node, x.id);
-  }
-  std::string operator()(const records::Tagging& x) const {
-    std::string out = "tag " + name_of(node, x.id) + tags_text(x.set);
-    for (const std::string& key : x.removed) out += " --del " + key;
-    return out;
-  }
-  std::string operator()(const records::Naming& x) const {
-    return "name " + x.id.text() + " " + x.name;
-  }
-  std::string operator()(const records::Policy& x) const {
-    return "acl set, rules: " + std::to_string(x.rules.size());
-  }
-  std::string operator()(const records::PendingPolicy& x) const {
-    return (*this)(x.policy) + " (trial)";
-  }
-  std::string operator()(const records::Dns&) const { return "dns set"; }
-  std::string operator()(const records::Vote& x) const {
-    return (x.participates ? "add voter " : "remove voter ") + name_of(node, x.id);
-  }
-  std::string operator()(const records::StoreLocation& x) const {
-    return (x.successor ? "kv stop " : "kv start ") + std::to_string(x.current.generation) +
-           " on " + name_of(node, x.current);
-  }
-  std::string operator()(const records::Recovery& x) const {
-    return "hub recover " + name_of(node, x.hub);
-  }
-  std::string operator()(const auto&) const { return ""; }
-};
-
-}  // namespace
+json tenure_json(const records::Tenure& tenure) {
+  return {{"owner", text_or_null(tenure.owner.name)}, {"end", date_or_null(tenure.end)}};
+}
 
 std::string name_of(const node::Node& node, const Id& id) {
   if (id == node.self().id) return node.self().name;
   if (const node::Peer* peer = node.directory().find(id)) return peer->record.name;
   if (const auto member = node.registry().find(id)) return member->name;
-  for (const auto& [name, client] : node.clients().all()) {
-    if (client.id(node.authority().network(), client.via) == id) return name;
+  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
+    if (entry.id == id) return entry.client.name;
   }
   const RecordPtr revocation = node.authority().current<records::Revocation>(id);
   const std::string name = revocation ? revocation->as<records::Revocation>().name : "";
@@ -163,12 +100,13 @@ json member_json(const node::Node& node, const records::Member& member) {
   if (info && info->last_seen)
     seen.last_seen =
         std::max(seen.last_seen, records::to_seconds(Wall{} + info->last_seen->time_since_epoch()));
+  const records::Tenure tenure = node.authority().tenure_of(membership.provenance());
   const RecordPtr departure = node.authority().current<records::Departure>(member.id);
   json out =
       node_row({{"id", member.id.text()},
                 {"name", known ? known->name : member.name},
                 {"address", (known ? known->addresses.front() : membership.grant().ipv4).text()},
-                {"state", member_state(member, is_online)},
+                {"state", member_state(member, tenure, is_online)},
                 {"role", member.id.is_hub() ? "hub" : "peer"},
                 {"tags", tags_json(node.authority().tags_of(membership))},
                 {"since", date_or_null(membership.grant().enrolled_at)},
@@ -180,9 +118,10 @@ json member_json(const node::Node& node, const records::Member& member) {
                 {"health", reported_health(node, member.id)},
                 {"serial", membership.lease->version},
                 {"revoked", date_or_null(departure ? departure->time : 0)}});
+  out.update(tenure_json(tenure));
   if (membership.terms().expiry == 0) return out;
   out["token"] = records::short_id(membership.invitation->hash);
-  out["let_in_by"] = signer_name(node, membership.invitation->signer);
+  out["let_in_by"] = signer_name(node.authority(), membership.invitation->signer);
   return out;
 }
 
@@ -211,14 +150,28 @@ Response list_nodes(node::Node& node) {
                       {"role", revoked.is_wg_client  ? "wg-client"
                                : revoked.id.is_hub() ? "hub"
                                                      : "peer"}});
+    if (revoked.is_wg_client) row.update(tenure_json(node.authority().tenure_of(revoked.id)));
     row["revoked"] = date_or_null(record->time);
-    row["revoked_by"] = signer_name(node, record->signer);
+    row["revoked_by"] = signer_name(node.authority(), record->signer);
     if (revoked.is_unlisted) by_id.erase(revoked.id);
   }
   json rows = json::array();
   for (auto& [id, row] : by_id) rows.push_back(std::move(row));
-  for (const auto& [name, client] : node.clients().all())
-    rows.push_back(wg_client_json(node, client));
+  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
+    const node::KnownWgClient* known = node.clients().find(entry.client.name);
+    if (!entry.is_revoked && records::end_of(entry.tenure) <= io::wall()) {
+      rows.push_back(wg_client_json(node, {entry.client, entry.gateway}));
+      rows.back().update(
+          {{"id", entry.id.text()},
+           {"state", "ended"},
+           {"tags", tags_json(node.authority().retag(entry.id, entry.client.tags))}});
+    } else if (known && known->via == entry.gateway && known->key == entry.client.key) {
+      rows.push_back(wg_client_json(node, *known));
+    } else {
+      continue;
+    }
+    rows.back().update(tenure_json(entry.tenure));
+  }
   return json{{"v", 1}, {"nodes", sorted_by(sorted_by(std::move(rows), "since"), "name")}};
 }
 
@@ -233,7 +186,7 @@ Response list_invitations(const node::Node& node) {
         {{"id", records::short_id(record->hash)},
          {"state",
           kStates.at(static_cast<std::size_t>(node.registry().state_of(*record, io::wall())))},
-         {"admin", signer_name(node, record->signer)},
+         {"admin", signer_name(node.authority(), record->signer)},
          {"role", terms.role == Role::kHub ? "hub" : "peer"},
          {"name", text_or_null(terms.name)},
          {"uses", terms.uses},
@@ -242,13 +195,14 @@ Response list_invitations(const node::Node& node) {
          {"replaces", terms.predecessors.empty() ? json() : json(terms.predecessors.back().text())},
          {"expires", date_or_null(terms.expiry)},
          {"tags", tags_json(terms.tags)}});
+    rows.back().update(tenure_json(terms.tenure));
   }
   return json{{"v", 1}, {"invites", sorted_by(std::move(rows), "expires")}};
 }
 
 json admin_json(const node::Node& node, const records::Key& key) {
   const records::Authority::Admin& entry = node.authority().admins().at(key);
-  return {{"name", signer_name(node, key)},
+  return {{"name", signer_name(node.authority(), key)},
           {"fingerprint", node::AdminKeys::fingerprint(key)},
           {"node", entry.appointment
                        ? json(name_of(node, entry.appointment->as<records::Appointment>().holder))
@@ -262,35 +216,6 @@ Response list_admins(const node::Node& node) {
     if (!node.hub().uses_shared_secret()) rows.push_back(admin_json(node, key));
   }
   return json{{"v", 1}, {"admins", sorted_by(sorted_by(std::move(rows), "state"), "name")}};
-}
-
-json record_json(const node::Node& node, const records::Record& record) {
-  return {{"id", records::short_id(record.hash)},
-          {"previous", record.previous ? json(records::short_id(*record.previous)) : json()},
-          {"time", date_or_null(record.time)},
-          {"admin", signer_name(node, record.signer)},
-          {"fingerprint", node::AdminKeys::fingerprint(record.signer)},
-          {"kind", record.kind_name()},
-          {"what", std::visit(Describer{node}, record.body)},
-          {"void", !node.authority().stands(record)}};
-}
-
-Response list_history(node::Node& node) {
-  if (auto allowed = check_history(node, "records"); !allowed) return Fail(allowed.error());
-  const std::vector<RecordPtr> history = node.admin_keys().history();
-  std::map<std::pair<records::Key, std::optional<records::Hash>>, int> successors;
-  for (const RecordPtr& record : history) {
-    if (record->signer_type() == records::SignerType::kAdmin)
-      ++successors[{record->signer, record->previous}];
-  }
-  json rows = json::array();
-  for (const RecordPtr& record : history) {
-    if (record->get_if<records::KeptRecords>()) continue;
-    rows.push_back(record_json(node, *record));
-    rows.back()["head"] = node.admin_signer().head() == record->hash;
-    rows.back()["fork"] = successors[{record->signer, record->previous}] > 1;
-  }
-  return json{{"v", 1}, {"records", std::move(rows)}};
 }
 
 }  // namespace ginnel::admin

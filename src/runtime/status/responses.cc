@@ -29,7 +29,9 @@ std::vector<std::string> expiring_members(const node::Node& node) {
   for (const records::Member& member : node.registry().members()) {
     if (now < member.not_after && member.not_after <= now + kExpiryWarningPeriod &&
         member.verdict == records::Verdict::kValid && member.id != node.self().id &&
-        !member.membership.terms().is_ephemeral)
+        !member.membership.terms().is_ephemeral &&
+        member.not_after <
+            records::end_of(node.authority().tenure_of(member.membership.provenance())))
       out.push_back(member.name);
   }
   std::ranges::sort(out);

@@ -47,6 +47,8 @@ struct Samples {
     add(admin, Vote{node_id, true});
     add(admin, Recovery{hub_id, 0x77, 64, 2});
     add(admin, StoreLocation{{1, {}, hub_id}, StoreAddress{2, {1, 2, 3, 4}}});
+    add(admin, Ownership{node_id, Owner{"anna", 1}, kTime + 86400});
+    add(admin, Offboarding{{"anna", 0}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},

@@ -1,0 +1,103 @@
+#include "base/rfc3339.h"
+#include "node/admin/administration.h"
+
+namespace ginnel::node {
+
+Result<records::Ownership, Error> Administration::plan_ownership(
+    Instant now, const Id& id, const TenureOptions& options) const {
+  const auto fail = [](std::string text, const char* hint) {
+    return Fail(Error{Errc::kUsage, std::move(text), hint});
+  };
+  const std::string owner = options.owner.value_or("");
+  const std::uint64_t end = options.end.value_or(0);
+  if (id.is_hub() && !options.empty())
+    return fail("a hub has no owner or end date, because other nodes depend on it",
+                "remove it with `ginnel hub retire` when the time comes");
+  if (!owner.empty() && !records::is_valid_owner(owner))
+    return fail("\"" + owner + "\" is not a valid owner",
+                "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");
+  if (end > records::kSecondsMax) return fail("the end date is too far ahead", "--until never");
+  if (end != 0 && records::to_wall(end) <= wall(now))
+    return fail("the end date " + rfc3339(records::to_wall(end)) + " has passed",
+                "to end access now, use `ginnel revoke`");
+  if (end != 0 && id == self_.id)
+    return fail("a node cannot set its own end date", "run this on another node with an admin key");
+  records::Ownership out{id, std::nullopt, options.end};
+  if (options.owner) out.owner = authority_.current_owner(owner);
+  return out;
+}
+
+Result<records::Ownership, Error> Administration::plan_ownership(
+    Instant now, std::string_view peer, const TenureOptions& options) const {
+  if (auto allowed = signer_.check("tag " + std::string(peer)); !allowed)
+    return Fail(allowed.error());
+  const auto advertised = find_advertised(resolve(now, peer).value_or(Id()));
+  if (!advertised || advertised->is_revoked) {
+    const auto member = find_member(now, peer);
+    if (!member) return Fail(member.error());
+    return plan_ownership(now, member->id, options);
+  }
+  // Its gateway stops advertising such a client once it has ended, so nobody could extend it.
+  if (options.end && !advertised->client.is_exported())
+    return Fail(Error{Errc::kUsage, "a WireGuard client from ginnel.toml cannot have an end date",
+                      "add it with `ginnel wg export --public-key KEY --until DATE` instead"});
+  return plan_ownership(now, advertised->id, options);
+}
+
+Result<void, Error> Administration::set_ownership(Instant now, const records::Ownership& change) {
+  if (auto allowed = signer_.check("set an owner or end date"); !allowed) return allowed;
+  return sign(now, change, authority_.current<records::Ownership>(change.id));
+}
+
+// Records can be ahead of the current generation if an offboarding has become void.
+std::optional<records::Owner> Administration::last_generation_of(const std::string& owner) const {
+  std::vector<records::Owner> found;
+  for (const records::RecordPtr& record : authority_.all<records::Invitation>())
+    found.push_back(record->as<records::Invitation>().tenure.owner);
+  for (const records::RecordPtr& record : authority_.all<records::Ownership>())
+    found.push_back(record->as<records::Ownership>().applied_to({}).owner);
+  std::erase_if(found, [&](const records::Owner& other) { return other.name != owner; });
+  if (found.empty() || owner.empty()) return std::nullopt;
+  found.push_back(authority_.current_owner(owner));
+  return std::ranges::max(found, {}, &records::Owner::generation);
+}
+
+// The first record takes all access away. Revoking each known device too retires its name, and
+// prevails over a concurrent change of its owner.
+Result<void, Error> Administration::offboard(Instant now, const std::string& owner) {
+  if (auto allowed = signer_.check("offboard " + owner); !allowed) return allowed;
+  const auto last = last_generation_of(owner);
+  if (!last)
+    return Fail(Error{Errc::kUnknownPeer,
+                      "no token, node or WireGuard client has the owner " + owner,
+                      "`ginnel nodes` and `ginnel invite --list` show the owners"});
+  if (authority_.tenure_of(self_.provenance).owner.name == owner)
+    return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
+                      "run this on another node with an admin key, or change this node's owner"});
+
+  std::vector<records::Body> bodies{records::Offboarding{*last}};
+  std::set<Id> nodes;
+  for (const records::Member& member : registry_.members()) {
+    if (authority_.is_revoked(member.id) ||
+        authority_.tenure_of(member.membership.provenance()).owner.name != owner)
+      continue;
+    nodes.insert(member.id);
+    if (!member.membership.terms().is_ephemeral)
+      bodies.emplace_back(records::Revocation{member.id, member.name, true});
+  }
+  for (const records::AdvertisedClient& entry : registry_.wg_clients()) {
+    // A peer can advertise any name, and must not get it retired.
+    if (!entry.is_revoked &&
+        (entry.tenure.owner.name == owner || nodes.contains(entry.client.creator)))
+      bodies.emplace_back(records::Revocation{.id = entry.id,
+                                              .name = entry.client.name,
+                                              .retires_name = entry.gateway.is_hub(),
+                                              .is_wg_client = true});
+  }
+  for (records::Body& body : bodies) {
+    if (auto done = sign(now, std::move(body)); !done) return done;
+  }
+  return {};
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,299 @@
+#include "proto/records/audit.h"
+
+#include "base/rfc3339.h"
+#include "proto/records/registry.h"
+
+namespace ginnel::records {
+namespace {
+
+using AuditValue = std::optional<std::string>;
+
+AuditValue unless_empty(const std::string& text) { return text.empty() ? AuditValue() : text; }
+AuditValue date_value(std::uint64_t seconds) {
+  return seconds == 0 ? AuditValue() : rfc3339(to_wall(seconds));
+}
+
+std::vector<std::string> policy_lines(const Policy& policy) {
+  std::vector<std::string> out;
+  for (const acl::Rule& rule : policy.rules) {
+    std::string& line = out.emplace_back("allow");
+    for (const auto& from : rule.from) line += " from " + from.text;
+    for (const auto& to : rule.to) line += " to " + to.text;
+    for (const auto& what : rule.what) line += " " + what.text();
+  }
+  return out;
+}
+
+// A record, or an enrollment.
+struct AuditEvent {
+  std::uint64_t version = 0;
+  std::size_t kind = 0;
+  Hash id{};
+  RecordPtr record{};
+  std::optional<Membership> enrollment{};
+};
+
+// Each enrollment with its earliest lease. A departure outlives the leases of its node.
+std::map<Hash, Membership> collect_enrollments(const Authority& authority) {
+  std::map<Hash, Membership> out;
+  const auto rank = [](const Membership& x) {
+    return std::pair(x.grant().enrolled_at, !x.grant().has_suffix);
+  };
+  for (const RecordPtr& lease : authority.all<Lease>()) {
+    const Membership next = *authority.membership_of(lease);
+    Membership& kept = out.emplace(next.provenance().enrollment, next).first->second;
+    if (rank(next) < rank(kept)) kept = next;
+  }
+  for (const RecordPtr& departure : authority.all<Departure>()) {
+    const Membership last = *parse_certificate(departure->as<Departure>().certificate);
+    out.insert_or_assign(last.provenance().enrollment, last);
+  }
+  return out;
+}
+
+// Enrollments and departures have no version, and only whole seconds of another node's clock. They
+// are placed so that causes precede their effects.
+std::vector<AuditEvent> collect_events(const Authority& authority, AuditScope scope) {
+  constexpr std::uint64_t kSecond = 1'000'000;
+  std::vector<AuditEvent> out;
+  std::map<Subject, std::set<std::uint64_t>> versions;
+  for (const auto& [hash, entry] : authority.set().entries()) {
+    const Record& record = *entry.record;
+    if (!record.is_administrative() || record.get_if<KeptRecords>()) continue;
+    const bool stands = authority.stands(record);
+    if (stands) versions[entry.subject].insert(record.version);
+    if (stands || scope == AuditScope::kWithVoid)
+      out.push_back({record.version, record.body.index(), hash, entry.record});
+  }
+  for (const auto& [hash, membership] : collect_enrollments(authority)) {
+    const std::uint64_t invited = membership.invitation->version;
+    std::set<std::uint64_t>& others = versions[membership.id()];
+    std::uint64_t version = std::max(membership.grant().enrolled_at * kSecond, invited);
+    if (const auto next = others.upper_bound(invited); next != others.end())
+      version = std::min(version, *next - 1);
+    others.insert(version);
+    out.push_back({version, kind_of<Lease>(), hash, nullptr, membership});
+  }
+  for (const RecordPtr& record : authority.all<Departure>()) {
+    const std::uint64_t last = *versions.at(authority.set().find(record->hash)->subject).rbegin();
+    out.push_back(
+        {std::max(record->time * kSecond, last), kind_of<Departure>(), record->hash, record});
+  }
+  std::ranges::sort(out, {}, [](const AuditEvent& x) { return std::tie(x.version, x.kind, x.id); });
+  return out;
+}
+
+// Tracks the value of every field of every subject. Each describe() notes the changes that a record
+// makes, and returns its summary.
+class AuditReplay {
+ public:
+  AuditReplay(const Authority& authority, const std::vector<AuditEvent>& events)
+      : authority_(authority) {
+    for (const RecordPtr& record : authority.all<Revocation>())
+      first_names_[record->as<Revocation>().id] = record->as<Revocation>().name;
+    for (const AdvertisedClient& entry : Registry(authority, {}).wg_clients()) {
+      first_names_[entry.id] = entry.client.name;
+      for (const auto& [key, value] : entry.client.tags) values_[entry.id]["tag " + key] = value;
+    }
+    for (const AuditEvent& event : events) {
+      if (!event.enrollment) continue;
+      first_names_[event.enrollment->id()] = event.enrollment->enrolled_name();
+      enrolled_[event.id] = event.enrollment->id();
+    }
+  }
+
+  AuditEntry apply(const AuditEvent& event) {
+    entry_ = {.id = event.id, .record = event.record, .who = "(node)"};
+    if (event.enrollment) {
+      entry_.time = event.enrollment->grant().enrolled_at;
+      entry_.what = describe(*event.enrollment);
+      return entry_;
+    }
+    const Record& record = *event.record;
+    entry_.time = record.time;
+    entry_.is_void = !authority_.stands(record);
+    if (record.is_administrative()) entry_.who = signer_name(authority_, record.signer);
+    entry_.what =
+        std::visit([this](const auto& body) { return this->describe(body); }, record.body);
+    return entry_;
+  }
+
+ private:
+  void set(const Subject& subject, const std::string& field, const AuditValue& value) {
+    AuditValue& current = values_[subject][field];
+    if (current != value) entry_.changes.push_back({field, current, value});
+    if (!entry_.is_void) current = value;
+  }
+  void set_tags(const Subject& subject, const std::vector<wire::Tag>& tags) {
+    for (const auto& [key, value] : tags) set(subject, "tag " + key, value);
+  }
+  void set_tenure(const Subject& subject, const Tenure& tenure) {
+    set(subject, "owner", unless_empty(tenure.owner.name));
+    set(subject, "end", date_value(tenure.end));
+  }
+  void compare_policy(const Policy& next) {
+    const std::vector<std::string> before = policy_lines(policy_), after = policy_lines(next);
+    const std::set had(before.begin(), before.end()), has(after.begin(), after.end());
+    for (const std::string& line : before) {
+      if (!has.contains(line)) entry_.changes.push_back({"policy", line, {}});
+    }
+    for (const std::string& line : after) {
+      if (!had.contains(line)) entry_.changes.push_back({"policy", {}, line});
+    }
+  }
+  std::string name_of(const Id& id) {
+    return values_[id]["name"].value_or(unless_empty(first_names_[id]).value_or(id.text()));
+  }
+  std::string name_of(const StoreAddress& store) {
+    return store.hub ? name_of(*store.hub) : "etcd";
+  }
+
+  // The invitation's entry has listed the initial values.
+  std::string describe(const Membership& x) {
+    const Invitation& terms = x.terms();
+    const Id id = x.id();
+    // What admins have set for this Id overrides the invitation.
+    auto earlier = std::exchange(values_[id], {});
+    if (terms.predecessors.empty()) {
+      set_tags(id, terms.tags);
+    } else {
+      values_[id] = values_[terms.predecessors.back()];
+    }
+    set_tenure(id, terms.tenure);
+    set(id, "name", x.enrolled_name());
+    set(id, "state", "member");
+    for (const auto& [field, value] : earlier) {
+      if (value) set(id, field, value);
+    }
+    entry_.changes = {{"id", {}, id.text()}};
+    if (!terms.predecessors.empty()) entry_.changes[0].before = terms.predecessors.back().text();
+    return "join " + name_of(id) + " with " + short_id(x.invitation->hash);
+  }
+  std::string describe(const Departure& x) {
+    const Id id = parse_certificate(x.certificate)->id();
+    set(id, "state", "left");
+    return "leave " + name_of(id);
+  }
+  std::string describe(const Appointment& x) {
+    set(x.admin, "state", "active");
+    return "admin add " + x.name + " on " + name_of(x.holder);
+  }
+  std::string describe(const Removal& x) {
+    std::size_t kept = 0;
+    for (const Hash& part : x.kept) {
+      if (!entry_.is_void) kept += authority_.set().get(part)->as<KeptRecords>().hashes.size();
+    }
+    set(x.admin, "state", "removed");
+    set(x.admin, "records kept", std::to_string(kept));
+    return "admin remove " + signer_name(authority_, x.admin);
+  }
+  std::string describe(const Invitation& x) {
+    set_tags(entry_.id, x.tags);
+    set_tenure(entry_.id, x.tenure);
+    set(entry_.id, "token expiry", date_value(x.expiry));
+    values_[entry_.id]["state"] = "issued";
+    const std::string role = x.role == Role::kHub ? "hub" : x.is_ephemeral ? "ephemeral" : "peer";
+    return "invite " + role + (x.name.empty() ? "" : " " + x.name) +
+           (x.predecessors.empty() ? "" : " (replacement)") +
+           (x.uses == 1 ? "" : " (" + std::to_string(x.uses) + " uses)");
+  }
+  std::string describe(const Cancellation& x) {
+    set(x.invitation, "state", "canceled");
+    return "cancel " + short_id(x.invitation) + (x.revokes_nodes ? " and its nodes" : "");
+  }
+  std::string describe(const Confirmation& x) {
+    std::string out = "confirm";
+    for (const Hash& hash : x.enrollments)
+      out += " " + (enrolled_.contains(hash) ? name_of(enrolled_.at(hash)) : short_id(hash));
+    return out;
+  }
+  std::string describe(const Revocation& x) {
+    values_[x.id].emplace("state", "member");
+    set(x.id, "state", x.is_unlisted ? "removed" : "revoked");
+    return "revoke " + name_of(x.id);
+  }
+  std::string describe(const Tagging& x) {
+    std::string out = "tag " + name_of(x.id);
+    for (const auto& [key, value] : x.set) out.append(" ").append(key).append("=").append(value);
+    for (const std::string& key : x.removed) {
+      out += " --del " + key;
+      set(x.id, "tag " + key, {});
+    }
+    set_tags(x.id, x.set);
+    return out;
+  }
+  std::string describe(const Naming& x) {
+    const AuditValue former = values_[x.id]["name"];
+    set(x.id, "name", x.name);
+    return former ? "rename " + *former : "approve " + x.name;
+  }
+  std::string describe(const Ownership& x) {
+    if (x.owner) set(x.id, "owner", unless_empty(x.owner->name));
+    if (x.end) set(x.id, "end", date_value(*x.end));
+    return "tag " + name_of(x.id) + (x.owner ? " --owner" : "") + (x.end ? " --until" : "");
+  }
+  std::string describe(const Offboarding& x) { return "revoke --owner " + x.owner.name; }
+  std::string describe(const Policy& x) {
+    compare_policy(x);
+    if (!entry_.is_void) policy_ = x;
+    return "policy apply";
+  }
+  std::string describe(const PendingPolicy& x) {
+    if (x.rollback_seconds == 0) return "policy rollback of the unconfirmed change";
+    compare_policy(x.policy);
+    return "policy apply for " + std::to_string(x.rollback_seconds) + " s, unless confirmed";
+  }
+  std::string describe(const Vote& x) {
+    set(x.id, "voter", x.participates ? "yes" : "no");
+    return (x.participates ? "add voter " : "remove voter ") + name_of(x.id);
+  }
+  std::string describe(const StoreLocation& x) {
+    values_[Subject()].emplace("kv", name_of(x.current));
+    set(Subject(), "kv", name_of(x.current));
+    return (x.successor ? "kv stop " : "kv start ") + std::to_string(x.current.generation) +
+           " on " + name_of(x.current);
+  }
+  std::string describe(const Recovery& x) { return "hub recover " + name_of(x.hub); }
+  std::string describe(const auto&) { return std::string(entry_.record->kind_name()); }
+
+  const Authority& authority_;
+  std::map<Id, std::string> first_names_;
+  std::map<Hash, Id> enrolled_;
+  std::map<Subject, std::map<std::string, AuditValue>> values_;
+  Policy policy_;     // the confirmed one
+  AuditEntry entry_;  // the one being described
+};
+
+void mark_forks(std::vector<AuditEntry>& log) {
+  std::map<std::pair<Key, std::optional<Hash>>, AuditEntry*> successors;
+  for (AuditEntry& entry : log) {
+    if (!entry.record || entry.record->signer_type() != SignerType::kAdmin) continue;
+    AuditEntry*& other = successors[{entry.record->signer, entry.record->previous}];
+    if (other) other->is_fork = entry.is_fork = true;
+    other = &entry;
+  }
+}
+
+}  // namespace
+
+std::vector<AuditEntry> audit_log(const Authority& authority, AuditScope scope) {
+  const std::vector<AuditEvent> events = collect_events(authority, scope);
+  AuditReplay replay(authority, events);
+  std::vector<AuditEntry> out;
+  for (const AuditEvent& event : events) {
+    AuditEntry entry = replay.apply(event);
+    // Ephemeral nodes would flood the log, and vanish from it with their leases.
+    if (!event.enrollment || !event.enrollment->terms().is_ephemeral)
+      out.push_back(std::move(entry));
+  }
+  mark_forks(out);
+  return out;
+}
+
+std::string signer_name(const Authority& authority, const Key& key) {
+  if (key == root_key(authority.network())) return "(root)";
+  const RecordPtr appointment = authority.current<Appointment>(key);
+  return appointment ? appointment->as<Appointment>().name : to_hex(bytes_of(wire::key_hash(key)));
+}
+
+}  // namespace ginnel::records
