@@ -1,7 +1,7 @@
-# Both units share one list of sandboxing directives.
+# The daemon's units share one list of sandboxing directives.
 file(READ hardening.conf GINNEL_UNIT_HARDENING)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hardening.conf)
-foreach(unit ginnel.service ginnel@.service)
+foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-kill-switch@.service)
   configure_file(${unit}.in ${unit} @ONLY)
   # The path of the program is known only at install time, because of `cmake --install --prefix`.
   string(CONFIGURE [[

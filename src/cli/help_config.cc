@@ -76,6 +76,11 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
+    KeyDescription{"tun.trusted_interfaces",
+                   "Interfaces, such as br0 or vmbr*, whose hosts count as local processes: they "
+                   "reach this node's overlay address regardless of access rules, and use it as a "
+                   "resolver. Their subnets never enter the tunnel. The usual container and VM "
+                   "bridges are trusted without being listed."},
     KeyDescription{
         "dns.names",
         "Whether peer names and the network's DNS settings apply on this host: auto or off."},
@@ -85,11 +90,15 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"routes.accept",
                    "Routes to accept, each as RANGE via NODE. RANGE may be any. NODE is a name, an "
                    "Id or a tag such as role=router. Written by `ginnel route accept`."},
-    KeyDescription{"routes.kill_switch",
-                   "With an exit node, keep blocking internet traffic after the daemon stops or "
-                   "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
-                   "also never send traffic for the overlay or an accepted subnet to a subnet "
-                   "that DHCP assigned."},
+    KeyDescription{
+        "routes.kill_switch",
+        "With an exit node, block internet traffic during boot and after the daemon stops or "
+        "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
+        "also never send traffic for the overlay or an accepted subnet to a subnet "
+        "that DHCP assigned."},
+    KeyDescription{"routes.local",
+                   "Addresses and subnets that bypass accepted routes, the exit node and the kill "
+                   "switch, also for DNS, on any network. Does not apply to the overlay."},
     KeyDescription{"link.repair",
                    "Whether to retransmit lost packets on lossy paths: auto or off."},
     KeyDescription{"network.proxy",

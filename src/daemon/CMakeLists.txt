@@ -3,7 +3,7 @@ add_subdirectory(gateway)
 ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
-    run_daemon.cc undelivered_log.cc wait_reason.cc
+    recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
     api/route_api.cc
@@ -49,11 +49,13 @@ ginnel_module(daemon_host COLD
     dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
-    host_network/nftables.cc host_network/reconciler.cc
+    host_network/nftables.cc host_network/reconciler.cc host_network/time_servers.cc
+    tun/persistent_device.cc
   DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
-    host_network/device_drift_test.cc host_network/reconciler_test.cc)
+    host_network/device_drift_test.cc host_network/reconciler_test.cc
+    host_network/time_servers_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)
   ginnel_module(systemd COLD

@@ -167,8 +167,13 @@ void Daemon::reload_on_signal() {
 
 Result<void, Error> Daemon::open_tun() {
   const config::Config& config = engine_.config();
-  if (config.tun.enable == config::TunEnable::kNo) return {};
+  const PersistentDevice persistent(store().directory());
+  if (config.tun.enable == config::TunEnable::kNo) {
+    (void)persistent.release(DeviceRemoval::kAlways);
+    return {};
+  }
   TunLinkOptions options;
+  if (!node().self().is_ephemeral) options.persistence = persistent;
   options.addresses = node().self().addresses;
   options.overlay_v4 = engine_.startup_state().identity.enrollment.cidr;
   for (const config::WireguardPeer& peer : config.wireguard_peers) {
@@ -194,7 +199,7 @@ Result<void, Error> Daemon::open_tun() {
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
   if (uses_kill_switch(config())) {
-    if (!block_internet(store().directory())) return Fail(std::move(error));
+    if (!block_internet(store().directory(), config())) return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);
@@ -405,6 +410,7 @@ void Daemon::watch_host() {
   engine_.on_network([this](const runtime::HostNetwork& network) {
     if (tun_reconciler_) tun_reconciler_->reconcile(network);
     if (routes_) routes_->set_network(network);
+    if (overlay_dns_.is_needed() != (overlay_dns_.server() != nullptr)) names_changed();
   });
   engine_.on_resumed([this](Nanoseconds slept) {
     spdlog::info("resumed after {} s of suspend", slept / 1s);

@@ -144,7 +144,7 @@ class Daemon {
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
-  OverlayDns overlay_dns_{engine_};
+  OverlayDns overlay_dns_{engine_, routes_};
   std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;

@@ -19,11 +19,19 @@ bool wants_kill_switch(const store::StatePaths& paths,
 
 }  // namespace
 
-Result<void, Error> block_internet(const std::filesystem::path& state_directory) {
+Result<void, Error> block_internet(const std::filesystem::path& state_directory,
+                                   const config::Config& config) {
   const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
+  Firewall exceptions;
+  exceptions.scope.local = {config.routes.local.begin(), config.routes.local.end()};
+  exceptions.scope.trusted_interfaces = config.tun.trusted_interfaces;
+  for (const config::HubAddress& hub : config.network.hubs) {
+    if (!hub.endpoint()) exceptions.recovery.names.insert(hub.host);
+  }
   return engage_kill_switch(state_directory,
-                            {network->interfaces, network->addresses, network->routes});
+                            {network->interfaces, network->addresses, network->routes},
+                            std::move(exceptions));
 }
 
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
@@ -34,7 +42,9 @@ Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
   if (!lock) return Fail(lock.error());
-  if (auto done = block_internet(paths.state); !done) return Fail(done.error());
+  const auto file = runtime::read_config_file(paths.config_file, get_environment);
+  const config::Config config = file ? file->loaded.config : config::Config();
+  if (auto done = block_internet(paths.state, config); !done) return Fail(done.error());
   return true;
 }
 

@@ -49,6 +49,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
   };
   const node::RoutePolicy& policy = node.routes().policy();
   if (std::ranges::any_of(policy.advertised, is_in)) return true;
+  if (routes_ && std::ranges::any_of(routes_->layout().trusted_ranges, is_in)) return true;
   // This host is in the office, or on a LAN that imitates it.
   if (std::ranges::any_of(policy.local, is_in, &node::LocalRange::range))
     return !uses_exit(engine_.config()) && !engine_.config().routes.kill_switch;
@@ -60,7 +61,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
 // The packet filter sees only this node's address, so it cannot check a forwarded query.
 bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) const {
   const auto& gate = engine_.node().access().access_policy();
-  if (!gate || std::ranges::count(engine_.node().self().addresses, client) > 0) return true;
+  if (!gate || is_local_client(client)) return true;
   const acl::Filter& filter = gate->filter;
   return !filter.policy().denied_by(filter.principal_at(client),
                                     filter.principal_at(resolver.address),
@@ -89,7 +90,13 @@ bool OverlayDns::is_exit_node() const {
   return std::ranges::any_of(engine_.config().routes.advertise, is_exit, &AdvertisedRoute::range);
 }
 
+bool OverlayDns::is_local_client(const Address& client) const {
+  return std::ranges::count(engine_.node().self().addresses, client) > 0 ||
+         (routes_ && routes_->serves_guests() && routes_->is_guest(client));
+}
+
 bool OverlayDns::is_needed() const {
+  if (routes_ && routes_->serves_guests()) return true;
   return is_exit_node() || !engine_.node().wg_clients().advertised_clients(io::now()).empty();
 }
 
@@ -108,10 +115,11 @@ void OverlayDns::update(const std::vector<Address>& addresses) {
   }
   // The second address is missing if the host has no IPv6.
   if (error && servers_.empty()) {
-    failure_ = {error->code,
-                "DNS for WireGuard clients and exit node users is unavailable: " + error->text,
-                "it requires a TUN device and a free port " + std::to_string(kOverlayDnsPort) +
-                    " on the overlay address"};
+    failure_ = {
+        error->code,
+        "DNS for containers, WireGuard clients and exit node users is unavailable: " + error->text,
+        "it requires a TUN device and a free port " + std::to_string(kOverlayDnsPort) +
+            " on the overlay address"};
   }
 }
 
@@ -120,7 +128,7 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
   const auto is_client = [this](const Address& source) {
     if (std::ranges::any_of(engine_.node().routes().policy().advertised, is_exit)) return true;
     const node::Session* peer = engine_.node().wg_clients().find_by_address(source);
-    return peer && peer->has_mesh_access();
+    return peer ? peer->has_mesh_access() : is_local_client(source);
   };
   const auto host_resolvers = [] {
     std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");

@@ -1,17 +1,21 @@
 // Derives the network's names from the node, and serves them on kOverlayDnsPort while this node has
-// WireGuard clients or is an exit node. Event loop thread only.
+// WireGuard clients or guests (containers and VMs), or is an exit node. Event loop thread only.
 #pragma once
 #include "daemon/dns/dns_server.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
+class RouteManager;
+
 // Maps all known nodes and WireGuard clients to their overlay addresses.
 NameTable::Names collect_names(const node::Node& node);
 
 class OverlayDns {
  public:
-  explicit OverlayDns(runtime::Engine& engine) : engine_(engine) {}
+  // `routes` is null while there is no TUN device.
+  OverlayDns(runtime::Engine& engine, const std::unique_ptr<RouteManager>& routes)
+      : engine_(engine), routes_(routes) {}
 
   NameTable::Sources sources() const;
   // Built on demand, and valid until invalidate(). Needs no TUN device.
@@ -35,10 +39,12 @@ class OverlayDns {
  private:
   Result<std::unique_ptr<DnsServer>, Error> open(const Address& address);
   bool is_exit_node() const;
+  bool is_local_client(const Address& client) const;
   bool has_route_to(const Address& resolver) const;
   bool is_allowed(const Address& client, const Endpoint& resolver) const;
 
   runtime::Engine& engine_;
+  const std::unique_ptr<RouteManager>& routes_;
   mutable std::optional<NameTable> names_;
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;

@@ -1,6 +1,7 @@
 #include "daemon/route_manager.h"
 
 #include "base/host_port.h"
+#include "daemon/recovery_traffic.h"
 #include "io/clock.h"
 #include "runtime/hub_sources.h"
 #include "runtime/status/peers.h"
@@ -85,8 +86,26 @@ std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firew
                      "the LAN's subnet " + subnet.text() + " takes traffic for " + range.text() +
                          " out of the tunnel",
                      "if you do not trust this LAN: ginnel config set routes.kill_switch true; if "
-                     "you do, add a route to it with `proto static`"});
+                     "you do, add the subnet to routes.local"});
     }
+  }
+  return out;
+}
+
+// The protections and exceptions that need the operator's attention.
+std::vector<Error> protection_problems(const Firewall& firewall) {
+  std::vector<Error> out;
+  for (const auto& [range, interface] : firewall.host.pinned_lans) {
+    out.push_back(
+        {Errc::kAddressInUse,
+         "the kill switch blocks direct access to " + range.text() + " on " + interface +
+             ": its hosts, including DNS servers, are reachable only through a subnet router",
+         "if you trust this LAN, add the subnet or its DNS server to routes.local"});
+  }
+  if (firewall.recovery.needs_time) {
+    out.push_back({Errc::kClock,
+                   "NTP bypasses the tunnel, which cannot come up while the clock is wrong",
+                   "start a time daemon, or set the clock"});
   }
   return out;
 }
@@ -116,6 +135,14 @@ bool is_in_use(const node::Node& node, const node::RouteEntry& entry) {
          used->second.current == entry.router;
 }
 
+// Without a hub, idle peers are assumed to be online. Hubs have heartbeats of their own.
+bool is_router_down(const node::Node& node, const PeerInfo& router) {
+  for (const node::HubStatus& hub : node.hub_client().statuses()) {
+    if (hub.id == router.id) return hub.state != PeerState::kOnline;
+  }
+  return router.state == PeerState::kDown;
+}
+
 const node::RouteEntry* find_exit_route(const node::Node& node) {
   for (const node::RouteEntry& entry : node.routes().entries()) {
     if (is_exit(entry.range) && is_in_use(node, entry)) return &entry;
@@ -134,7 +161,8 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
     : engine_(engine),
       tun_(tun),
       callbacks_(std::move(callbacks)),
-      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back()),
+      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back(),
+            tun.guard_table()),
       monitor_(tun.device()),
       alarm_(engine.loop().add_alarm([this] { shares_overlay() ? update() : reconcile(); })) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
@@ -158,6 +186,8 @@ void RouteManager::members_changed() {
 
 void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
+  firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
+  report_side_effects();
   outcome_ = host_.apply(
       io::now(), firewall_, network_.interfaces,
       {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
@@ -177,8 +207,11 @@ void RouteManager::update_policy() {
     if (!router_failure()) policy.advertised.push_back(route.range);
   }
   const HostLayout layout = HostLayout::analyze(network_view(), tunnel_scope());
-  for (const auto& [range, interface] : layout.local)
-    policy.local.push_back({range, interface.empty() ? "as a route" : "on " + interface});
+  for (const auto& [range, interface] : layout.local) {
+    const bool is_configured = std::ranges::count(engine_.config().routes.local, range) > 0;
+    const char* origin = is_configured ? "in routes.local" : "as a route";
+    policy.local.push_back({range, interface.empty() ? origin : "on " + interface});
+  }
   engine_.node().routes().set_policy(io::now(), std::move(policy));
 }
 
@@ -197,6 +230,8 @@ TunnelScope RouteManager::tunnel_scope() const {
   for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
     if (!is_exit(own.range)) out.advertised.insert(own.range);
   }
+  out.local = {engine_.config().routes.local.begin(), engine_.config().routes.local.end()};
+  out.trusted_interfaces = engine_.config().tun.trusted_interfaces;
   out.pins_overlay = engine_.config().routes.kill_switch;
   out.pinned = pinned_subnets(engine_.config(), engine_.node());
   for (const Prefix& range : out.pinned) {
@@ -219,7 +254,7 @@ Firewall RouteManager::desired_firewall() const {
   for (const auto& client : node.wg_clients().advertised_clients(io::now())) {
     for (const Address& address : client.addresses) out.wg_clients.insert(Prefix::host(address));
   }
-  if (out.scope.uses_exit) out.underlay_names = underlay_names(engine_);
+  out.serves_guests = engine_.config().dns.names && !out.host.trusted.empty();
   const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
   for (const std::string& text : exit.addresses) {
     const auto address = Address::parse(text);
@@ -249,6 +284,38 @@ void RouteManager::report_router_changes() {
     if (!reported_routers_.contains(range))
       callbacks_.on_route_change(range.text() + " no longer has a router");
   }
+}
+
+void RouteManager::report_side_effects() {
+  const std::set<std::string> before = std::exchange(reported_effects_, {});
+  for (const auto& effects : {protection_problems(firewall_), side_effects()}) {
+    for (const Error& effect : effects) {
+      reported_effects_.insert(effect.text);
+      if (!before.contains(effect.text))
+        callbacks_.on_route_change(effect.text + "; " + effect.hint);
+    }
+  }
+}
+
+std::vector<Error> RouteManager::side_effects() const {
+  std::vector<Error> out;
+  for (const auto& [range, interface] : firewall_.host.overridden) {
+    out.push_back({Errc::kAddressInUse,
+                   range.text() + " is routed into the tunnel instead of " + interface,
+                   "to reach it directly, add it to routes.local"});
+  }
+  if (firewall_.scope.uses_exit) {
+    out.push_back({Errc::kUnreachable,
+                   "DNS goes through the exit node, which does not know the LAN's names",
+                   "to keep using a DNS server, add it to routes.local"});
+  }
+  return out;
+}
+
+bool RouteManager::is_guest(const Address& address) const {
+  const auto netlink = io::Netlink::open();
+  const auto index = netlink ? (*netlink)->egress_interface(address, 0) : std::nullopt;
+  return index && firewall_.host.trusted.contains(*index);
 }
 
 // Unlike the settings that Reconciler manages, these are restored however often they are removed.
@@ -324,6 +391,7 @@ std::vector<Error> RouteManager::forwarding_problems(
 
 std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
+  std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(overlay_overlap_error(address, firewall_.host));

@@ -16,7 +16,7 @@ class RouteManager {
  public:
   struct Callbacks {
     std::function<void(const DriftNotice&)> on_drift;
-    std::function<void(const std::string&)> on_route_change;  // a range's router changed
+    std::function<void(const std::string&)> on_route_change;  // a new router or side effect
   };
 
   RouteManager(runtime::Engine& engine, const TunLink& tun, Callbacks callbacks);
@@ -44,6 +44,14 @@ class RouteManager {
   // `broken_routes` is the result of broken(), which queries the kernel for every range.
   std::vector<Error> forwarding_problems(const std::map<Prefix, Error>& broken_routes) const;
   std::vector<Error> problems() const;
+  // What the accepted routes take away from the host even when they work as intended.
+  std::vector<Error> side_effects() const;
+
+  const HostLayout& layout() const { return firewall_.host; }
+  // Whether there are containers or VMs that may use this node as their resolver.
+  bool serves_guests() const { return firewall_.serves_guests; }
+  // Asks the kernel whether the address is behind a trusted interface.
+  bool is_guest(const Address& address) const;
 
  private:
   NetworkView network_view() const {
@@ -55,6 +63,7 @@ class RouteManager {
   void update_policy();
   void reconcile();
   void report_router_changes();
+  void report_side_effects();
   void report_drift(const std::string& drift);
 
   runtime::Engine& engine_;
@@ -67,7 +76,8 @@ class RouteManager {
   Firewall firewall_;
   HostConfigurator::Outcome outcome_;
   Instant next_drift_report_;
-  std::map<Prefix, Id> reported_routers_;  // as of the last event
+  std::map<Prefix, Id> reported_routers_;   // as of the last event
+  std::set<std::string> reported_effects_;  // likewise
 };
 
 // The DNS names that the node needs in order to connect.
@@ -78,6 +88,7 @@ inline bool uses_kill_switch(const config::Config& config) {
 }
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
+bool is_router_down(const node::Node& node, const PeerInfo& router);
 // Returns the route of the exit node that is in use, or null.
 const node::RouteEntry* find_exit_route(const node::Node& node);
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local);

@@ -49,7 +49,7 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
   const unsigned char scope =
       on_link && route.type != RouteType::kUnreachable ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
   header.rtm_scope = type == RTM_DELROUTE ? static_cast<unsigned char>(RT_SCOPE_NOWHERE) : scope;
-  header.rtm_protocol = type == RTM_DELROUTE ? RTPROT_UNSPEC : RTPROT_STATIC;
+  header.rtm_protocol = type == RTM_DELROUTE ? std::uint8_t{RTPROT_UNSPEC} : route.protocol;
   NetlinkRequest request(type, flags, header);
   request.attribute_u32(RTA_TABLE, route.table);
   request.attribute(RTA_DST, target.wire());
@@ -210,7 +210,15 @@ Result<void, Error> Netlink::set_link(InterfaceIndex index, const LinkChange& se
   }
   NetlinkRequest request(RTM_NEWLINK, NLM_F_ACK, header);
   if (settings.mtu_bytes) request.attribute_u32(IFLA_MTU, *settings.mtu_bytes);
+  if (settings.alias) request.attribute(IFLA_IFALIAS, bytes_of(*settings.alias));
   return change(request, "change interface " + std::to_string(index.value()));
+}
+
+Result<void, Error> Netlink::remove_link(InterfaceIndex index) {
+  ifinfomsg header{};
+  header.ifi_index = static_cast<int>(index.value());
+  NetlinkRequest request(RTM_DELLINK, NLM_F_ACK, header);
+  return change(request, "remove interface " + std::to_string(index.value()), ENODEV);
 }
 
 Result<void, Error> Netlink::disable_link_local(InterfaceIndex index) {

@@ -21,6 +21,7 @@ bool has_ipv6(const std::string& interface);
 struct LinkChange {
   std::optional<std::uint32_t> mtu_bytes{};
   std::optional<bool> up{};
+  std::optional<std::string> alias{};
 };
 
 struct RouteQuery {
@@ -53,6 +54,8 @@ class Netlink {
   TunUsers tun_users(InterfaceIndex index);
 
   Result<void, Error> set_link(InterfaceIndex index, const LinkChange& change);
+  // Idempotent.
+  Result<void, Error> remove_link(InterfaceIndex index);
   // Suppresses the fe80:: address and router solicitations, which are useless on a TUN device. Call
   // before bringing the link up. No-op without IPv6.
   Result<void, Error> disable_link_local(InterfaceIndex index);

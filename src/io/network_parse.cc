@@ -17,19 +17,28 @@ constexpr std::array<std::string_view, 19> kTunnelKinds = {
     "ip6tnl", "gre",       "gretap",    "ip6gre", "ip6gretap", "erspan", "ip6erspan",
     "vti",    "vti6",      "xfrm",      "vxlan",  "geneve"};
 
-// `link_info` is the nested IFLA_LINKINFO attribute.
-bool is_tunnel(ConstBytes link_info) {
-  bool out = false;
-  for_each_attribute(link_info, [&](unsigned type, ConstBytes value) {
-    if (type != IFLA_INFO_KIND) return;
-    const std::string_view kind = as_string_view(value).substr(0, as_string_view(value).find('\0'));
-    out = std::ranges::find(kTunnelKinds, kind) != kTunnelKinds.end();
-  });
-  return out;
+// IFF_LOWER_UP, from linux/if.h, which conflicts with net/if.h.
+constexpr unsigned kLowerUp = 1 << 16;
+
+std::string attribute_as_string(ConstBytes value) {
+  const std::string_view text = as_string_view(value);
+  return std::string(text.substr(0, text.find('\0')));
 }
 
 std::uint32_t attribute_as_u32(ConstBytes value) {
   return front_as<std::uint32_t>(value).value_or(0);
+}
+
+// `link_info` is the nested IFLA_LINKINFO attribute, in which the kind precedes its data.
+void parse_link_info(ConstBytes link_info, Interface& out) {
+  for_each_attribute(link_info, [&](unsigned type, ConstBytes value) {
+    if (type == IFLA_INFO_KIND) out.kind = attribute_as_string(value);
+    if (type != IFLA_INFO_DATA || out.kind != "vxlan") return;
+    for_each_attribute(value, [&](unsigned option, ConstBytes index) {
+      if (option == IFLA_VXLAN_LINK) out.lower = InterfaceIndex(attribute_as_u32(index));
+    });
+  });
+  out.tunnel = std::ranges::count(kTunnelKinds, out.kind) > 0;
 }
 
 bool is_ip(std::uint8_t family) { return family == AF_INET || family == AF_INET6; }
@@ -56,13 +65,19 @@ std::optional<Interface> parse_interface(ConstBytes payload) {
   out.loopback = (header->ifi_flags & IFF_LOOPBACK) != 0;
   out.point_to_point = (header->ifi_flags & IFF_POINTOPOINT) != 0;
   out.broadcast = (header->ifi_flags & (IFF_BROADCAST | IFF_NOARP)) == IFF_BROADCAST;
+  out.lower_up = (header->ifi_flags & kLowerUp) != 0;
+  bool is_lower_elsewhere = false;
   const std::size_t fixed = netlink_aligned(sizeof *header);
   for_each_attribute(payload.subspan(fixed), [&](unsigned type, ConstBytes value) {
     if (type == IFLA_MTU) out.mtu_bytes = attribute_as_u32(value);
-    if (type == IFLA_LINKINFO) out.tunnel = is_tunnel(value);
-    if (type == IFLA_IFNAME)
-      out.name = as_string_view(value).substr(0, as_string_view(value).find('\0'));
+    if (type == IFLA_LINKINFO) parse_link_info(value, out);
+    if (type == IFLA_IFNAME) out.name = attribute_as_string(value);
+    if (type == IFLA_IFALIAS) out.alias = attribute_as_string(value);
+    if (type == IFLA_MASTER) out.master = InterfaceIndex(attribute_as_u32(value));
+    if (type == IFLA_LINK) out.lower = InterfaceIndex(attribute_as_u32(value));
+    if (type == IFLA_LINK_NETNSID) is_lower_elsewhere = true;
   });
+  if (is_lower_elsewhere) out.lower = {};
   return out;
 }
 
@@ -105,6 +120,7 @@ std::optional<Route> parse_resolved_route(ConstBytes payload) {
   out.type = static_cast<RouteType>(header->rtm_type);
   out.dynamic = header->rtm_protocol < RTPROT_STATIC || header->rtm_protocol == RTPROT_RA ||
                 header->rtm_protocol == RTPROT_DHCP;
+  out.protocol = header->rtm_protocol;
   out.table = header->rtm_table;
   Address target = unspecified_address(header->rtm_family);
   for_each_attribute(payload.subspan(sizeof *header), [&](unsigned type, ConstBytes value) {

@@ -17,6 +17,13 @@ bool Route::is_default() const {
   return target.length <= (v4 ? kV4Offset : 0) + kDefaultBitsMax;
 }
 
+bool matches_interface(std::span<const std::string> patterns, std::string_view name) {
+  return std::ranges::any_of(patterns, [&](std::string_view pattern) {
+    if (!pattern.ends_with('*')) return name == pattern;
+    return name.starts_with(pattern.substr(0, pattern.size() - 1));
+  });
+}
+
 std::optional<RangeConflict> find_range_conflict(const Prefix& overlay,
                                                  std::span<const Interface> interfaces,
                                                  std::span<const InterfaceAddress> addresses,

@@ -18,6 +18,10 @@ inline constexpr std::uint8_t kV4Offset = 96;
 inline constexpr std::uint8_t kDefaultBitsMax = 3;
 inline constexpr std::uint32_t kMainTable = 254;  // RT_TABLE_MAIN
 
+// Route protocols. Ginnel's own is unassigned in rtnetlink.h.
+inline constexpr std::uint8_t kKernelProtocol = 2;
+inline constexpr std::uint8_t kGinnelProtocol = 103;
+
 // The RTN_* values of rtnetlink(7) that add_route() supports.
 enum class RouteType : std::uint8_t { kUnicast = 1, kUnreachable = 7, kThrow = 9 };
 
@@ -31,8 +35,16 @@ struct Interface {
   bool point_to_point = false;  // TUN, PPP
   bool tunnel = false;          // TUN, TAP, WireGuard, GRE, VXLAN, ...
   bool broadcast = false;       // Ethernet, Wi-Fi
+  bool lower_up = false;        // like `running`, but updated without delay
+  std::string kind{};           // as in `ip -d link`; empty for hardware
+  std::string alias{};
+  InterfaceIndex master{};  // the bridge or bond of which it is a port
+  InterfaceIndex lower{};   // the device in this namespace on which it is built
   friend bool operator==(const Interface&, const Interface&) = default;
 };
+
+// Each pattern is an interface name, in which a trailing * matches any suffix.
+bool matches_interface(std::span<const std::string> patterns, std::string_view name);
 
 struct InterfaceAddress {
   InterfaceIndex index{};
@@ -55,6 +67,7 @@ struct Route {
   // DHCP or a router advertisement may have supplied it. That includes routes without an explicit
   // protocol, because DHCP client scripts add theirs with a plain `ip route add`.
   bool dynamic = false;
+  std::uint8_t protocol = kGinnelProtocol;
   bool is_unicast() const { return type == RouteType::kUnicast; }
   bool is_default() const;  // includes split default routes
   friend bool operator==(const Route&, const Route&) = default;

@@ -67,9 +67,9 @@ TunResult tun_error_result(int error_number) {
 }  // namespace
 
 Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) {
-  if (options.queues == 1) return attach(options, 0);
+  if (options.queues == 1 && !options.rejoin) return attach(options, 0);
   // Without IFF_TUN_EXCL, we could join another process's device and take some of its packets.
-  auto tun = attach(options, IFF_MULTI_QUEUE | IFF_TUN_EXCL);
+  auto tun = attach(options, IFF_MULTI_QUEUE | (options.rejoin ? 0 : IFF_TUN_EXCL));
   if (!tun) return tun;
   if (!(*tun)->make_exclusive()) return Fail(attach_error(EBUSY, (*tun)->name_));
   while ((*tun)->queues() < options.queues) {
@@ -90,6 +90,11 @@ bool Tun::make_exclusive() const {
   if (!netlink) return false;
   const TunUsers users = (*netlink)->tun_users(index_);
   return users.owner == self && users.queues == queues();
+}
+
+bool Tun::make_persistent() const {
+  return ::ioctl(fd(), TUNSETOWNER, static_cast<unsigned long>(::geteuid())) == 0 &&
+         ::ioctl(fd(), TUNSETPERSIST, 1ul) == 0;
 }
 
 Result<Tun::Pair, Error> Tun::open_socket_pair() {

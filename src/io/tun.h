@@ -2,7 +2,7 @@
 // six times the throughput.
 //
 // Each queue has a single reader; any thread may write. Neither allocates. The device is removed
-// when its last queue closes.
+// when its last queue closes, unless it is persistent.
 #pragma once
 #include <ginnel/error.h>
 
@@ -28,6 +28,8 @@ struct TunOptions {
   std::size_t queues = 1;
   // If false, all packets are checksummed and within the MTU.
   bool offloads = true;
+  // Attaches to a persistent multi-queue device, which must have no other user.
+  bool rejoin = false;
 };
 // The offloads in effect. VIRTIO_NET_HDR_F_NEEDS_CSUM occurs only with `checksum`.
 struct TunOffloads {
@@ -70,6 +72,8 @@ class Tun {
   // Closes a multi-queue device to other users, as open() does. Returns false on failure, or if the
   // device has queues besides ours.
   [[nodiscard]] bool make_exclusive() const;
+  // Makes the device outlive its queues, closed to other users. Returns false on failure.
+  [[nodiscard]] bool make_persistent() const;
 
   // Sets the MTU, addresses and routes and brings the link up. Skips IPv6 if it is disabled. Does
   // not roll back on failure.

@@ -47,6 +47,7 @@ endif()
 # Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules hub_diagnosis lifecycle unset_clock)
+  set(options_host_recovery -k "not wrong_clock")
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python

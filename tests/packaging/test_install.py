@@ -103,7 +103,7 @@ def test_systemd_units_use_installed_program(installed):
     shutil.rmtree(f"{installed.prefix}/lib/systemd")
     installed.add("program")
     program = os.path.join(installed.prefix, "bin", "ginnel")
-    for name in ("ginnel.service", "ginnel@.service"):
+    for name in ("ginnel.service", "ginnel@.service", "ginnel-kill-switch.service", "ginnel-kill-switch@.service"):
         with open(os.path.join(installed.prefix, "lib", "systemd", "system", name), encoding="utf-8") as file:
             started = [line.split()[0] for line in file if line.startswith("ExecStart=")]
         assert started == ["ExecStart=" + program], f"{name}: {started}"

@@ -57,6 +57,7 @@ bob$ grep "^Uid:.$(id -u ginnel)" /proc/$(systemctl show -P MainPID ginnel)/stat
 hub$ ginnel invite --uses 3 > token
 bob$ ginnel --dir /var/lib/ginnel-nodes/lab join --token-file token --name lab --no-tun
 bob$ systemctl enable --now ginnel@lab
+bob$ systemctl start ginnel-kill-switch ginnel-kill-switch@lab
 alice$ ginnel ping lab -c 1 && ginnel ping bob --until-direct   # after a moment
 alice$ ssh-keygen -q -t ed25519 -N '' -f key
 bob$ install -D -m 600 key.pub /root/.ssh/authorized_keys

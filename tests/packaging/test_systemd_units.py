@@ -52,6 +52,17 @@ def test_unit_is_sandboxed(unit_file):
     assert result.returncode == 0, result.stdout
 
 
+@pytest.mark.requires("systemd-analyze")
+def test_kill_switch_precedes_the_network(ginnel, build_dir, unit_file):
+    path = unit_file.with_name(unit_file.name.replace("ginnel", "ginnel-kill-switch"))
+    text = (build_dir / "packaging/systemd" / path.name.replace("@one", "@")).read_text()
+    path.write_text(re.sub(r"(?<=ExecStart=)\S+", ginnel, text))
+    assert "ginnel" not in run("systemd-analyze", "verify", "--man=no", unit_file, path).stdout
+    dump = run("systemd-analyze", "verify", "--man=no", unit_file, path, env={**os.environ, "SYSTEMD_LOG_LEVEL": "debug"})
+    for dependency in (f"Wants: {path.name}", f"After: {path.name}", "Before: network-pre.target"):
+        assert dependency in dump.stdout
+
+
 def unit_command(units, key, node):
     """Returns the command under `key` in ginnel@.service, adapted to the state directory `node`."""
     line = next(line for line in units["ginnel@.service"].splitlines() if line.startswith(key + "="))

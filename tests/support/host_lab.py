@@ -84,11 +84,12 @@ class Lab:
     def wait_for_state(self, subnet, state):
         wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
 
-    def leaks(self, *addresses):
+    def leaks(self, *addresses, source=""):
         """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
         def leaks_to(address):
             before = self.cafe.run("nft", "list table inet leaks")
             with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
+                sender.bind((source, 0))
                 sender.sendto(b"secret", (address, 4444))
             return self.cafe.run("nft", "list table inet leaks") != before
         return tuple(filter(leaks_to, addresses))
@@ -109,6 +110,11 @@ class Lab:
     def start_hub_resolver(self):
         in_mounts_of(self.hub.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
         self.start_dnsmasq(self.hub.ns, EXIT_ANSWER)
+
+
+def configure(node, key, value):
+    node.cli("config", "set", key, value)
+    node.cli("config", "reload")
 
 
 def in_mounts_of(process, script, check=True):

@@ -11,6 +11,7 @@
 #include "cli/render.h"
 #include "cli/tag_args.h"
 #include "crypto/keys.h"
+#include "daemon/kill_switch.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
 #include "runtime/api_server/server.h"
@@ -389,7 +390,18 @@ Result<bool, Error> start_daemon(const daemon::DaemonOptions& options) {
   });
 }
 
+Outcome apply_kill_switch(Context& context, const Arguments& arguments) {
+  const auto blocked = daemon::block_internet_if_configured(state_paths(context, arguments),
+                                                            context.get_environment);
+  if (!blocked) return Fail(blocked.error());
+  if (*blocked && !arguments.json)
+    context.err << "the node is not running" << daemon::kKillSwitchNote << "\n";
+  print_changed(context, arguments, *blocked);
+  return 0;
+}
+
 Outcome run_up(Context& context, const Arguments& arguments) {
+  if (arguments.has("--block-only")) return apply_kill_switch(context, arguments);
   daemon::DaemonOptions options{state_paths(context, arguments),
                                 [&] { print_changed(context, arguments, true); }};
   const auto joined = join_if_needed(context, arguments, options);
@@ -490,7 +502,9 @@ std::vector<Command> setup_commands() {
        "",
        "Start the node, joining first if necessary",
        {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
-       {{"Run", {{"--foreground", "", "run in the foreground and log to stderr"}}},
+       {{"Run",
+         {{"--foreground", "", "run in the foreground and log to stderr"},
+          {"--block-only", "", "only apply routes.kill_switch, as during boot"}}},
         token,
         {"Identity", {name, no_tun}},
         hub},

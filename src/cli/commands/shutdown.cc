@@ -9,6 +9,7 @@
 #include "cli/run.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/host_network/host_journal.h"
+#include "daemon/tun/persistent_device.h"
 #include "io/file.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/keys.h"
@@ -99,7 +100,29 @@ Outcome lift_kill_switch(const std::filesystem::path& state) {
   return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
 }
 
+Result<daemon::DeviceRemoval, Error> device_flag(const Arguments& arguments) {
+  const std::string text = arguments.get("--device");
+  if (!arguments.has("--device") || text == "auto") return daemon::DeviceRemoval::kIfUnused;
+  if (text == "keep") return daemon::DeviceRemoval::kNever;
+  if (text == "remove") return daemon::DeviceRemoval::kAlways;
+  return Fail(usage("down", "--device " + text + ": must be auto, keep or remove"));
+}
+
+// A user who may stop the daemon may be unable to remove its device, which is then only reported.
+Outcome remove_device(Context& context, const Arguments& arguments, daemon::DeviceRemoval removal) {
+  const auto done =
+      daemon::PersistentDevice(state_paths(context, arguments).state).release(removal);
+  if (done || removal == daemon::DeviceRemoval::kNever) return 0;
+  if (removal == daemon::DeviceRemoval::kAlways) return Fail(done.error());
+  if (!arguments.json)
+    context.err << "the TUN device remains: " << done.error().text << "; " << done.error().hint
+                << "\n";
+  return 0;
+}
+
 Outcome run_down(Context& context, const Arguments& arguments) {
+  const auto removal = device_flag(arguments);
+  if (!removal) return Fail(removal.error());
   const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
   const auto state = state_paths(context, arguments).state;
   const bool is_blocking = daemon::HostJournal::is_blocking(state);
@@ -110,6 +133,7 @@ Outcome run_down(Context& context, const Arguments& arguments) {
     context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
   }
   if (!stopped) return Fail(stopped.error());
+  if (auto removed = remove_device(context, arguments, *removal); !removed) return removed;
   return report_stopped(context, arguments, *stopped || unblock);
 }
 
@@ -138,6 +162,8 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
   if (!left) return Fail(left.error());
+  const auto removal = forget ? daemon::DeviceRemoval::kAlways : daemon::DeviceRemoval::kIfUnused;
+  if (auto removed = remove_device(context, arguments, removal); !removed) return removed;
   if (!forget) return report_stopped(context, arguments, *left);
   if (auto lifted = lift_kill_switch(paths.state); !lifted) return lifted;
   std::error_code ignored;
@@ -161,7 +187,9 @@ std::vector<Command> shutdown_commands() {
        "Stop the node",
        {"ginnel down", "ginnel down --dir /tmp/a"},
        {{"Kill switch",
-         {{"--unblock", "", "restore direct internet access (see routes.kill_switch)"}}}},
+         {{"--unblock", "", "restore direct internet access (see routes.kill_switch)"}}},
+        {"TUN device",
+         {{"--device", "ACTION", "keep, remove, or auto: remove if unused", "auto"}}}},
        {1, 4, 6},
        0,
        0,

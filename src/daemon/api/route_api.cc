@@ -59,14 +59,6 @@ json route_json(const std::string& range, const std::string& via, const char* st
   return {{"range", range}, {"via", via}, {"state", state}, {"note", text_or_null(note)}};
 }
 
-// Without a hub, idle peers are assumed to be online. Hubs have heartbeats of their own.
-bool is_router_down(const node::Node& node, const PeerInfo& router) {
-  for (const node::HubStatus& hub : node.hub_client().statuses()) {
-    if (hub.id == router.id) return hub.state != PeerState::kOnline;
-  }
-  return router.state == PeerState::kDown;
-}
-
 json advertised_route_json(const node::Node& node, const node::RouteEntry& entry,
                            const std::map<Prefix, Error>& broken) {
   const PeerInfo router = lookup_peer(node, entry.router);
@@ -104,7 +96,8 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
   std::map<Prefix, Error> broken;
   if (const RouteManager* manager = daemon_.routes()) {
     broken = manager->broken();
-    for (const auto& problems : {manager->forwarding_problems(broken), manager->problems()}) {
+    for (const auto& problems :
+         {manager->forwarding_problems(broken), manager->problems(), manager->side_effects()}) {
       for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
     }
   }

@@ -9,6 +9,7 @@
 
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/host_journal.h"
+#include "daemon/tun/persistent_device.h"
 #include "io/fd.h"
 
 namespace ginnel::diagnostics {
@@ -45,6 +46,7 @@ std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {
   }
   if (daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kKeep))
     out.push_back("reverted the forwarding settings and routing rules of a killed node");
+  (void)daemon::PersistentDevice(paths.state).release(daemon::DeviceRemoval::kNever);
   if (is_stale_socket(paths.socket) && ::unlink(paths.socket.c_str()) == 0)
     out.push_back("removed stale socket " + paths.socket.string());
   return out;

@@ -1,5 +1,5 @@
 // Detects and removes state left by a killed node: /etc/hosts entries, sockets and router settings.
-// Its device, routes and resolver settings disappear with the process.
+// Its device remains for the next start.
 #pragma once
 #include <string>
 #include <vector>

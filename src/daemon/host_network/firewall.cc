@@ -24,6 +24,12 @@ constexpr std::uint32_t kOutsideBit = 0x0800'0000;
 
 constexpr const char* kToPort = "meta l4proto { tcp, udp } th dport";
 
+// The users of time daemons: system accounts, and systemd's dynamic ones.
+constexpr const char* kSystemUser = "meta skuid { 0-999, 61184-65519 }";
+// A client-mode NTP packet (RFC 5905 section 7.3), and NTS key establishment (RFC 8915).
+constexpr std::array kTimeRequests = {"udp dport 123 udp length >= 56 @th,64,8 & 7 == 3",
+                                      "tcp dport 4460"};
+
 const char* ip_keyword(const Address& address) { return address.is_v4() ? "ip" : "ip6"; }
 
 std::string is_underlay_packet() {
@@ -46,6 +52,15 @@ std::string set_of(const Ranges& ranges, bool is_v4) {
   }
   return last ? out + " }" : out;
 }
+
+std::string set_of(const std::set<io::InterfaceIndex>& interfaces) {
+  std::string out;
+  for (const auto index : interfaces)
+    out += (out.empty() ? "{ " : ", ") + std::to_string(index.value());
+  return out + " }";
+}
+
+std::string set_outside() { return fmt::format("ct mark set ct mark | {}", kOutsideBit); }
 
 // Matches a destination in an advertised range. A default route covers only public addresses, which
 // excludes the router's LAN and cloud metadata services.
@@ -91,18 +106,22 @@ class TableWriter {
         tun_(scope_.device.value()) {}
 
   void ingress();
-  void egress();
-  void wg_client_dns();
+  enum class Lifetime : std::uint8_t { kDaemon, kPersistent };
+  void egress(Lifetime lifetime);
+  void address_guard();
+  void dns_port();
   void router();
   void forwarding_guard();
   void counters();
-  void exit_marks();
+  void reply_marks();
+  void recovery();
   void exit_dns();
   std::string finish() const { return text_.empty() ? "" : declarations_ + text_ + "}\n"; }
 
  private:
   void from_tunnel();
   void egress_with_exit();
+  void block_dns(Lifetime lifetime);
   void count(const std::string& side, int priority);
   void redirect_dns(const char* egress_interface);
 
@@ -135,9 +154,11 @@ class TableWriter {
     }
   }
   std::string counter(const std::string& name) {
-    declarations_ += "counter " + name + " {}\n";
+    const std::string declaration = "counter " + name + " {}\n";
+    if (declarations_.find(declaration) == std::string::npos) declarations_ += declaration;
     return "counter name " + name;
   }
+  std::string drop(const std::string& reason) { return counter("drop_" + reason) + " drop"; }
 
   const Firewall& firewall_;
   const TunnelScope& scope_;
@@ -151,43 +172,44 @@ class TableWriter {
 void TableWriter::from_tunnel() {
   chain("from_tunnel");
   to(firewall_.own, "accept");
-  to(scope_.overlay, "drop");
+  to(scope_.overlay, drop("not_advertised"));
   to(scope_.advertised, "accept");
   for (const AdvertisedRoute& route : firewall_.advertised) {
     if (!is_exit(route.range)) continue;
-    to(host_.public_lans, "fib daddr type != local drop");
+    to(host_.public_lans, "fib daddr type != local " + drop("not_advertised"));
     rule("{} accept", to_route(route.range));
   }
-  rule("drop");
+  rule("{}", drop("not_advertised"));
 }
 
 void TableWriter::ingress() {
   from_tunnel();
   chain("to_tunnel");
-  for (const auto bridge : host_.container_bridges)
-    match(fmt::format("iif {}", bridge.value()), "daddr", firewall_.own, "accept");
-  to(firewall_.own, "drop");
+  if (!host_.trusted.empty())
+    match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "accept");
+  to(firewall_.own, drop("lan_to_overlay"));
   // Stops a neighbor from posing as a container or as a host in an advertised subnet. The temporary
   // mark skips our tables, because on some kernels `fib` does not follow IPv6 throw routes.
   rule("fib daddr oif != {} accept", tun_);
-  rule("meta mark set meta mark ^ {} fib saddr . mark . iif oif missing drop", io::kUnderlayMark);
+  rule("meta mark set meta mark ^ {} fib saddr . mark . iif oif missing {}", io::kUnderlayMark,
+       drop("spoofed_source"));
   rule("meta mark set meta mark ^ {}", io::kUnderlayMark);
 
   chain("inbound", "filter", "prerouting", kBeforeConntrack);
   rule("iif {} goto from_tunnel", tun_);
   match_overlay_lans("iif", "saddr", "goto to_tunnel");
   // A host may run several nodes of one network.
-  from(scope_.overlay, "iif != lo iifname != \"ginnel*\" drop");
+  from(scope_.overlay, "iif != lo iifname != \"ginnel*\" " + drop("spoofed_source"));
   if (scope_.uses_exit) return rule("iif != lo goto to_tunnel");
   to(scope_.overlay, "iif != lo goto to_tunnel");
   to(scope_.subnets, "iif != lo goto to_tunnel");
 }
 
 // Drops whatever the routing rules should have sent into the tunnel.
-void TableWriter::egress() {
+void TableWriter::egress(Lifetime lifetime) {
   chain("to_overlay");
   match_overlay_lans("oif", "daddr", "return");
-  rule("drop");
+  rule("{}", drop("overlay_leak"));
 
   chain("outbound", "filter", "postrouting", kFilter);
   rule("oif {} accept", tun_);
@@ -198,46 +220,81 @@ void TableWriter::egress() {
   rule("icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept");
   rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} accept");  // DHCP
   if (!firewall_.advertised.empty()) rule("iif {} accept", tun_);
-  if (scope_.uses_exit) {
-    for (const auto uplink : host_.uplinks)
-      rule("oif {} {} {{ 53, 853 }} drop", uplink.value(), kToPort);
-  }
+  to(scope_.local, "accept");
+  if (scope_.uses_exit) block_dns(lifetime);
   match_overlay_lans("oif", "daddr", "accept");
   to(host_.subnet_exceptions, "accept");
-  to(scope_.subnets, "drop");
+  to(scope_.subnets, drop("subnet_leak"));
   if (scope_.uses_exit) egress_with_exit();
+}
+
+void TableWriter::block_dns(Lifetime lifetime) {
+  const std::string block = fmt::format("{} {{ 53, 853 }} {}", kToPort, drop("dns_leak"));
+  if (lifetime == Lifetime::kPersistent) {
+    // A node whose certificate has expired must find its hub to enroll again.
+    for (const std::string& name : firewall_.recovery.names) rule("{} accept", query_for(name));
+    // Nothing updates this table when an uplink appears.
+    rule("{} {}", host_.internal.empty() ? "" : "oif != " + set_of(host_.internal), block);
+  } else if (!host_.uplinks.empty()) {
+    rule("oif {} {}", set_of(host_.uplinks), block);
+  }
 }
 
 void TableWriter::egress_with_exit() {
   to(host_.exit_exceptions, "accept");
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
-  from(firewall_.own, "drop");
+  from(firewall_.own, drop("exit_leak"));
   rule("ct direction reply accept");
   // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
   // session in which the exit node was selected.
   rule("tcp flags & (syn | ack) == ack fib saddr type local accept");
-  rule("drop");
+  rule("{}", drop("exit_leak"));
+}
+
+// Runs after the main table, which counts these packets while the daemon is running.
+void TableWriter::address_guard() {
+  chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
+  if (!host_.trusted.empty()) rule("iif {} accept", set_of(host_.trusted));
+  match(fmt::format("iif != {}", tun_), "daddr", firewall_.own,
+        "iif != lo iifname != \"ginnel*\" drop");
+
+  // Without a carrier, open connections and stacked tunnels would follow the default route.
+  std::set<io::InterfaceIndex> allowed = host_.internal;
+  allowed.insert(host_.trusted.begin(), host_.trusted.end());
+  allowed.insert(scope_.device);
+  chain("from_own");
+  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" drop");
+  rule("oif != {} drop", set_of(allowed));
+  chain("outbound", "filter", "postrouting", kLast);
+  match(fmt::format("oif != {}", tun_), "saddr", firewall_.own, "goto from_own");
 }
 
 // Rewrites the port statelessly, so that a hub does not have to track the packets that it relays.
-void TableWriter::wg_client_dns() {
-  const auto rewrite = [&](char own_side, char client_side, unsigned before, unsigned after) {
+void TableWriter::dns_port() {
+  const auto rewrite = [&](const char* interface, char own_side, char client_side, unsigned before,
+                           unsigned after) {
     for (const Prefix& own : firewall_.own) {
+      const char* ip = ip_keyword(own.address);
       const std::string clients = set_of(firewall_.wg_clients, own.address.is_v4());
-      if (clients.empty()) continue;
-      for (const char* protocol : {"udp", "tcp"}) {
-        rule("{0} {1}port {2} {3} {1}addr {4} {3} {5}addr {6} {0} {1}port set {7}", protocol,
-             own_side, before, ip_keyword(own.address), own.text(), client_side, clients, after);
-      }
+      const auto add = [&](const std::string& condition) {
+        for (const char* protocol : {"udp", "tcp"}) {
+          rule("{0} {1}port {2} {3} {1}addr {4} {5} {6} {0} {1}port set {7}", protocol, own_side,
+               before, ip, own.text(), interface, condition, after);
+        }
+      };
+      if (!clients.empty()) add(fmt::format("{} {} {}addr {}", tun_, ip, client_side, clients));
+      if (firewall_.serves_guests) add(set_of(host_.trusted));
     }
   };
+  std::set<io::InterfaceIndex> served = host_.trusted;
+  if (!firewall_.wg_clients.empty()) served.insert(scope_.device);
   chain("dns_queries", "filter", "prerouting", kBeforeConntrack + 1);
-  rule("iif != {} accept", tun_);
-  rewrite('d', 's', kDnsPort, kOverlayDnsPort);
+  rule("iif != {} accept", set_of(served));
+  rewrite("iif", 'd', 's', kDnsPort, kOverlayDnsPort);
   chain("dns_responses", "filter", "postrouting", kLast);
-  rule("oif != {} accept", tun_);
-  rewrite('s', 'd', kOverlayDnsPort, kDnsPort);
+  rule("oif != {} accept", set_of(served));
+  rewrite("oif", 's', 'd', kOverlayDnsPort, kDnsPort);
 }
 
 void TableWriter::router() {
@@ -246,7 +303,7 @@ void TableWriter::router() {
     rule("{} {} tcp flags syn tcp option maxseg size set rt mtu", side, tun_);
   rule("ct status dnat accept");
   // Otherwise a member could reach another router using this node's address.
-  rule("iif {0} oif {0} drop", tun_);
+  rule("iif {0} oif {0} {1}", tun_, drop("hairpin"));
 
   chain("source_nat", "nat", "postrouting", kSnat);
   rule("iif != {} accept", tun_);
@@ -260,7 +317,7 @@ void TableWriter::router() {
   rule("ct direction reply accept");
   rule("ct status snat accept");
   from(scope_.advertised, "accept");
-  rule("fib saddr type != local drop");
+  rule("fib saddr type != local {}", drop("spoofed_source"));
 }
 
 void TableWriter::forwarding_guard() {
@@ -273,8 +330,10 @@ void TableWriter::forwarding_guard() {
   rule("iifname \"ginnel*\" accept");
   rule("oifname \"ginnel*\" accept");
   // With br_netfilter, packets between the ports of one bridge also pass through this chain.
-  for (const auto index : ipv4) rule("meta nfproto ipv4 iif {0} oif != {0} drop", index.value());
-  for (const auto index : ipv6) rule("meta nfproto ipv6 iif {0} oif != {0} drop", index.value());
+  for (const auto index : ipv4)
+    rule("meta nfproto ipv4 iif {0} oif != {0} {1}", index.value(), drop("not_forwarded"));
+  for (const auto index : ipv6)
+    rule("meta nfproto ipv6 iif {0} oif != {0} {1}", index.value(), drop("not_forwarded"));
 }
 
 void TableWriter::count(const std::string& side, int priority) {
@@ -309,21 +368,37 @@ void TableWriter::counters() {
 }
 
 // Replies leave the way their connection arrived, even if they come from a container.
-void TableWriter::exit_marks() {
-  const std::string set_outside = fmt::format("ct mark set ct mark | {}", kOutsideBit);
+void TableWriter::reply_marks() {
   chain("inbound_marks", "filter", "prerouting", kAfterDnat);
   rule("iif {} accept", tun_);
-  rule("ct direction original {}", set_outside);
   rule("ct direction reply ct mark & {} != 0 {}", kOutsideBit, bypass_tunnel());
+  if (!scope_.uses_exit) return;
+  rule("ct direction original {}", set_outside());
   // Strict reverse path filtering must find the route that the reply will take.
   for (const auto uplink : host_.uplinks)
     rule("iif {} ct status dnat fib daddr oif != {{ {}, {} }} {}", uplink.value(), tun_,
          uplink.value(), bypass_tunnel());
+}
 
-  chain("underlay_names", "route", "output", kAfterMangle);
+void TableWriter::recovery() {
+  const RecoveryTraffic& traffic = firewall_.recovery;
+  const std::string bypass = set_outside() + " " + bypass_tunnel();
+  chain("recovery_marks");
+  for (const std::string& name : traffic.names) rule("{} {}", query_for(name), bypass);
+  for (const char* request : kTimeRequests) {
+    if (traffic.needs_time) rule("{} {} {}", request, kSystemUser, bypass);
+  }
+
+  chain("recovery", "route", "output", kAfterMangle);
+  rule("oif lo accept");
+  to(traffic.stranded, "goto recovery_marks");
   match(fmt::format("oif {}", tun_), "daddr", scope_.subnets, "accept");
-  for (const std::string& name : firewall_.underlay_names)
-    rule("oif != lo {} {} {}", query_for(name), set_outside, bypass_tunnel());
+  if (scope_.uses_exit) rule("goto recovery_marks");
+
+  // The source address was selected for the tunnel.
+  chain("recovery_source", "nat", "postrouting", kSnat);
+  from(firewall_.own, fmt::format("oif != {} ct mark & {} != 0 {} masquerade", tun_, kOutsideBit,
+                                  is_underlay_packet()));
 }
 
 // Queries for public servers that are routed into the tunnel need no redirection.
@@ -337,6 +412,7 @@ void TableWriter::redirect_dns(const char* egress_interface) {
   };
   rule("{} accept", is_underlay_packet());
   rule("fib daddr type local accept");
+  to(scope_.local, "accept");
   for (const auto uplink : host_.uplinks)
     redirect(fmt::format("{} {}", egress_interface, uplink.value()));
   // These are throw routes; see ingress().
@@ -357,8 +433,6 @@ void TableWriter::exit_dns() {
 
   // The source address was selected for the route that the query would have taken.
   chain("dns_source", "nat", "postrouting", kSnat);
-  from(firewall_.own,
-       fmt::format("oif != {} udp dport 53 {} masquerade", tun_, is_underlay_packet()));
   for (const Prefix& own : firewall_.own) {
     rule("oif {} {} {} fib saddr type local snat {} to {}", tun_, kToPort, kOverlayDnsPort,
          ip_keyword(own.address), own.address.text());
@@ -370,17 +444,18 @@ void TableWriter::exit_dns() {
 std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
-  table.egress();
-  if (!wg_clients.empty()) table.wg_client_dns();
+  table.egress(TableWriter::Lifetime::kDaemon);
+  if (!wg_clients.empty() || serves_guests) table.dns_port();
   if (!advertised.empty()) {
     table.router();
     table.forwarding_guard();
     table.counters();
   }
-  if (scope.uses_exit) {
-    table.exit_marks();
-    table.exit_dns();
+  if (scope.uses_exit || !recovery.stranded.empty()) {
+    table.reply_marks();
+    table.recovery();
   }
+  if (scope.uses_exit) table.exit_dns();
   return table.finish();
 }
 
@@ -390,9 +465,15 @@ std::string Firewall::forwarding_table() const {
   return table.finish();
 }
 
+std::string Firewall::guard_table() const {
+  TableWriter table(*this);
+  table.address_guard();
+  return table.finish();
+}
+
 std::string Firewall::kill_switch_table() const {
   TableWriter table(*this);
-  table.egress();
+  table.egress(TableWriter::Lifetime::kPersistent);
   return table.finish();
 }
 

@@ -1,5 +1,6 @@
-// Generates the bodies of a node's nftables tables; see docs/design/host-network.md. Only routers
-// and the users of an exit node get rules that need connection tracking. Sans-I/O.
+// Generates the bodies of a node's nftables tables; see docs/design/host-network.md. Only routers,
+// the users of an exit node and nodes with stranded subnets get rules that need connection
+// tracking. Sans-I/O.
 #pragma once
 #include "base/route_rule.h"
 #include "daemon/host_network/host_layout.h"
@@ -14,25 +15,36 @@ struct GuardedInterfaces {
   std::set<io::InterfaceIndex> ipv4, ipv6;
 };
 
+// The traffic that bypasses the tunnel, because the tunnel cannot come up without it.
+struct RecoveryTraffic {
+  std::set<std::string> names;  // DNS queries for these
+  bool needs_time = false;      // NTP requests of system users
+  Ranges stranded;              // the accepted subnets whose servers may be contacted directly
+};
+
 struct Firewall {
   TunnelScope scope;
   HostLayout host;
   Ranges own;                               // this node's overlay addresses
   std::vector<AdvertisedRoute> advertised;  // most specific first
   GuardedInterfaces guarded;
-  Ranges wg_clients;                     // their port 53 maps to the DNS forwarder
-  std::vector<Address> exit_resolvers;   // the overlay addresses of the exit node in use
-  std::set<std::string> underlay_names;  // needed to reach the exit node, so resolved without it
+  Ranges wg_clients;                    // their port 53 maps to the DNS forwarder
+  std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
+  bool serves_guests = false;           // port 53 also maps to it on trusted interfaces
+  RecoveryTraffic recovery;
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
   // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
-  // The counter probeN counts the probes that passed.
+  // The counter probeN counts the probes that passed. In all tables, drop_REASON counts dropped
+  // packets.
   std::string main_table() const;
   // Blocks the forwarding that the host did not already allow. Empty if there is none.
   std::string forwarding_table() const;
   // Blocks the traffic that belongs in the tunnel on all other interfaces.
   std::string kill_switch_table() const;
+  // Protects the addresses that remain on the device after the daemon has exited.
+  std::string guard_table() const;
 };
 
 }  // namespace ginnel::daemon

@@ -15,8 +15,9 @@ std::uint32_t routing_table_for(std::uint32_t hash) {
 }  // namespace
 
 HostConfigurator::HostConfigurator(const std::filesystem::path& state_directory,
-                                   const Address& overlay_ipv6)
-    : journal_(state_directory, routing_table_for(Reader(overlay_ipv6.wire().last(4)).u32be())) {}
+                                   const Address& overlay_ipv6, std::string guard_table)
+    : journal_(state_directory, routing_table_for(Reader(overlay_ipv6.wire().last(4)).u32be())),
+      guard_(std::move(guard_table)) {}
 
 HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewall,
                                                   std::span<const io::Interface> interfaces,
@@ -35,11 +36,16 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
         kill_switch_.load(options.kill_switch ? firewall.kill_switch_table() : "")}) {
     if (!loaded) out.firewall = loaded.error();
   }
+  if (!out.firewall && !guard_.name().empty()) {
+    if (const auto done = guard_.load(firewall.guard_table()); !done) out.firewall = done.error();
+  }
   if (!out.firewall) {
     if (const auto done = router_.enable(firewall, interfaces); !done)
       out.forwarding = done.error();
   }
-  if (firewall.scope.uses_exit) use_marks_for_reverse_paths(firewall.host, interfaces);
+  if (firewall.scope.uses_exit || !firewall.recovery.stranded.empty())
+    use_marks_for_reverse_paths(firewall.host, interfaces);
+  loosen_reverse_paths(firewall.host);
   if (const auto drift = routes_.apply(); !drift) {
     out.routes = drift.error();
   } else if (!drift->empty()) {
@@ -78,16 +84,29 @@ void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
   }
 }
 
+// A strict filter drops ARP requests from a gateway whose address is routed into the tunnel, which
+// takes the host offline. ARP packets cannot be marked.
+void HostConfigurator::loosen_reverse_paths(const HostLayout& host) {
+  constexpr int kStrict = 1, kLoose = 2;
+  for (const auto& [range, interface] : host.pinned_lans) {
+    const std::string key = "ipv4/conf/" + interface + "/rp_filter";
+    const auto mode = std::max(read_net_sysctl(key), read_net_sysctl("ipv4/conf/all/rp_filter"));
+    if (range.address.is_v4() && mode == kStrict) (void)journal_.set(key, kLoose);
+  }
+}
+
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const NetworkView& network) {
+                                       const NetworkView& network, Firewall firewall) {
   HostJournal::undo_leftovers(state_directory, KillSwitch::kKeep);
   // The node's identity may be unreadable. Once it runs, it takes over this table.
   std::error_code ignored;
   const std::size_t hash = hash_value(std::filesystem::absolute(state_directory, ignored));
   HostJournal journal(state_directory, routing_table_for(static_cast<std::uint32_t>(hash)));
   PersistentTable table(journal.kill_switch_table());
-  if (HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
-  Firewall firewall;
+  // The daemon's table also covers the accepted subnets. One from early boot lacks the LAN.
+  const bool is_from_daemon =
+      std::ranges::count(network.routes, journal.routing_table() + 1, &io::Route::table) > 0;
+  if (is_from_daemon && HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
   firewall.host = HostLayout::analyze(network, firewall.scope);

@@ -1,5 +1,6 @@
 // Applies a node's firewall tables, forwarding settings and routes to the kernel, in an order that
-// leaks nothing. Destruction reverts everything but a kill switch. Not thread-safe.
+// leaks nothing. Destruction reverts everything but a kill switch and the guard table. Not
+// thread-safe.
 #pragma once
 #include "base/instant.h"
 #include "daemon/host_network/host_router.h"
@@ -16,7 +17,9 @@ class HostConfigurator {
   };
 
   // `overlay_ipv6` identifies the node among those on this host, also across restarts.
-  HostConfigurator(const std::filesystem::path& state_directory, const Address& overlay_ipv6);
+  // `guard_table` is empty unless the device is persistent.
+  HostConfigurator(const std::filesystem::path& state_directory, const Address& overlay_ipv6,
+                   std::string guard_table);
 
   // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded`.
   Outcome apply(Instant now, Firewall& firewall, std::span<const io::Interface> interfaces,
@@ -37,6 +40,7 @@ class HostConfigurator {
   Result<void, Error> load_main_table(Instant now, const std::string& body);
   void use_marks_for_reverse_paths(const HostLayout& host,
                                    std::span<const io::Interface> interfaces);
+  void loosen_reverse_paths(const HostLayout& host);
 
   HostJournal journal_;
   HostRouter router_{journal_};
@@ -45,13 +49,15 @@ class HostConfigurator {
   PersistentTable fallback_{journal_.main_table()};  // where tables cannot be owned
   PersistentTable forwarding_{journal_.forwarding_table()};
   PersistentTable kill_switch_{journal_.kill_switch_table()};
+  PersistentTable guard_;
   bool uses_fallback_ = false;
   std::optional<Failure> failure_;
 };
 
 // Blocks internet traffic as if the node had stopped with the kill switch on. The caller must hold
-// the directory's lock, and have no HostConfigurator. Errors: as PersistentTable.
+// the directory's lock, and have no HostConfigurator. `firewall` holds the exceptions. Errors: as
+// PersistentTable.
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const NetworkView& network);
+                                       const NetworkView& network, Firewall firewall);
 
 }  // namespace ginnel::daemon

@@ -22,17 +22,12 @@ std::string boot_and_netns_id() {
   return boot + "/" + std::filesystem::read_symlink("/proc/self/ns/net", ignored).string();
 }
 
-bool write_net_sysctl(const std::string& key, int value) {
-  std::ofstream file(kNetSysctlDirectory + key);
-  return static_cast<bool>(file << value << std::flush);
-}
-
 // Restricts which sysctls the journal may restore. The journal is untrusted: a regular user may own
 // the directory while root replays it.
 bool is_forwarding_setting(const std::string& key) {
   return key.find("..") == key.npos &&
          (key.ends_with("/forwarding") || key.ends_with("/accept_ra") ||
-          key.ends_with("/src_valid_mark"));
+          key.ends_with("/src_valid_mark") || key.ends_with("/rp_filter"));
 }
 
 struct Leftovers {
@@ -66,6 +61,11 @@ std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_direc
 std::optional<int> read_net_sysctl(const std::string& key) {
   int value = 0;
   return std::ifstream(kNetSysctlDirectory + key) >> value ? std::optional(value) : std::nullopt;
+}
+
+bool write_net_sysctl(const std::string& key, int value) {
+  std::ofstream file(kNetSysctlDirectory + key);
+  return static_cast<bool>(file << value << std::flush);
 }
 
 HostJournal::HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table)

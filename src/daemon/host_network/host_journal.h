@@ -13,6 +13,7 @@ namespace ginnel::daemon {
 
 // `key` is relative to /proc/sys/net. Returns nullopt if it does not exist.
 std::optional<int> read_net_sysctl(const std::string& key);
+bool write_net_sysctl(const std::string& key, int value);
 
 enum class KillSwitch : std::uint8_t { kKeep, kLift };
 

@@ -9,22 +9,39 @@ namespace {
 constexpr Prefix kLinkLocalIpv4{Address::v4(169, 254, 0, 0), io::kV4Offset + 16};
 constexpr Prefix kLinkLocalIpv6{Address{{0xfe, 0x80}}, 10};
 
-// Matches the names that Docker and Podman generate. Any other bridge may lead to a LAN.
-bool is_container_bridge(std::string_view name) {
-  const auto is_numbered = [name](std::string_view prefix, std::size_t digits_min) {
-    return name.starts_with(prefix) && name.size() >= prefix.size() + digits_min &&
-           name.find_first_not_of("0123456789abcdef", prefix.size()) == std::string_view::npos;
+// The names that container runtimes, CNI plugins and VM managers generate: a prefix, and the least
+// number of hexadecimal digits. Any other bridge may lead to a LAN.
+constexpr std::pair<std::string_view, std::size_t> kGuestInterfaces[] = {
+    {"docker", 1},  {"br-", 12},        {"docker_gwbridge", 0},
+    {"podman", 1},  {"cni-podman", 1},  {"nerdctl", 1},
+    {"cni", 1},     {"cbr", 1},         {"kube-bridge", 0},
+    {"cali", 11},   {"cilium_host", 0}, {"lxc", 12},
+    {"virbr", 1},   {"lxcbr", 1},       {"lxdbr", 1},
+    {"incusbr", 1}, {"mpqemubr", 1},    {"vboxnet", 1}};
+
+bool has_only_guests(const io::Interface& link, std::span<const io::Interface> all) {
+  const auto matches_name = [&](const auto& pattern) {
+    const auto& [prefix, digits_min] = pattern;
+    return link.name.starts_with(prefix) && link.name.size() >= prefix.size() + digits_min &&
+           link.name.find_first_not_of("0123456789abcdef", prefix.size()) == std::string::npos;
   };
-  return is_numbered("docker", 1) || is_numbered("br-", 12) || is_numbered("podman", 1) ||
-         is_numbered("cni-podman", 1);
+  const auto leaves_host = [&](const io::Interface& port) {
+    return port.master == link.index && port.kind != "veth" && port.kind != "tun" &&
+           port.kind != "dummy";
+  };
+  return std::ranges::any_of(kGuestInterfaces, matches_name) &&
+         std::ranges::none_of(all, leaves_host);
 }
 
 class LayoutBuilder {
  public:
-  LayoutBuilder(const NetworkView& network, const TunnelScope& scope) : scope_(scope) {
+  LayoutBuilder(const NetworkView& network, const TunnelScope& scope)
+      : scope_(scope), interfaces_(network.interfaces) {
     for (const io::Interface& link : network.interfaces) links_[link.index] = link;
     out_.exit_exceptions = {kLinkLocalIpv4, kLinkLocalIpv6};
     for (const Prefix& range : scope.advertised) add_exception(range);
+    for (const Prefix& range : scope.local) add_local(range, {});
+    out_.trusted_ranges = scope.local;
     for (const io::Route& route : network.routes) {
       if (route.index != scope.device && route.is_unicast()) add_route(route);
     }
@@ -32,9 +49,15 @@ class LayoutBuilder {
       if (own.index != scope.device && is_routable(Prefix::host(own.address))) add_address(own);
     }
     for (const io::Interface& link : network.interfaces) {
-      if (is_container_bridge(link.name) && !out_.uplinks.contains(link.index))
-        out_.container_bridges.insert(link.index);
+      if (is_trusted(link)) out_.trusted.insert(link.index);
+      if (is_trusted(link) || link.tunnel || link.loopback) out_.internal.insert(link.index);
     }
+    for (const auto uplink : out_.uplinks) out_.internal.erase(uplink);
+    const auto is_local = [&](const auto& entry) {
+      return is_covered(entry.first, scope.local) || is_covered(entry.first, scope.advertised);
+    };
+    std::erase_if(out_.pinned_lans, is_local);
+    std::erase_if(out_.overridden, is_local);
   }
   HostLayout take() { return std::move(out_); }
 
@@ -49,7 +72,11 @@ class LayoutBuilder {
     if (route.is_default()) return add_default_route(route);
     if (!is_routable(range)) return;
     if (route.gateway.is_unspecified() && is_public(range)) out_.public_lans.insert(range);
-    if (is_tunnel || !route.dynamic) {
+    const bool is_trusted_route = is_tunnel || !route.dynamic;
+    if (!is_trusted_route && !route.gateway.is_unspecified() &&
+        (is_covered(range, scope_.subnets) || (scope_.uses_exit && is_public(range))))
+      out_.overridden.emplace(range, links_[route.index].name);
+    if (is_trusted_route) {
       if (is_main) static_routes_.emplace(route.index, range);
       is_main ? add_local(range, route.index) : add_exception(range);
     } else if (!is_public(range)) {
@@ -76,16 +103,19 @@ class LayoutBuilder {
     if ((own.dynamic || is_multipath_) && !link.tunnel && !link.loopback)
       out_.uplinks.insert(own.index);
     out_.addresses.insert(own.address);
+    out_.internal.insert(own.index);
     out_.local.emplace(Prefix::host(own.address), link.name);
     const Prefix subnet = Prefix::make(own.address, own.length);
     if (!link.up || !is_routable(subnet) || is_exit(subnet)) return;
     const bool is_assigned = !is_trusted(link, subnet);
     if (scope_.uses_exit && is_public(subnet) && (is_assigned || (link.tunnel && own.dynamic))) {
       if (is_assigned) out_.uplinks.insert(own.index);
+      if (subnet != Prefix::host(own.address)) out_.overridden.emplace(subnet, link.name);
       return;
     }
     if (!is_assigned || !scope_.pins_overlay) add_overlay_lan(link, own, subnet);
-    if (is_assigned) {
+    if (is_trusted(link)) out_.trusted_ranges.insert(subnet);
+    if (is_assigned && !is_covered(subnet, scope_.local)) {
       add_assigned(subnet, own.index);
     } else {
       add_local(subnet, own.index);
@@ -93,9 +123,15 @@ class LayoutBuilder {
     if (out_.uplinks.contains(own.index)) out_.uplink_subnets.insert(subnet);
   }
 
+  bool is_trusted(const io::Interface& link) const {
+    if (link.loopback || link.index == scope_.device) return false;
+    return io::matches_interface(scope_.trusted_interfaces, link.name) ||
+           (!out_.uplinks.contains(link.index) && has_only_guests(link, interfaces_));
+  }
+
   bool is_trusted(const io::Interface& link, const Prefix& subnet) const {
     return link.tunnel || link.loopback || static_routes_.contains({link.index, subnet}) ||
-           (is_container_bridge(link.name) && !out_.uplinks.contains(link.index));
+           is_trusted(link);
   }
 
   // The IPv6 overlay is random, so only an attacker's LAN overlaps it.
@@ -114,6 +150,10 @@ class LayoutBuilder {
     const auto is_contested = [&](const Prefix& range) { return intersects(range, subnet); };
     if (std::ranges::any_of(scope_.pinned, is_contested)) {
       out_.exit_exceptions.insert(subnet);  // applies only to what the pinned ranges leave
+      for (const Prefix& range : scope_.pinned) {
+        if (is_contested(range) && scope_.subnets.contains(range))
+          out_.pinned_lans.emplace(covers(range, subnet) ? subnet : range, links_[index].name);
+      }
     } else {
       out_.assigned_subnets.insert(subnet);
       add_local(subnet, index);
@@ -132,6 +172,7 @@ class LayoutBuilder {
   }
 
   const TunnelScope& scope_;
+  std::span<const io::Interface> interfaces_;
   std::map<io::InterfaceIndex, io::Interface> links_;
   std::set<std::pair<io::InterfaceIndex, Prefix>> static_routes_;
   bool is_multipath_ = false;  // any interface may be an uplink

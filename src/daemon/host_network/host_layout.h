@@ -3,7 +3,7 @@
 // The LAN controls whatever DHCP and router advertisements supply, so its routes must not draw
 // traffic out of the tunnel (CVE-2024-3661), nor may a subnet that claims public addresses
 // (CVE-2023-36672). Some DHCP clients set no address lifetime, so any subnet counts as assigned by
-// the LAN unless it is on a tunnel or a container bridge, or has a static route.
+// the LAN unless it is on a tunnel or a trusted interface, or has a static route.
 #pragma once
 #include <map>
 #include <set>
@@ -29,6 +29,8 @@ struct TunnelScope {
   Ranges pinned{};            // accepted ranges that no subnet from DHCP or SLAAC may override
   bool pins_overlay = false;  // nor may it override the unused part of the overlay
   Ranges members{};  // stay in the tunnel despite HostLayout::overlay_lans; includes this node
+  Ranges local{};    // routes.local
+  std::vector<std::string> trusted_interfaces{};  // tun.trusted_interfaces
 };
 
 struct HostLayout {
@@ -42,7 +44,13 @@ struct HostLayout {
   Ranges assigned_subnets;  // the part of `local` that the LAN may have assigned
   // The parts of the IPv4 overlay that are also on a link, with the host's address there.
   std::map<Prefix, io::InterfaceAddress> overlay_lans;
-  std::set<io::InterfaceIndex> container_bridges;
+  // What the host reached on the named interface before the tunnel took precedence: the pinned
+  // parts of its subnets, and other subnets and routes that the LAN supplied.
+  std::map<Prefix, std::string> pinned_lans, overridden;
+  // The interfaces of containers and VMs, and those that the operator named.
+  std::set<io::InterfaceIndex> trusted;
+  Ranges trusted_ranges;                  // their subnets, and TunnelScope::local
+  std::set<io::InterfaceIndex> internal;  // configured, and not an uplink
   std::set<Address> addresses;
   std::set<io::InterfaceIndex> uplinks;  // as opposed to container bridges and other VPNs
   bool contests_overlay = false;         // another route could capture overlay addresses

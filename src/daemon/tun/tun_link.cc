@@ -1,7 +1,10 @@
 #include "daemon/tun/tun_link.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 
+#include "daemon/host_network/nftables.h"
 #include "io/netlink.h"
 
 namespace ginnel::daemon {
@@ -35,7 +38,7 @@ Error range_conflict_error(const Prefix& range, const std::string& consequence,
           hint};
 }
 
-// A persistent device, or a kernel without IFF_MULTI_QUEUE, allows only one queue.
+// A device that the operator created, or a kernel without IFF_MULTI_QUEUE, allows only one queue.
 Result<std::unique_ptr<io::Tun>, Error> open_queues(const io::TunOptions& options) {
   auto tun = io::Tun::open(options);
   if (!tun && options.queues > 1) return io::Tun::open({.name = options.name});
@@ -96,21 +99,75 @@ Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& opti
   if (!netlink) return Fail(netlink.error());
   const auto interfaces = (*netlink)->interfaces();
   if (!interfaces) return Fail(interfaces.error());
-  const auto addresses = (*netlink)->addresses();
+  auto addresses = (*netlink)->addresses();
   if (!addresses) return Fail(addresses.error());
-  const auto routes = (*netlink)->routes();
+  auto routes = (*netlink)->routes();
   if (!routes) return Fail(routes.error());
+  for (const io::Interface& link : *interfaces) {
+    if (!PersistentDevice::is_detached(link)) continue;
+    const auto is_on_link = [&](const auto& entry) { return entry.index == link.index; };
+    std::erase_if(*addresses, is_on_link);
+    std::erase_if(*routes, is_on_link);
+  }
   std::unique_ptr<TunLink> out(new TunLink(options));
   out->skip_conflicting_ranges(*interfaces, *addresses, *routes);
-  auto tun = open_device(options.name, options.queues);
-  if (!tun) return Fail(tun.error());
-  out->tun_ = *std::move(tun);
+  if (auto done = out->attach(*interfaces); !done) return Fail(done.error());
+  if (auto done = out->remove_stale_addresses(**netlink); !done) return Fail(done.error());
   if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name()))
     return Fail(out->skipped_ranges_.front());
   io::TunSetup link_only;
   link_only.mtu_bytes = options.mtu_bytes;
   if (auto done = out->tun_->configure(**netlink, link_only); !done) return Fail(done.error());
   return out;
+}
+
+TunLink::~TunLink() {
+  if (!tun_ || !options_.persistence) return;
+  const auto netlink = io::Netlink::open();
+  const bool was_deleted = netlink && !(*netlink)->tun_users(tun_->index()).owner;
+  if (was_deleted) (void)PersistentTable(guard_table()).load("");
+  tun_.reset();
+  (void)options_.persistence->release(DeviceRemoval::kNever);
+}
+
+Result<void, Error> TunLink::attach(const std::vector<io::Interface>& interfaces) {
+  auto& persistence = options_.persistence;
+  if (persistence) tun_ = persistence->reattach(options_.queues);
+  if (tun_) {
+    (void)persistence->adopt(*tun_);  // the user may have changed
+    return {};
+  }
+  // Since a reboot, the name may belong to another node.
+  const auto named = std::ranges::find(interfaces, options_.name, &io::Interface::name);
+  const bool exists = named != interfaces.end();
+  const bool is_taken = exists && PersistentDevice::is_detached(*named);
+  auto tun = open_device(is_taken ? "" : options_.name, options_.queues);
+  if (!tun) return Fail(tun.error());
+  tun_ = *std::move(tun);
+  if (exists && named->index == tun_->index()) persistence.reset();  // the operator manages it
+  if (persistence && !persistence->adopt(*tun_)) {
+    spdlog::info("{} will not survive a restart, which requires a writable /proc/sys/net",
+                 tun_->name());
+    persistence.reset();
+  }
+  return {};
+}
+
+// The firewall is about to stop protecting them.
+Result<void, Error> TunLink::remove_stale_addresses(io::Netlink& netlink) const {
+  if (!options_.persistence) return {};
+  const auto addresses = netlink.addresses();
+  if (!addresses) return Fail(addresses.error());
+  const std::vector<Address> current = reachable(options_.addresses);
+  for (const io::InterfaceAddress& own : *addresses) {
+    if (own.index != tun_->index() || std::ranges::count(current, own.address) > 0) continue;
+    if (auto done = netlink.remove_address(own); !done) return done;
+  }
+  return {};
+}
+
+std::string TunLink::guard_table() const {
+  return options_.persistence ? PersistentDevice::guard_table(tun_->name()) : "";
 }
 
 Result<void, Error> TunLink::activate() {

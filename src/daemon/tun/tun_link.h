@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/tun/persistent_device.h"
 #include "dataplane/receiver.h"
 #include "io/netlink.h"
 #include "io/tun.h"
@@ -22,18 +23,23 @@ struct TunLinkOptions {
   std::string name{};         // previous name, reused if available
   bool yields_to_lan = true;  // whether addresses, which the LAN may assign, count as conflicts
   std::size_t queues = 1;
+  std::optional<PersistentDevice> persistence{};
 };
 
 class TunLink {
  public:
-  // The device is up, but has no addresses until activate().
+  // The device is up, but gets no addresses until activate().
   // Errors: kPermission, kNoTun, kAddressInUse (the IPv4 range conflicts and the host has no IPv6).
   static Result<std::unique_ptr<TunLink>, Error> open(const TunLinkOptions& options);
+
+  ~TunLink();
 
   // Applies setup(). Call once the firewall protects the addresses. Errors: as Netlink.
   Result<void, Error> activate();
   bool is_active() const { return is_active_; }
 
+  // Empty unless the device outlives this object.
+  std::string guard_table() const;
   const io::Tun& device() const { return *tun_; }
   // The desired configuration. IPv6 settings apply only if the host has IPv6.
   io::TunSetup setup() const;
@@ -47,6 +53,8 @@ class TunLink {
 
  private:
   explicit TunLink(TunLinkOptions options) : options_(std::move(options)) {}
+  Result<void, Error> attach(const std::vector<io::Interface>& interfaces);
+  Result<void, Error> remove_stale_addresses(io::Netlink& netlink) const;
   void skip_conflicting_ranges(const std::vector<io::Interface>& interfaces,
                                const std::vector<io::InterfaceAddress>& addresses,
                                const std::vector<io::Route>& routes);

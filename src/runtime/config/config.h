@@ -82,6 +82,7 @@ struct Config {
     std::optional<std::uint16_t> mtu;  // bytes
     std::optional<std::size_t> queues;
     bool require_firewall = true;
+    std::vector<std::string> trusted_interfaces;  // a trailing * matches any suffix
   } tun;
   struct Dns {
     bool names = true;
@@ -90,6 +91,7 @@ struct Config {
     std::vector<AdvertisedRoute> advertise;
     std::vector<AcceptRule> accept;
     bool kill_switch = false;
+    std::vector<Prefix> local;
   } routes;
   struct Ports {
     std::map<std::uint16_t, Endpoint> serve;  // the target of each port

@@ -26,6 +26,11 @@ constexpr std::array kReloadableKeys = {
                   [](Config& c, const Config& f) { c.routes.accept = f.routes.accept; }},
     ReloadableKey{"routes.kill_switch",
                   [](Config& c, const Config& f) { c.routes.kill_switch = f.routes.kill_switch; }},
+    ReloadableKey{"routes.local",
+                  [](Config& c, const Config& f) { c.routes.local = f.routes.local; }},
+    ReloadableKey{
+        "tun.trusted_interfaces",
+        [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},
     ReloadableKey{"ports.serve", [](Config& c, const Config& f) { c.ports.serve = f.ports.serve; }},
     ReloadableKey{"ports.forward",
                   [](Config& c, const Config& f) { c.ports.forward = f.ports.forward; }},

@@ -86,6 +86,15 @@ AssignError set_kill_switch(Config& c, const Value& v) {
   c.routes.kill_switch = v.boolean;
   return std::nullopt;
 }
+AssignError set_local_ranges(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    const auto range = Prefix::parse(item.text);
+    if (!range || is_exit(*range) || !is_routable(*range))
+      return "must contain addresses, or subnets no larger than /8, such as \"192.168.7.0/24\"";
+    c.routes.local.push_back(*range);
+  }
+  return std::nullopt;
+}
 AssignError set_portmap_enable(Config& c, const Value& v) {
   c.portmap.enable = v.boolean;
   return std::nullopt;
@@ -279,15 +288,21 @@ AssignError set_paths_prefer(Config& c, const Value& v) {
                                 Choice{std::string_view("direct"), path::Preference::kDirect},
                                 Choice{std::string_view("fastest"), path::Preference::kFastest}});
 }
-AssignError set_excluded_uplinks(Config& c, const Value& v) {
+AssignError assign_interfaces(std::vector<std::string>& out, const Value& v) {
   for (const Value& item : v.items) {
     const std::string& name = item.text;
     if (name.empty() || name.find_first_of("/ ,?[") != std::string::npos ||
         name.find('*') < name.size() - 1)
       return "must contain interface names, such as \"eth1\" or \"wwan*\"";
-    c.uplinks.exclude.push_back(name);
+    out.push_back(name);
   }
   return std::nullopt;
+}
+AssignError set_excluded_uplinks(Config& c, const Value& v) {
+  return assign_interfaces(c.uplinks.exclude, v);
+}
+AssignError set_trusted_interfaces(Config& c, const Value& v) {
+  return assign_interfaces(c.tun.trusted_interfaces, v);
 }
 AssignError set_bypass_vpn(Config& c, const Value& v) {
   c.uplinks.bypass_vpn = v.boolean;
@@ -355,10 +370,12 @@ constexpr std::array kKeys = {
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
     Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
     Key{"tun.require_firewall", KeyType::kBoolean, "true", set_require_firewall},
+    Key{"tun.trusted_interfaces", KeyType::kStringList, "[]", set_trusted_interfaces},
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
     Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
+    Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
     Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
     Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
     Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},

@@ -190,10 +190,7 @@ void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
 }  // namespace
 
 bool is_excluded(const config::Config::Uplinks& settings, std::string_view interface) {
-  return std::ranges::any_of(settings.exclude, [&](std::string_view pattern) {
-    if (!pattern.ends_with('*')) return interface == pattern;
-    return interface.starts_with(pattern.substr(0, pattern.size() - 1));
-  });
+  return io::matches_interface(settings.exclude, interface);
 }
 
 Result<HostUplinks, Error> find_uplinks(const HostNetwork& network, const UplinkOptions& options) {

@@ -1,0 +1,157 @@
+"""The host's protections let through what the tunnel needs to come up, and nothing else."""
+import contextlib
+
+import pytest
+
+from support.host_lab import CAFE, EVERYTHING, HUB, LAPTOP, WEB, Lab, assert_reaches, configure, in_mounts_of
+from support.polling import wait_for
+from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("dnsmasq")]
+
+HUB_NAME = "hub.vpn.example.org"
+NTP_REQUEST = b"\x23" + bytes(47)
+
+
+@pytest.fixture
+def lab(ginnel, exit_stack):
+    lab = Lab(ginnel, exit_stack)
+    lab.dns_log = lab.start_dnsmasq(lab.cafe, HUB[0])
+    lab.laptop.stop()
+    lab.laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "{HUB_NAME}:7700"]')
+    lab.laptop.cli("config", "set", "routes.kill_switch", "true")
+    lab.laptop.up()
+    return lab
+
+
+def assert_resolves(lab, name, server=CAFE[0]):
+    wait_for(f"{server} resolves {name}", lambda: query_dns(lab.laptop.ns, server, name) == HUB[0])
+
+
+def assert_dns_is_blocked(lab, server=CAFE[0]):
+    assert not query_dns(lab.laptop.ns, server, "secret.example")
+    assert "secret" not in lab.dns_log.read_text()
+
+
+def answers_arp(lab):
+    can_ping(lab.cafe, LAPTOP[0])
+    return "REACHABLE" in lab.cafe.run("ip", "neighbor", "show", LAPTOP[0])
+
+
+def ntp_source(lab, address, request=NTP_REQUEST):
+    """Returns the source address that the server saw, if its response arrived."""
+    with lab.web.socket(family_of(address)) as server, lab.laptop.ns.socket(family_of(address)) as client, \
+            contextlib.suppress(OSError):
+        server.bind((address, 123))
+        server.settimeout(0.3)
+        client.settimeout(0.3)
+        client.sendto(request, (address, 123))
+        source = server.recvfrom(100)[1]
+        server.sendto(bytes(48), source)
+        client.recv(100)
+        return source[0]
+    return None
+
+
+@pytest.mark.parametrize("years", [-1, pytest.param(20, marks=pytest.mark.slow)])
+def test_wrong_clock_lets_only_ntp_through(lab, skew_library, years):
+    laptop, skew = lab.laptop, lab.dir / "skew"
+    laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    skew.write_text(str(years * 365 * 86400))
+    laptop.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(skew)}
+    laptop.up()
+    in_mounts_of(laptop.process, "mount -t tmpfs none /etc/systemd; echo NTP=time.example > /etc/systemd/timesyncd.conf")
+    assert_resolves(lab, "time.example")
+    for address in WEB:
+        assert wait_for(f"{address} tells the time", lambda: ntp_source(lab, address)) not in HUB
+    assert "NTP bypasses" in str(laptop.status()["health"])
+    assert not lab.leaks(*WEB) and not ntp_source(lab, WEB[0], bytes(48))
+    assert_dns_is_blocked(lab)
+    with lab.web.socket(family_of(WEB[0])) as server:
+        server.bind((WEB[0], 123))
+        server.settimeout(TIMEOUT)
+        for user in ("1000", "100"):
+            laptop.ns.run("setpriv", "--reuid", user, "bash", "-c", f"printf '#%47s' {user} > /dev/udp/{WEB[0]}/123")
+        assert server.recv(100).endswith(b" 100"), "only system users qualify"
+
+    skew.write_text("0")
+    wait_for("NTP uses the exit node", lambda: ntp_source(lab, WEB[0]) == HUB[0])
+    lab.hub.stop()
+    laptop.stop()
+    laptop.up()
+    assert not ntp_source(lab, WEB[0]) and not query_dns(laptop.ns, CAFE[0], "time.example")
+
+
+def test_laptop_on_an_accepted_subnet(lab):
+    laptop = lab.laptop
+    laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
+    configure(laptop, "routes.accept", "192.168.10.0/24 via hub")  # as if accepted elsewhere
+    lab.route("192.168.10.0/24")
+    lab.cafe.ip(["neighbor flush all"])
+    wait_for("the laptop answers ARP", lambda: answers_arp(lab))
+    lab.hub.stop()
+    assert "blocks direct access to 192.168.10.0/24 on eth0" in str(laptop.status()["health"])
+    assert_resolves(lab, HUB_NAME)
+    assert_dns_is_blocked(lab)
+    lab.cafe.ip(["address add 192.168.10.9 dev lo"])
+    configure(laptop, "routes.local", CAFE[0])
+    assert_resolves(lab, "web.example")
+    assert not lab.leaks("192.168.10.9")
+    for key, value in (("routes.local", "192.168.10.0/24"), ("tun.trusted_interfaces", "eth0")):
+        configure(laptop, key, value)
+        assert_reaches(laptop.ns, "192.168.10.9")
+        assert "blocks direct access" not in str(laptop.status()["health"])
+        configure(laptop, key, "[]")
+        assert not lab.leaks("192.168.10.9")
+
+
+def test_resolver_behind_a_dead_router(lab):
+    resolver = "172.20.0.1"
+    lab.cafe.ip([f"address add {resolver} dev lo"])
+    configure(lab.laptop, "routes.kill_switch", "false")
+    lab.route("172.20.0.0/24")
+    assert not query_dns(lab.laptop.ns, resolver, HUB_NAME)
+    lab.hub.stop()
+    assert_resolves(lab, HUB_NAME, resolver)
+    assert_dns_is_blocked(lab, resolver)
+
+
+def test_local_exceptions_to_an_exit_node(lab):
+    laptop = lab.laptop
+    lab.route(*EVERYTHING)
+    laptop.ns.ip([f"route add {WEB[0]} via {CAFE[0]} proto dhcp"])
+    wait_for("the overridden route is reported", lambda: "instead of eth0" in str(laptop.json("route", "ls")))
+    configure(laptop, "routes.local", ",".join((WEB[0], CAFE[0], *lab.hub.addresses)))
+    assert "instead of eth0" not in str(laptop.json("route", "ls"))
+    assert_reaches(laptop.ns, *WEB, *lab.hub.addresses)
+    for change in (lambda: None, laptop.kill):
+        change()
+        assert lab.leaks(*WEB, *lab.hub.addresses) == WEB[:1]
+        assert_resolves(lab, "web.example")
+
+
+def test_kill_switch_covers_boot(lab):
+    laptop, link_local = lab.laptop, "169.254.169.254"
+    lab.route(*EVERYTHING)
+    laptop.cli("down", "--unblock")
+    lab.cafe.ip([f"address add {link_local} dev lo"])
+    laptop.ns.ip(["address flush eth0", "link set eth0 down"])
+    assert laptop.json("up", "--block-only")["changed"]
+    laptop.ns.ip(["link set eth0 up", f"address add {LAPTOP[0]}/24 dev eth0", f"address add {LAPTOP[1]}/64 dev eth0 nodad",
+                  *(f"route add default via {gateway}" for gateway in CAFE)])
+    assert_reaches(lab.cafe, *LAPTOP)
+    assert not lab.leaks(*WEB)
+    for server in (CAFE[0], link_local):
+        assert_resolves(lab, HUB_NAME, server)
+        assert_dns_is_blocked(lab, server)
+    laptop.cli("up", "--block-only")  # as every start does first
+    assert_reaches(laptop.ns, CAFE[0])
+    laptop.up()
+    assert_reaches(laptop.ns, WEB[0])
+    assert observed_source(laptop.ns, lab.web, WEB[0]) == HUB[0]
+    assert not laptop.json("up", "--block-only")["changed"]
+    configure(laptop, "routes.kill_switch", "false")
+    laptop.cli("down")
+    assert not laptop.json("up", "--block-only")["changed"] and not laptop.ns.run("nft", "list ruleset")
