@@ -23,6 +23,7 @@ nav:
       - guides/people.md
       - guides/fleets.md
       - guides/runbooks.md
+      - guides/policy.md
       - guides/access-rules.md
       - guides/several-hubs.md
       - guides/etcd.md

@@ -259,9 +259,24 @@ GINNEL_EXPORT int ginnel_tag(ginnel_node* node, const char* peer, const char* co
 /** Renames a node. */
 GINNEL_EXPORT int ginnel_rename(ginnel_node* node, const char* peer, const char* name,
                                 const char* passphrase, ginnel_error* error);
-/** Replaces the network's access rules with the `[[allow]]` sections in `toml`. */
-GINNEL_EXPORT int ginnel_set_rules(ginnel_node* node, const char* toml, const char* passphrase,
-                                   ginnel_error* error);
+/** Validates the text of a policy file and runs its tests, without a network. */
+GINNEL_EXPORT int ginnel_check_policy(const char* toml, ginnel_error* error);
+/** Calls `callback` synchronously with the policy in effect, as the text of a policy file. */
+GINNEL_EXPORT int ginnel_policy(ginnel_node* node, ginnel_text_fn callback, void* user,
+                                ginnel_error* error);
+/** Calls `callback` synchronously with the lines that applying `toml` would remove and add. */
+GINNEL_EXPORT int ginnel_diff_policy(ginnel_node* node, const char* toml, ginnel_text_fn callback,
+                                     void* user, ginnel_error* error);
+/** Replaces the network's policy. Unless `trial_ms` is 0, every node reverts after that time if
+ * the change is not confirmed. */
+GINNEL_EXPORT int ginnel_apply_policy(ginnel_node* node, const char* toml, int64_t trial_ms,
+                                      const char* passphrase, ginnel_error* error);
+/** Keeps the pending policy that this node has applied. */
+GINNEL_EXPORT int ginnel_confirm_policy(ginnel_node* node, const char* passphrase,
+                                        ginnel_error* error);
+/** Returns to the policy with `id` in the audit log. If `id` is NULL, undoes the last change. */
+GINNEL_EXPORT int ginnel_rollback_policy(ginnel_node* node, const char* id, const char* passphrase,
+                                         ginnel_error* error);
 /** Generates an admin key on this node and appoints it with the root key. `name` defaults to that
  * of the node. `passphrase` encrypts the new key. All strings but the first may be NULL. */
 GINNEL_EXPORT int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file,

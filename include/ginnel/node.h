@@ -235,9 +235,26 @@ class GINNEL_EXPORT Node {
   /// Renames a node. Fails like tag(), or with kNameTaken.
   Result<void, Error> rename(std::string_view peer, std::string_view name,
                              std::string_view passphrase = {});
-  /// Replaces the network's access rules with the `[[allow]]` sections in `toml`, without a
-  /// rollback timer. Fails like invite(), or with kConfigSyntax, kConfigKey or kConfigValue.
-  Result<void, Error> set_rules(std::string_view toml, std::string_view passphrase = {});
+  /// Validates the text of a policy file and runs its tests, without a network.
+  ///
+  /// Errors: kConfigSyntax, kConfigKey, kConfigValue (also for an empty text or a failed test).
+  static Result<void, Error> check_policy(std::string_view toml);
+  /// Returns the policy in effect as the text of a policy file. Needs no admin key.
+  Result<std::string, Error> policy();
+  /// Returns the lines that applying `toml` would remove and add, if any. Needs no admin key. Fails
+  /// like check_policy(), and runs the tests with the nodes' actual tags too.
+  Result<std::string, Error> diff_policy(std::string_view toml);
+  /// Replaces the network's access rules, groups, routes and DNS settings. With a `trial` of up to
+  /// one hour, every node reverts after that time unless confirm_policy() is called. Fails like
+  /// invite() or diff_policy().
+  Result<void, Error> apply_policy(std::string_view toml, std::chrono::seconds trial = {},
+                                   std::string_view passphrase = {});
+  /// Keeps the pending policy. Fails like invite(), with kUsage if there is none, or with kConflict
+  /// if another admin key has applied it.
+  Result<void, Error> confirm_policy(std::string_view passphrase = {});
+  /// Undoes the last change of the policy, or returns to the one with `id` in the audit log. Fails
+  /// like invite(), or with kUsage if there is no such policy.
+  Result<void, Error> rollback_policy(std::string_view id = {}, std::string_view passphrase = {});
   /// Generates an admin key on this node, and appoints it with the root key. create() writes that
   /// to `state/root.key` in Options::dir.
   ///

@@ -237,9 +237,32 @@ class Node:
         """Renames a node."""
         check(lib.ginnel_rename, self._checked_handle(), c_string(peer), c_string(name), c_string(passphrase))
 
-    def set_rules(self, toml: str, *, passphrase: str | None = None) -> None:
-        """Replaces the network's access rules with the `[[allow]]` sections in `toml`, without a rollback timer."""
-        check(lib.ginnel_set_rules, self._checked_handle(), c_string(toml), c_string(passphrase))
+    @staticmethod
+    def check_policy(toml: str) -> None:
+        """Validates the text of a policy file and runs its tests, without a network."""
+        check(lib.ginnel_check_policy, c_string(toml))
+
+    def policy(self) -> str:
+        """Returns the policy in effect as the text of a policy file."""
+        return self._collect(_native.TextFn, decode, lib.ginnel_policy)[0]
+
+    def diff_policy(self, toml: str) -> str:
+        """Returns the lines that applying `toml` would remove and add, if any."""
+        return self._collect(_native.TextFn, decode, lib.ginnel_diff_policy, c_string(toml))[0]
+
+    def apply_policy(self, toml: str, *, trial: float = 0, passphrase: str | None = None) -> None:
+        """Replaces the network's policy. With a `trial` in seconds, it reverts unless `confirm_policy()` follows."""
+        if trial < 0:
+            raise ValueError("trial must not be negative")
+        check(lib.ginnel_apply_policy, self._checked_handle(), c_string(toml), milliseconds(trial), c_string(passphrase))
+
+    def confirm_policy(self, *, passphrase: str | None = None) -> None:
+        """Keeps the pending policy that this node has applied."""
+        check(lib.ginnel_confirm_policy, self._checked_handle(), c_string(passphrase))
+
+    def rollback_policy(self, id: str | None = None, *, passphrase: str | None = None) -> None:
+        """Undoes the last change of the policy, or returns to the one with `id` in the audit log."""
+        check(lib.ginnel_rollback_policy, self._checked_handle(), c_string(id), c_string(passphrase))
 
     def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
                       root_passphrase: str | None = None, passphrase: str | None = None) -> None:

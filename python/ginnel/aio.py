@@ -270,9 +270,25 @@ class Node:
         """See `ginnel.Node.rename()`."""
         await in_thread(lambda: self._node.rename(peer, name, passphrase=passphrase))
 
-    async def set_rules(self, toml: str, *, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.set_rules()`."""
-        await in_thread(lambda: self._node.set_rules(toml, passphrase=passphrase))
+    async def policy(self) -> str:
+        """See `ginnel.Node.policy()`."""
+        return await in_thread(self._node.policy)
+
+    async def diff_policy(self, toml: str) -> str:
+        """See `ginnel.Node.diff_policy()`."""
+        return await in_thread(lambda: self._node.diff_policy(toml))
+
+    async def apply_policy(self, toml: str, *, trial: float = 0, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.apply_policy()`."""
+        await in_thread(lambda: self._node.apply_policy(toml, trial=trial, passphrase=passphrase))
+
+    async def confirm_policy(self, *, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.confirm_policy()`."""
+        await in_thread(lambda: self._node.confirm_policy(passphrase=passphrase))
+
+    async def rollback_policy(self, id: str | None = None, *, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.rollback_policy()`."""
+        await in_thread(lambda: self._node.rollback_policy(id, passphrase=passphrase))
 
     async def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
                             root_passphrase: str | None = None, passphrase: str | None = None) -> None:

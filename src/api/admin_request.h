@@ -22,19 +22,30 @@ struct AdminRequest {
   struct Rename {
     std::string_view peer, name;
   };
-  struct SetRules {
+  struct ShowPolicy {};
+  struct DiffPolicy {
     std::string_view toml;
+  };
+  struct ApplyPolicy {
+    std::string_view toml;
+    std::chrono::seconds trial;
+  };
+  struct ConfirmPolicy {};
+  struct RollbackPolicy {
+    std::string_view id;
   };
   struct AddKey {
     std::string_view root_key_file;
     AdminKeyOptions options;
   };
 
-  std::variant<Invitation, CancelInvite, Revoke, Tag, Rename, SetRules, AddKey> action;
+  std::variant<Invitation, CancelInvite, Revoke, Tag, Rename, ShowPolicy, DiffPolicy, ApplyPolicy,
+               ConfirmPolicy, RollbackPolicy, AddKey>
+      action;
   std::string_view passphrase{};
 };
 
-// The token for an Invitation, and otherwise an empty string.
+// The token for an Invitation, or the text for ShowPolicy and DiffPolicy.
 using AdminResult = Result<std::string, Error>;
 
 }  // namespace ginnel::api

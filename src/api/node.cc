@@ -423,8 +423,27 @@ Result<void, Error> Node::rename(std::string_view peer, std::string_view name,
   return administer(impl_.get(), {api::AdminRequest::Rename{peer, name}, passphrase});
 }
 
-Result<void, Error> Node::set_rules(std::string_view toml, std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::SetRules{toml}, passphrase});
+Result<std::string, Error> Node::policy() {
+  if (!impl_) return Fail(moved_from_error());
+  return impl_->administer({api::AdminRequest::ShowPolicy{}});
+}
+
+Result<std::string, Error> Node::diff_policy(std::string_view toml) {
+  if (!impl_) return Fail(moved_from_error());
+  return impl_->administer({api::AdminRequest::DiffPolicy{toml}});
+}
+
+Result<void, Error> Node::apply_policy(std::string_view toml, std::chrono::seconds trial,
+                                       std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::ApplyPolicy{toml, trial}, passphrase});
+}
+
+Result<void, Error> Node::confirm_policy(std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::ConfirmPolicy{}, passphrase});
+}
+
+Result<void, Error> Node::rollback_policy(std::string_view id, std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::RollbackPolicy{id}, passphrase});
 }
 
 Result<void, Error> Node::add_admin_key(std::string_view root_key_file,

@@ -46,22 +46,54 @@ std::string AdvertisedRoute::text() const {
   return range.text() + std::string(masquerade ? "" : kNoMasquerade);
 }
 
+std::optional<RouteScope> RouteScope::parse(std::string_view text) {
+  const RouteScope out{Prefix::parse(text)};
+  const bool is_valid = out.range ? is_routable(*out.range) : text == kAnySubnet;
+  return is_valid ? std::optional(out) : std::nullopt;
+}
+
+std::string RouteScope::text() const { return range ? range->text() : std::string(kAnySubnet); }
+
+bool RouteScope::contains(const Prefix& route) const {
+  if (range && is_exit(*range)) return is_exit(route);
+  return !is_exit(route) && (!range || covers(*range, route));
+}
+
+bool RouteScope::overlaps(const Prefix& route) const {
+  return contains(route) || (range && RouteScope{route}.contains(*range));
+}
+
 std::optional<AcceptRule> AcceptRule::parse(std::string_view text) {
   const std::size_t pos = text.find(kVia);
   if (pos == std::string_view::npos) return std::nullopt;
-  const std::string_view range_text = text.substr(0, pos);
-  const AcceptRule out{Prefix::parse(range_text), std::string(text.substr(pos + kVia.size()))};
-  const bool has_range = out.range ? is_routable(*out.range) : range_text == kAnySubnet;
-  return has_range && is_selector(out.via) ? std::optional(out) : std::nullopt;
+  const auto scope = RouteScope::parse(text.substr(0, pos));
+  const std::string_view router = text.substr(pos + kVia.size());
+  if (!scope || !is_selector(router)) return std::nullopt;
+  return AcceptRule{scope->range, std::string(router)};
 }
 
-std::string AcceptRule::text() const {
-  return (range ? range->text() : std::string(kAnySubnet)) + std::string(kVia) + via;
-}
+std::string AcceptRule::text() const { return RouteScope{range}.text() + std::string(kVia) + via; }
 
 bool AcceptRule::applies_to(const Prefix& advertised) const {
-  if (is_exit(advertised) || is_for_exit()) return is_exit(advertised) && is_for_exit();
-  return !range || covers(*range, advertised);
+  const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(advertised); };
+  return RouteScope{range}.contains(advertised) && std::ranges::none_of(refused, refuses);
+}
+
+std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
+                                           const std::vector<AcceptRule>& assigned,
+                                           const std::vector<RouteScope>& refused) {
+  std::vector<AcceptRule> out = local;
+  for (const AcceptRule& rule : assigned) {
+    const auto overrides = [&](const AcceptRule& own) {
+      return own.range == rule.range || (own.is_for_exit() && rule.is_for_exit());
+    };
+    const auto refuses = [&](const RouteScope& scope) {
+      return rule.range && scope.contains(*rule.range);
+    };
+    if (std::ranges::none_of(local, overrides) && std::ranges::none_of(refused, refuses))
+      out.push_back({rule.range, rule.via, refused});
+  }
+  return out;
 }
 
 }  // namespace ginnel

@@ -1,4 +1,4 @@
-// Parses and formats entries of `routes.advertise` and `routes.accept`.
+// Parses and formats entries of `routes.advertise`, `routes.accept` and `routes.refuse`.
 //
 //   AdvertisedRoute::parse("192.168.7.0/24");      // or "192.168.7.0/24 no-masquerade"
 //   AcceptRule::parse("192.168.7.0/24 via gw-a");  // or "any via role=router"
@@ -41,9 +41,21 @@ struct AdvertisedRoute {
   friend bool operator==(const AdvertisedRoute&, const AdvertisedRoute&) = default;
 };
 
+// A subnet, "any" for all subnets, or a default route for the exit routes of both families.
+struct RouteScope {
+  std::optional<Prefix> range;
+
+  static std::optional<RouteScope> parse(std::string_view text);
+  std::string text() const;
+  bool contains(const Prefix& route) const;
+  bool overlaps(const Prefix& route) const;
+  friend bool operator==(const RouteScope&, const RouteScope&) = default;
+};
+
 struct AcceptRule {
-  std::optional<Prefix> range;  // nullopt matches any subnet
-  std::string via;              // a selector
+  std::optional<Prefix> range;        // nullopt matches any subnet
+  std::string via;                    // a selector
+  std::vector<RouteScope> refused{};  // routes that overlap these are exempt
 
   static std::optional<AcceptRule> parse(std::string_view text);
   std::string text() const;
@@ -53,5 +65,11 @@ struct AcceptRule {
   bool applies_to(const Prefix& advertised) const;
   friend bool operator==(const AcceptRule&, const AcceptRule&) = default;
 };
+
+// Adds the rules that the policy has `assigned` to the `local` ones. A local rule overrides those
+// for the same range, and `refused` restricts only the assigned rules.
+std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
+                                           const std::vector<AcceptRule>& assigned,
+                                           const std::vector<RouteScope>& refused);
 
 }  // namespace ginnel

@@ -31,8 +31,8 @@ ginnel_module(cli COLD
     qr_code.cc render.cc render_bench.cc render_host.cc reply_jobs.cc
     run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     admin_call.cc commands/admin_keys.cc
-    commands/acl.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
-    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc commands/dns.cc
+    commands/policy.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
+    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/kv.cc commands/kv_move.cc

@@ -94,8 +94,8 @@ Command ip_command();     // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();
-Command bench_command();              // in connectivity_commands()
-std::vector<Command> dns_commands();  // in connectivity_commands()
+Command bench_command();                 // in connectivity_commands()
+std::vector<Command> policy_commands();  // in connectivity_commands()
 std::vector<Command> diagnostic_commands();
 std::vector<Command> messaging_commands();
 std::vector<Command> pubsub_commands();
@@ -106,7 +106,6 @@ std::vector<Command> admin_commands();
 std::vector<Command> admin_key_commands();  // in admin_commands()
 std::vector<Command> nodes_commands();
 std::vector<Command> node_attribute_commands();  // in admin_commands()
-std::vector<Command> acl_commands();             // in admin_commands()
 std::vector<Command> route_commands();           // in admin_commands()
 std::vector<Command> gossip_commands();
 std::vector<Command> cluster_commands();

@@ -149,7 +149,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
   const std::map<std::string, std::vector<std::vector<std::string>>> cases = {
       {"more than once",
        {{"nodes", "tag", "x", "role=a", "role=b"},
-        {"tags", "set", "a=1", "a=2"},
+        {"tags", "a=1", "a=2"},
         {"invite", "--tag", "a=1", "--tag", "a=2"},
         {"query", "q", "--tag", "a=1", "--tag", "a=2"},
         {"wg", "export", "p", "--tag", "a=1", "--tag", "a=2"},
@@ -173,7 +173,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
       {"output file is required", {{"key", "export", "-o", "-"}, {"hub", "backup", "-"}}},
       {"longer than",
        {{"join", "--token-file", "/dev/zero"}, {"key", "use", "--token-file", "/dev/zero"}}},
-      {"Is a directory", {{"join", "--token-file", "/"}, {"acl", "set", "/"}}}};
+      {"Is a directory", {{"join", "--token-file", "/"}, {"policy", "apply", "/"}}}};
   for (const auto& [message, command_lines] : cases) {
     for (const auto& args : command_lines) {
       const RunResult result = ginnel(args);

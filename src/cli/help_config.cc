@@ -90,6 +90,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"routes.accept",
                    "Routes to accept, each as RANGE via NODE. RANGE may be any. NODE is a name, an "
                    "Id or a tag such as role=router. Written by `ginnel route accept`."},
+    KeyDescription{"routes.refuse",
+                   "Ranges for which this node ignores the policy's routes: a subnet, any for all "
+                   "subnets, or 0.0.0.0/0 for exit nodes. Written by `ginnel route rm`."},
     KeyDescription{
         "routes.kill_switch",
         "With an exit node, block internet traffic during boot and after the daemon stops or "
@@ -210,7 +213,7 @@ constexpr std::array kKeyDescriptions = {
 constexpr std::string_view kAllowHelp =
     "\n"
     "[[allow]] defines an ACL rule. Once any rule exists, only matching traffic and\n"
-    "its replies may pass to or from this node. Network-wide rules (`ginnel acl set`)\n"
+    "its replies may pass to or from this node. Network-wide rules (`ginnel policy apply`)\n"
     "use the same format, and traffic must be allowed by both. Each key is a list:\n"
     "  from, to\n"
     "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24,\n"

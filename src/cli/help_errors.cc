@@ -111,7 +111,8 @@ constexpr std::array kParagraphs = {
               "A daemon is already running in this directory. Stop it with `ginnel down`, or "
               "choose another directory with --dir."},
     Paragraph{Errc::kNameTaken,
-              "Another node or WireGuard client already has this name. Choose a different --name."},
+              "Another node or WireGuard client already has this name. Choose a different --name. "
+              "A name that the policy relies on needs a token from `ginnel invite --name`."},
     Paragraph{Errc::kWrongApp,
               "The gossip cluster runs a different application protocol, which would misinterpret "
               "this message. `event` and `query` require members started with --app serf or --app "
@@ -119,11 +120,12 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kReplyFailed,
               "The program handling the request failed. With `ginnel reply`, the code is the exit "
               "status of its command, and the text is the end of its stderr."},
-    Paragraph{Errc::kDenied,
-              "The receiver does not allow this peer or file path. If an ACL is the cause, `ginnel "
-              "why PEER` and `ginnel acl test` identify it. From `join`, the message includes the "
-              "hub's reason. Administrative commands need an admin key on this node; see `ginnel "
-              "admin ls`. From `status`:"},
+    Paragraph{
+        Errc::kDenied,
+        "The receiver does not allow this peer or file path. If an ACL is the cause, `ginnel "
+        "why PEER` and `ginnel policy test` identify it. From `join`, the message includes the "
+        "hub's reason. Administrative commands need an admin key on this node; see `ginnel "
+        "admin ls`. From `status`:"},
     Paragraph{Errc::kExists,
               "The destination already exists with different content and was not overwritten."},
     Paragraph{Errc::kWrongNetwork,

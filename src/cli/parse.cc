@@ -210,10 +210,10 @@ class CommandParser {
     if (arguments.positional.size() + (first_omitted ? 1 : 0) < command_.args_min)
       return Fail(usage_error(
           std::string(command_.name) + ": missing arguments; expected " + expected, hint()));
-    if (arguments.positional.size() > command_.args_max) {
+    const std::size_t args_max = command_.args_max - (first_omitted ? 1 : 0);
+    if (arguments.positional.size() > args_max) {
       return Fail(usage_error(std::string(command_.name) + ": unexpected argument \"" +
-                                  arguments.positional[command_.args_max] + "\"; expected " +
-                                  expected,
+                                  arguments.positional[args_max] + "\"; expected " + expected,
                               hint()));
     }
     return {};

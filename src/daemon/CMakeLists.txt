@@ -4,11 +4,11 @@ ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
-    overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
+    overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
     api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
-    api/attach_api.cc api/dns_api.cc
+    api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
@@ -33,11 +33,11 @@ ginnel_module(daemon COLD
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
-# DNS messages, names and settings, without I/O.
+# DNS messages and names, without I/O.
 ginnel_module(dns COLD
-  SOURCES dns/dns_message.cc dns/name_table.cc dns/settings_file.cc
+  SOURCES dns/dns_message.cc dns/name_table.cc
   DEPS ginnel_runtime_config ginnel_wire
-  TESTS dns/dns_message_test.cc dns/name_table_test.cc dns/settings_file_test.cc)
+  TESTS dns/dns_message_test.cc dns/name_table_test.cc)
 target_link_libraries(ginnel_dns PRIVATE PkgConfig::GINNEL_LDNS)
 # Without this, the ldns headers define bool, true and false as macros.
 target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)

@@ -198,7 +198,7 @@ Result<void, Error> Daemon::open_tun() {
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
-  if (uses_kill_switch(config())) {
+  if (uses_kill_switch(engine_)) {
     if (!block_internet(store().directory(), config())) return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
@@ -224,7 +224,7 @@ void Daemon::update_gateway() {
   if (!ports_) return;  // still starting
   ports_->update(config(), node().self().addresses);
   // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
-  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = config().routes.accept});
+  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = accept_rules(engine_)});
 }
 
 bool Daemon::is_userspace_peer(const Id& peer) const {
@@ -264,9 +264,10 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
+  remember_assigned_exit(engine_);
   HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
-                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
+                              uses_kill_switch(engine_) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -363,7 +364,10 @@ void Daemon::handle(const node::Event& event) {
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
-    } else if (std::holds_alternative<node::DnsChanged>(event)) {
+    } else if (std::holds_alternative<node::PolicyChanged>(event)) {
+      remember_assigned_exit(engine_);
+      if (routes_) routes_->update();
+      if (is_userspace()) update_gateway();
       names_changed();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();

@@ -48,6 +48,7 @@ class Daemon {
   void run() { engine_.run(); }
 
   // For local API handlers, on the event loop thread:
+  const runtime::Engine& engine() const { return engine_; }
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }
   io::EventLoop& loop() { return engine_.loop(); }

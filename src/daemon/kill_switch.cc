@@ -12,7 +12,9 @@ bool wants_kill_switch(const store::StatePaths& paths,
                        const runtime::GetEnvironment& get_environment) {
   const auto file = runtime::read_config_file(paths.config_file, get_environment);
   if (file && file->loaded.config.tun.enable == config::TunEnable::kNo) return false;
-  if (file && uses_kill_switch(file->loaded.config)) return true;
+  if (file && file->loaded.config.routes.kill_switch &&
+      will_use_exit(file->loaded.config, paths.state))
+    return true;
   const bool is_valid = file && file->loaded.problems.empty();
   return !is_valid && HostJournal::had_kill_switch(paths.state);
 }

@@ -52,7 +52,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
   if (routes_ && std::ranges::any_of(routes_->layout().trusted_ranges, is_in)) return true;
   // This host is in the office, or on a LAN that imitates it.
   if (std::ranges::any_of(policy.local, is_in, &node::LocalRange::range))
-    return !uses_exit(engine_.config()) && !engine_.config().routes.kill_switch;
+    return !uses_exit(engine_) && !engine_.config().routes.kill_switch;
   return is_public(resolver) || std::ranges::any_of(node.routes().entries(), is_routed) ||
          std::ranges::any_of(node.local_endpoints().overlay(), is_in) ||
          std::ranges::any_of(node.sessions().wg_client_prefixes(), is_in);

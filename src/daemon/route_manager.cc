@@ -29,11 +29,11 @@ Ranges accepted_subnets(const node::Node& node) {
 }
 
 // With the kill switch, accepted subnets enter the tunnel even if they have no router.
-Ranges pinned_subnets(const config::Config& config, const node::Node& node) {
-  if (!config.routes.kill_switch) return {};
-  Ranges out = accepted_subnets(node);
-  for (const AcceptRule& rule : config.routes.accept) {
-    if (rule.range && !rule.is_for_exit()) out.insert(*rule.range);
+Ranges pinned_subnets(const runtime::Engine& engine) {
+  if (!engine.config().routes.kill_switch) return {};
+  Ranges out = accepted_subnets(engine.node());
+  for (const AcceptRule& rule : accept_rules(engine)) {
+    if (rule.range && !rule.is_for_exit() && rule.applies_to(*rule.range)) out.insert(*rule.range);
   }
   return out;
 }
@@ -125,10 +125,6 @@ std::set<std::string> underlay_names(const runtime::Engine& engine) {
   return out;
 }
 
-bool uses_exit(const config::Config& config) {
-  return std::ranges::any_of(config.routes.accept, &AcceptRule::is_for_exit);
-}
-
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry) {
   const auto used = node.routes().ranges().find(entry.range);
   return entry.is_accepted && !entry.conflict && used != node.routes().ranges().end() &&
@@ -188,9 +184,9 @@ void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
   report_side_effects();
-  outcome_ = host_.apply(
-      io::now(), firewall_, network_.interfaces,
-      {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
+  outcome_ =
+      host_.apply(io::now(), firewall_, network_.interfaces,
+                  {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_)});
   if (router_failure().has_value() != had_failed) update_policy();
   if (tun_.is_active() && !router_failure())
     monitor_.check(firewall_, network_view(), host_.main_table_name());
@@ -202,7 +198,7 @@ void RouteManager::reconcile() {
 }
 
 void RouteManager::update_policy() {
-  node::RoutePolicy policy{.accept = engine_.config().routes.accept};
+  node::RoutePolicy policy{.accept = accept_rules(engine_)};
   for (const AdvertisedRoute& route : engine_.config().routes.advertise) {
     if (!router_failure()) policy.advertised.push_back(route.range);
   }
@@ -218,7 +214,7 @@ void RouteManager::update_policy() {
 // With an exit rule, both address families are routed into the tunnel even when no exit node is
 // available, so that traffic cannot leak.
 TunnelScope RouteManager::tunnel_scope() const {
-  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_.config())};
+  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
   // Otherwise a LAN could capture their traffic by blocking the hubs.
   out.subnets = engine_.node().routes().pending_subnets();
   const io::TunSetup setup = tun_.setup();
@@ -233,7 +229,7 @@ TunnelScope RouteManager::tunnel_scope() const {
   out.local = {engine_.config().routes.local.begin(), engine_.config().routes.local.end()};
   out.trusted_interfaces = engine_.config().tun.trusted_interfaces;
   out.pins_overlay = engine_.config().routes.kill_switch;
-  out.pinned = pinned_subnets(engine_.config(), engine_.node());
+  out.pinned = pinned_subnets(engine_);
   for (const Prefix& range : out.pinned) {
     if (!engine_.node().routes().find_conflict(range)) out.subnets.insert(range);
   }
@@ -405,7 +401,7 @@ std::vector<Error> RouteManager::problems() const {
              " can only reach this node: no hub has granted its name and addresses",
          "if an up-to-date hub is online, revoke the client and export it under another name"});
   }
-  if (!exit_node() && uses_exit(engine_.config())) {
+  if (!exit_node() && uses_exit(engine_)) {
     out.push_back({Errc::kUnreachable,
                    "no accepted exit node is available, so this host has no internet access",
                    "ginnel route rm 0.0.0.0/0"});

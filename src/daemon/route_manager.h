@@ -4,6 +4,7 @@
 // Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
 // loop thread only.
 #pragma once
+#include "daemon/accept_rules.h"
 #include "daemon/forwarding_monitor.h"
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
@@ -82,10 +83,6 @@ class RouteManager {
 
 // The DNS names that the node needs in order to connect.
 std::set<std::string> underlay_names(const runtime::Engine& engine);
-bool uses_exit(const config::Config& config);
-inline bool uses_kill_switch(const config::Config& config) {
-  return config.routes.kill_switch && uses_exit(config);
-}
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
 bool is_router_down(const node::Node& node, const PeerInfo& router);

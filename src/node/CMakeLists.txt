@@ -2,7 +2,7 @@ ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc node.cc node_state.cc peer_resolver.cc
     persistent_state.cc receive.cc timers.cc acl/acl_enforcer.cc acl/network_rules.cc
     admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
-    admin/settings.cc certificate/certificate_manager.cc certificate/deregistration.cc
+    admin/policy.cc admin/votes.cc certificate/certificate_manager.cc certificate/deregistration.cc
     common/route.cc core/directory.cc core/events.cc discovery/channel_discovery.cc
     discovery/channel_log.cc discovery/subscriber_table.cc endpoints/local_endpoints.cc
     endpoints/nat_discovery.cc endpoints/source_selector.cc forwarding/connector.cc
@@ -72,5 +72,5 @@ set_source_files_properties(session/authorization_test.cc PROPERTIES
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
-  admin/owners_test.cc DEPS ginnel_node)
+  admin/owners_test.cc admin/policy_test.cc DEPS ginnel_node)
 ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ginnel_node)

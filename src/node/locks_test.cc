@@ -60,7 +60,7 @@ TEST_F(LocksTest, MasterEnforcesAccessRules) {
   const auto allow_only = [&](const std::string& name) {
     const acl::Rules rules{acl::testing::rule(name, "*", "lock/back*"),
                            acl::testing::rule("*", "hub", "*")};
-    ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), rules, 0s));
+    ASSERT_TRUE(hub_->node->admin().apply_policy(wire_.now(), {.rules = rules}, 0s));
   };
   const auto is_denied = [](const TestNode& node) {
     return std::ranges::any_of(node.events, [](const Event& event) {

@@ -385,12 +385,6 @@ void Node::apply_trust(Instant now) {
   wg_registry_.reconcile(now);
   revoked_hubs_.handle_trust_changed(now);
   hub_client_.retry_entries(now);
-
-  const records::RecordPtr settings = authority().current<records::Dns>();
-  const wire::DnsSettings next = settings ? settings->as<records::Dns>() : wire::DnsSettings();
-  if (std::exchange(dns_, next) == next) return;
-  state_.out.notice(Notice::Level::kInfo, "", "DNS settings updated");
-  state_.out.emit(DnsChanged{});
 }
 
 void Node::master_changed(Instant now) {
@@ -408,6 +402,7 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   hub_.advertise(now);
   routes_.schedule_reconcile(now);
   cluster_.set_certified(now, state_.self);
+  if (renamed || state_.self.tags != before.tags) access_.network().refresh(now);
   if (renamed) access_.handle_renamed(before.name);
   if (renamed) cluster_.rename(now, state_.rng.fork("gossip"));
   // Hubs receive the new certificate in a HELLO and distribute it in their peer tables. Notify

@@ -78,7 +78,7 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
-  const wire::DnsSettings& dns() const { return dns_; }
+  const wire::DnsSettings& dns() const { return access_.network().policy().dns; }
   Administration& admin() { return admin_; }
   AdminKeys& admin_keys() { return admin_keys_; }
   AdminSigner& admin_signer() { return admin_signer_; }
@@ -291,7 +291,6 @@ class Node final : ChangeObserver,
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
-  wire::DnsSettings dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;

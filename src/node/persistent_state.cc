@@ -8,7 +8,6 @@
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
 #include "proto/swim/metadata/store.h"
-#include "proto/wire/dns_settings.h"
 
 namespace ginnel::node {
 
@@ -47,7 +46,7 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
 bool withdraws_access(std::string_view name) {
   if (!name.starts_with(kRecordRowPrefix)) return name == "wg-clients" || name == kPolicyLossRecord;
   name.remove_prefix(kRecordRowPrefix.size());
-  return std::ranges::none_of(std::array{"pending/", "dns/", "vote/", "hub/", "grants/", "routes/"},
+  return std::ranges::none_of(std::array{"pending/", "vote/", "hub/", "grants/", "routes/"},
                               [&](const char* kind) { return name.starts_with(kind); });
 }
 

@@ -2,6 +2,7 @@
 #include "crypto/sign.h"
 #include "proto/acl/filter.h"
 #include "proto/acl/messages.h"
+#include "proto/acl/network_policy.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/wire/signing.h"
 
@@ -22,8 +23,7 @@ Parsed round_trip(Parsed parsed, ConstBytes input) {
 // Parses the input as each ACL message, as a rule selector and as an IP packet.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ConstBytes input = std::as_bytes(std::span(data, size));
-  if (const auto policy = round_trip(parse_network_policy(input), input))
-    GINNEL_ASSERT(within_size_limits(policy->rules));
+  if (const auto policy = round_trip(parse_network_policy(input), input)) (void)run_tests(*policy);
   (void)round_trip(parse_denied(input), input);
   if (const auto service = Service::parse(as_string_view(input)))
     GINNEL_ASSERT(Service::parse(service->text()) == service);

@@ -51,7 +51,7 @@ if(GINNEL_SANITIZE)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
-    outbox python readme telemetry)
+    outbox policy python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.

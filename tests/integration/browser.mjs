@@ -208,7 +208,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
 });
 
 await check("HTML in tags and events is escaped", async () => {
-  ginnel("bob", "tags", "set", `note=${HOSTILE}`);
+  ginnel("bob", "tags", `note=${HOSTILE}`);
   ginnel("bob", "event", HOSTILE);
   await eventually(async () => ok((await texts("#nodes, #events")).every((text) => text.includes(HOSTILE))));
   deepEqual(await texts("main img"), []);

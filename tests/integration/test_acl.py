@@ -280,13 +280,13 @@ class Lab:
                 if args[0] == "serve":
                     eventually(output)
 
-    def set_rules(self, text, *flags):
-        self.hub.cli("acl", "set", "-", *flags, text=text)
+    def apply_policy(self, text, *flags):
+        self.hub.cli("policy", "apply", "-", *flags, text=text)
         self.await_rules(text.count("[[allow]]"))
 
     def await_rules(self, count):
         for node in self.mesh.peers:
-            eventually(lambda: len(node.json("acl", "show")["network"]) == count)
+            eventually(lambda: len(node.json("policy", "show")["network"]) == count)
 
 
 def wait_for_output(node, args, text):
@@ -304,7 +304,7 @@ def lab(ginnel):
             flush(a, b)
         assert tcp(lab.db, lab.ops, 22), "all traffic must be allowed without rules"
         with connection(lab.ops, lab.db, 5432) as sockets:
-            lab.set_rules(RULES, "--trial", "1h")
+            lab.apply_policy(RULES, "--trial", "1h")
             assert exchange_data(*sockets), "an allowed connection must survive enabling the ACL"
         with open(os.path.join(lab.web.dir, "ginnel.toml"), "a", encoding="ascii") as config:
             config.write(WEB_LOCAL_RULES)
@@ -401,7 +401,7 @@ def removing_tag_closes_connections(lab):
             forwarded(lab.ops, lab.db, 5432) as (near, far):
         exchange_data(near, far)
         lab.hub.cli("nodes", "tag", "ops", "--del", "role")
-        wait_for_output(lab.db, ["acl", "test", "ops", "db", "tcp/8000"], "denied")
+        wait_for_output(lab.db, ["policy", "test", "ops", "db", "tcp/8000"], "denied")
         client.send(b"x")
         return not arrives(lab.ops, lab.db, server) and readable(far, TIMEOUT)
 
@@ -441,7 +441,7 @@ def renaming_warns_about_local_rules(lab):
 
 
 def rollback_works_without_hub(lab):
-    lab.hub.cli("acl", "set", "-", "--trial", "3", text=WEB_LOCAL_RULES)
+    lab.hub.cli("policy", "apply", "-", "--trial", "3", text=WEB_LOCAL_RULES)
     wait_for_output(lab.db, ["events"], "1 access rule, pending confirmation")
     lab.hub.kill()
     wait_for_output(lab.db, ["events"], "not confirmed")
@@ -452,13 +452,13 @@ def restart_preserves_rules_and_name(lab):
     lab.far.kill()
     lab.far.up()
     return lab.far.status()["self"]["name"] == "remote" and \
-        len(lab.far.json("acl", "show")["network"]) == RULES.count("[[allow]]")
+        len(lab.far.json("policy", "show")["network"]) == RULES.count("[[allow]]")
 
 
 def test_changes_at_runtime(lab):
     """Runs last, because it changes the shared lab. Each step builds on the previous one."""
-    assert lab.mallory.json("acl", "show")["network"] == []
-    lab.hub.cli("acl", "confirm")
+    assert lab.mallory.json("policy", "show")["network"] == []
+    lab.hub.cli("policy", "confirm")
     lab.await_rules(RULES.count("[[allow]]"))
     assert removing_tag_closes_connections(lab)
     assert adding_tag_grants_access(lab)

@@ -76,7 +76,7 @@ def knows(node, name):
 
 def allows(node, source):
     """Whether the rules on `node` let `source` reach its SSH port."""
-    return node.call("acl", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
+    return node.call("policy", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
 
 
 def master_name(node):
@@ -158,11 +158,10 @@ def test_hub_without_keys_cannot_administer(net):
         wait_for("a Master", lambda: hub.call("master").returncode == 0)
         for command in ("invite", "invite --hub", "invite --replace admin", f"invite --cancel {token_id}",
                         "revoke admin", f"revoke {other}", "nodes tag admin role=ops", "nodes rename admin other",
-                        "nodes rm admin", "nodes readmit admin", "acl set -", "acl confirm", "dns set -",
+                        "nodes rm admin", "nodes readmit admin", "policy apply -", "policy confirm", "policy rollback",
                         f"hub demote {other}", f"hub promote {other}", f"hub retire {other}", "hub witness admin",
                         "hub recover --yes"):
-            settings = 'records.db = "192.0.2.9"' if command.startswith("dns") else RULES
-            assert "E_DENIED" in hub.call(*command.split(), input=settings).stderr, command
+            assert "E_DENIED" in hub.call(*command.split(), input=RULES).stderr, command
         for command in ("add", "rotate", "remove admin --keep-all"):
             assert "E_DENIED" in hub.call("admin", *command.split()).stderr, command
         assert history(hub) == before
@@ -217,7 +216,7 @@ def test_enrollment_and_renewal_with_all_keys_offline(net, skew_library):
 
 
 def test_stolen_hub_with_a_spent_token(net):
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     first, second = (net.admin.run("invite", "--tag", "role=ops") for _ in range(2))
     with paused(net.hub_a):
         alice = net.start("alice", first)
@@ -249,7 +248,7 @@ def test_stolen_first_hub(net):
 
 
 def test_retiring_a_hub_changes_no_access(net):
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     token, ci_token = net.admin.run("invite", "--tag", "role=ops"), net.admin.run("invite", "--ephemeral")
     with paused(net.hub_b):
         laptop = net.start("laptop", token)
@@ -296,7 +295,7 @@ def test_stolen_admin_key(net):
     fired = join(net.admin, "fired")
     wait_for("the enrollment", lambda: entry(net.admin, "fired"))
     net.admin.run("revoke", "fired")
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     net.admin.run("nodes", "tag", "alice", "role=ops")
     net.admin.stop()
     thief = net.node("thief")
@@ -309,9 +308,9 @@ def test_stolen_admin_key(net):
     thief.up(wait_online=True)
     bad_token = thief.run("invite", "--uses", "2", "--tag", "role=ops")
     intruder = net.start("intruder", bad_token)
-    for command in ("nodes tag bob role=ops", "nodes rename db loot", "acl set - --confirm", "revoke alice",
+    for command in ("nodes tag bob role=ops", "nodes rename db loot", "policy apply - --confirm", "revoke alice",
                     "revoke hub-b"):
-        thief.run(*command.split(), input="")
+        thief.run(*command.split(), input='allow = "all"')
     wait_for("the damage", lambda: allows(db, "rescue") and online_hubs(db) == {"hub-a"} and alice.health("E_REVOKED"))
 
     rescue.run("admin", "add", *net.root)
@@ -369,7 +368,7 @@ def test_admin_restored_from_a_backup(net):
 def test_passphrases(hub):
     def succeeds(command, **variables):
         hub.environment = {f"GINNEL_{name}": value for name, value in variables.items()}
-        result = hub.call(*command.split(), input="", start_new_session=True)  # without a terminal
+        result = hub.call(*command.split(), input='allow = "all"', start_new_session=True)  # without a terminal
         hub.environment = {}
         assert result.returncode == 0 or "passphrase" in result.stderr, result.stderr
         return result.returncode == 0
@@ -378,7 +377,7 @@ def test_passphrases(hub):
     join(hub, "bob").up(wait_online=True)  # a restarted hub rotates only after syncing with another node
     assert succeeds("admin passphrase", NEW_PASSPHRASE="daily")
     assert succeeds(f"admin passphrase --root-key {root_key(hub)}", NEW_PASSPHRASE="safe")
-    for command in ("invite", "nodes tag alice role=ops", "acl set - --confirm", "revoke alice"):
+    for command in ("invite", "nodes tag alice role=ops", "policy apply - --confirm", "revoke alice"):
         assert not succeeds(command)
         assert succeeds(command, PASSPHRASE="daily")
     hub.stop()
@@ -408,7 +407,7 @@ def test_library_administers_from_a_peer(api, hub, workdir, backend):
             start_peer(hub.program, workdir, name, token)
         node.tag("alice", {"role": "ops"})
         node.rename("alice", "carol")
-        node.set_rules(RULES)
+        node.apply_policy(RULES)
         assert allows(hub, "carol") and not allows(hub, "bob")
         node.revoke("bob")
         assert entry(hub, "bob")["state"] == "revoked"

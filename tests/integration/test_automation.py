@@ -81,4 +81,4 @@ def test_lists_are_sorted(hub, workdir):
 
 def test_input_file_may_be_a_pipe(hub):
     rule = '[[allow]]\nfrom = ["hub-a"]\nto = ["hub-a"]\nwhat = ["icmp"]\n'
-    assert "1 rule" in hub.run("acl", "set", "/dev/stdin", input=rule)
+    assert "1 rule" in hub.run("policy", "apply", "/dev/stdin", input=rule)

@@ -59,7 +59,7 @@ def test_stdout_write_errors_fail_the_command(shared_hub, alice, bob):
     process = subprocess.Popen(alice.command("events", "-f"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     process.stdout.readline()
     process.stdout.close()
-    bob.capture("tags", "set", "news=1")  # triggers an event
+    bob.capture("tags", "news=1")  # triggers an event
     err = process.communicate(timeout=TIMEOUT)[1]
     assert (process.returncode, err) == (141, ""), "a broken pipe must end the command silently"
 

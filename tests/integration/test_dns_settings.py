@@ -1,4 +1,4 @@
-"""`ginnel dns set`, with dig, dnsmasq, systemd-resolved and the C library's resolver.
+"""The policy's DNS settings, with dig, dnsmasq, systemd-resolved and the C library's resolver.
 
 The laptop has systemd-resolved and an untrusted resolver on its LAN. The hub uses /etc/hosts, and routes
 the office subnet, in which dnsmasq serves corp.example.
@@ -20,15 +20,16 @@ CAFE_ANSWER, OFFICE_ANSWER = HUB[0], "10.1.0.80"
 POOL = sorted(f"fd01::1:{n}" for n in range(32))  # exceeds 512 bytes
 LARGE_TEXT = ["x" * 250] * 8  # exceeds the EDNS limit
 TRANSPORTS = ("+notcp", "+tcp")
+OPEN = 'allow = "all"\n'
 SETTINGS = f"""
-[records]
+[dns.records]
 printer = "10.1.0.9"
 pool = {POOL}
 "git.example.com" = "10.1.0.8"
-[aliases]
+[dns.aliases]
 admin = "hub"
 "wiki.corp.example" = "hub"
-[split]
+[dns.split]
 "corp.example" = "{PRINTER[0]}"
 "0.1.10.in-addr.arpa" = "{PRINTER[0]}"
 """
@@ -40,7 +41,7 @@ def lab(ginnel, exit_stack):
     out.printer.ip(["link set lo up"])
     out.start_dnsmasq(out.printer, OFFICE_ANSWER, "--host-record=mail.corp.example,10.1.0.25",
                       f"--txt-record=large.corp.example,{','.join(LARGE_TEXT)}")
-    out.hub.cli("dns", "set", "-", text=SETTINGS)
+    out.hub.cli("policy", "apply", "-", "--confirm", text=OPEN + SETTINGS)
     return out
 
 
@@ -91,7 +92,7 @@ def test_systemd_resolved(lab):
     laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "vpn.corp.example:7700"]')
     laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
     laptop.up()
-    wait_for("names are published", lambda: laptop.json("dns", "show")["published_in"] == "systemd-resolved")
+    wait_for("names are published", lambda: laptop.json("policy", "show")["published_in"] == "systemd-resolved")
     expect(host, "git.example.com", ["10.1.0.8"])
     expect(host, "secret.corp.example", "REFUSED")
     wait_for("the missing route is reported", lambda: reports_missing_route(laptop))
@@ -124,7 +125,7 @@ def test_systemd_resolved(lab):
     assert "secret" not in cafe_log.read_text() and "notcorp" in cafe_log.read_text()
 
     lab.hub.up()
-    lab.hub.cli("dns", "set", "-", text="")
+    lab.hub.cli("policy", "apply", "-", text=OPEN)
     expect(host, "www.corp.example", [CAFE_ANSWER])
 
 
@@ -142,8 +143,8 @@ def test_wireguard_client(lab):
     expect(lab.web, f"@{server} -x {phone.addresses[0]}", [f"phone.{DOMAIN}."])
     expect(lab.web, f"@{server} +edns=1 +noednsnegotiation hub.{DOMAIN}", "BADVERS")
     for source, answer in (("hub", "REFUSED"), ("phone", [OFFICE_ANSWER])):
-        lab.hub.cli("acl", "set", "-", "--confirm",
-                    text=f'allow = [{{from = ["{source}"], to = ["{PRINTER[0]}"], what = ["udp/53"]}}]')
+        lab.hub.cli("policy", "apply", "-", "--confirm",
+                    text=f'allow = [{{from = ["{source}"], to = ["{PRINTER[0]}"], what = ["udp/53"]}}]' + SETTINGS)
         expect(lab.web, f"@{server} secret.corp.example", answer)
         expect(lab.web, f"@{server} example.org", [EXIT_ANSWER])
 
@@ -157,15 +158,15 @@ def test_hosts_file(lab):
                           ("wiki.corp.example", hub.addresses[1])):
         wait_for(f"{name} resolves", lambda: address in getent(name))
     assert f"hub.{DOMAIN}" in getent(hub.addresses[0]), "an alias must not take over the reverse lookup"
-    shown = laptop.cli("dns", "show")
+    shown = laptop.cli("policy", "show")
     assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
 
     with pytest.raises(NodeFailed, match="E_DENIED"):
-        laptop.cli("dns", "set", "-")
-    with pytest.raises(NodeFailed, match="-:2:1: corp: a name with dots needs quotes"):
-        hub.cli("dns", "set", "-", text='[split]\ncorp.example = "10.1.0.2"')
-    assert not hub.json("dns", "set", "-", text=shown)["changed"]
-    result = hub.json("dns", "set", "-", text='aliases.hub = "typo"')
+        laptop.cli("policy", "apply", "-")
+    with pytest.raises(NodeFailed, match="-:3:1: corp: a name with dots needs quotes"):
+        hub.cli("policy", "apply", "-", text=OPEN + '[dns.split]\ncorp.example = "10.1.0.2"')
+    assert not hub.json("policy", "apply", "-", text=shown)["changed"]
+    result = hub.json("policy", "apply", "-", text=OPEN + 'dns.aliases.hub = "typo"')
     assert result["changed"] and result["warnings"] == [
         "hub hides the member of the same name", "hub points to typo, which is not a known member or record"]
     wait_for("removed records disappear", lambda: not getent("git.example.com"))
@@ -175,4 +176,5 @@ def test_hosts_file(lab):
         file.write(f"{HUB[0]} vpn.corp.example\n")
     hub.cli("config", "set", "hub.public", "vpn.corp.example:7700")
     hub.up()
-    assert "needs that name to connect" in hub.cli("dns", "set", "-", text='aliases."vpn.corp.example" = "hub"')
+    assert "needs that name to connect" in hub.cli(
+        "policy", "apply", "-", text=OPEN + 'dns.aliases."vpn.corp.example" = "hub"')

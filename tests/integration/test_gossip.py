@@ -108,10 +108,10 @@ def test_events_and_commands(start_member, ginnel):
     code, _, err = a.cli("event", "deploy")
     assert code == 1 and "E_WRONG_APP" in err and "--app serf" in err, err
 
-    b.ok("tags", "set", "role=web", "zone=a")
-    b.ok("tags", "del", "zone")
+    b.ok("tags", "role=web", "zone=a")
+    b.ok("tags", "--del", "zone")
     wait_for("tags arrive", lambda: a.members()["b"]["tags"] == {"role": "web"})
-    code, _, err = b.cli("tags", "set", "k=" + "x" * 600)
+    code, _, err = b.cli("tags", "k=" + "x" * 600)
     assert code == 2 and "512" in err, f"too many tags: {code} {err}"
     b.ok("leave")
     b.expect_exit(0)

@@ -276,9 +276,9 @@ def test_firewall_precedes_the_addresses(lab):
 
 def test_acl_test_accepts_selectors(lab):
     def allows(to, what):
-        return json.loads(lab.hub.cli("acl", "test", "hub", to, what, "--json", check=False))["allowed"]
+        return json.loads(lab.hub.cli("policy", "test", "hub", to, what, "--json", check=False))["allowed"]
 
-    lab.hub.cli("acl", "set", "-", "--confirm", text="""allow = [
+    lab.hub.cli("policy", "apply", "-", "--confirm", text="""allow = [
         {from = ["hub"], to = ["internet"], what = ["tcp/80"]}, {from = ["hub"], to = ["*"], what = ["lock/x"]}]""")
     assert allows("internet", "tcp/80") and not allows("internet", "tcp/81")
     assert allows("*", "lock/x") and not allows("*", "lock/y")

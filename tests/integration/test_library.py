@@ -28,8 +28,8 @@ def start_suite(shared_hub, artifact, module_workdir):
     with open(rules, "w", encoding="utf-8") as file:
         services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["kv/n*", "lock/*", "metadata/*"])
         file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
-    shared_hub.run("acl", "set", rules)
-    shared_hub.run("acl", "confirm")
+    shared_hub.run("policy", "apply", rules)
+    shared_hub.run("policy", "confirm")
 
     def run(mode, suite):
         node, peer = (join(shared_hub, f"{role}-{suite.lower()}-{mode}") for role in ("node", "peer"))

@@ -117,7 +117,7 @@ def test_list_filter_and_remove(hub):
 
     rules = pathlib.Path(hub.workdir, "rules.toml")
     rules.write_text('[[allow]]\nfrom = ["mail"]\nto = ["*"]\nwhat = ["*"]\n', encoding="ascii")
-    hub.run("acl", "set", str(rules))
+    hub.run("policy", "apply", str(rules))
     assert hub.run("nodes", "rm", "web-1", "mail").splitlines() == [
         "removed web-1", "removed mail; reusing its name takes `ginnel invite --name mail`"]
 

@@ -58,9 +58,9 @@ def test_membership_lifecycle(ginnel, workdir):
             f"member tags consist of the certificate's tags and the role: {members}"
         assert members["bob"]["address"].startswith("[fd"), f"members use their overlay IPv6 address: {members}"
 
-    bob.run("tags", "set", "rack=7")
+    bob.run("tags", "rack=7")
     assert wait_until(lambda: hub.members()["bob"]["tags"].get("rack") == "7"), "the hub sees bob's new tag"
-    assert bob.call("tags", "set", "role=hub").returncode != 0
+    assert bob.call("tags", "role=hub").returncode != 0
 
     alice.run("event", "deploy", "v1.2")
     def has_event(node):

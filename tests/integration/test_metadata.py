@@ -72,9 +72,9 @@ def test_values_replicate(members):
     b.ok("metadata", "put", "big", "-", stdin=big)
     assert a.ok("metadata", "get", "big", retry=True) == big, "a value of 1 MiB is fetched"
     a.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "nothing")
-    a.fails("E_UNKNOWN_KEY", 5, "metadata", "read")
-    b.ok("metadata", "publish", "hello")
-    assert c.ok("metadata", "read", retry=True) == b"hello"
+    a.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "--published")
+    b.ok("metadata", "put", "--published", "hello")
+    assert c.ok("metadata", "get", "--published", retry=True) == b"hello"
     assert c.ok("metadata", "watch", "--published", "-n", "1") == b"put hello\n"
     keys = json.loads(a.ok("metadata", "ls", "--json"))["keys"]
     assert [k["key"] for k in keys] == ["big", "raw"], keys
@@ -88,7 +88,7 @@ def test_per_node_keys_and_long_tags(members):
     assert b.ok("metadata", "get", "rack", "--node", "a", retry=True) == b"r7"
     b.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "rack")
     long = "x" * 2000
-    a.ok("tags", "set", f"long={long}", "role=web")
+    a.ok("tags", f"long={long}", "role=web")
     deadline = time.monotonic() + TIMEOUT
     while True:
         entries = json.loads(b.ok("members", "--json"))["members"]
@@ -117,7 +117,7 @@ def test_watch_reports_matching_keys(members):
 def test_metadata_requires_the_ginnel_app(start_member):
     other = start_member("plain", "--app", "none")
     other.fails("E_WRONG_APP", 1, "metadata", "put", "k", "v")
-    assert "--app ginnel" in other.call("metadata", "read").stderr.decode()
+    assert "--app ginnel" in other.call("metadata", "get", "--published").stderr.decode()
 
 
 def connect(directory):

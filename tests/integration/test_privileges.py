@@ -167,7 +167,7 @@ def test_control_socket_roles(machine):
         machine.run(f"ginnel config set control.{key}_group {group}")
     machine.start_service()
     roles = ["others", "readers", "apps", "admins"]
-    least_role = {"status": "readers", "members": "readers", "acl show": "readers", "dns show": "readers",
+    least_role = {"status": "readers", "members": "readers", "policy show": "readers",
                   "metadata put a b": "apps", "metadata get a": "apps", "events": "apps", "lock backup -- true": "apps",
                   "invite --name guest": "admins", "invite --list": "admins", "config reload": "admins"}
 

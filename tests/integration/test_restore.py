@@ -77,10 +77,10 @@ def test_hub_recovers_with_stale_state(hub):
                                     lambda node: os.remove(state_db.path(node.dir))], ids=["record", "file", "deleted"])
 def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
     def allows(port):
-        return json.loads(frank.call("acl", "test", "192.0.2.1", "frank", f"tcp/{port}", "--json").stdout)["allowed"]
+        return json.loads(frank.call("policy", "test", "192.0.2.1", "frank", f"tcp/{port}", "--json").stdout)["allowed"]
 
     hub = start_hub(ginnel, workdir)
-    hub.run("acl", "set", "-", "--confirm", input='[[allow]]\nfrom = ["192.0.2.0/24"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
+    hub.run("policy", "apply", "-", "--confirm", input='[[allow]]\nfrom = ["192.0.2.0/24"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
     frank = join(hub, "frank")
     frank.up()
     assert wait_until(lambda: allows(22) and not allows(23))
@@ -131,10 +131,10 @@ def test_restore_checks_its_target_and_the_backup(hub):
 
 
 def test_hub_reports_corrupt_state(hub):
-    hub.run("dns", "set", "-", input='records.printer = "192.0.2.9"')
+    hub.run("policy", "apply", "-", input='allow = "all"')
     hub.run("invite")
     hub.stop()
-    database, record = state_db.path(hub.dir), state_db.find(hub.dir, "dns")
+    database, record = state_db.path(hub.dir), state_db.find(hub.dir, "pending")
     state_db.corrupt(hub.dir, record)
     assert "is corrupt" in hub.call("hub", "backup", hub.dir + ".backup").stderr
     hub.up()
@@ -162,7 +162,7 @@ def test_database_deleted_under_running_hub(ginnel, workdir):
     hub.up()
     assert not marker.exists()
     assert "all traffic is denied" in hub.run("status")
-    hub.run("acl", "set", "-", "--confirm", input="")
+    hub.run("policy", "apply", "-", "--confirm", input='allow = "all"')
     assert wait_until(lambda: "all traffic is denied" not in hub.run("status"))
     hub.stop()
 
@@ -170,9 +170,9 @@ def test_database_deleted_under_running_hub(ginnel, workdir):
 def test_unsaved_changes_fail(ginnel, workdir):
     hub = start_hub(ginnel, workdir)
     join(hub, "lost")
-    for command in ("invite", "acl set - --confirm", "revoke lost"):
+    for command in ("invite", "policy apply - --confirm", "revoke lost"):
         with state_db.locked(hub.dir):
-            result = hub.call(*command.split(), input="")
+            result = hub.call(*command.split(), input='allow = "all"')
         assert result.returncode != 0 and "not saved" in result.stderr, command
         hub.run("invite")
     hub.stop()

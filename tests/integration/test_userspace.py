@@ -372,11 +372,11 @@ def test_proxy_reaches_routes_and_their_names(lab, exit_stack):
     start_dnsmasq(exit_stack, lab.world.sites[0].edge, "--local=/corp.example/",
                   f"--host-record=printer.corp.example,{PRINTER}", "--cname=lp.corp.example,printer.corp.example",
                   f"--host-record=six.corp.example,{lab.office.addresses[1]}")
-    settings = os.path.join(lab.mesh.workdir, "dns.toml")
+    settings = os.path.join(lab.mesh.workdir, "policy.toml")
     with open(settings, "w", encoding="ascii") as file:
-        file.write(f"[split]\n'corp.example' = ['{PRINTER}']\n[records]\nlaser = ['{PRINTER}']\n"
-                   "[aliases]\nwiki = 'office'\n")
-    lab.hub.cli("dns", "set", settings)
+        file.write(f"allow = 'all'\n[dns.split]\n'corp.example' = ['{PRINTER}']\n[dns.records]\nlaser = ['{PRINTER}']\n"
+                   "[dns.aliases]\nwiki = 'office'\n")
+    lab.hub.cli("policy", "apply", settings, "--confirm")
     with accepted_route(lab.box, lab.office, LAN):
         for host in (PRINTER, "laser", "LP.corp.example"):
             wait_for(host, lambda: curl(lab.box, host, *SOCKS) == "printer")

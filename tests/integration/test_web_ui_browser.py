@@ -55,7 +55,7 @@ def start_traffic(source, target, mean):
 def generate_activity(mesh):
     for a, b, mean in FLOWS:
         start_traffic(mesh.node(a), mesh.node(b), mean)
-    mesh.node("db").cli("tags", "set", "app=postgres", "zone=eu-1")
+    mesh.node("db").cli("tags", "app=postgres", "zone=eu-1")
     mesh.node("db").cli("route", "add", "172.30.0.0/24")
     mesh.node("hub-a").cli("nodes", "tag", "db", "role=db")
     mesh.node("laptop").cli("down")

@@ -123,7 +123,7 @@ def test_plain(lab):
         assert entries["s4"]["vsn"] == [1, 5, 2, 2, 5, 4], f"{member.name}: {entries['s4']['vsn']}"
         assert member.members()["app"] == "serf", f"{member.name} is not in serf mode"
 
-    ours[0].cli("tags", "set", "role=db", "zone=a")
+    ours[0].cli("tags", "role=db", "zone=a")
     serfs[2].rpc("tags", "-set", "zone=c")
     wait_within("tags spread", SPREAD_SECONDS,
                 lambda: serfs[0].view()["g0"][2] == {"role": "db", "zone": "a"} and

@@ -93,7 +93,7 @@ class Churn:
         if isinstance(member, Serf):
             self.in_background(member, lambda: member.rpc("tags", "-set", tag))
         else:
-            self.in_background(member, lambda: member.cli("tags", "set", tag, check=False))
+            self.in_background(member, lambda: member.cli("tags", tag, check=False))
 
     def resume(self, everyone=False):
         while self.resume_queue and (everyone or self.resume_queue[0][0] <= time.monotonic()):

@@ -53,7 +53,7 @@ def identity(node):
 
 
 def allows(node, service):
-    return json.loads(node.call("acl", "test", "192.0.2.1", node.name, service, "--json").stdout)["allowed"]
+    return json.loads(node.call("policy", "test", "192.0.2.1", node.name, service, "--json").stdout)["allowed"]
 
 
 def next_fence(node):
@@ -71,11 +71,10 @@ def _populate(network):
     network.join("mallory", hub.invite(1))
     hub.run("revoke", "mallory")
     hub.run("nodes", "tag", "alice", "role=ops")
-    hub.run("acl", "set", "-", "--confirm", input=RULES)
-    hub.run("dns", "set", "-", input='[records]\nprinter = "192.0.2.9"\n')
+    hub.run("policy", "apply", "-", "--confirm", input=RULES + '[dns.records]\nprinter = "192.0.2.9"\n')
     alice.up(wait_online=True)
     wait_for("alice has the rules", lambda: allows(alice, "tcp/22") and not allows(alice, "tcp/23"))
-    wait_for("alice has the DNS settings", lambda: "printer" in alice.run("dns", "show"))
+    wait_for("alice has the DNS settings", lambda: "printer" in alice.run("policy", "show"))
     facts = {"time": FROZEN_AT, "hub": identity(hub), "alice": identity(alice), "fence": next_fence(hub),
              "used_token": used, "unused_token": unused}
     alice.shut_down()

@@ -215,10 +215,41 @@ int ginnel_rename(ginnel_node* node, const char* peer, const char* name, const c
               [&] { return node->node.rename(peer, name, text_or_empty(passphrase)); });
 }
 
-int ginnel_set_rules(ginnel_node* node, const char* toml, const char* passphrase,
-                     ginnel_error* error) {
-  return call(node && toml, error,
-              [&] { return node->node.set_rules(toml, text_or_empty(passphrase)); });
+int ginnel_check_policy(const char* toml, ginnel_error* error) {
+  return call(toml, error, [&] { return ginnel::Node::check_policy(toml); });
+}
+
+int ginnel_policy(ginnel_node* node, ginnel_text_fn callback, void* user, ginnel_error* error) {
+  return call(
+      node && callback, error, [&] { return node->node.policy(); },
+      [&](const std::string& text) { callback(user, text.c_str()); });
+}
+
+int ginnel_diff_policy(ginnel_node* node, const char* toml, ginnel_text_fn callback, void* user,
+                       ginnel_error* error) {
+  return call(
+      node && toml && callback, error, [&] { return node->node.diff_policy(toml); },
+      [&](const std::string& text) { callback(user, text.c_str()); });
+}
+
+int ginnel_apply_policy(ginnel_node* node, const char* toml, int64_t trial_ms,
+                        const char* passphrase, ginnel_error* error) {
+  return call(node && toml && trial_ms >= 0, error, [&] {
+    return node->node.apply_policy(
+        toml, std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(trial_ms)),
+        text_or_empty(passphrase));
+  });
+}
+
+int ginnel_confirm_policy(ginnel_node* node, const char* passphrase, ginnel_error* error) {
+  return call(node, error, [&] { return node->node.confirm_policy(text_or_empty(passphrase)); });
+}
+
+int ginnel_rollback_policy(ginnel_node* node, const char* id, const char* passphrase,
+                           ginnel_error* error) {
+  return call(node, error, [&] {
+    return node->node.rollback_policy(text_or_empty(id), text_or_empty(passphrase));
+  });
 }
 
 int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file, const char* root_passphrase,

@@ -37,8 +37,20 @@ AdminCall encode_action(const AdminRequest::Rename& x) {
   return {"/v1/nodes/rename", {{"peer", x.peer}, {"name", x.name}}};
 }
 
-AdminCall encode_action(const AdminRequest::SetRules& x) {
-  return {"/v1/acl/set", {{"toml", x.toml}, {"trial", 0}}};
+AdminCall encode_action(const AdminRequest::ShowPolicy&) { return {"/v1/policy", {}, "GET"}; }
+
+AdminCall encode_action(const AdminRequest::DiffPolicy& x) {
+  return {"/v1/policy/diff", {{"toml", x.toml}}};
+}
+
+AdminCall encode_action(const AdminRequest::ApplyPolicy& x) {
+  return {"/v1/policy/apply", {{"toml", x.toml}, {"trial", x.trial.count()}}};
+}
+
+AdminCall encode_action(const AdminRequest::ConfirmPolicy&) { return {"/v1/policy/confirm", {}}; }
+
+AdminCall encode_action(const AdminRequest::RollbackPolicy& x) {
+  return {"/v1/policy/rollback", {{"id", x.id}}};
 }
 
 Result<AdminCall, Error> encode_action(const AdminRequest::AddKey& x) {
@@ -66,7 +78,10 @@ Result<AdminCall, Error> to_admin_call(const AdminRequest& request) {
 
 AdminResult to_admin_result(const Result<nlohmann::json, Error>& response) {
   if (!response) return Fail(response.error());
-  return string_at(*response, "token");
+  for (const char* key : {"token", "diff", "toml"}) {
+    if (response->contains(key)) return string_at(*response, key);
+  }
+  return std::string();
 }
 
 }  // namespace ginnel::api

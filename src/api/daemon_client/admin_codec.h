@@ -12,6 +12,7 @@ inline constexpr std::chrono::seconds kAdminCallTimeout{60};
 struct AdminCall {
   std::string path;
   nlohmann::json body;
+  std::string method = "POST";
 };
 
 // Errors: kUsage (not UTF-8), and those of reading and decrypting the root key.

@@ -126,7 +126,7 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
   EXPECT_EQ(join("eve", token, Loop::kManaged).error().code, Errc::kTokenRevoked);
   laptop.rename("bob", "db", "secret").value();
   hub.tag("db", {{"role", "db"}}).value();
-  EXPECT_EQ(hub.set_rules("[[allow").error().code, Errc::kConfigSyntax);
+  EXPECT_EQ(hub.apply_policy("[[allow").error().code, Errc::kConfigSyntax);
   laptop.revoke("db", "secret").value();
   EXPECT_EQ(hub.tag("db", {}, {"role"}).error().code, Errc::kRevoked);
 }

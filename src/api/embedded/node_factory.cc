@@ -9,6 +9,7 @@
 #include "api/embedded/embedded_driver.h"
 #include "api/node_impl.h"
 #include "io/tcp.h"
+#include "runtime/config/policy_file.h"
 #include "runtime/config/values.h"
 #include "runtime/host_name.h"
 #include "runtime/setup.h"
@@ -236,6 +237,11 @@ Result<Node, Error> Node::attach(std::string_view dir, Loop loop, std::chrono::n
   auto node = api::DaemonClient::attach(socket, loop, linger);
   if (!node) return Fail(node.error());
   return Node(*std::move(node));
+}
+
+Result<void, Error> Node::check_policy(std::string_view toml) {
+  if (const auto policy = config::load_policy(toml); !policy) return Fail(policy.error());
+  return {};
 }
 
 }  // namespace ginnel

@@ -181,7 +181,6 @@ std::vector<Command> admin_commands() {
   for (Command& command : admin_key_commands()) out.push_back(std::move(command));
   for (Command& command : nodes_commands()) out.push_back(std::move(command));
   for (Command& command : node_attribute_commands()) out.push_back(std::move(command));
-  for (Command& command : acl_commands()) out.push_back(std::move(command));
   for (Command& command : backup_commands()) out.push_back(std::move(command));
   for (Command& command : node_key_commands()) out.push_back(std::move(command));
   for (Command& command : route_commands()) out.push_back(std::move(command));

@@ -44,15 +44,13 @@ Outcome call_quietly(Context& context, const Arguments& arguments,
   return show(context, arguments, query, [](const Json&) { return std::string(); });
 }
 
-Outcome run_tags_set(Context& context, const Arguments& arguments) {
-  const auto tags = parse_tag_args(arguments.positional, "tags set");
+Outcome run_tags(Context& context, const Arguments& arguments) {
+  if (arguments.positional.empty() && !arguments.has("--del"))
+    return Fail(usage("tags", "expected K=V or --del K; `ginnel members` lists the tags"));
+  const auto tags = parse_tag_args(arguments.positional, "tags");
   if (!tags) return Fail(tags.error());
-  return call_quietly(context, arguments, {"POST", "/v1/tags", dump({{"set", *tags}})});
-}
-
-Outcome run_tags_del(Context& context, const Arguments& arguments) {
-  return call_quietly(context, arguments,
-                      {"POST", "/v1/tags", dump({{"del", arguments.positional}})});
+  const Json body = {{"set", *tags}, {"del", arguments.all("--del")}};
+  return call_quietly(context, arguments, {"POST", "/v1/tags", dump(body)});
 }
 
 // Builds a request body from the arguments NAME [DATA|-].
@@ -116,24 +114,15 @@ std::vector<Command> cluster_commands() {
        0,
        0,
        run_members},
-      {"tags set",
-       "K=V…",
-       "Set this member's tags",
-       {"ginnel tags set role=web zone=b"},
-       {},
+      {"tags",
+       "[K=V…]",
+       "Change this member's tags",
+       {"ginnel tags role=web zone=b", "ginnel tags --del zone"},
+       {{"Tags", {{"--del", "K", "remove a tag; may be repeated", "", "", true}}}},
        {1, 3, 4, 130},
-       1,
+       0,
        kTagArgsMax,
-       run_tags_set},
-      {"tags del",
-       "K…",
-       "Remove tags from this member",
-       {"ginnel tags del zone"},
-       {},
-       {1, 3, 4, 130},
-       1,
-       kTagArgsMax,
-       run_tags_del},
+       run_tags},
       {"event",
        "NAME [DATA|-]",
        "Broadcast an event to a serf cluster",

@@ -197,7 +197,7 @@ std::vector<Command> connectivity_commands() {
        "no TUN device or dns.names is \"off\"."},
       bench_command(),
   };
-  for (Command& command : dns_commands()) out.push_back(std::move(command));
+  for (Command& command : policy_commands()) out.push_back(std::move(command));
   return out;
 }
 

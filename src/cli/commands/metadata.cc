@@ -51,15 +51,20 @@ Outcome read_value(Context& context, const Arguments& arguments, const char* pat
 }
 
 Outcome run_metadata_get(Context& context, const Arguments& arguments) {
+  if (arguments.has("--published"))
+    return read_value(context, arguments, "/v1/metadata/read", Json::object());
   Json body = {{"key", arguments.positional[0]}};
   add_key_flags(arguments, body);
   return read_value(context, arguments, "/v1/metadata/get", body);
 }
 
 Outcome run_metadata_put(Context& context, const Arguments& arguments) {
-  Json body = {{"key", arguments.positional[0]}};
+  Json body = Json::object();
+  add_value(context, arguments.positional.back(), body);
+  if (arguments.has("--published"))
+    return write_value(context, arguments, "/v1/metadata/publish", body);
+  body["key"] = arguments.positional[0];
   add_key_flags(arguments, body);
-  add_value(context, arguments.positional[1], body);
   return write_value(context, arguments, "/v1/metadata/put", body);
 }
 
@@ -160,16 +165,7 @@ Outcome run_metadata_watch(Context& context, const Arguments& arguments) {
   return watch(context, arguments, body);
 }
 
-Outcome run_metadata_publish(Context& context, const Arguments& arguments) {
-  Json body = Json::object();
-  add_value(context, arguments.positional[0], body);
-  return write_value(context, arguments, "/v1/metadata/publish", body);
-}
-
-Outcome run_metadata_read(Context& context, const Arguments& arguments) {
-  return read_value(context, arguments, "/v1/metadata/read", Json::object());
-}
-
+const Flag kPublished = {"--published", "", "use the published value, which has no KEY"};
 const Flag kOwn = {"--own", "", "use a key that only this member can write"};
 const Flag kNode = {"--node", "NAME", "read keys owned by member NAME"};
 const FlagGroup kWatchGroup = {"Watch",
@@ -180,27 +176,34 @@ const FlagGroup kWatchGroup = {"Watch",
 }  // namespace
 
 std::vector<Command> metadata_commands() {
-  const std::vector<int> read_exits = {1, 3, 4, 5, 130};
   return {
       {"metadata get",
        "KEY",
        "Print the value of a metadata key",
        {"ginnel metadata get release", "ginnel metadata get release --json",
         "ginnel metadata get rack --node web-1"},
-       {{"Key", {kNode}}},
-       read_exits,
+       {{"Key", {kNode, kPublished}}},
+       {1, 3, 4, 5, 130},
        1,
        1,
-       run_metadata_get},
+       run_metadata_get,
+       "--published",
+       {},
+       {},
+       {{"--published", "--node"}}},
       {"metadata put",
        "KEY DATA|-",
        "Set a metadata key and print its new version",
        {"ginnel metadata put release v1.2", "ginnel metadata put config - < app.toml"},
-       {{"Write", {kOwn}}},
+       {{"Write", {kOwn, kPublished}}},
        {1, 3, 4, 6, 130},
        2,
        2,
-       run_metadata_put},
+       run_metadata_put,
+       "--published",
+       {},
+       {},
+       {{"--published", "--own"}}},
       {"metadata del",
        "KEY",
        "Delete a metadata key",
@@ -228,24 +231,6 @@ std::vector<Command> metadata_commands() {
        0,
        1,
        run_metadata_watch},
-      {"metadata publish",
-       "DATA|-",
-       "Set the published value, which has no key",
-       {"ginnel metadata publish hello", "ginnel metadata publish - < state.json"},
-       {},
-       {1, 3, 4, 6, 130},
-       1,
-       1,
-       run_metadata_publish},
-      {"metadata read",
-       "",
-       "Print the published value, which has no key",
-       {"ginnel metadata read"},
-       {},
-       read_exits,
-       0,
-       0,
-       run_metadata_read},
   };
 }
 

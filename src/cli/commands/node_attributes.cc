@@ -32,11 +32,13 @@ Outcome run_nodes_tag(Context& context, const Arguments& arguments) {
 std::string render_renamed(const Json& node) {
   const std::string old_name = string_at(node, "former"), name = string_at(node, "name");
   std::string out = old_name + " was renamed to " + name + "\n";
+  if (bool_at(node, "in_policy")) {
+    return out + "warning: the policy refers to " + old_name +
+           ", which no longer matches this node. Update it with `ginnel policy apply`\n";
+  }
   if (number_at(node, "rules").value_or(0) == 0) return out;
-  return out + "warning: ACL rules refer to " + old_name +
-         ". They no longer match this node, and " +
-         "will match any node that takes that name. Update them with `ginnel acl show` and `ginnel "
-         "acl set`\n";
+  return out + "warning: rules in ginnel.toml refer to " + old_name +
+         ", and will match any node that takes that name\n";
 }
 
 Outcome run_nodes_rename(Context& context, const Arguments& arguments) {
@@ -60,7 +62,7 @@ std::vector<Command> node_attribute_commands() {
        .args_max = SIZE_MAX,
        .run = run_nodes_tag,
        .notes = "Other tags are unchanged. The change applies network-wide immediately, even if "
-                "the node is offline. Member tags set with `ginnel tags set` never affect ACLs."},
+                "the node is offline. Member tags set with `ginnel tags` never affect ACLs."},
       {.name = "nodes rename",
        .synopsis = "PEER NAME",
        .summary = "Rename a node (admin)",

@@ -54,7 +54,8 @@ std::vector<Command> route_commands() {
        .exits = {1, 3, 4},
        .run = run_route_ls,
        .notes = "States: own (advertised by this node), offered (advertised but not accepted), "
-                "active (in use), standby (used if the active router fails), clash (conflicts with "
+                "refused (assigned by the policy, but in routes.refuse), active (in use), standby "
+                "(used if the active router fails), clash (conflicts with "
                 "a local range), waiting (accepted but not advertised), blocked (packets do not "
                 "get through)."},
       {.name = "route add",
@@ -68,7 +69,8 @@ std::vector<Command> route_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_route_add,
-       .notes = "Other nodes opt in with `ginnel route accept`. 0.0.0.0/0 and ::/0 make this an "
+       .notes = "Other nodes use it through the policy or `ginnel route accept`. 0.0.0.0/0 and "
+                "::/0 make this an "
                 "exit node. Forwarding is limited to the advertised ranges and is reverted by "
                 "`ginnel down`."},
       {.name = "route accept",
@@ -93,7 +95,8 @@ std::vector<Command> route_commands() {
        .exits = {1, 3, 4, 7},
        .args_min = 1,
        .args_max = 1,
-       .run = run_route_rm},
+       .run = run_route_rm,
+       .notes = "A route that the policy assigns is refused until `ginnel route accept RANGE`."},
   };
 }
 

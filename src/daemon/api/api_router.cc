@@ -25,8 +25,7 @@ ApiRouter::ApiRouter(Daemon& daemon)
       waits_(daemon),
       routes_(daemon),
       wg_clients_(daemon),
-      acl_(daemon),
-      dns_(daemon),
+      policy_(daemon),
       master_(daemon),
       map_(daemon),
       locks_(daemon),
@@ -60,13 +59,13 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   // Only the gossip agent serves these. A node's watches go through its Broker.
   const bool is_watch = request.target == "/v1/metadata/watch";
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
-  if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(pings_) ||
+  if (handle_builtin(request, body, responder) || handled_by(policy_) || handled_by(pings_) ||
       handled_by(waits_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(connect_) ||
+      handled_by(bench_) || handled_by(attach_) || handled_by(connect_) ||
       (!is_watch && handled_by(cluster_))) {
     return;
   }
-  // This comes last, because WgClientApi and AclApi extend some of its calls.
+  // This comes last, because WgClientApi and PolicyApi extend some of its calls.
   const std::string call = request.method + " " + request.target;
   if (daemon_.admin().handle_request(call, body, admin::respond_to(responder))) return;
   responder.fail({Errc::kUsage, "the daemon does not support " + call,
@@ -166,7 +165,7 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
       {"path", path_json(info.path)},
       {"loss", info.path.loss ? json(*info.path.loss) : json()},
       {"repair", repair_json(info.repair)},
-      {"refused", acl_.recent_denials(info.name)},
+      {"refused", policy_.recent_denials(info.name)},
       {"userspace", {{"self", daemon_.is_userspace()}, {"peer", daemon_.is_userspace_peer(*id)}}},
       {"comparison", comparison_json(daemon_.node().status().path_comparison(io::now(), *id))},
       {"pinned_by", text_or_null(daemon_.node().status().path_pinned_by(*id))},
@@ -186,7 +185,7 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   }
   if (routed) {
     out["route"] = routed->route;
-    for (const json& denial : acl_.recent_denials(string_at(routed->route, "address")))
+    for (const json& denial : policy_.recent_denials(string_at(routed->route, "address")))
       out["refused"].push_back(denial);
   }
   if (info.state == PeerState::kDown) out["away"] = offline_json(info, hubs);

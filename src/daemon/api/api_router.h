@@ -3,15 +3,14 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "daemon/api/acl_api.h"
 #include "daemon/api/attach_api.h"
 #include "daemon/api/bench_api.h"
 #include "daemon/api/connect_api.h"
-#include "daemon/api/dns_api.h"
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
 #include "daemon/api/ping_api.h"
+#include "daemon/api/policy_api.h"
 #include "daemon/api/route_api.h"
 #include "daemon/api/wait_api.h"
 #include "daemon/api/wg_client_api.h"
@@ -67,8 +66,7 @@ class ApiRouter {
   WaitApi waits_;
   RouteApi routes_;
   WgClientApi wg_clients_;
-  AclApi acl_;
-  DnsApi dns_;
+  PolicyApi policy_;
   MasterApi master_;
   MapApi map_;
   LockApi locks_;

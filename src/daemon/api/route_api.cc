@@ -59,6 +59,24 @@ json route_json(const std::string& range, const std::string& via, const char* st
   return {{"range", range}, {"via", via}, {"state", state}, {"note", text_or_null(note)}};
 }
 
+const std::vector<AcceptRule>& assigned_routes(const node::Node& node) {
+  return node.access().network().assigned_routes();
+}
+
+bool is_assigned(const node::Node& node, const node::RouteEntry& entry) {
+  return std::ranges::any_of(assigned_routes(node), [&](const AcceptRule& rule) {
+    return rule.applies_to(entry.range) && node.routes().matches_selector(rule.via, entry.router);
+  });
+}
+
+// Whether the policy gives this node any route within `scope` that `routes` does not refuse.
+bool follows_policy_in(const node::Node& node, config::Config::Routes routes,
+                       const RouteScope& scope) {
+  routes.accept.clear();
+  return std::ranges::any_of(accept_rules(routes, assigned_routes(node)),
+                             [&](const AcceptRule& rule) { return scope.overlaps(*rule.range); });
+}
+
 json advertised_route_json(const node::Node& node, const node::RouteEntry& entry,
                            const std::map<Prefix, Error>& broken) {
   const PeerInfo router = lookup_peer(node, entry.router);
@@ -101,7 +119,7 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
       for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
     }
   }
-  if (daemon_.is_userspace() && !daemon_.config().routes.accept.empty()) {
+  if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {
     warnings.push_back({{"text", "without a TUN device, only the proxy and `ginnel nc` use routes"},
                         {"fix", "ginnel help proxy.listen"}});
   }
@@ -123,9 +141,15 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
     out.push_back(route_json(own.range.text(), node.self().name, state,
                              own.masquerade ? "" : "no masquerading"));
   }
-  for (const node::RouteEntry& entry : node.routes().entries())
-    out.push_back(advertised_route_json(node, entry, broken));
-  for (const AcceptRule& rule : daemon_.config().routes.accept) {
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    json& route = out.emplace_back(advertised_route_json(node, entry, broken));
+    if (!is_assigned(node, entry)) continue;
+    const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(entry.range); };
+    if (!entry.is_accepted && std::ranges::any_of(daemon_.config().routes.refuse, refuses))
+      route["state"] = "refused";
+    if (route["note"].is_null()) route["note"] = "assigned by the policy";
+  }
+  for (const AcceptRule& rule : accept_rules(daemon_.engine())) {
     const bool is_matched =
         std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
           return rule.applies_to(entry.range) &&
@@ -143,7 +167,7 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
 }
 
 json RouteApi::exit_json(const std::map<Prefix, Error>& broken) const {
-  if (!uses_exit(daemon_.config())) return nullptr;
+  if (!uses_exit(daemon_.engine())) return nullptr;
   const RouteManager* manager = daemon_.routes();
   json out{{"via", nullptr},
            {"state", manager || daemon_.is_userspace() ? "waiting" : "failed"},
@@ -237,10 +261,17 @@ RouteApi::EditResult RouteApi::accept(const json& body, Routes& routes) const {
       std::ranges::any_of(routes.advertise, is_exit, &AdvertisedRoute::range)) {
     return Fail(exit_conflict_error());
   }
+  std::vector<std::string> routers = strings_at(body, "via");
+  std::erase_if(routes.refuse, [&](const RouteScope& scope) {
+    return is_same_range(AcceptRule{scope.range, ""}, *rule);
+  });
+  // A local rule would stop the node from following later changes of the policy.
+  const bool was_refused = routes.refuse != daemon_.config().routes.refuse;
+  if (was_refused && routers.empty() && follows_policy_in(daemon_.node(), routes, {rule->range}))
+    return {};
   const auto conflict =
       rule->range ? daemon_.node().routes().find_conflict(*rule->range) : std::nullopt;
   if (conflict) return Fail(route_conflict_error(*rule->range, *conflict));
-  std::vector<std::string> routers = strings_at(body, "via");
   if (routers.empty()) {
     const auto router = find_sole_router(*rule);
     if (!router) return Fail(router.error());
@@ -261,8 +292,15 @@ RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
   if (!rule) return Fail(invalid_range_error(body));
   const auto is_same = [&](const AcceptRule& old) { return is_same_range(old, *rule); };
   const auto is_own = [&](const AdvertisedRoute& own) { return own.range == rule->range; };
-  if (std::erase_if(routes.accept, is_same) + std::erase_if(routes.advertise, is_own) > 0)
+  const bool was_accepted = std::erase_if(routes.accept, is_same) > 0;
+  if (std::erase_if(routes.advertise, is_own) > 0) return {};
+  const RouteScope scope{rule->range};
+  if (std::ranges::count(routes.refuse, scope) > 0) return {};
+  if (follows_policy_in(daemon_.node(), routes, scope)) {
+    routes.refuse.push_back(scope);
     return {};
+  }
+  if (was_accepted) return {};
   return Fail(Error{
       Errc::kUsage,
       "this node does not advertise " + string_at(body, "range") + " and has no accept rule for it",
@@ -285,7 +323,8 @@ Result<bool, Error> RouteApi::change(const std::string& target, const json& body
                                              : remove(body, after);
   if (done) done = store(after);
   if (!done) return Fail(done.error());
-  const bool changed = after.advertise != before.advertise || after.accept != before.accept;
+  const bool changed = after.advertise != before.advertise || after.accept != before.accept ||
+                       after.refuse != before.refuse;
   if (!manager || target == kRemoveRoute) return changed;
   const auto failure = target == kAddRoute ? manager->router_failure() : manager->routes_failure();
   if (!failure) return changed;
@@ -303,6 +342,8 @@ RouteApi::EditResult RouteApi::store(const Routes& routes) {
   if (!text) return Fail(text.error());
   auto edited = config::set_key(*text, "routes.advertise", list_literal(routes.advertise));
   if (edited) edited = config::set_key(*edited, "routes.accept", list_literal(routes.accept));
+  if (edited && routes.refuse != daemon_.config().routes.refuse)
+    edited = config::set_key(*edited, "routes.refuse", list_literal(routes.refuse));
   if (!edited) {
     return Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
                       "edit [routes] manually, then run `ginnel config reload`"});

@@ -166,7 +166,7 @@ Result<void, Error> Member::change_tags(const swim::serf::Tags& set,
   for (const std::string& key : del) tags.erase(key);
   if (agent().set_tags(io::now(), std::move(tags))) return {};
   return Fail(Error{Errc::kUsage, "tags: total size exceeds 512 bytes",
-                    "shorten them, or remove some with `ginnel tags del`"});
+                    "shorten them, or remove some with `ginnel tags --del`"});
 }
 
 void Member::emit(std::string_view name, const json& extra) {

@@ -181,7 +181,7 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
   if (!set) return std::nullopt;
   record_denial(attempt);
   return Error{Errc::kDenied, rules.explain(*set, attempt.from, attempt.to, attempt.service),
-               "ginnel acl show"};
+               "ginnel policy show"};
 }
 
 bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& service) {

@@ -5,6 +5,7 @@
 #include "node/acl/denial_log.h"
 #include "node/acl/network_rules.h"
 #include "node/forwarding/forwarding_table.h"
+#include "proto/acl/messages.h"
 
 namespace ginnel::node {
 
@@ -24,6 +25,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // The [[allow]] of ginnel.toml; at most acl::kRulesMax.
   void set_local_rules(acl::Rules rules);
   NetworkRules& network() { return network_; }
+  const NetworkRules& network() const { return network_; }
   acl::Policy policy() const { return {network_.active(), local_rules_}; }
   // Returns all named principals, starting with this node.
   std::vector<acl::Principal> principals() const;

@@ -34,7 +34,7 @@ class AclEnforcerTest : public NodeTest {
     return node->node->access().find_principal(peer).value().tags;
   }
   void set(acl::Rules rules, std::chrono::seconds confirm_timeout = 0s) {
-    ASSERT_TRUE(admin_at(hub_).set_rules(now(), std::move(rules), confirm_timeout));
+    ASSERT_TRUE(admin_at(hub_).apply_policy(now(), {.rules = std::move(rules)}, confirm_timeout));
     run_for(1s);
   }
   void tag(const NodePtr& hub, std::string_view peer, const std::string& role) {
@@ -140,7 +140,8 @@ TEST_F(AclEnforcerTest, HubThatLostRulesStaysClosedUntilItRelearnsThem) {
   bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kUnknown)});
   run_for(10s);
   for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), acl::Rules(1));
-  EXPECT_FALSE(admin_at(hub_).set_rules(now(), rules, 60s)) << "it would roll back to no rules";
+  EXPECT_FALSE(admin_at(hub_).apply_policy(now(), {.rules = rules}, 60s))
+      << "it would roll back to no rules";
   alice_->host->down = false;
   run_for(30s);
   for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), rules);
@@ -172,10 +173,10 @@ TEST_F(AclEnforcerTest, UnconfirmedRulesRollBackEverywhereSimultaneously) {
 
 TEST_F(AclEnforcerTest, ConfirmationMustPrecedeTimeout) {
   set(kPingOnly, 5s);
-  EXPECT_TRUE(admin_at(hub_).confirm_rules(now()));
+  EXPECT_TRUE(admin_at(hub_).confirm_policy(now()));
   set(kOpsOnly, 5s);
   run_for(5s);
-  EXPECT_FALSE(admin_at(hub_).confirm_rules(now()));
+  EXPECT_FALSE(admin_at(hub_).confirm_policy(now()));
   EXPECT_EQ(rules_at(bob_).active(), kPingOnly);
 }
 
@@ -207,7 +208,7 @@ class NetworkDnsTest : public AclEnforcerTest {
     return {.aliases = {{"wiki", target}}};
   }
   void move_wiki(const std::string& target) {
-    ASSERT_TRUE(hub_->node->admin().set_dns(now(), wiki_at(target)));
+    ASSERT_TRUE(hub_->node->admin().apply_policy(now(), {.dns = wiki_at(target)}, 0s));
     run_for(1s);
   }
 };
@@ -217,16 +218,19 @@ TEST_F(NetworkDnsTest, ReachesPresentAndFutureNodes) {
   const NodePtr carol = join_and_start("carol");
   const NodePtr second = start_second_hub();
   for (const NodePtr& node : {alice_, carol, second}) EXPECT_EQ(node->node->dns(), wiki_at("bob"));
-  EXPECT_EQ(second->node->admin().set_dns(now(), {}).error().code, Errc::kDenied);
-  EXPECT_EQ(hub_->node->admin().set_dns(now(), wiki_at("wiki")).error().code, Errc::kConfigValue);
+  EXPECT_EQ(second->node->admin().apply_policy(now(), {}, 0s).error().code, Errc::kDenied);
+  EXPECT_EQ(hub_->node->admin().apply_policy(now(), {.dns = wiki_at("wiki")}, 0s).error().code,
+            Errc::kConfigValue);
 }
 
 TEST_F(NetworkDnsTest, RejectsForgedAndReplayedSettings) {
   move_wiki("alice");
-  const records::RecordPtr old = current<records::Dns>();
+  const records::RecordPtr old = current<records::Policy>();
   move_wiki("bob");
   const auto mallory = connect_to_bob(enroll("mallory").second);
-  mallory->send_records({forgery::tamper(*current<records::Dns>(), wiki_at("mallory")), old});
+  mallory->send_records(
+      {forgery::tamper(*current<records::Policy>(), records::Policy{.dns = wiki_at("mallory")}),
+       old});
   run_for(2s);
   EXPECT_TRUE(mallory->is_done());
   EXPECT_EQ(bob_->node->dns(), wiki_at("bob"));
@@ -374,7 +378,7 @@ TEST_F(AclEnforcerTest, OfflineNodeAppliesOverridesOnReturn) {
 
 TEST_F(AclEnforcerTest, HubWithoutAdminKeyChangesNothing) {
   const NodePtr second = start_second_hub();
-  EXPECT_EQ(admin_at(second).set_rules(now(), {}, 0s).error().code, Errc::kDenied);
+  EXPECT_EQ(admin_at(second).apply_policy(now(), {}, 0s).error().code, Errc::kDenied);
   EXPECT_EQ(admin_at(second).rename(now(), "bob", "b").error().code, Errc::kDenied);
   EXPECT_EQ(admin_at(second).tag(now(), "hub-b", {{"a", "b"}}, {}).error().code, Errc::kDenied);
   EXPECT_EQ(admin_at(second).invite(now(), {}).error().code, Errc::kDenied);

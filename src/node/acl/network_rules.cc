@@ -15,7 +15,8 @@ void NetworkRules::refresh(Instant now) {
   const records::RecordPtr pending = authority_.current<records::PendingPolicy>();
   const records::RecordPtr before = std::exchange(latest_, confirmed);
   const bool was_pending = std::exchange(rollback_at_, std::nullopt).has_value();
-  active_ = confirmed ? confirmed->as<records::Policy>().rules : acl::Rules();
+  const records::RecordPtr was_in_effect = std::exchange(in_effect_, confirmed);
+  policy_ = confirmed ? confirmed->as<records::Policy>() : records::Policy();
   if (pending && (!confirmed || confirmed->version < pending->version)) {
     latest_ = pending;
     const auto& [policy, rollback_seconds] = pending->as<records::PendingPolicy>();
@@ -25,20 +26,28 @@ void NetworkRules::refresh(Instant now) {
         wall(now) < records::to_wall(pending->time) + 2 * acl::kRollbackSecondsMax * 1s;
     if (is_recent && signed_at && now < *signed_at + rollback_seconds * 1s) {
       rollback_at_ = *signed_at + rollback_seconds * 1s;
-      active_ = policy.rules;
+      in_effect_ = pending;
+      policy_ = policy;
     }
   }
-  if (latest_ != before) {
+  const acl::Rules rules_before = std::exchange(active_, policy_.expanded_rules());
+  if (latest_ != before && !was_rolled_back()) {
     out_.notice(Notice::Level::kInfo, "",
-                "network ACL updated: " + format_rule_count(active_) +
+                "policy updated: " + format_rule_count(active_) +
                     (rollback_at_ ? ", pending confirmation" : ""));
   } else if (was_pending && !rollback_at_) {
     out_.notice(
         Notice::Level::kInfo, "",
-        "ACL change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
+        "policy change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
   }
   if (denies_all()) active_ = acl::Rules(1);
   out_.forwarding_changed();
+
+  const acl::Principal self{
+      .id = self_.id, .name = self_.name, .tags = self_.tags, .former_ids = self_.former_ids};
+  const auto routes_before = std::exchange(assigned_routes_, policy_.routes_for(self));
+  if (in_effect_ != was_in_effect || active_ != rules_before || assigned_routes_ != routes_before)
+    emit(PolicyChanged{});
 }
 
 }  // namespace ginnel::node

@@ -1,4 +1,4 @@
-// The network-wide ACL that is in effect on this node, as a view of the record set.
+// The network policy that is in effect on this node, as a view of the record set.
 #pragma once
 #include "node/replication/record_service.h"
 
@@ -10,22 +10,33 @@ class NetworkRules : Component {
                const RecordService& records)
       : Component(context), authority_(authority), records_(records) {}
 
-  // While the node lacks records, this is a single rule that matches nothing.
+  // As it was written. Empty if there is none.
+  const records::Policy& policy() const { return policy_; }
+  // The record that policy() is from, or null.
+  const records::RecordPtr& in_effect() const { return in_effect_; }
+  const std::vector<AcceptRule>& assigned_routes() const { return assigned_routes_; }
+  // The rules without groups. While the node lacks records, this is a single rule that matches
+  // nothing.
   const acl::Rules& active() const { return active_; }
   bool denies_all() const { return records_.is_incomplete(); }
   // The newest Policy or PendingPolicy, or null.
   const records::RecordPtr& latest() const { return latest_; }
-  // Set while rules are pending confirmation. A restart rolls them back too.
+  // Set while a policy is pending confirmation. A restart rolls it back too.
   std::optional<Instant> rollback_at() const { return rollback_at_; }
+  bool was_rolled_back() const { return latest_ != in_effect_; }
 
-  // Call when the record set has changed, and at rollback_at().
+  // Call when the record set or this node's name or tags have changed, and at rollback_at(). Emits
+  // PolicyChanged.
   void refresh(Instant now);
 
  private:
   const records::Authority& authority_;
   const RecordService& records_;
   records::RecordPtr latest_;
+  records::RecordPtr in_effect_;
+  records::Policy policy_;
   acl::Rules active_;
+  std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;
 };
 

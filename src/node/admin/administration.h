@@ -92,15 +92,19 @@ class Administration : Component {
   // heard of. Errors: kUnknownPeer (no record has that owner), kUsage (it owns this node).
   Result<void, Error> offboard(Instant now, const std::string& owner);
 
-  // --- Settings (settings.cc)
-  // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_rules() reaches it
-  // first. Fails with kUsage if the rules are too large or the timeout too long.
-  Result<void, Error> set_rules(Instant now, acl::Rules rules,
-                                std::chrono::seconds confirm_timeout);
-  // Fails with kUsage if nothing is pending.
-  Result<void, Error> confirm_rules(Instant now);
-  // Fails with kConfigValue.
-  Result<void, Error> set_dns(Instant now, wire::DnsSettings settings);
+  // --- The policy (policy.cc). An `id` is a record's short id.
+  // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_policy() reaches
+  // it first. Does not run the policy's tests. Errors: kConfigValue, kUsage (the timeout).
+  Result<void, Error> apply_policy(Instant now, records::Policy policy,
+                                   std::chrono::seconds confirm_timeout);
+  // Another key's change needs its `id`. Errors: kUsage (nothing is pending), kConflict.
+  Result<void, Error> confirm_policy(Instant now, std::string_view id = {});
+  // Applies the confirmed policy `id` again. By default, cancels the last change if that was not
+  // confirmed, and otherwise applies the one before it. Fails with kUsage if there is none.
+  Result<void, Error> rollback_policy(Instant now, std::string_view id = {},
+                                      std::chrono::seconds confirm_timeout = 0s);
+
+  // --- The election (votes.cc)
   // Adds or removes a witness, or promotes or demotes a hub. A hub needs no key for its own vote.
   // Fails like ElectionManager::plan_conf_change().
   Result<raft::ConfChangeRequest, Error> set_vote(Instant now, const std::string& peer, Role role,

@@ -127,8 +127,8 @@ TEST_F(AdministrationTest, RevokingTheFirstHubDoesNotConfirmAHubFromAnExpiredTok
 }
 
 TEST_F(AdministrationTest, RolledBackRulesCannotBeReplayedToNewcomers) {
-  ASSERT_TRUE(admin().set_rules(now(), only_from("admin"), 0s) &&
-              admin().set_rules(now(), {}, 60s));
+  ASSERT_TRUE(admin().apply_policy(now(), {.rules = only_from("admin")}, 0s) &&
+              admin().apply_policy(now(), {}, 60s));
   const records::RecordPtr trial = at("admin").access().network().latest();
   wait(70s);
   skip_ahead(24h);
@@ -293,7 +293,7 @@ TEST_F(AdministrationTest, RestoredAdminCarriesOnAndBothBranchesCanBeKept) {
 
 TEST_F(AdministrationTest, RemovalWorksAfterTheThiefHasRevokedEveryone) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()));
-  ASSERT_TRUE(admin().set_rules(now(), only_from("alice"), 0s));
+  ASSERT_TRUE(admin().apply_policy(now(), {.rules = only_from("alice")}, 0s));
   wait(3s);
   const std::string head = records::short_id(*at("admin").admin_signer().head());
   const records::SigningKey& stolen = *machines_["admin"]->identity.admin_key;

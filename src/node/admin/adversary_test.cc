@@ -76,7 +76,8 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
         if (label.starts_with("node-") && commands.revoke(now(), id)) node.is_member = false;
         return;
       default:
-        if (commands.set_rules(now(), only_from("role=" + role), 0s)) allowed_role_ = role;
+        if (commands.apply_policy(now(), {.rules = only_from("role=" + role)}, 0s))
+          allowed_role_ = role;
     }
   }
 

@@ -162,8 +162,8 @@ struct RelayChanged {
 };
 // Subnet routes, their selected routers or the WireGuard client list changed.
 struct RoutesChanged {};
-// The network's DNS settings changed: see Node::dns().
-struct DnsChanged {};
+// The policy in effect, or the routes that it assigns to this node, changed: see NetworkRules.
+struct PolicyChanged {};
 
 // The driver must resolve other names: see HubClient::learned_hosts().
 struct HubNamesChanged {};
@@ -208,7 +208,7 @@ using EventVariant =
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
-                 ConfirmationNeeded, DnsChanged, HubNamesChanged, RecordsDelivered, KvCompleted>;
+                 ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered, KvCompleted>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -355,7 +355,7 @@ Result<void, Error> Gossip::change_tags(Instant now, const LocalTags::Tags& set,
   }
   if (!agent_.set_tags(now, changed.all())) {
     return Fail(Error{Errc::kUsage, "tags: too large or too many",
-                      "shorten them, or remove some with ginnel tags del"});
+                      "shorten them, or remove some with ginnel tags --del"});
   }
   tags_ = std::move(changed);
   return {};

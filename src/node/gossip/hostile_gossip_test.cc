@@ -294,7 +294,7 @@ TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
   const acl::Rules rules{acl::testing::rule("alice", "*", "metadata/db/*"),
                          acl::testing::rule("mallory", "*", "metadata/scratch"),
                          acl::testing::rule("mallory", "bob hub", "*")};
-  ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), rules, 0s));
+  ASSERT_TRUE(hub_->node->admin().apply_policy(wire_.now(), {.rules = rules}, 0s));
   run_for(3s);
   const Key key{Keyspace::kShared, "", "db/leader"};
   const Key scratch{Keyspace::kShared, "", "scratch"};
@@ -333,7 +333,7 @@ TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
   }
 
   // An entry outlives the rule that allowed it, also for new members.
-  ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), {rules.back()}, 0s));
+  ASSERT_TRUE(hub_->node->admin().apply_policy(wire_.now(), {.rules = {rules.back()}}, 0s));
   const auto carol = join_and_start("carol");
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, key) == "1"; }));
 }
@@ -342,7 +342,7 @@ TEST_F(HostileGossip, ReaderCannotReplayEntryEvenToRestartedHub) {
   start_cluster();
   const acl::Rules rules{acl::testing::rule("hub", "*", "metadata/*"),
                          acl::testing::rule("mallory", "*", "metadata/scratch")};
-  ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), rules, 0s));
+  ASSERT_TRUE(hub_->node->admin().apply_policy(wire_.now(), {.rules = rules}, 0s));
   run_for(3s);
   const Key live{Keyspace::kShared, "", "live"};
   const auto replay_to = [&](const TestNode& target) {

@@ -19,8 +19,8 @@ class MeshMetadata : public AdministeredNetwork {
       return cuts_.contains(std::minmax(from.address, to.address));
     };
     machines_["hub"] = hub_;
-    ASSERT_TRUE(at("hub").admin().set_rules(
-        now(), {acl::testing::rule("job=write", "*", "metadata/*")}, 0s));
+    ASSERT_TRUE(at("hub").admin().apply_policy(
+        now(), {.rules = {acl::testing::rule("job=write", "*", "metadata/*")}}, 0s));
     add_synced("writer", {.tags = {{"job", "write"}}});
     add_synced("reader");
   }

@@ -70,6 +70,13 @@ bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
   return !names_->clients().find(name) && (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
+// The holder of a token chooses the name, and would gain what the policy grants to it.
+bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const Id& id,
+                                    const records::Invitation& terms) const {
+  return terms.name != name && authority_.assigned_name(id) != name &&
+         trust_.pins().holder_of_name(name) != id && registry_.is_reserved(name, wall(now));
+}
+
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
 // address that a firewall trusts. For the same reason, former members' addresses are a last resort.
 std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) const {
@@ -98,7 +105,8 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
                                                            const Id& id,
                                                            const records::Invitation& terms) const {
   const std::string name = authority_.assigned_name(id).value_or(enrollment.name);
-  const bool has_suffix = terms.is_ephemeral && !is_name_free(name, id, terms);
+  const bool has_suffix = terms.is_ephemeral && (!is_name_free(name, id, terms) ||
+                                                 needs_bound_token(now, name, id, terms));
   if (!is_name_free(has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
     const bool is_in_use = trust_.pins().holder_of_name(name) || names_->clients().find(name);
     return Fail(Rejection{
@@ -106,6 +114,10 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
         is_in_use ? "the name is already in use"
                   : "the name belonged to a revoked node and needs a token that is bound to it"});
   }
+  if (needs_bound_token(now, has_suffix ? records::with_suffix(name, id) : name, id, terms))
+    return Fail(Rejection{RejectCode::kNameTaken,
+                          "the policy relies on the name, which needs a token from `ginnel invite "
+                          "--name`"});
   const auto former = registry_.find(terms.predecessors.empty() ? id : terms.predecessors.back());
   const auto ownership = former ? authority_.current<records::Ownership>(former->id) : nullptr;
   const bool has_new_tenure =
@@ -274,6 +286,8 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
              records::InvitationState::kOpen &&
          registry_.uses_of(invitation.hash) <= member.membership.terms().uses &&
          has_quota_for(invitation.hash) &&
+         (member.membership.terms().name == member.name || authority_.assigned_name(member.id) ||
+          !registry_.is_reserved(member.name, wall(now))) &&
          (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
 }
 

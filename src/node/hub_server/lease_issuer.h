@@ -47,6 +47,8 @@ class LeaseIssuer : Component {
   Id sponsor_for(const records::Membership& base) const;
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;
+  bool needs_bound_token(Instant now, const std::string& name, const Id& id,
+                         const records::Invitation& terms) const;
   bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
   Result<records::Lease, Rejection> first_lease(Instant now, const records::Enrollment& enrollment,

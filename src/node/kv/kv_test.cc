@@ -71,7 +71,7 @@ class SharedKv : public AdministeredNetwork, public ::testing::WithParamInterfac
   void allow(std::string_view service) {
     acl::Rules rules = only_from("alice");
     rules[0].what = {*acl::Service::parse(service)};
-    ASSERT_TRUE(admin().set_rules(now(), rules, 0s));
+    ASSERT_TRUE(admin().apply_policy(now(), {.rules = rules}, 0s));
     run_for(1s);
   }
 

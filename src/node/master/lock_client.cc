@@ -149,7 +149,7 @@ void LockClient::handle(Instant, Locks::iterator it, const LockRejected& rejecte
     case LockRejected::Code::kDenied:
       return fail(
           it, {Errc::kDenied, "no rule in the network ACL allows lock/" + name + " from this node",
-               "ginnel acl show"});
+               "ginnel policy show"});
     case LockRejected::Code::kLost:
       return fail(it, lock_lost(name, "the Master has no record of this node holding it"));
     case LockRejected::Code::kFull:

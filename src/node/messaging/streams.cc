@@ -35,7 +35,7 @@ Error reset_error(Code code, const std::string& channel) {
     case Code::kPeerTimeout: return {Errc::kUnreachable, "the peer abandoned the stream", ""};
     case Code::kDenied:
       return {Errc::kDenied, "denied by the peer's access rules",
-              "run `ginnel acl show` on the peer"};
+              "run `ginnel policy show` on the peer"};
     case Code::kStopped: return {Errc::kCancelled, "the peer has closed the stream", ""};
     case Code::kApplication: break;
   }

@@ -220,8 +220,13 @@ bool RouteManager::reconcile_clients(Instant now) {
                      grants.count(claim_of(client)));
   });
   const RevokedMembers revoked(trust_.authority());
+  const records::Registry registry(trust_.authority(), self_.identity_key);
   WgClientList list;
   for (const KnownWgClient& client : candidates) {
+    // Rules ignore a name that no admin has approved, but an alias would resolve to it.
+    if (!client.is_approved && !grants.contains(claim_of(client)) &&
+        registry.is_alias_target(client.name, wall(now)))
+      continue;
     if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
                     : grants.contains(claim_of(client)))
       list.add(client);

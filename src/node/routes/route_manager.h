@@ -1,5 +1,5 @@
 // Routes through other nodes: subnets, exit nodes and WireGuard clients. An advertised route is
-// used only if a local rule accepts it from that router. Emits RoutesChanged on changes.
+// used only if a rule accepts it from that router. Emits RoutesChanged on changes.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/replication/record_service.h"

@@ -36,7 +36,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Naming{other.id(), "nobody"},
       deny_all,
       PendingPolicy{deny_all, 60},
-      Dns{.aliases = {{"wiki", "mallory"}}},
+      Policy{.dns = {.aliases = {{"wiki", "mallory"}}}},
       Vote{other.id(), false},
       Recovery{me.id(), params_.epoch, rng_.u32() % 64, 0},
       StoreLocation{{2, {}, me.id()}},

@@ -167,7 +167,7 @@ TEST_F(FilterTest, ImplicitlyAllowsDnsOnlyFromOwnWgClients) {
   EXPECT_FALSE(in(ip(kPeer, kLocal, kUdp, udp(9, 53))));
 }
 
-// Policy and Filter must agree, because `acl test` and messaging use Policy while IP packets use
+// Policy and Filter must agree, because `policy test` and messaging use Policy while IP packets use
 // Filter.
 TEST_F(FilterTest, AgreesWithPolicy) {
   Rng rng = Rng::from_seed(3);

@@ -102,6 +102,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
   if (spec == "*") return PrincipalSelector{Kind::kAny, original};
   if (spec == "internet") return PrincipalSelector{Kind::kInternet, original};
   if (spec.find('=') != spec.npos) return PrincipalSelector{Kind::kTag, original};
+  if (spec.starts_with(kGroupPrefix)) return PrincipalSelector{Kind::kGroup, original};
   if (const auto node = Id::parse(spec)) return PrincipalSelector{Kind::kId, original, *node};
   if (const auto prefix = Prefix::parse(spec))
     return PrincipalSelector{Kind::kRange, original, {}, *prefix};
@@ -117,7 +118,7 @@ bool PrincipalSelector::matches(const Principal& principal) const {
     return (!principal.id.is_nil() && principal.id == id) ||
            std::ranges::count(principal.former_ids, id) > 0;
   }
-  return kind == Kind::kAny || is_in_range(principal, range);
+  return kind == Kind::kAny || (kind == Kind::kRange && is_in_range(principal, range));
 }
 
 std::optional<Service> Service::parse(std::string_view spec) {

@@ -14,6 +14,7 @@ namespace ginnel::acl {
 
 inline constexpr std::size_t kRulesMax = 256;
 inline constexpr std::size_t kSelectorBytesMax = 255;
+inline constexpr std::string_view kGroupPrefix = "group:";
 
 // IP protocol numbers. In rules, kIcmp also covers ICMPv6.
 inline constexpr std::uint8_t kIcmp = 1;
@@ -36,14 +37,19 @@ struct Principal {
   bool is_internet = false;      // see HostRanges::is_internet()
   std::vector<Id> former_ids{};  // of the nodes that it replaced
 
+  // A sample (RFC 5737) that both "internet" and 0.0.0.0/0 match.
+  static Principal internet_host() {
+    return {.addresses = {Address::v4(192, 0, 2, 1)}, .is_internet = true};
+  }
   // Returns the name, or the address if there is none.
   std::string text() const;
   friend bool operator==(const Principal&, const Principal&) = default;
 };
 
-// An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24" or "internet".
+// An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24", "internet" or
+// "group:staff". A group matches nothing until NetworkPolicy::expand() has replaced it.
 struct PrincipalSelector {
-  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet };
+  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet, kGroup };
   Kind kind = Kind::kAny;
   std::string text;  // original spelling
   Id id{};
@@ -51,6 +57,9 @@ struct PrincipalSelector {
 
   static std::optional<PrincipalSelector> parse(std::string_view spec);
   bool matches(const Principal& principal) const;
+  bool is_for_members() const {
+    return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId;
+  }
   friend bool operator==(const PrincipalSelector&, const PrincipalSelector&) = default;
 };
 

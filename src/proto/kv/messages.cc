@@ -93,7 +93,7 @@ Error to_error(const Response& response) {
     case Status::kReusedId:
       return {Errc::kUsage, "the request id was already used for a different write",
               "repeat that write exactly, or use a new id"};
-    case Status::kDenied: return {Errc::kDenied, detail, "ginnel acl show"};
+    case Status::kDenied: return {Errc::kDenied, detail, "ginnel policy show"};
     case Status::kFull:
       return {Errc::kLimit, "the key-value store is full: " + detail,
               "on SQLite, delete keys or free disk space; with etcd, compact and defragment it, "

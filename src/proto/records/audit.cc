@@ -13,17 +13,6 @@ AuditValue date_value(std::uint64_t seconds) {
   return seconds == 0 ? AuditValue() : rfc3339(to_wall(seconds));
 }
 
-std::vector<std::string> policy_lines(const Policy& policy) {
-  std::vector<std::string> out;
-  for (const acl::Rule& rule : policy.rules) {
-    std::string& line = out.emplace_back("allow");
-    for (const auto& from : rule.from) line += " from " + from.text;
-    for (const auto& to : rule.to) line += " to " + to.text;
-    for (const auto& what : rule.what) line += " " + what.text();
-  }
-  return out;
-}
-
 // A record, or an enrollment.
 struct AuditEvent {
   std::uint64_t version = 0;
@@ -132,7 +121,8 @@ class AuditReplay {
     set(subject, "end", date_value(tenure.end));
   }
   void compare_policy(const Policy& next) {
-    const std::vector<std::string> before = policy_lines(policy_), after = policy_lines(next);
+    const std::vector<std::string> before = acl::policy_lines(policy_),
+                                   after = acl::policy_lines(next);
     const std::set had(before.begin(), before.end()), has(after.begin(), after.end());
     for (const std::string& line : before) {
       if (!has.contains(line)) entry_.changes.push_back({"policy", line, {}});

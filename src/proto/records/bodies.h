@@ -2,8 +2,7 @@
 #pragma once
 #include <tuple>
 #include <variant>
-#include "proto/acl/messages.h"
-#include "proto/wire/dns_settings.h"
+#include "proto/acl/network_policy.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/route_advertisement.h"
 #include "proto/wire/tags.h"
@@ -142,9 +141,9 @@ struct Naming {
 };
 
 using Policy = acl::NetworkPolicy;
-using Dns = wire::DnsSettings;
 
-// Applies for a limited time, unless a later Policy confirms or replaces it.
+// Applies for a limited time, unless a later Policy confirms or replaces it. One with a time of
+// zero only cancels its predecessor.
 struct PendingPolicy {
   Policy policy;
   std::uint32_t rollback_seconds = 0;
@@ -277,10 +276,10 @@ struct Departure {
 };
 
 // The index is the kind on the wire. A kind comes after those that it depends on.
-using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
-                          Revocation, Tagging, Naming, Policy, PendingPolicy, Dns, Vote, Recovery,
-                          StoreLocation, Ownership, Offboarding, Lease, UseCount, HubInfo,
-                          ClientGrants, Routes, Departure>;
+using Body =
+    std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                 Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
+                 Ownership, Offboarding, Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

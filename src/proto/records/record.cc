@@ -11,10 +11,6 @@ struct detail::WireCodec<Policy> {
   static constexpr auto kParse = acl::parse_network_policy;
 };
 template <>
-struct detail::WireCodec<Dns> {
-  static constexpr auto kParse = wire::parse_dns_settings;
-};
-template <>
 struct detail::WireCodec<wire::RouteAdvertisement> {
   static constexpr auto kParse = wire::parse_route_advertisement;
 };
@@ -22,10 +18,10 @@ struct detail::WireCodec<wire::RouteAdvertisement> {
 namespace {
 
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
-    "appointment", "kept",     "removal", "invitation", "cancellation", "confirmation",
-    "revocation",  "tagging",  "naming",  "policy",     "pending",      "dns",
-    "vote",        "recovery", "store",   "ownership",  "offboarding",  "lease",
-    "uses",        "hub",      "grants",  "routes",     "departure"};
+    "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
+    "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
+    "recovery",    "store",   "ownership", "offboarding", "lease",        "uses",
+    "hub",         "grants",  "routes",    "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 

@@ -16,7 +16,7 @@ bool is_any_of(const Record& record) {
 }
 
 // These are large, so peers keep only the current one of each.
-bool is_setting(const Record& record) { return is_any_of<Policy, PendingPolicy, Dns>(record); }
+bool is_setting(const Record& record) { return is_any_of<Policy, PendingPolicy>(record); }
 
 bool concerns_everyone(const Invitation& invitation) {
   return invitation.role == Role::kHub || !invitation.predecessors.empty();
@@ -188,8 +188,7 @@ RecordPtr Authority::find_predecessor(const RecordSet::Entry& entry) const {
 // --- Audience
 
 RecordPtr Authority::current_setting(std::size_t kind) const {
-  if (kind == kind_of<Policy>()) return current<Policy>();
-  return kind == kind_of<Dns>() ? current<Dns>() : current<PendingPolicy>();
+  return kind == kind_of<Policy>() ? current<Policy>() : current<PendingPolicy>();
 }
 
 Audience Authority::audience_of(const Record& record) const {

@@ -106,6 +106,29 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   });
 }
 
+// A trial goes on at other nodes after this one has restarted, so its end is judged by the clock.
+std::vector<const Policy*> Registry::policies_at(Wall wall) const {
+  std::vector<const Policy*> out;
+  const RecordPtr confirmed = authority_.current<Policy>();
+  const RecordPtr pending = authority_.current<PendingPolicy>();
+  if (confirmed) out.push_back(&confirmed->as<Policy>());
+  if (pending && (!confirmed || confirmed->version < pending->version)) {
+    const auto& [policy, rollback_seconds] = pending->as<PendingPolicy>();
+    if (wall < to_wall(pending->time + rollback_seconds) + kClockGrace) out.push_back(&policy);
+  }
+  return out;
+}
+
+bool Registry::is_reserved(std::string_view name, Wall wall) const {
+  return std::ranges::any_of(policies_at(wall),
+                             [&](const Policy* policy) { return policy->relies_on(name); });
+}
+
+bool Registry::is_alias_target(std::string_view name, Wall wall) const {
+  return std::ranges::any_of(policies_at(wall),
+                             [&](const Policy* policy) { return policy->has_alias_for(name); });
+}
+
 // Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
 std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
   std::size_t out = 0;

@@ -42,6 +42,10 @@ class Registry {
   std::set<Id> vouchers_of(const Membership& membership) const;
   // Whether access rules may still mention the name on behalf of a node that has lost access.
   bool is_retired(std::string_view name, const Id& except = {}) const;
+  // Whether a policy that may be in effect relies on the name, so that only an admin can assign it.
+  bool is_reserved(std::string_view name, Wall wall) const;
+  // The same, but only for DNS aliases.
+  bool is_alias_target(std::string_view name, Wall wall) const;
 
   // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
   std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;
@@ -49,6 +53,8 @@ class Registry {
                            const std::optional<Key>& hub = std::nullopt) const;
 
  private:
+  std::vector<const Policy*> policies_at(Wall wall) const;
+
   const Authority& authority_;
   Key preferred_hub_;
 };

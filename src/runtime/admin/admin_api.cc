@@ -24,6 +24,8 @@ AdminApi::AdminApi(runtime::Engine& engine)
       })) {}
 
 bool AdminApi::handle_request(std::string_view call, const json& body, const Done& done) {
+  if (call == "GET /v1/policy") return done(show_policy(node_)), true;
+  if (call == "POST /v1/policy/diff") return done(diff_policy(node_, body)), true;
   if (call == "GET /v1/nodes") return done(list_nodes(node_)), true;
   if (call == "GET /v1/invites") return done(list_invitations(node_)), true;
   if (call == "GET /v1/admins") return done(list_admins(node_)), true;

@@ -13,6 +13,13 @@ Command find_command(std::string_view call);
 // Reads the optional fields `owner` and `end`. Does not throw. Fails with kUsage.
 Result<node::TenureOptions, Error> tenure_at(const json& body);
 
+// --- The policy (policy.cc). The last three are Commands.
+json show_policy(const node::Node& node);
+Response diff_policy(const node::Node& node, const json& body);
+Response apply_policy(node::Node& node, const json& body);
+Response confirm_policy(node::Node& node, const json& body);
+Response rollback_policy(node::Node& node, const json& body);
+
 // --- Calls that sign with the request's `root_key` (key_commands.cc)
 Response add_key(runtime::Engine& engine, const json& body);
 Response rotate_key(runtime::Engine& engine, const json& body);

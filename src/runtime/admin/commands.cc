@@ -3,7 +3,6 @@
 #include "io/clock.h"
 #include "proto/kv/messages.h"
 #include "runtime/admin/calls.h"
-#include "runtime/config/rules.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 
@@ -11,8 +10,6 @@ namespace ginnel::admin {
 namespace {
 
 using TagMap = std::map<std::string, std::string>;
-
-constexpr Nanoseconds kDefaultRollbackTimeout = 60s;
 
 std::string current_name(node::Node& node, const json& body) {
   const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
@@ -93,7 +90,8 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
   const auto revocation = authority.current<records::Revocation>(*id)->as<records::Revocation>();
   json out{{"id", revocation.is_wg_client ? json() : json(id->text())},
            {"name", revocation.name},
-           {"name_retired", node.registry().is_retired(revocation.name)},
+           {"name_retired", node.registry().is_retired(revocation.name) ||
+                                node.registry().is_reserved(revocation.name, io::wall())},
            {"open_token", open_token_json(node.registry(), *id)},
            {"unconfirmed", lost_members(others, node.registry())}};
   out["hubs"] = out["wg_clients"] = json::array();
@@ -232,26 +230,8 @@ Response rename(node::Node& node, const json& body) {
   return json{{"id", id->text()},
               {"former", former},
               {"name", name},
-              {"rules", count_rules_naming(node, former)}};
-}
-
-Response set_rules(node::Node& node, const json& body) {
-  // A missing field must not be treated as an empty rule set.
-  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
-  auto rules = config::load_rules(string_at(body, "toml"));
-  if (!rules) {
-    Error error{rules.error().front().code, "the rules were not changed", "ginnel acl set --help"};
-    for (const config::Problem& problem : rules.error())
-      error.text += "\n" + config::format_problem(string_at(body, "file", "-"), problem);
-    return Fail(std::move(error));
-  }
-  const auto rollback_timeout =
-      std::chrono::ceil<std::chrono::seconds>(seconds_at(body, "trial", kDefaultRollbackTimeout));
-  return to_response(node.admin().set_rules(io::now(), *std::move(rules), rollback_timeout));
-}
-
-Response confirm_rules(node::Node& node, const json&) {
-  return to_response(node.admin().confirm_rules(io::now()));
+              {"rules", count_rules_naming(node, former)},
+              {"in_policy", node.registry().is_reserved(former, io::wall())}};
 }
 
 Response recover_election(node::Node& node, const json& body) {
@@ -301,8 +281,9 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/nodes/readmit", readmit},
     {"POST /v1/nodes/tag", tag},
     {"POST /v1/nodes/rename", rename},
-    {"POST /v1/acl/set", set_rules},
-    {"POST /v1/acl/confirm", confirm_rules},
+    {"POST /v1/policy/apply", apply_policy},
+    {"POST /v1/policy/confirm", confirm_policy},
+    {"POST /v1/policy/rollback", rollback_policy},
     {"POST /v1/kv/plan", plan_store_move},
     {"POST /v1/kv/abort", abort_store_move},
     {"POST /v1/kv/stop", continue_store_move<&node::Administration::stop_store>},

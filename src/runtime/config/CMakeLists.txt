@@ -1,9 +1,10 @@
 ginnel_module(runtime_config COLD
   SOURCES edit.cc etcd_keys.cc load.cc port_keys.cc ports.cc problem.cc reload.cc route_keys.cc
+    policy_dns.cc policy_file.cc
     rules.cc schema.cc show.cc suggest.cc toml_file.cc values.cc
   DEPS ginnel_acl ginnel_tcp_fallback
   TESTS config_test.cc edit_test.cc port_keys_test.cc ports_test.cc reload_test.cc rules_test.cc
-    suggest_test.cc values_test.cc)
+    policy_dns_test.cc policy_file_test.cc suggest_test.cc values_test.cc)
 target_link_libraries(ginnel_runtime_config PRIVATE tomlplusplus::tomlplusplus)
 # Debian ships toml++ precompiled, but its CMake package omits the matching definition.
 get_target_property(toml_type tomlplusplus::tomlplusplus TYPE)

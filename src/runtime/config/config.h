@@ -90,6 +90,7 @@ struct Config {
   struct Routes {
     std::vector<AdvertisedRoute> advertise;
     std::vector<AcceptRule> accept;
+    std::vector<RouteScope> refuse;
     bool kill_switch = false;
     std::vector<Prefix> local;
   } routes;

@@ -24,6 +24,8 @@ constexpr std::array kReloadableKeys = {
                   [](Config& c, const Config& f) { c.routes.advertise = f.routes.advertise; }},
     ReloadableKey{"routes.accept",
                   [](Config& c, const Config& f) { c.routes.accept = f.routes.accept; }},
+    ReloadableKey{"routes.refuse",
+                  [](Config& c, const Config& f) { c.routes.refuse = f.routes.refuse; }},
     ReloadableKey{"routes.kill_switch",
                   [](Config& c, const Config& f) { c.routes.kill_switch = f.routes.kill_switch; }},
     ReloadableKey{"routes.local",

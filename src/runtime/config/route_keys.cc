@@ -28,6 +28,15 @@ std::optional<std::string> set_accept(Config& c, const Value& v) {
   return std::nullopt;
 }
 
+std::optional<std::string> set_refuse(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    const auto scope = RouteScope::parse(item.text);
+    if (!scope) return "must contain subnets such as \"192.168.7.0/24\", \"any\" or \"0.0.0.0/0\"";
+    c.routes.refuse.push_back(*scope);
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> set_wg_admins(Config& c, const Value& v) {
   for (const Value& item : v.items) {
     if (!is_selector(item.text)) return "must contain node names or tags such as \"role=ops\"";

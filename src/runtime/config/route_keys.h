@@ -6,6 +6,7 @@ namespace ginnel::config {
 
 std::optional<std::string> set_advertise(Config& c, const Value& v);
 std::optional<std::string> set_accept(Config& c, const Value& v);
+std::optional<std::string> set_refuse(Config& c, const Value& v);
 std::optional<std::string> set_wg_admins(Config& c, const Value& v);
 std::optional<std::string> set_peer_name(Config& c, const Value& v);
 std::optional<std::string> set_peer_key(Config& c, const Value& v);

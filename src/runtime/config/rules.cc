@@ -1,90 +1,61 @@
 #include "runtime/config/rules.h"
 
 #include <algorithm>
-#include <array>
 
-#include "runtime/config/schema.h"
 #include "runtime/config/suggest.h"
 
 namespace ginnel::config {
 namespace {
 
-constexpr std::array<std::string_view, 3> kRuleKeys = {"from", "to", "what"};
-constexpr std::string_view kSelectorSyntax = "KEY=VALUE, a name, an Id or an address range";
-
-// A missing or empty list is an error, since it could mean either all or none.
-template <class Selector>
-std::vector<Selector> read_selectors(const Value& rule, const std::string& key,
-                                     std::string_view syntax, std::vector<Problem>& problems) {
-  const Field* field = rule.find(key);
-  if (!field || type_mismatch(KeyType::kStringList, field->value) || field->value.items.empty()) {
-    problems.push_back(
-        {field ? field->value.begin : rule.begin, Errc::kConfigValue,
-         "[[allow]] requires " + key + " as a list of strings; use [\"*\"] to match everything",
-         ""});
-    return {};
-  }
-  std::vector<Selector> out;
-  for (const Value& item : field->value.items) {
-    if (auto selector = Selector::parse(item.text)) {
-      out.push_back(*std::move(selector));
-      continue;
-    }
-    problems.push_back({item.begin, Errc::kConfigValue,
-                        to_toml(item) + " in " + key + " must be *, " + std::string(syntax), ""});
-  }
-  return out;
+acl::Rule read_rule(const Value& rule, std::vector<Problem>& problems) {
+  check_keys(rule, "[[allow]]", {"from", "to", "what"}, problems);
+  const std::string selector = "*, " + std::string(kSelectorSyntax);
+  return {require_terms<acl::PrincipalSelector>(rule, "from", selector, problems),
+          require_terms<acl::PrincipalSelector>(rule, "to", selector, problems),
+          require_terms<acl::Service>(rule, "what", "*, " + std::string(kServiceSyntax), problems)};
 }
 
-acl::Rule read_rule(const Value& rule, std::vector<Problem>& problems) {
-  for (const Field& field : rule.fields) {
-    if (std::ranges::count(kRuleKeys, field.key) > 0) continue;
-    problems.push_back({field.at, Errc::kConfigKey,
-                        "unknown key \"" + field.key + "\" in [[allow]]",
-                        std::string(closest_match(field.key, kRuleKeys))});
-  }
-  return {read_selectors<acl::PrincipalSelector>(rule, "from", kSelectorSyntax, problems),
-          read_selectors<acl::PrincipalSelector>(rule, "to", kSelectorSyntax, problems),
-          read_selectors<acl::Service>(rule, "what", kServiceSyntax, problems)};
+const char* placement_problem(const acl::Rule& rule, acl::RuleSource source) {
+  const bool is_local = source == acl::RuleSource::kLocal;
+  if (std::ranges::any_of(rule.what, &acl::Service::is_network_wide) &&
+      (is_local || !rule.is_to_everyone()))
+    return "kv, metadata and lock require a rule in the policy file with to = [\"*\"]";
+  const auto is_group = [](const acl::PrincipalSelector& selector) {
+    return selector.kind == acl::PrincipalSelector::Kind::kGroup;
+  };
+  const bool has_group =
+      std::ranges::any_of(rule.from, is_group) || std::ranges::any_of(rule.to, is_group);
+  return is_local && has_group ? "groups can be used only in the policy file" : nullptr;
 }
 
 }  // namespace
 
-acl::Rules read_rules(const Field& allow, acl::RuleSource source, std::vector<Problem>& problems) {
-  const std::vector<Value>& items = allow.value.items;
-  const auto is_table = [](const Value& item) { return item.type == ValueType::kTable; };
-  if (items.empty() || items.size() > acl::kRulesMax || !std::ranges::all_of(items, is_table)) {
-    problems.push_back(
-        {allow.at, Errc::kConfigValue, "allow must be 1 to 256 [[allow]] sections", ""});
-    return {};
+void check_keys(const Value& table, std::string_view where,
+                std::initializer_list<std::string_view> keys, std::vector<Problem>& problems) {
+  for (const Field& field : table.fields) {
+    if (std::ranges::count(keys, field.key) > 0) continue;
+    problems.push_back({field.at, Errc::kConfigKey,
+                        "unknown key \"" + field.key + "\" in " + std::string(where),
+                        std::string(closest_match(field.key, keys))});
   }
-  acl::Rules out;
-  for (const Value& item : items) {
-    const acl::Rule& rule = out.emplace_back(read_rule(item, problems));
-    if (std::ranges::none_of(rule.what, &acl::Service::is_network_wide)) continue;
-    if (source == acl::RuleSource::kNetwork && rule.is_to_everyone()) continue;
-    problems.push_back(
-        {item.begin, Errc::kConfigValue,
-         "kv, metadata and lock require a network rule (`ginnel acl set`) with to = [\"*\"]", ""});
-  }
-  return out;
 }
 
-Result<acl::Rules, std::vector<Problem>> load_rules(std::string_view text) {
-  const auto root = parse_toml(text);
-  if (!root) return Fail(std::vector{root.error()});
+std::span<const Value> read_sections(const Field& field, std::vector<Problem>& problems) {
+  const std::vector<Value>& items = field.value.items;
+  const auto is_table = [](const Value& item) { return item.type == ValueType::kTable; };
+  if (!items.empty() && items.size() <= acl::kRulesMax && std::ranges::all_of(items, is_table))
+    return items;
+  problems.push_back({field.at, Errc::kConfigValue,
+                      field.key + " must be 1 to 256 [[" + field.key + "]] sections", ""});
+  return {};
+}
+
+acl::Rules read_rules(const Field& allow, acl::RuleSource source, std::vector<Problem>& problems) {
   acl::Rules out;
-  std::vector<Problem> problems;
-  for (const Field& field : root->fields) {
-    if (field.key == "allow") {
-      out = read_rules(field, acl::RuleSource::kNetwork, problems);
-    } else {
-      problems.push_back(
-          {field.at, Errc::kConfigKey,
-           "unknown key " + field.key + ": a rules file may only contain [[allow]] sections", ""});
-    }
+  for (const Value& item : read_sections(allow, problems)) {
+    if (const char* text = placement_problem(out.emplace_back(read_rule(item, problems)), source))
+      problems.push_back({item.begin, Errc::kConfigValue, text, ""});
   }
-  if (!problems.empty()) return Fail(std::move(problems));
   return out;
 }
 

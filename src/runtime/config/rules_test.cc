@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "runtime/config/policy_file.h"
 #include "runtime/config/reload.h"
 #include "runtime/config/show.h"
 
@@ -14,10 +15,10 @@ const std::string kOneRule =
 // An empty rule set allows everything, so a typo must not produce one.
 TEST(Rules, MalformedRulesAreErrors) {
   for (const char* text : {"[[alow]]", "[allow]", "allow = []", "[[allow]]", "[[allow"}) {
-    EXPECT_FALSE(load_rules(text)) << text;
+    EXPECT_FALSE(load_policy(text)) << text;
     EXPECT_FALSE(load(text).problems.empty()) << text;
   }
-  EXPECT_TRUE(load_rules("# nothing\n").value().empty());
+  EXPECT_FALSE(load("allow = [{from = ['group:a'], to = ['*'], what = ['*']}]").problems.empty());
 }
 
 TEST(Rules, ReportsProblemPositions) {
@@ -41,8 +42,8 @@ TEST(Rules, ReloadWithoutRestart) {
 TEST(SharedStateRules, MustBeAddressedToEveryone) {
   for (const std::string what : {"metadata/db/*", "metadata/", "lock/backup"}) {
     const std::string head = "[[allow]]\nfrom = ['alice']\nwhat = ['" + what + "']\n";
-    EXPECT_EQ(load_rules(head + "to = ['*']").value().at(0).what.at(0).text(), what);
-    EXPECT_FALSE(load_rules(head + "to = ['bob']"));
+    EXPECT_EQ(load_policy(head + "to = ['*']")->rules.at(0).what.at(0).text(), what);
+    EXPECT_FALSE(load_policy(head + "to = ['bob']"));
     EXPECT_FALSE(load(head + "to = ['*']").problems.empty());
   }
 }

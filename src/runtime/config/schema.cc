@@ -374,6 +374,7 @@ constexpr std::array kKeys = {
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
+    Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
     Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
     Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
     Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},

@@ -75,8 +75,8 @@ class ProcessCluster(Cluster):
     def allow(self, destinations):
         rules = self._workdir / "rules.toml"
         rules.write_text(f'[[allow]]\nfrom = ["*"]\nto = {json.dumps(destinations)}\nwhat = ["*"]\n')
-        self.daemons["hub"].run("acl", "set", rules)
-        self.daemons["hub"].run("acl", "confirm")
+        self.daemons["hub"].run("policy", "apply", rules)
+        self.daemons["hub"].run("policy", "confirm")
 
     def revoke(self, node):
         self.daemons["hub"].run("revoke", node)

@@ -20,7 +20,14 @@ struct Samples {
   Samples() {
     using crypto::derive_public_key;
     const Address host = Address::v4(192, 0, 2, 1);
-    const Policy policy{{acl::testing::rule("role=ops", "db 192.0.2.0/24", "tcp/22 icmp")}};
+    constexpr auto selectors = acl::testing::parse_selectors<acl::PrincipalSelector>;
+    constexpr auto subjects = acl::testing::parse_selectors<acl::TestSubject>;
+    const Policy policy{
+        .rules = {acl::testing::rule("group:ops", "db 192.0.2.0/24", "tcp/22 icmp")},
+        .groups = {{"ops", selectors("role=ops")}},
+        .routes = {{selectors("*"), {Prefix::host(host)}, selectors("alice")}},
+        .tests = {{subjects("role=ops"), subjects("db"), {acl::Service::ip(acl::kTcp, 22)}, {}}},
+        .dns = {{{"printer", {host}}}, {{"wiki", "alice"}}, {{"corp.example", {{host, 53}}}}}};
     const RecordPtr appointment = add(root, Appointment{derive_public_key(admin), "hub-a", hub_id});
     const RecordPtr direct = add(admin, Invitation{derive_public_key(hub), Role::kHub});
     add(hub, lease(sign_enrollment(*direct, hub, hub, "hub-a"), 1));
@@ -43,7 +50,6 @@ struct Samples {
     add(admin, Naming{node_id, "anna"});
     add(admin, policy);
     add(admin, PendingPolicy{policy, 60});
-    add(admin, Dns{{{"printer", {host}}}, {{"wiki", "alice"}}, {{"corp.example", {{host, 53}}}}});
     add(admin, Vote{node_id, true});
     add(admin, Recovery{hub_id, 0x77, 64, 2});
     add(admin, StoreLocation{{1, {}, hub_id}, StoreAddress{2, {1, 2, 3, 4}}});

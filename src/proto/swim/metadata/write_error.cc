@@ -20,7 +20,7 @@ Error to_error(WriteError error, const Key& key) {
               "ginnel metadata put --help"};
     case WriteError::kDenied:
       return {Errc::kDenied, subject + ": no rule in the network ACL allows this node to write it",
-              "ginnel acl show"};
+              "ginnel policy show"};
     case WriteError::kTooLarge:
       return {Errc::kTooLarge,
               subject + ": exceeds the limit of 512 bytes per key or 1 MiB per value",

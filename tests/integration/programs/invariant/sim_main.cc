@@ -123,7 +123,7 @@ class Simulation {
                    .to = {},
                    .what = {*acl::Service::parse("*")}};
     for (std::string name; names >> name;) rule.to.push_back(*acl::PrincipalSelector::parse(name));
-    hub().admin().set_rules(world_.now(), {rule}, 0s).value();
+    hub().admin().apply_policy(world_.now(), {.rules = {rule}}, 0s).value();
     poke_hub();
   }
 

@@ -1,4 +1,4 @@
-#include "proto/acl/messages.h"
+#include "proto/acl/network_policy.h"
 
 #include <gtest/gtest.h>
 
@@ -16,11 +16,18 @@ TEST(NetworkPolicy, RoundTrips) {
 
 TEST(NetworkPolicy, SizeCheckMatchesParser) {
   Rules rules;
-  while (within_size_limits(rules)) rules.push_back(rule("k=" + std::string(250, 'v'), "*", "*"));
+  const std::string tag = "k=" + std::string(250, 'v');
+  while (NetworkPolicy{rules}.problem().empty()) rules.push_back(rule(tag, tag, "*"));
   EXPECT_FALSE(parse_network_policy(wire::to_bytes(NetworkPolicy{rules})));
   rules.pop_back();
   EXPECT_TRUE(parse_network_policy(wire::to_bytes(NetworkPolicy{rules})));
-  EXPECT_FALSE(within_size_limits(Rules(kRulesMax + 1)));
+  EXPECT_NE(NetworkPolicy{Rules(kRulesMax + 1)}.problem(), "");
+}
+
+TEST(NetworkPolicy, ExpansionIsBounded) {
+  const NetworkPolicy policy{Rules(200, rule("group:g", "*", "*")),
+                             {{"g", Selectors(200, *PrincipalSelector::parse("a"))}}};
+  EXPECT_FALSE(parse_network_policy(wire::to_bytes(policy)));
 }
 
 }  // namespace

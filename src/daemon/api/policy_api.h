@@ -1,4 +1,4 @@
-// Local API endpoints for ACLs. Event loop thread only.
+// Local API endpoints for the policy. Event loop thread only.
 #pragma once
 #include <nlohmann/json.hpp>
 
@@ -9,9 +9,9 @@ namespace ginnel::daemon {
 
 class Daemon;
 
-class AclApi {
+class PolicyApi {
  public:
-  explicit AclApi(Daemon& daemon);
+  explicit PolicyApi(Daemon& daemon);
 
   // Returns false if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,
@@ -23,8 +23,7 @@ class AclApi {
   using json = nlohmann::json;
   using ApiResult = Result<json, Error>;
 
-  json show() const;
-  json warnings() const;
+  json with_dns_state(json policy) const;
   ApiResult test(const json& body) const;
 
   Daemon& daemon_;

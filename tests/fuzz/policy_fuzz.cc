@@ -1,9 +1,9 @@
-// Parses the input as the body of a record and as a settings file. Valid settings must re-encode
-// to the same bytes, and all their names must be servable.
+// Parses the input as encoded DNS settings and as a policy file. What is valid must survive
+// encoding and formatting, and all its names must be servable.
 #include "base/assert.h"
 #include "daemon/dns/name_table.h"
-#include "daemon/dns/settings_file.h"
 #include "proto/wire/signing.h"
+#include "runtime/config/policy_file.h"
 
 using namespace ginnel;
 
@@ -26,8 +26,10 @@ static bool check_message(ConstBytes bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ConstBytes input = std::as_bytes(std::span(data, size));
   (void)check_message(input);
-  const auto settings = daemon::load_dns_settings(as_string_view(input));
-  if (settings && settings->problem().empty())
-    GINNEL_ASSERT(check_message(wire::to_bytes(*settings)));
+  const auto policy = config::load_policy(as_string_view(input));
+  if (!policy) return 0;
+  GINNEL_ASSERT(check_message(wire::to_bytes(policy->dns)));
+  GINNEL_ASSERT(acl::parse_network_policy(wire::to_bytes(*policy)).value() == *policy);
+  GINNEL_ASSERT(config::load_policy(config::policy_toml(*policy)).value() == *policy);
   return 0;
 }

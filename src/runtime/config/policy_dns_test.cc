@@ -1,25 +1,27 @@
-#include "daemon/dns/settings_file.h"
+#include "runtime/config/policy_file.h"
 
 #include <gmock/gmock.h>
 
 #include "proto/wire/signing.h"
 
-namespace ginnel::daemon {
+namespace ginnel::config {
 namespace {
 
+const std::string kDnsHeader = "allow = 'all'\n[dns]\n";
+
 std::string problem_in(const std::string& toml) {
-  const auto settings = load_dns_settings(toml);
-  return settings ? settings->problem() : settings.error().front().text;
+  const auto policy = load_policy(kDnsHeader + toml);
+  return policy ? "" : policy.error().text;
 }
 
 std::string many_records(std::size_t count, const std::string& suffix) {
-  std::string out = "[records]\n";
+  std::string out = "[dns.records]\n";
   for (std::size_t i = 0; i < count; ++i) out += "'h" + std::to_string(i) + suffix + "' = '::2'\n";
   return out;
 }
 
 TEST(DnsSettings, FileSurvivesEncoding) {
-  const auto settings = load_dns_settings(R"(
+  const auto policy = load_policy(kDnsHeader + R"(
     records = {Printer = "10.1.0.9", "git.example.com." = ["10.1.0.8", "fd01::8"]}
     aliases = {wiki = "NAS", git = "git.example.com"}
     split = {"corp.example" = ["10.1.0.2", "[fd01::2]:8600"]})");
@@ -28,7 +30,7 @@ TEST(DnsSettings, FileSurvivesEncoding) {
        {"git.example.com", {Address::v4(10, 1, 0, 8), *Address::parse("fd01::8")}}},
       {{"wiki", "nas"}, {"git", "git.example.com"}},
       {{"corp.example", {*Endpoint::parse("10.1.0.2:53"), *Endpoint::parse("[fd01::2]:8600")}}}};
-  ASSERT_EQ(settings.value(), expected);
+  ASSERT_EQ(policy->dns, expected);
   const ByteVector encoded = wire::to_bytes(expected);
   EXPECT_EQ(wire::parse_dns_settings(encoded).value(), expected);
   for (std::size_t size = 0; size < encoded.size(); ++size)
@@ -37,8 +39,8 @@ TEST(DnsSettings, FileSurvivesEncoding) {
 
 TEST(DnsSettings, RejectsMistakes) {
   const std::pair<std::string, const char*> cases[] = {
-      {"[record]", "expected [records]"},
-      {"[[split]]", "expected [split]"},
+      {"[dns.record]", "expected [dns.records]"},
+      {"[[dns.split]]", "expected [dns.split]"},
       {"split.corp.example = '10.1.0.2'", "needs quotes"},
       {"records = {a = '::2', A = '::3'}", "twice"},
       {"records.a = 'bob'", "IP addresses"},
@@ -72,4 +74,4 @@ TEST(DnsSettings, ReceiverAlsoValidates) {
 }
 
 }  // namespace
-}  // namespace ginnel::daemon
+}  // namespace ginnel::config

@@ -1,0 +1,63 @@
+#include "daemon/accept_rules.h"
+
+#include <spdlog/spdlog.h>
+
+#include "io/file.h"
+
+namespace ginnel::daemon {
+namespace {
+
+constexpr const char* kAssignedExitFile = "assigned-exit";
+
+// The rule matches no router, so that it only keeps traffic from leaking.
+std::vector<AcceptRule> remembered_rules(const std::filesystem::path& state_directory) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(state_directory / kAssignedExitFile, ignored)) return {};
+  return {{kAllIpv4, "(unknown)"}};
+}
+
+bool has_exit_rule(const std::vector<AcceptRule>& rules) {
+  return std::ranges::any_of(rules, &AcceptRule::is_for_exit);
+}
+
+}  // namespace
+
+std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
+                                     const std::vector<AcceptRule>& assigned) {
+  std::vector<RouteScope> refused = routes.refuse;
+  // An exit node cannot use another one.
+  if (std::ranges::any_of(routes.advertise, is_exit, &AdvertisedRoute::range))
+    refused.push_back({kAllIpv4});
+  return merge_accept_rules(routes.accept, assigned, refused);
+}
+
+std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
+  const node::NetworkRules& network = engine.node().access().network();
+  return accept_rules(engine.config().routes,
+                      network.denies_all() && !network.in_effect()
+                          ? remembered_rules(engine.startup_state().store.directory())
+                          : network.assigned_routes());
+}
+
+bool uses_exit(const runtime::Engine& engine) { return has_exit_rule(accept_rules(engine)); }
+
+void remember_assigned_exit(const runtime::Engine& engine) {
+  const node::NetworkRules& network = engine.node().access().network();
+  const std::filesystem::path directory = engine.startup_state().store.directory();
+  const bool is_assigned = has_exit_rule(network.assigned_routes());
+  if (network.denies_all() || is_assigned == has_exit_rule(remembered_rules(directory))) return;
+  if (!is_assigned) {
+    // A restart during a trial brings the exit node back.
+    std::error_code ignored;
+    if (!network.rollback_at()) std::filesystem::remove(directory / kAssignedExitFile, ignored);
+  } else if (const auto written = io::write_file(directory / kAssignedExitFile, {});
+             !written && uses_kill_switch(engine)) {
+    spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
+  }
+}
+
+bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory) {
+  return has_exit_rule(accept_rules(config.routes, remembered_rules(state_directory)));
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,22 @@
+// Which routes this host uses, according to its ginnel.toml and the network's policy together.
+#pragma once
+#include "runtime/engine/engine.h"
+
+namespace ginnel::daemon {
+
+// The rules of `routes`, and those of the policy that they neither override nor refuse.
+std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
+                                     const std::vector<AcceptRule>& assigned);
+std::vector<AcceptRule> accept_rules(const runtime::Engine& engine);
+bool uses_exit(const runtime::Engine& engine);
+inline bool uses_kill_switch(const runtime::Engine& engine) {
+  return engine.config().routes.kill_switch && uses_exit(engine);
+}
+
+// Notes in the state directory whether the policy assigns an exit node, since the kill switch has
+// to work without the records.
+void remember_assigned_exit(const runtime::Engine& engine);
+// Like uses_exit(), before the daemon has started.
+bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory);
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,112 @@
+#include "daemon/api/policy_api.h"
+
+#include "base/rfc3339.h"
+#include "daemon/daemon.h"
+#include "io/clock.h"
+#include "runtime/config/rules.h"
+#include "runtime/local_api/json_util.h"
+
+namespace ginnel::daemon {
+namespace {
+
+using nlohmann::json;
+
+std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
+  const wire::DnsSettings& settings = sources.settings;
+  const auto is_defined = [&](const std::string& name) {
+    return settings.records.contains(name) || settings.aliases.contains(name);
+  };
+  std::vector<std::string> out;
+  for (const auto& [name, addresses] : sources.members) {
+    if (is_defined(name)) out.push_back(name + " hides the member of the same name");
+  }
+  for (const std::string& name : sources.underlay_names) {
+    if (is_defined(wire::canonical_dns_name(name)))
+      out.push_back(name + " is ignored, because this node needs that name to connect");
+  }
+  for (const auto& [name, target] : settings.aliases) {
+    if (!is_defined(target) && !sources.members.contains(target))
+      out.push_back(name + " points to " + target + ", which is not a known member or record");
+  }
+  return out;
+}
+
+// Also accepts the selectors that stand for a single destination.
+Result<acl::Principal, Error> find_destination(node::Node& node, const std::string& text,
+                                               const acl::Service& service) {
+  if (text == "internet") return acl::Principal::internet_host();
+  if (text != "*") return node.access().find_principal(text);
+  if (service.is_network_wide()) return acl::Principal{};
+  return Fail(Error{Errc::kUsage, "policy test: TO can be * only for keys and locks",
+                    "specify a node, an address or internet"});
+}
+
+}  // namespace
+
+PolicyApi::PolicyApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
+
+bool PolicyApi::handle_request(const local_api::Request& request, const json& body,
+                               const local_api::Responder& responder) {
+  const std::string call = request.method + " " + request.target;
+  const auto respond = admin::respond_to(responder);
+  if (call == "POST /v1/policy/test") return respond(test(body)), true;
+  const auto respond_with_dns_state = [=, this](const ApiResult& done) {
+    respond(done && done->contains("toml") ? ApiResult(with_dns_state(*done)) : done);
+  };
+  return request.target.starts_with("/v1/policy") &&
+         daemon_.admin().handle_request(call, body, respond_with_dns_state);
+}
+
+json PolicyApi::recent_denials(std::string_view peer) const {
+  json out = json::array();
+  for (const node::DenialLog::Entry& entry : node_.access().denials().entries()) {
+    if (entry.peer != peer) continue;
+    out.push_back({{"text", entry.text}, {"at", rfc3339(io::wall() + (entry.last - io::now()))}});
+  }
+  return out;
+}
+
+// Adds how the DNS settings apply on this host.
+json PolicyApi::with_dns_state(json policy) const {
+  const NameTable::Sources sources = daemon_.overlay_dns().sources();
+  const NamePublisher* publisher = daemon_.name_publisher();
+  policy["published_in"] = nullptr;
+  if (publisher)
+    policy["published_in"] = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
+  json& warnings = policy["warnings"];
+  for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
+  if (publisher && publisher->uses_hosts_file() && !sources.settings.split.empty())
+    warnings.emplace_back(kNoSplitDnsInHosts);
+  for (const Error& problem : daemon_.split_dns_problems())
+    warnings.push_back(problem.text + "; " + problem.hint);
+  return policy;
+}
+
+PolicyApi::ApiResult PolicyApi::test(const json& body) const {
+  const auto service = acl::Service::parse(string_at(body, "what"));
+  if (!service || !service->is_concrete()) {
+    return Fail(Error{Errc::kUsage,
+                      "policy test: WHAT must be one of " + std::string(config::kServiceSyntax),
+                      "ginnel policy test --help"});
+  }
+  const auto from = node_.access().find_principal(string_at(body, "from"));
+  const auto to = find_destination(node_, string_at(body, "to"), *service);
+  if (!from || !to) return Fail(from ? to.error() : from.error());
+  acl::Policy policy = node_.access().policy();
+  // Local rules do not apply to traffic between two other nodes.
+  const auto is_other = [&](const Id& id) { return !id.is_nil() && id != node_.self().id; };
+  if (is_other(from->id) && is_other(to->id)) policy.local.clear();
+  const auto matching_rule = [&](const acl::Rules& rules) {
+    const auto number = acl::find_allowing_rule(rules, *from, *to, *service);
+    return number ? json(*number) : json();
+  };
+  const auto denied_by = policy.denied_by(*from, *to, *service);
+  return json{
+      {"v", 1},
+      {"allowed", !denied_by},
+      {"network_rule", matching_rule(policy.network)},
+      {"own_rule", matching_rule(policy.local)},
+      {"reason", denied_by ? json(policy.explain(*denied_by, *from, *to, *service)) : json()}};
+}
+
+}  // namespace ginnel::daemon

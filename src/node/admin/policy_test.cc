@@ -1,0 +1,126 @@
+// The policy with complete nodes. See also tests/integration/test_policy.py.
+#include "node/routes/route_policy.h"
+#include "node/testing/administered_network.h"
+#include "proto/acl/testing/rules.h"
+
+namespace ginnel::node {
+namespace {
+
+class PolicyTest : public AdministeredNetwork {
+ protected:
+  static constexpr auto selectors = acl::testing::parse_selectors<acl::PrincipalSelector>;
+
+  // Differs in every section, and cuts off the admin.
+  static records::Policy numbered(int number) {
+    const std::string n = std::to_string(number);
+    return {.rules = only_from("group:staff"),
+            .groups = {{"staff", selectors("user-" + n)}},
+            .routes = {{selectors("*"), {kAllIpv4}, selectors("exit-" + n)}},
+            .dns = {.aliases = {{"wiki", "nas-" + n}}}};
+  }
+  void apply(const records::Policy& policy, std::chrono::seconds trial = 0s) {
+    ASSERT_TRUE(admin().apply_policy(now(), policy, trial));
+    wait(1s);
+  }
+  void expect_everywhere(const records::Policy& policy) {
+    for (const auto& [name, machine] : machines_) {
+      const NetworkRules& rules = machine->node->access().network();
+      EXPECT_EQ(rules.active(), policy.expanded_rules()) << name;
+      EXPECT_EQ(rules.assigned_routes(), policy.routes_for({})) << name;
+      EXPECT_EQ(machine->node->dns(), policy.dns) << name;
+    }
+  }
+};
+
+TEST_F(PolicyTest, AllSectionsFollowRandomChangesTogether) {
+  ASSERT_TRUE(add("laptop", invite()));
+  EXPECT_FALSE(admin().rollback_policy(now()));
+  apply(numbered(0));
+  EXPECT_FALSE(admin().rollback_policy(now())) << "it would open the network";
+  apply(numbered(1));
+  int previous = 0, confirmed = 1;
+  for (int step = 2; step < 30 && !HasFailure(); ++step) {
+    SCOPED_TRACE(step);
+    apply(numbered(step), 5s);
+    expect_everywhere(numbered(step));
+    switch (rng_.below(5)) {
+      case 0:
+        EXPECT_TRUE(admin().confirm_policy(now()));
+        previous = std::exchange(confirmed, step);
+        break;
+      case 1: EXPECT_TRUE(admin().confirm_policy(now()) && admin().rollback_policy(now())); break;
+      case 2: EXPECT_TRUE(admin().rollback_policy(now())); break;
+      case 3:
+        restart("laptop");
+        wait(5s);
+        EXPECT_FALSE(admin().confirm_policy(now()));
+        EXPECT_TRUE(admin().rollback_policy(now())) << "too late, so it has no effect";
+        break;
+      default:
+        for (const auto& [name, machine] : machines_) cut("admin", name);
+        wait(5s);
+        expect_everywhere(numbered(confirmed));
+        cuts_.clear();
+        wait(20s);
+    }
+    wait(1s);
+    expect_everywhere(numbered(confirmed));
+  }
+  for (const records::RecordPtr& record : at("hub").authority().all<records::Policy>()) {
+    if (record->as<records::Policy>() != numbered(previous)) continue;
+    EXPECT_TRUE(admin().rollback_policy(now(), records::short_id(record->hash)));
+  }
+  wait(1s);
+  expect_everywhere(numbered(previous));
+}
+
+TEST_F(PolicyTest, AnotherAdminsChangeIsNotConfirmedByAccident) {
+  appoint("hub-b");
+  apply(numbered(1), 60s);
+  ASSERT_TRUE(at("hub-b").admin().apply_policy(now(), numbered(2), 60s));
+  wait(1s);
+  EXPECT_EQ(admin().confirm_policy(now()).error().code, Errc::kConflict);
+  EXPECT_TRUE(admin().confirm_policy(
+      now(), records::short_id(at("hub").access().network().in_effect()->hash)));
+}
+
+TEST_F(PolicyTest, NamesThatItReliesOnNeedABoundToken) {
+  const std::string unbound = invite({.uses = 9});
+  ASSERT_TRUE(add("user-1", unbound));
+  apply(numbered(1));
+  ASSERT_TRUE(admin().rename(now(), "user-1", "other"));
+  apply(numbered(2), 600s);
+  wait(10s);
+  for (const char* name : {"user-1", "exit-1", "nas-1", "user-2"})
+    EXPECT_FALSE(add(name, unbound, "hub-b", "thief")) << name;
+  ASSERT_TRUE(add("nas-1", invite({.is_ephemeral = true})));
+  EXPECT_NE(at("nas-1").self().name, "nas-1");
+  EXPECT_TRUE(add("exit-1", invite({.name = "exit-1"})));
+  apply(numbered(3));
+  EXPECT_TRUE(add("user-2", unbound));
+}
+
+TEST_F(PolicyTest, RoutesFollowTagsAndSkipTheirRouters) {
+  apply({.routes = {{selectors("role=ops"), {kAllIpv4}, selectors("hub")}}});
+  const NetworkRules& rules = at("admin").access().network();
+  EXPECT_TRUE(rules.assigned_routes().empty());
+  for (const char* name : {"admin", "hub"})
+    ASSERT_TRUE(admin().tag(now(), name, {{"role", "ops"}}, {}));
+  wait(1s);
+  EXPECT_EQ(rules.assigned_routes(), std::vector{*AcceptRule::parse("0.0.0.0/0 via hub")});
+  EXPECT_TRUE(at("hub").access().network().assigned_routes().empty());
+}
+
+TEST(AssignedRoutes, LocalSettingsPrevail) {
+  const RoutePolicy policy{.accept = merge_accept_rules({*AcceptRule::parse("::/0 via mine")},
+                                                        {*AcceptRule::parse("0.0.0.0/0 via gw"),
+                                                         *AcceptRule::parse("10.0.0.0/8 via gw")},
+                                                        {*RouteScope::parse("10.1.0.0/16")})};
+  for (const char* range : {"0.0.0.0/0", "10.0.0.0/8", "10.1.0.0/16", "10.1.2.0/24"})
+    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), "gw", {})) << range;
+  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.2.0.0/16"), "gw", {}));
+  EXPECT_TRUE(policy.accepts(kAllIpv4, "mine", {}));
+}
+
+}  // namespace
+}  // namespace ginnel::node

@@ -1,0 +1,133 @@
+// The calls that show, compare and change the policy.
+#include "base/rfc3339.h"
+#include "io/clock.h"
+#include "runtime/admin/calls.h"
+#include "runtime/config/policy_file.h"
+#include "runtime/local_api/error_document.h"
+
+namespace ginnel::admin {
+namespace {
+
+constexpr Nanoseconds kDefaultRollbackTimeout = 60s;
+
+template <class Term>
+json rule_terms_json(const std::vector<Term>& terms) {
+  json out = json::array();
+  for (const Term& term : terms) out.push_back(std::invoke(&Term::text, term));
+  return out;
+}
+
+json rules_json(const acl::Rules& rules) {
+  json out = json::array();
+  for (const acl::Rule& rule : rules) {
+    out.push_back({{"from", rule_terms_json(rule.from)},
+                   {"to", rule_terms_json(rule.to)},
+                   {"what", rule_terms_json(rule.what)}});
+  }
+  return out;
+}
+
+// Selectors that match no node are usually typos.
+json selector_warnings(const node::Node& node, const acl::Selectors& selectors) {
+  std::vector<acl::Principal> principals = node.access().principals();
+  for (const records::Member& member : node.registry().members()) {
+    if (member.verdict == records::Verdict::kValid)
+      principals.push_back({member.id, member.name, node.authority().tags_of(member.membership)});
+  }
+  std::set<std::string> out;
+  for (const acl::PrincipalSelector& selector : selectors) {
+    const auto matches = [&](const acl::Principal& member) { return selector.matches(member); };
+    if (selector.is_for_members() && std::ranges::none_of(principals, matches))
+      out.insert(selector.text + " does not match any known node");
+  }
+  return out;
+}
+
+Result<acl::NetworkPolicy, Error> requested_policy(const node::Node& node, const json& body) {
+  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
+  const auto lookup = [&](const std::string& text) {
+    const auto found = node.access().find_principal(text);
+    // find_principal() also takes abbreviations, and the addresses of other hosts.
+    const bool is_member = found && !found->name.empty() &&
+                           (found->name.starts_with(text + " via ") ||
+                            acl::PrincipalSelector::parse(text)->matches(*found));
+    return is_member ? std::optional(*found) : std::nullopt;
+  };
+  return config::load_policy(string_at(body, "toml"), string_at(body, "file", "-"), lookup);
+}
+
+// A mistyped or negative value must not disable the rollback.
+std::chrono::seconds requested_trial(const json& body, Nanoseconds fallback) {
+  if (body.value("trial", 0.0) < 0) return -1s;
+  return std::chrono::ceil<std::chrono::seconds>(seconds_at(body, "trial", fallback));
+}
+
+json diff_json(const acl::NetworkPolicy& before, const acl::NetworkPolicy& after) {
+  const std::string diff = acl::policy_diff(before, after);
+  return {{"v", 1}, {"changed", !diff.empty()}, {"diff", diff}};
+}
+
+Response change_policy(node::Node& node, const auto& change) {
+  const acl::NetworkPolicy before = node.access().network().policy();
+  if (const auto done = change(); !done) return Fail(done.error());
+  json out = show_policy(node);
+  out.update(diff_json(before, node.access().network().policy()));
+  return out;
+}
+
+}  // namespace
+
+json show_policy(const node::Node& node) {
+  const node::NetworkRules& network = node.access().network();
+  const acl::Policy rules = node.access().policy();
+  const records::RecordPtr& record = network.in_effect();
+  const auto end = network.rollback_at();
+  acl::NetworkPolicy with_local = network.policy();
+  with_local.rules.insert(with_local.rules.end(), rules.local.begin(), rules.local.end());
+  json warnings = selector_warnings(node, with_local.selectors());
+  if (const auto closed = node.replication().incompleteness()) warnings.push_back(closed->text);
+  return {
+      {"v", 1},
+      // A lost policy must not be exported as one that allows all traffic.
+      {"toml", network.denies_all() && !record ? "" : config::policy_toml(network.policy())},
+      {"id", record ? json(records::short_id(record->hash)) : json()},
+      {"signed", record ? json(rfc3339(records::to_wall(record->time))) : json()},
+      {"trial_left", end ? json(std::chrono::duration<double>(*end - io::now()).count()) : json()},
+      {"network", rules_json(rules.network)},
+      {"own", rules_json(rules.local)},
+      {"warnings", warnings}};
+}
+
+Response diff_policy(const node::Node& node, const json& body) {
+  const auto policy = requested_policy(node, body);
+  if (!policy) return Fail(policy.error());
+  json out = diff_json(node.access().network().policy(), *policy);
+  out["warnings"] = selector_warnings(node, policy->selectors());
+  if (node.access().network().rollback_at())
+    out["warnings"].push_back("compared with a policy that is pending confirmation");
+  if (const auto closed = node.replication().incompleteness())
+    out["warnings"].push_back(closed->text);
+  return out;
+}
+
+Response apply_policy(node::Node& node, const json& body) {
+  if (auto allowed = node.admin_signer().check("change the policy"); !allowed)
+    return Fail(allowed.error());
+  const auto policy = requested_policy(node, body);
+  if (!policy) return Fail(policy.error());
+  const auto trial = requested_trial(body, kDefaultRollbackTimeout);
+  return change_policy(node, [&] { return node.admin().apply_policy(io::now(), *policy, trial); });
+}
+
+Response confirm_policy(node::Node& node, const json& body) {
+  const std::string id = body.value("id", "");
+  return change_policy(node, [&] { return node.admin().confirm_policy(io::now(), id); });
+}
+
+Response rollback_policy(node::Node& node, const json& body) {
+  const std::string id = body.value("id", "");
+  const auto trial = requested_trial(body, 0s);
+  return change_policy(node, [&] { return node.admin().rollback_policy(io::now(), id, trial); });
+}
+
+}  // namespace ginnel::admin

@@ -1,0 +1,17 @@
+// Reads and writes policy files. See docs/guides/policy.md for the format.
+#pragma once
+#include "proto/acl/network_policy.h"
+
+#include <ginnel/error.h>
+
+namespace ginnel::config {
+
+// Parses and validates a file, and runs its tests. With `lookup`, they must also hold for the
+// actual members. `path` is for messages. Errors: kConfigSyntax, kConfigKey, kConfigValue.
+Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path = "-",
+                                              const acl::MemberLookup& lookup = {});
+
+// Returns a file that load_policy() turns into the same policy.
+std::string policy_toml(const acl::NetworkPolicy& policy);
+
+}  // namespace ginnel::config

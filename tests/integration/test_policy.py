@@ -1,0 +1,89 @@
+"""The policy file through the CLI and the library, and its routes on a real kernel."""
+from pathlib import Path
+
+import pytest
+
+from support.daemon import join
+from support.host_lab import EVERYTHING, OFFICE, PRINTER, WEB, Lab, assert_reaches
+from support.mesh import NodeFailed
+from support.polling import wait_for
+
+OPEN = 'allow = "all"\n'
+POLICY = """
+groups.staff = ["carol", "role=ops"]
+allow = [{from = ["group:staff"], to = ["hub-a"], what = ["tcp/22"]}]
+test = [{from = ["group:staff"], to = ["hub-a"], allow = ["tcp/22"]}, {from = ["bob"], to = ["hub-a"], deny = ["tcp/22"]}]
+"""
+
+
+def assigning(ranges, via="hub"):
+    return OPEN + f'route = [{{nodes = ["laptop"], ranges = {list(ranges)}, via = ["{via}"]}}]'
+
+
+def test_bad_input_changes_nothing(hub):
+    hub.run("policy", "apply", "-", "--confirm", input=POLICY)
+    join(hub, "bob")
+    hub.run("nodes", "tag", "bob", "role=ops")
+    before = hub.run("policy", "show")
+    for text in ("", "# nothing\n", "allow = []", "[dns]", POLICY[:60], POLICY.replace("deny", "allow"), POLICY):
+        for command in ("apply - --confirm", "diff -"):
+            assert hub.call("policy", *command.split(), input=text).returncode == 7, text
+    assert "no earlier policy" in hub.call("policy", "rollback").stderr
+    assert hub.run("policy", "show") == before
+    hub.stop()
+    assert "2 tests passed" in hub.run("policy", "check", "-", input=before), "bob's tag is unknown offline"
+
+
+@pytest.mark.parametrize("is_attached", [True, False])
+def test_library(api, hub, is_attached):
+    with pytest.raises(api.GinnelError):
+        api.Node.check_policy("")
+    api.Node.check_policy(POLICY)
+    if not is_attached:
+        hub.stop()
+    with api.Node.attach(hub.dir) if is_attached else api.Node.open(dir=hub.dir) as node:
+        assert node.policy() == OPEN
+        assert node.diff_policy(POLICY).startswith("- allow all traffic\n")
+        node.apply_policy(POLICY, trial=60)
+        node.confirm_policy()
+        node.apply_policy(OPEN)
+        assert node.policy() == OPEN
+        node.rollback_policy()
+        assert node.diff_policy(POLICY) == ""
+
+
+@pytest.mark.netns
+def test_assigned_routes(ginnel, exit_stack):
+    lab = Lab(ginnel, exit_stack)
+    hub, laptop = lab.hub, lab.laptop
+    for subnet in (*OFFICE, *EVERYTHING):
+        hub.cli("route", "add", subnet)
+    hub.cli("policy", "apply", "-", "--confirm", text=assigning(OFFICE))
+    assert_reaches(laptop.ns, *PRINTER)
+    lab.wait_for_state(EVERYTHING[0], "offered")
+    laptop.cli("route", "rm", OFFICE[0])
+    lab.wait_for_state(OFFICE[0], "refused")
+    assert lab.leaks(*PRINTER) == PRINTER[:1]
+    laptop.cli("route", "accept", OFFICE[0])
+    lab.wait_for_state(OFFICE[0], "active")
+    assert "via" not in laptop.cli("config", "get", "routes.accept")
+
+    # The laptop cuts itself off, and has no hub to help it.
+    laptop.cli("admin", "add", "--root-key", str(Path(hub.dir, "state/root.key")))
+    laptop.cli("policy", "apply", "-", "--trial", "5", text=assigning(EVERYTHING, via="typo"))
+    hub.kill()
+    wait_for("the trial", lambda: not lab.leaks(*WEB))
+    wait_for("the rollback", lambda: lab.leaks(*WEB) == WEB)
+    hub.up()
+
+    # The kill switch covers an assigned exit node even if the daemon cannot start.
+    hub.cli("policy", "apply", "-", "--confirm", text=assigning(EVERYTHING))
+    lab.wait_for_state(EVERYTHING[0], "active")
+    assert_reaches(laptop.ns, *WEB)
+    laptop.stop()
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    Path(laptop.dir, "state/identity.key").write_text("corrupt", encoding="ascii")
+    with pytest.raises(NodeFailed, match="exited"):
+        laptop.up()
+    assert not lab.leaks(*WEB)
