@@ -20,8 +20,10 @@ nav:
       - guides/wireguard-clients.md
       - guides/administration.md
       - guides/admin-keys.md
+      - guides/people.md
       - guides/fleets.md
       - guides/runbooks.md
+      - guides/policy.md
       - guides/access-rules.md
       - guides/several-hubs.md
       - guides/etcd.md

@@ -149,7 +149,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
   const std::map<std::string, std::vector<std::vector<std::string>>> cases = {
       {"more than once",
        {{"nodes", "tag", "x", "role=a", "role=b"},
-        {"tags", "set", "a=1", "a=2"},
+        {"tags", "a=1", "a=2"},
         {"invite", "--tag", "a=1", "--tag", "a=2"},
         {"query", "q", "--tag", "a=1", "--tag", "a=2"},
         {"wg", "export", "p", "--tag", "a=1", "--tag", "a=2"},
@@ -157,6 +157,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
       {"cannot be",
        {{"nodes", "tag", "x", "a=1", "--del", "a"},
         {"invite", "--list", "--uses", "2"},
+        {"revoke", "bob", "--owner", "alice"},
         {"invite", "--cancel", "1", "--list"},
         {"map", "--dot", "--json"},
         {"ip", "-4", "-6"},
@@ -172,7 +173,7 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
       {"output file is required", {{"key", "export", "-o", "-"}, {"hub", "backup", "-"}}},
       {"longer than",
        {{"join", "--token-file", "/dev/zero"}, {"key", "use", "--token-file", "/dev/zero"}}},
-      {"Is a directory", {{"join", "--token-file", "/"}, {"acl", "set", "/"}}}};
+      {"Is a directory", {{"join", "--token-file", "/"}, {"policy", "apply", "/"}}}};
   for (const auto& [message, command_lines] : cases) {
     for (const auto& args : command_lines) {
       const RunResult result = ginnel(args);
@@ -468,9 +469,10 @@ TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
       R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b"}]})");
   EXPECT_EQ(
       ginnel({"nodes"}).out,
-      "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  EXPIRES     ENROLLED VIA         TAGS\n"
-      "bob   C1  10.1.0.1  left    -          -        2026-12-20  token 7f25           -\n"
-      "eve   C2  10.1.0.2  online  -          0.1.0    ephemeral   token 82bf by hub-b  "
+      "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  HEALTH  EXPIRES     ENROLLED VIA         "
+      "TAGS\n"
+      "bob   C1  10.1.0.1  left    -          -        -       2026-12-20  token 7f25           -\n"
+      "eve   C2  10.1.0.2  online  -          0.1.0    -       ephemeral   token 82bf by hub-b  "
       "role=db,a=b\n");
 }
 

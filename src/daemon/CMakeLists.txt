@@ -1,14 +1,14 @@
 add_subdirectory(gateway)
 
 ginnel_module(daemon COLD
-  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc kill_switch.cc
+  SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
-    run_daemon.cc undelivered_log.cc wait_reason.cc
-    overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
+    recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
+    overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
     api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
-    api/attach_api.cc api/dns_api.cc
+    api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
@@ -18,8 +18,8 @@ ginnel_module(daemon COLD
     gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
-    blocked_routes_tag.cc forwarding_monitor.cc
-    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc
+    drop_log.cc forwarding_monitor.cc
+    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
@@ -33,11 +33,11 @@ ginnel_module(daemon COLD
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
-# DNS messages, names and settings, without I/O.
+# DNS messages and names, without I/O.
 ginnel_module(dns COLD
-  SOURCES dns/dns_message.cc dns/name_table.cc dns/settings_file.cc
+  SOURCES dns/dns_message.cc dns/name_table.cc
   DEPS ginnel_runtime_config ginnel_wire
-  TESTS dns/dns_message_test.cc dns/name_table_test.cc dns/settings_file_test.cc)
+  TESTS dns/dns_message_test.cc dns/name_table_test.cc)
 target_link_libraries(ginnel_dns PRIVATE PkgConfig::GINNEL_LDNS)
 # Without this, the ldns headers define bool, true and false as macros.
 target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
@@ -45,15 +45,17 @@ target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
 # Configures the host: DNS, routes and firewall.
 ginnel_module(daemon_host COLD
   SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
-    dns/name_publisher.cc dns/query_resolver.cc dns/short_names.cc
+    dns/name_publisher.cc dns/query_resolver.cc dns/resolver_probe.cc dns/short_names.cc
     dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
-    host_network/nftables.cc host_network/reconciler.cc
+    host_network/nftables.cc host_network/reconciler.cc host_network/time_servers.cc
+    tun/persistent_device.cc
   DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
-    host_network/device_drift_test.cc host_network/reconciler_test.cc)
+    host_network/device_drift_test.cc host_network/reconciler_test.cc
+    host_network/time_servers_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)
   ginnel_module(systemd COLD

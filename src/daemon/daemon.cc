@@ -10,12 +10,14 @@
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/proxy_names.h"
+#include "daemon/proxy_streams.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
 
@@ -92,7 +94,8 @@ Result<void, Error> Daemon::open() {
   if (auto done = open_gateway(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
-  if (auto done = engine_.start_forwarding(device, families); !done) return done;
+  if (auto done = engine_.start_forwarding(device, families, gateway_->diverter()); !done)
+    return done;
   engine_.forwarding()->on_device_gone([this] { on_tun_deleted(); });
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
@@ -101,13 +104,15 @@ Result<void, Error> Daemon::open() {
   names_changed();
   ports_.emplace(*gateway_, socket_path_);
   update_gateway();
+  next_health_report_ = io::now() + kHealthInterval;
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
   if (auto done = etcd_.open(); !done) return done;
   memory_alarm_ = loop().add_alarm([this] { trim_memory(); });
   trim_memory();
   log_start();
-  web_ui_ = std::make_unique<NodeWebUi>(engine_, *control_, rates_);
+  web_ui_ = std::make_unique<NodeWebUi>(engine_, *control_, rates_,
+                                        [this] { return sample_drops().totals(); });
   emit(NodeEvents::plain("started", "ginnel " + std::string(kVersion) + " started", event_time()));
   return loop().watch(signals_->fd(), {.read = true}, [this](io::Ready) {
     while (const auto number = signals_->next()) {
@@ -162,8 +167,13 @@ void Daemon::reload_on_signal() {
 
 Result<void, Error> Daemon::open_tun() {
   const config::Config& config = engine_.config();
-  if (config.tun.enable == config::TunEnable::kNo) return {};
+  const PersistentDevice persistent(store().directory());
+  if (config.tun.enable == config::TunEnable::kNo) {
+    (void)persistent.release(DeviceRemoval::kAlways);
+    return {};
+  }
   TunLinkOptions options;
+  if (!node().self().is_ephemeral) options.persistence = persistent;
   options.addresses = node().self().addresses;
   options.overlay_v4 = engine_.startup_state().identity.enrollment.cidr;
   for (const config::WireguardPeer& peer : config.wireguard_peers) {
@@ -188,8 +198,8 @@ Result<void, Error> Daemon::open_tun() {
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
-  if (uses_kill_switch(config())) {
-    if (!block_internet(store().directory())) return Fail(std::move(error));
+  if (uses_kill_switch(engine_)) {
+    if (!block_internet(store().directory(), config())) return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);
@@ -201,7 +211,10 @@ Result<void, Error> Daemon::open_gateway() {
   const auto look_up = [this](const std::string& host) {
     return look_up_proxy_name(node(), overlay_dns_, host);
   };
-  auto started = gateway::Gateway::start({tun_ ? tun_->device().name() : "", loop(), look_up});
+  proxy_streams_ = std::make_unique<ProxyStreams>(*this);
+  auto started =
+      gateway::Gateway::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
+                               std::bind_front(&ProxyStreams::open, proxy_streams_.get())});
   if (!started) return Fail(started.error());
   gateway_ = *std::move(started);
   return {};
@@ -211,7 +224,7 @@ void Daemon::update_gateway() {
   if (!ports_) return;  // still starting
   ports_->update(config(), node().self().addresses);
   // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
-  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = config().routes.accept});
+  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = accept_rules(engine_)});
 }
 
 bool Daemon::is_userspace_peer(const Id& peer) const {
@@ -243,6 +256,7 @@ void Daemon::open_names() {
   options.addresses = tun_->reachable(node().self().addresses);
   options.network = engine_.startup_state().identity.enrollment.network_name;
   options.id = node().self().id;
+  options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
@@ -250,9 +264,10 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
+  remember_assigned_exit(engine_);
   HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
-                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
+                              uses_kill_switch(engine_) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -299,7 +314,25 @@ void Daemon::sample_traffic() {
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
+  if (now >= next_health_report_) {
+    sample_drops();
+    next_health_report_ = report_health(engine_, status_info());
+  }
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
+}
+
+const DropLog& Daemon::sample_drops() {
+  DropCounts counts = engine_drops(engine_);
+  if (routes_) counts.merge(routes_->firewall_drops());
+  for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
+  const auto add_dns = [&](const DnsServer& server) {
+    counts["dns_limit"] += server.drops().over_limit;
+    counts["dns_client"] += server.drops().not_a_client;
+  };
+  for (const auto& server : overlay_dns_.servers()) add_dns(*server);
+  if (names_ && names_->server()) add_dns(*names_->server());
+  drops_.sample(io::wall(), counts);
+  return drops_;
 }
 
 void Daemon::trim_memory() {
@@ -308,6 +341,7 @@ void Daemon::trim_memory() {
 }
 
 void Daemon::handle(const node::Event& event) {
+  if (proxy_streams_ && proxy_streams_->handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     log(*notice);
     warnings_.add(io::now(), *notice);
@@ -330,7 +364,10 @@ void Daemon::handle(const node::Event& event) {
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
-    } else if (std::holds_alternative<node::DnsChanged>(event)) {
+    } else if (std::holds_alternative<node::PolicyChanged>(event)) {
+      remember_assigned_exit(engine_);
+      if (routes_) routes_->update();
+      if (is_userspace()) update_gateway();
       names_changed();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
@@ -377,6 +414,7 @@ void Daemon::watch_host() {
   engine_.on_network([this](const runtime::HostNetwork& network) {
     if (tun_reconciler_) tun_reconciler_->reconcile(network);
     if (routes_) routes_->set_network(network);
+    if (overlay_dns_.is_needed() != (overlay_dns_.server() != nullptr)) names_changed();
   });
   engine_.on_resumed([this](Nanoseconds slept) {
     spdlog::info("resumed after {} s of suspend", slept / 1s);
@@ -466,6 +504,7 @@ DaemonInfo Daemon::status_info() const {
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
+  if (names_) out.names_error = names_->resolution_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();

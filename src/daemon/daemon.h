@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "daemon/dns/name_publisher.h"
+#include "daemon/drop_log.h"
 #include "daemon/etcd_backend.h"
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
@@ -30,6 +31,7 @@ namespace ginnel::daemon {
 
 class ControlSocket;
 class NodeWebUi;
+class ProxyStreams;
 
 class Daemon {
  public:
@@ -46,11 +48,14 @@ class Daemon {
   void run() { engine_.run(); }
 
   // For local API handlers, on the event loop thread:
+  const runtime::Engine& engine() const { return engine_; }
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }
   io::EventLoop& loop() { return engine_.loop(); }
   admin::AdminApi& admin() { return *admin_; }
   DaemonInfo status_info() const;
+  // Reads the drop counters of all filters and limits.
+  const DropLog& sample_drops();
   // Overlay addresses reachable from this host. Empty without a TUN device.
   std::vector<Address> tun_addresses() const;
   // Returns true if `peer` (or every peer, if empty) resolves on this host, or if name publishing
@@ -124,6 +129,8 @@ class Daemon {
   std::optional<Id> master_;  // last one reported
   NodeEvents events_;
   Instant started_;
+  Instant next_health_report_;
+  DropLog drops_;
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
   DiskFullTag disk_tag_;
@@ -138,12 +145,13 @@ class Daemon {
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
-  OverlayDns overlay_dns_{engine_};
+  OverlayDns overlay_dns_{engine_, routes_};
   std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
+  std::unique_ptr<ProxyStreams> proxy_streams_;
   std::unique_ptr<ControlSocket> control_;
   std::optional<admin::AdminApi> admin_;
   std::unique_ptr<NodeWebUi> web_ui_;

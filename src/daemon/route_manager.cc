@@ -1,6 +1,7 @@
 #include "daemon/route_manager.h"
 
 #include "base/host_port.h"
+#include "daemon/recovery_traffic.h"
 #include "io/clock.h"
 #include "runtime/hub_sources.h"
 #include "runtime/status/peers.h"
@@ -28,11 +29,11 @@ Ranges accepted_subnets(const node::Node& node) {
 }
 
 // With the kill switch, accepted subnets enter the tunnel even if they have no router.
-Ranges pinned_subnets(const config::Config& config, const node::Node& node) {
-  if (!config.routes.kill_switch) return {};
-  Ranges out = accepted_subnets(node);
-  for (const AcceptRule& rule : config.routes.accept) {
-    if (rule.range && !rule.is_for_exit()) out.insert(*rule.range);
+Ranges pinned_subnets(const runtime::Engine& engine) {
+  if (!engine.config().routes.kill_switch) return {};
+  Ranges out = accepted_subnets(engine.node());
+  for (const AcceptRule& rule : accept_rules(engine)) {
+    if (rule.range && !rule.is_for_exit() && rule.applies_to(*rule.range)) out.insert(*rule.range);
   }
   return out;
 }
@@ -85,8 +86,26 @@ std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firew
                      "the LAN's subnet " + subnet.text() + " takes traffic for " + range.text() +
                          " out of the tunnel",
                      "if you do not trust this LAN: ginnel config set routes.kill_switch true; if "
-                     "you do, add a route to it with `proto static`"});
+                     "you do, add the subnet to routes.local"});
     }
+  }
+  return out;
+}
+
+// The protections and exceptions that need the operator's attention.
+std::vector<Error> protection_problems(const Firewall& firewall) {
+  std::vector<Error> out;
+  for (const auto& [range, interface] : firewall.host.pinned_lans) {
+    out.push_back(
+        {Errc::kAddressInUse,
+         "the kill switch blocks direct access to " + range.text() + " on " + interface +
+             ": its hosts, including DNS servers, are reachable only through a subnet router",
+         "if you trust this LAN, add the subnet or its DNS server to routes.local"});
+  }
+  if (firewall.recovery.needs_time) {
+    out.push_back({Errc::kClock,
+                   "NTP bypasses the tunnel, which cannot come up while the clock is wrong",
+                   "start a time daemon, or set the clock"});
   }
   return out;
 }
@@ -106,14 +125,18 @@ std::set<std::string> underlay_names(const runtime::Engine& engine) {
   return out;
 }
 
-bool uses_exit(const config::Config& config) {
-  return std::ranges::any_of(config.routes.accept, &AcceptRule::is_for_exit);
-}
-
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry) {
   const auto used = node.routes().ranges().find(entry.range);
   return entry.is_accepted && !entry.conflict && used != node.routes().ranges().end() &&
          used->second.current == entry.router;
+}
+
+// Without a hub, idle peers are assumed to be online. Hubs have heartbeats of their own.
+bool is_router_down(const node::Node& node, const PeerInfo& router) {
+  for (const node::HubStatus& hub : node.hub_client().statuses()) {
+    if (hub.id == router.id) return hub.state != PeerState::kOnline;
+  }
+  return router.state == PeerState::kDown;
 }
 
 const node::RouteEntry* find_exit_route(const node::Node& node) {
@@ -134,7 +157,8 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
     : engine_(engine),
       tun_(tun),
       callbacks_(std::move(callbacks)),
-      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back()),
+      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back(),
+            tun.guard_table()),
       monitor_(tun.device()),
       alarm_(engine.loop().add_alarm([this] { shares_overlay() ? update() : reconcile(); })) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
@@ -158,31 +182,39 @@ void RouteManager::members_changed() {
 
 void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
-  outcome_ = host_.apply(
-      io::now(), firewall_, network_.interfaces,
-      {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
+  firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
+  report_side_effects();
+  outcome_ =
+      host_.apply(io::now(), firewall_, network_.interfaces,
+                  {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_)});
   if (router_failure().has_value() != had_failed) update_policy();
-  if (tun_.is_active() && !router_failure()) monitor_.check(firewall_, host_.main_table_name());
-  blocked_tag_.update(engine_.node(), blocked());
+  if (tun_.is_active() && !router_failure())
+    monitor_.check(firewall_, network_view(), host_.main_table_name());
+  Ranges blocked_ranges;
+  for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
+  engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
   report_drift(outcome_.drift);
   engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
 }
 
 void RouteManager::update_policy() {
-  node::RoutePolicy policy{.accept = engine_.config().routes.accept};
+  node::RoutePolicy policy{.accept = accept_rules(engine_)};
   for (const AdvertisedRoute& route : engine_.config().routes.advertise) {
     if (!router_failure()) policy.advertised.push_back(route.range);
   }
   const HostLayout layout = HostLayout::analyze(network_view(), tunnel_scope());
-  for (const auto& [range, interface] : layout.local)
-    policy.local.push_back({range, interface.empty() ? "as a route" : "on " + interface});
+  for (const auto& [range, interface] : layout.local) {
+    const bool is_configured = std::ranges::count(engine_.config().routes.local, range) > 0;
+    const char* origin = is_configured ? "in routes.local" : "as a route";
+    policy.local.push_back({range, interface.empty() ? origin : "on " + interface});
+  }
   engine_.node().routes().set_policy(io::now(), std::move(policy));
 }
 
 // With an exit rule, both address families are routed into the tunnel even when no exit node is
 // available, so that traffic cannot leak.
 TunnelScope RouteManager::tunnel_scope() const {
-  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_.config())};
+  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
   // Otherwise a LAN could capture their traffic by blocking the hubs.
   out.subnets = engine_.node().routes().pending_subnets();
   const io::TunSetup setup = tun_.setup();
@@ -194,8 +226,10 @@ TunnelScope RouteManager::tunnel_scope() const {
   for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
     if (!is_exit(own.range)) out.advertised.insert(own.range);
   }
+  out.local = {engine_.config().routes.local.begin(), engine_.config().routes.local.end()};
+  out.trusted_interfaces = engine_.config().tun.trusted_interfaces;
   out.pins_overlay = engine_.config().routes.kill_switch;
-  out.pinned = pinned_subnets(engine_.config(), engine_.node());
+  out.pinned = pinned_subnets(engine_);
   for (const Prefix& range : out.pinned) {
     if (!engine_.node().routes().find_conflict(range)) out.subnets.insert(range);
   }
@@ -216,7 +250,7 @@ Firewall RouteManager::desired_firewall() const {
   for (const auto& client : node.wg_clients().advertised_clients(io::now())) {
     for (const Address& address : client.addresses) out.wg_clients.insert(Prefix::host(address));
   }
-  if (out.scope.uses_exit) out.underlay_names = underlay_names(engine_);
+  out.serves_guests = engine_.config().dns.names && !out.host.trusted.empty();
   const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
   for (const std::string& text : exit.addresses) {
     const auto address = Address::parse(text);
@@ -248,11 +282,45 @@ void RouteManager::report_router_changes() {
   }
 }
 
+void RouteManager::report_side_effects() {
+  const std::set<std::string> before = std::exchange(reported_effects_, {});
+  for (const auto& effects : {protection_problems(firewall_), side_effects()}) {
+    for (const Error& effect : effects) {
+      reported_effects_.insert(effect.text);
+      if (!before.contains(effect.text))
+        callbacks_.on_route_change(effect.text + "; " + effect.hint);
+    }
+  }
+}
+
+std::vector<Error> RouteManager::side_effects() const {
+  std::vector<Error> out;
+  for (const auto& [range, interface] : firewall_.host.overridden) {
+    out.push_back({Errc::kAddressInUse,
+                   range.text() + " is routed into the tunnel instead of " + interface,
+                   "to reach it directly, add it to routes.local"});
+  }
+  if (firewall_.scope.uses_exit) {
+    out.push_back({Errc::kUnreachable,
+                   "DNS goes through the exit node, which does not know the LAN's names",
+                   "to keep using a DNS server, add it to routes.local"});
+  }
+  return out;
+}
+
+bool RouteManager::is_guest(const Address& address) const {
+  const auto netlink = io::Netlink::open();
+  const auto index = netlink ? (*netlink)->egress_interface(address, 0) : std::nullopt;
+  return index && firewall_.host.trusted.contains(*index);
+}
+
 // Unlike the settings that Reconciler manages, these are restored however often they are removed.
 void RouteManager::report_drift(const std::string& drift) {
   if (drift.empty() || io::now() < next_drift_report_) return;
   next_drift_report_ = io::now() + kDriftReportInterval;
-  callbacks_.on_drift({false, "the overlay routes: " + drift + "; restored"});
+  const std::optional<Error>& failure = outcome_.firewall ? outcome_.firewall : outcome_.routes;
+  callbacks_.on_drift({false, "the overlay routes: " + drift +
+                                  (failure ? "; cannot restore: " + failure->text : "; restored")});
 }
 
 std::optional<Error> RouteManager::router_failure() const {
@@ -293,12 +361,10 @@ std::map<Prefix, Error> RouteManager::broken() const {
   for (const Prefix& range : firewall_.scope.overlay) {
     if (range.address.is_v4() || tun_.families().v6) look_up(range, outside);
   }
-  if (reported_routers_.empty()) return out;
-  const auto blocked_at_router = BlockedRoutesTag::read(engine_.node());
   for (const auto& [range, router] : reported_routers_) {
     look_up(range,
             is_exit(range) ? firewall_.host.exit_exceptions : firewall_.host.subnet_exceptions);
-    if (!blocked_at_router.contains({router, range})) continue;
+    if (!engine_.node().health().is_blocked(router, range)) continue;
     const std::string name = lookup_peer(engine_.node(), router).name;
     out.emplace(range, Error{Errc::kUnreachable, name + " cannot forward " + range.text(),
                              "on " + name + ": ginnel status"});
@@ -321,6 +387,7 @@ std::vector<Error> RouteManager::forwarding_problems(
 
 std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
+  std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(overlay_overlap_error(address, firewall_.host));
@@ -334,7 +401,7 @@ std::vector<Error> RouteManager::problems() const {
              " can only reach this node: no hub has granted its name and addresses",
          "if an up-to-date hub is online, revoke the client and export it under another name"});
   }
-  if (!exit_node() && uses_exit(engine_.config())) {
+  if (!exit_node() && uses_exit(engine_)) {
     out.push_back({Errc::kUnreachable,
                    "no accepted exit node is available, so this host has no internet access",
                    "ginnel route rm 0.0.0.0/0"});

@@ -4,7 +4,7 @@
 // Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
 // loop thread only.
 #pragma once
-#include "daemon/blocked_routes_tag.h"
+#include "daemon/accept_rules.h"
 #include "daemon/forwarding_monitor.h"
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
@@ -17,7 +17,7 @@ class RouteManager {
  public:
   struct Callbacks {
     std::function<void(const DriftNotice&)> on_drift;
-    std::function<void(const std::string&)> on_route_change;  // a range's router changed
+    std::function<void(const std::string&)> on_route_change;  // a new router or side effect
   };
 
   RouteManager(runtime::Engine& engine, const TunLink& tun, Callbacks callbacks);
@@ -29,6 +29,7 @@ class RouteManager {
   // Call when a peer changes. Changes in one loop iteration are coalesced.
   void members_changed();
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
+  NftCounters firewall_drops() const { return host_.drops(); }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
   std::optional<Error> routes_failure() const;
@@ -44,6 +45,14 @@ class RouteManager {
   // `broken_routes` is the result of broken(), which queries the kernel for every range.
   std::vector<Error> forwarding_problems(const std::map<Prefix, Error>& broken_routes) const;
   std::vector<Error> problems() const;
+  // What the accepted routes take away from the host even when they work as intended.
+  std::vector<Error> side_effects() const;
+
+  const HostLayout& layout() const { return firewall_.host; }
+  // Whether there are containers or VMs that may use this node as their resolver.
+  bool serves_guests() const { return firewall_.serves_guests; }
+  // Asks the kernel whether the address is behind a trusted interface.
+  bool is_guest(const Address& address) const;
 
  private:
   NetworkView network_view() const {
@@ -55,6 +64,7 @@ class RouteManager {
   void update_policy();
   void reconcile();
   void report_router_changes();
+  void report_side_effects();
   void report_drift(const std::string& drift);
 
   runtime::Engine& engine_;
@@ -62,23 +72,20 @@ class RouteManager {
   Callbacks callbacks_;
   HostConfigurator host_;
   ForwardingMonitor monitor_;
-  BlockedRoutesTag blocked_tag_;
   io::Alarm alarm_;
   runtime::HostNetwork network_;
   Firewall firewall_;
   HostConfigurator::Outcome outcome_;
   Instant next_drift_report_;
-  std::map<Prefix, Id> reported_routers_;  // as of the last event
+  std::map<Prefix, Id> reported_routers_;   // as of the last event
+  std::set<std::string> reported_effects_;  // likewise
 };
 
 // The DNS names that the node needs in order to connect.
 std::set<std::string> underlay_names(const runtime::Engine& engine);
-bool uses_exit(const config::Config& config);
-inline bool uses_kill_switch(const config::Config& config) {
-  return config.routes.kill_switch && uses_exit(config);
-}
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
+bool is_router_down(const node::Node& node, const PeerInfo& router);
 // Returns the route of the exit node that is in use, or null.
 const node::RouteEntry* find_exit_route(const node::Node& node);
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local);

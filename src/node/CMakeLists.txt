@@ -2,7 +2,7 @@ ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc node.cc node_state.cc peer_resolver.cc
     persistent_state.cc receive.cc timers.cc acl/acl_enforcer.cc acl/network_rules.cc
     admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
-    admin/settings.cc certificate/certificate_manager.cc certificate/deregistration.cc
+    admin/policy.cc admin/votes.cc certificate/certificate_manager.cc certificate/deregistration.cc
     common/route.cc core/directory.cc core/events.cc discovery/channel_discovery.cc
     discovery/channel_log.cc discovery/subscriber_table.cc endpoints/local_endpoints.cc
     endpoints/nat_discovery.cc endpoints/source_selector.cc forwarding/connector.cc
@@ -29,10 +29,11 @@ ginnel_module(node
     session/evictor.cc session/hello_handler.cc session/node_reaper.cc session/packet_builder.cc
     session/session_manager.cc session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
+    health/health_reports.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
     wg_clients/wg_client_manager.cc wg_clients/wg_client_registry.cc
-    admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc
+    admin/owners.cc admin/store_moves.cc kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
        ginnel::port_search ginnel::records ginnel::kv
@@ -61,6 +62,7 @@ ginnel_module(node
     session_state/message_duplicator_test.cc session_state/peer_link_test.cc
     session_state/peer_timeout_test.cc status/link_map_test.cc testing/message_fuzzer.cc
     wg_clients/wg_client_manager_test.cc)
+ginnel_test(node_health_test SOURCES health/health_reports_test.cc DEPS ginnel_node)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
 ginnel_test(node_without_hubs_test SOURCES without_hubs_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
@@ -70,5 +72,5 @@ set_source_files_properties(session/authorization_test.cc PROPERTIES
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
-  DEPS ginnel_node)
+  admin/owners_test.cc admin/policy_test.cc DEPS ginnel_node)
 ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ginnel_node)

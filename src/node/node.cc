@@ -56,8 +56,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       discovery_(state_.context(), state_.directory, hub_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
       wg_registry_(state_.context(), state_.identity, state_.trust, wg_clients_),
-      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_,
-              records_),
+      health_(state_.context()),
+      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_, records_,
+              health_),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
@@ -289,12 +290,14 @@ void Node::handle_peer_accepted(Instant now, Session& session,
     hub_.unfollow(*session.id);
     link_repair_.reset_session(now, session);
     kv_->handle_session_reset(now, *session.id);
+    health_.handle_session_reset(*session.id);
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
   if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
     cluster_.session_up(now, session);
     records_.handle_session_up(session, hello.records_digest);
+    health_.handle_session_up(session);
   }
   routes_.schedule_reconcile(now);
   if (is_new) discovery_.handle_session_up(now, session);
@@ -382,12 +385,6 @@ void Node::apply_trust(Instant now) {
   wg_registry_.reconcile(now);
   revoked_hubs_.handle_trust_changed(now);
   hub_client_.retry_entries(now);
-
-  const records::RecordPtr settings = authority().current<records::Dns>();
-  const wire::DnsSettings next = settings ? settings->as<records::Dns>() : wire::DnsSettings();
-  if (std::exchange(dns_, next) == next) return;
-  state_.out.notice(Notice::Level::kInfo, "", "DNS settings updated");
-  state_.out.emit(DnsChanged{});
 }
 
 void Node::master_changed(Instant now) {
@@ -405,6 +402,7 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   hub_.advertise(now);
   routes_.schedule_reconcile(now);
   cluster_.set_certified(now, state_.self);
+  if (renamed || state_.self.tags != before.tags) access_.network().refresh(now);
   if (renamed) access_.handle_renamed(before.name);
   if (renamed) cluster_.rename(now, state_.rng.fork("gossip"));
   // Hubs receive the new certificate in a HELLO and distribute it in their peer tables. Notify

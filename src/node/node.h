@@ -18,6 +18,7 @@
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
 #include "node/gossip/cluster.h"
+#include "node/health/health_reports.h"
 #include "node/hub_client/lan_discovery.h"
 #include "node/hub_client/revoked_hub_probe.h"
 #include "node/hub_server/enrollment_server.h"
@@ -77,7 +78,7 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
-  const wire::DnsSettings& dns() const { return dns_; }
+  const wire::DnsSettings& dns() const { return access_.network().policy().dns; }
   Administration& admin() { return admin_; }
   AdminKeys& admin_keys() { return admin_keys_; }
   AdminSigner& admin_signer() { return admin_signer_; }
@@ -101,6 +102,8 @@ class Node final : ChangeObserver,
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
   const IdleTracker& idle() const { return state_.idle; }
+  HealthReports& health() { return health_; }
+  const HealthReports& health() const { return health_; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
   RelayServer& relay_server() { return relay_server_; }
@@ -283,11 +286,11 @@ class Node final : ChangeObserver,
   ChannelDiscovery discovery_;
   WgClientManager wg_clients_;
   WgClientRegistry wg_registry_;
+  HealthReports health_;
   RouteManager routes_;
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
-  wire::DnsSettings dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;

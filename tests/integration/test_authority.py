@@ -76,7 +76,7 @@ def knows(node, name):
 
 def allows(node, source):
     """Whether the rules on `node` let `source` reach its SSH port."""
-    return node.call("acl", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
+    return node.call("policy", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
 
 
 def master_name(node):
@@ -84,12 +84,71 @@ def master_name(node):
 
 
 def history(node, *flags):
-    return [record["id"] for record in json.loads(node.run("admin", "log", "--json", *flags))["records"]]
+    return [record["id"] for record in json.loads(node.run("audit", "--json", *flags))["records"]]
 
 
 def warns_of_keys(hub):
     checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
     return next(check for check in checks if check["code"] == "E_HUB_KEYS")["severity"] == "warning"
+
+
+def test_audit_log_is_the_same_everywhere_and_has_old_values(net):
+    bob = net.start("bob", net.admin.run("invite", "--tag", "role=web"))
+    wait_for("the enrollment", lambda: entry(net.admin, "bob").get("state") == "online")
+    for command in ("tag bob role=db", "rename bob db", "tag db --del role", "tag db --owner ann --until 2099-06-30"):
+        net.admin.run("nodes", *command.split())
+    bob.run("leave", "--forget")
+    wait_for("the departure", lambda: "leave db" in net.admin.run("audit"))
+    wait_for("one log", lambda: len({node.run("audit", "--json") for node in (net.admin, net.hub_a, net.hub_b)}) == 1)
+    log = json.loads(net.hub_b.run("audit", "--json"))["records"][-6:]
+    assert log[0]["what"].startswith("join bob")
+    assert [(row["admin"], c["field"], c["old"], c["new"]) for row in log[1:] for c in row["changes"]] == [
+        ("admin", "tag role", "web", "db"), ("admin", "name", "bob", "db"), ("admin", "tag role", "db", None),
+        ("admin", "owner", None, "ann"), ("admin", "end", None, "2099-06-30T23:59:59.000Z"),
+        ("(node)", "state", "member", "left")]
+    assert "tag role: db -> (none)" in net.hub_a.run("audit")
+    assert "last signed here" in net.admin.run("audit", "--all")
+
+
+def test_end_dates_and_offboarding(net):
+    admin, export = net.admin, ("wg", "export", "--endpoint", "vpn.example.org:7700")
+    token = admin.run("invite", "--owner", "ann", "--uses", "5")
+    laptop = net.start("laptop", token)
+    laptop.run("admin", "add", *net.root)
+    laptop.run(*export, "tablet")
+    admin.run(*export, "phone", "--owner", "ann", "--until", "3s")
+    wait_for("the phone ends", lambda: entry(admin, "phone").get("state") == "ended")
+    admin.run("nodes", "tag", "phone", "--until", "never")
+    wait_for("the phone returns", lambda: entry(admin, "phone").get("state") == "offline")
+    owned = json.loads(admin.run("nodes", "--json", "--owner", "ann"))["nodes"]
+    assert [node["name"] for node in owned] == ["laptop", "phone", "tablet"]
+
+    before = history(admin)
+    for node, command, error in (
+            (admin, "invite --owner Ann", "not a valid owner"), (admin, "invite --hub --owner ann", "a hub has no"),
+            (admin, "invite --until 1969-01-01", "has passed"), (admin, "invite --until 2099-02-30", "expected"),
+            (admin, "nodes tag laptop a=b --until 2020-01-01", "has passed"),
+            (admin, "nodes tag laptop --del typo --owner ben", "no tag"), (admin, "nodes tag admin --until 1d", "own end"),
+            (admin, "revoke --owner anne", "E_UNKNOWN_PEER"), (laptop, "revoke --owner ann", "cannot revoke itself"),
+            (net.hub_b, " ".join(export) + " pc --until 1d", "no admin key")):
+        assert error in node.call(*command.split()).stderr, command
+    assert history(admin) == before
+
+    report = admin.run("revoke", "--owner", "ann")
+    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
+        assert text in report
+    wait_for("the revocation", lambda: all(entry(hub, name).get("state") == "revoked" for hub in (net.hub_a, net.hub_b)
+                                           for name in ("laptop", "phone", "tablet")))
+    assert "E_TOKEN_REVOKED" in net.join_error(token)
+
+
+def test_ephemeral_node_keeps_its_name_across_clean_restarts(net):
+    token = net.admin.run("invite", "--ephemeral", "--uses", "3")
+    for _ in range(3):
+        grafana = net.start_ephemeral("grafana", token)
+        wait_for("its name leads to it", lambda: reaches(net.admin, "grafana"))
+        assert grafana.status()["self"]["name"] == "grafana"
+        grafana.stop()
 
 
 def test_hub_without_keys_cannot_administer(net):
@@ -99,11 +158,10 @@ def test_hub_without_keys_cannot_administer(net):
         wait_for("a Master", lambda: hub.call("master").returncode == 0)
         for command in ("invite", "invite --hub", "invite --replace admin", f"invite --cancel {token_id}",
                         "revoke admin", f"revoke {other}", "nodes tag admin role=ops", "nodes rename admin other",
-                        "nodes rm admin", "nodes readmit admin", "acl set -", "acl confirm", "dns set -",
+                        "nodes rm admin", "nodes readmit admin", "policy apply -", "policy confirm", "policy rollback",
                         f"hub demote {other}", f"hub promote {other}", f"hub retire {other}", "hub witness admin",
                         "hub recover --yes"):
-            settings = 'records.db = "192.0.2.9"' if command.startswith("dns") else RULES
-            assert "E_DENIED" in hub.call(*command.split(), input=settings).stderr, command
+            assert "E_DENIED" in hub.call(*command.split(), input=RULES).stderr, command
         for command in ("add", "rotate", "remove admin --keep-all"):
             assert "E_DENIED" in hub.call("admin", *command.split()).stderr, command
         assert history(hub) == before
@@ -158,7 +216,7 @@ def test_enrollment_and_renewal_with_all_keys_offline(net, skew_library):
 
 
 def test_stolen_hub_with_a_spent_token(net):
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     first, second = (net.admin.run("invite", "--tag", "role=ops") for _ in range(2))
     with paused(net.hub_a):
         alice = net.start("alice", first)
@@ -190,7 +248,7 @@ def test_stolen_first_hub(net):
 
 
 def test_retiring_a_hub_changes_no_access(net):
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     token, ci_token = net.admin.run("invite", "--tag", "role=ops"), net.admin.run("invite", "--ephemeral")
     with paused(net.hub_b):
         laptop = net.start("laptop", token)
@@ -237,7 +295,7 @@ def test_stolen_admin_key(net):
     fired = join(net.admin, "fired")
     wait_for("the enrollment", lambda: entry(net.admin, "fired"))
     net.admin.run("revoke", "fired")
-    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     net.admin.run("nodes", "tag", "alice", "role=ops")
     net.admin.stop()
     thief = net.node("thief")
@@ -250,9 +308,9 @@ def test_stolen_admin_key(net):
     thief.up(wait_online=True)
     bad_token = thief.run("invite", "--uses", "2", "--tag", "role=ops")
     intruder = net.start("intruder", bad_token)
-    for command in ("nodes tag bob role=ops", "nodes rename db loot", "acl set - --confirm", "revoke alice",
+    for command in ("nodes tag bob role=ops", "nodes rename db loot", "policy apply - --confirm", "revoke alice",
                     "revoke hub-b"):
-        thief.run(*command.split(), input="")
+        thief.run(*command.split(), input='allow = "all"')
     wait_for("the damage", lambda: allows(db, "rescue") and online_hubs(db) == {"hub-a"} and alice.health("E_REVOKED"))
 
     rescue.run("admin", "add", *net.root)
@@ -298,7 +356,7 @@ def test_admin_restored_from_a_backup(net):
         admin.up(wait_online=True)
         admin.run("nodes", "tag", "hub-b", tag)
         heads += ["--last-good", history(admin, "--admin", "admin")[-1]]
-    assert "fork" in admin.run("admin", "log")
+    assert "fork" in admin.run("audit")
     assert "admin remove" in admin.call("admin", "rotate", *net.root).stderr, "a fork could be a thief's"
     admin.run("admin", "remove", "admin", *heads, *net.root)
     admin.run("admin", "add", *net.root)
@@ -310,7 +368,7 @@ def test_admin_restored_from_a_backup(net):
 def test_passphrases(hub):
     def succeeds(command, **variables):
         hub.environment = {f"GINNEL_{name}": value for name, value in variables.items()}
-        result = hub.call(*command.split(), input="", start_new_session=True)  # without a terminal
+        result = hub.call(*command.split(), input='allow = "all"', start_new_session=True)  # without a terminal
         hub.environment = {}
         assert result.returncode == 0 or "passphrase" in result.stderr, result.stderr
         return result.returncode == 0
@@ -319,7 +377,7 @@ def test_passphrases(hub):
     join(hub, "bob").up(wait_online=True)  # a restarted hub rotates only after syncing with another node
     assert succeeds("admin passphrase", NEW_PASSPHRASE="daily")
     assert succeeds(f"admin passphrase --root-key {root_key(hub)}", NEW_PASSPHRASE="safe")
-    for command in ("invite", "nodes tag alice role=ops", "acl set - --confirm", "revoke alice"):
+    for command in ("invite", "nodes tag alice role=ops", "policy apply - --confirm", "revoke alice"):
         assert not succeeds(command)
         assert succeeds(command, PASSPHRASE="daily")
     hub.stop()
@@ -349,7 +407,7 @@ def test_library_administers_from_a_peer(api, hub, workdir, backend):
             start_peer(hub.program, workdir, name, token)
         node.tag("alice", {"role": "ops"})
         node.rename("alice", "carol")
-        node.set_rules(RULES)
+        node.apply_policy(RULES)
         assert allows(hub, "carol") and not allows(hub, "bob")
         node.revoke("bob")
         assert entry(hub, "bob")["state"] == "revoked"

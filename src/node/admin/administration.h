@@ -11,6 +11,14 @@
 
 namespace ginnel::node {
 
+// Fields that are not set stay as they are.
+struct TenureOptions {
+  std::optional<std::string> owner{};  // empty for nobody
+  std::optional<std::uint64_t> end{};  // Unix seconds; 0 for never
+
+  bool empty() const { return !owner && !end; }
+};
+
 struct InviteOptions {
   Role role = Role::kPeer;
   std::chrono::seconds ttl = std::chrono::hours(1);
@@ -19,6 +27,7 @@ struct InviteOptions {
   std::string name{};         // required node name; empty allows any
   bool is_ephemeral = false;  // peers only
   std::string replace{};      // the peer that the new node replaces
+  TenureOptions tenure{};     // peers only; the token expires no later than the end
 };
 
 struct RevokeOptions {
@@ -70,15 +79,32 @@ class Administration : Component {
   // advertised yet. Fails like tag().
   Result<Id, Error> approve_wg_client(Instant now, const KnownWgClient& client);
 
-  // --- Settings (settings.cc)
-  // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_rules() reaches it
-  // first. Fails with kUsage if the rules are too large or the timeout too long.
-  Result<void, Error> set_rules(Instant now, acl::Rules rules,
-                                std::chrono::seconds confirm_timeout);
-  // Fails with kUsage if nothing is pending.
-  Result<void, Error> confirm_rules(Instant now);
-  // Fails with kConfigValue.
-  Result<void, Error> set_dns(Instant now, wire::DnsSettings settings);
+  // --- Owners and end dates (owners.cc)
+  // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
+  Result<records::Ownership, Error> plan_ownership(Instant now, const Id& id,
+                                                   const TenureOptions& options) const;
+  // The same for an existing peer or WireGuard client, which may have ended. Errors: kUnknownPeer,
+  // kRevoked, kUsage (also for a hub, and for an end date of this node).
+  Result<records::Ownership, Error> plan_ownership(Instant now, std::string_view peer,
+                                                   const TenureOptions& options) const;
+  Result<void, Error> set_ownership(Instant now, const records::Ownership& change);
+  // Revokes the owner's tokens, nodes and WireGuard clients, including those that this node has not
+  // heard of. Errors: kUnknownPeer (no record has that owner), kUsage (it owns this node).
+  Result<void, Error> offboard(Instant now, const std::string& owner);
+
+  // --- The policy (policy.cc). An `id` is a record's short id.
+  // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_policy() reaches
+  // it first. Does not run the policy's tests. Errors: kConfigValue, kUsage (the timeout).
+  Result<void, Error> apply_policy(Instant now, records::Policy policy,
+                                   std::chrono::seconds confirm_timeout);
+  // Another key's change needs its `id`. Errors: kUsage (nothing is pending), kConflict.
+  Result<void, Error> confirm_policy(Instant now, std::string_view id = {});
+  // Applies the confirmed policy `id` again. By default, cancels the last change if that was not
+  // confirmed, and otherwise applies the one before it. Fails with kUsage if there is none.
+  Result<void, Error> rollback_policy(Instant now, std::string_view id = {},
+                                      std::chrono::seconds confirm_timeout = 0s);
+
+  // --- The election (votes.cc)
   // Adds or removes a witness, or promotes or demotes a hub. A hub needs no key for its own vote.
   // Fails like ElectionManager::plan_conf_change().
   Result<raft::ConfChangeRequest, Error> set_vote(Instant now, const std::string& peer, Role role,
@@ -102,6 +128,8 @@ class Administration : Component {
   Result<void, Error> sign(Instant now, records::Body body,
                            const records::RecordPtr& replaced = nullptr);
   const KnownWgClient* find_client(std::string_view peer) const;
+  std::optional<records::AdvertisedClient> find_advertised(const Id& id) const;
+  std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(Instant now, const records::Membership& membership,

@@ -70,6 +70,13 @@ bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
   return !names_->clients().find(name) && (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
+// The holder of a token chooses the name, and would gain what the policy grants to it.
+bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const Id& id,
+                                    const records::Invitation& terms) const {
+  return terms.name != name && authority_.assigned_name(id) != name &&
+         trust_.pins().holder_of_name(name) != id && registry_.is_reserved(name, wall(now));
+}
+
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
 // address that a firewall trusts. For the same reason, former members' addresses are a last resort.
 std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) const {
@@ -98,7 +105,8 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
                                                            const Id& id,
                                                            const records::Invitation& terms) const {
   const std::string name = authority_.assigned_name(id).value_or(enrollment.name);
-  const bool has_suffix = terms.is_ephemeral && !is_name_free(name, id, terms);
+  const bool has_suffix = terms.is_ephemeral && (!is_name_free(name, id, terms) ||
+                                                 needs_bound_token(now, name, id, terms));
   if (!is_name_free(has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
     const bool is_in_use = trust_.pins().holder_of_name(name) || names_->clients().find(name);
     return Fail(Rejection{
@@ -106,9 +114,16 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
         is_in_use ? "the name is already in use"
                   : "the name belonged to a revoked node and needs a token that is bound to it"});
   }
+  if (needs_bound_token(now, has_suffix ? records::with_suffix(name, id) : name, id, terms))
+    return Fail(Rejection{RejectCode::kNameTaken,
+                          "the policy relies on the name, which needs a token from `ginnel invite "
+                          "--name`"});
   const auto former = registry_.find(terms.predecessors.empty() ? id : terms.predecessors.back());
+  const auto ownership = former ? authority_.current<records::Ownership>(former->id) : nullptr;
+  const bool has_new_tenure =
+      ownership && ownership->version > authority_.set().get(enrollment.invitation)->version;
   if (!terms.predecessors.empty() &&
-      (!former || former->name != name || former->verdict == Verdict::kReplaced))
+      (!former || former->name != name || has_new_tenure || former->verdict == Verdict::kReplaced))
     return Fail(
         Rejection{RejectCode::kNotAllowed, name + " has changed since the token was created"});
   const bool may_inherit =
@@ -148,9 +163,13 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
   if (const auto rejection = token_rejection(state);
       rejection && !(is_repeat && state == records::InvitationState::kUsed))
     return Fail(*rejection);
-  if (authority_.is_revoked(id) || (known && known->verdict == Verdict::kInvitationRevoked))
+  if (authority_.is_revoked(id) || (known && known->verdict >= Verdict::kInvitationRevoked))
     return Fail(
         Rejection{RejectCode::kRevoked, "this node was revoked and must join with a new identity"});
+  if (is_member) {
+    if (const auto ended = trust_.check_standing(known->membership.provenance(), wall(now)))
+      return Fail(*ended);
+  }
   if (known && !is_repeat &&
       (!terms.predecessors.empty() || terms.is_ephemeral != known->membership.terms().is_ephemeral))
     return Fail(Rejection{RejectCode::kNotAllowed, "this token requires a new identity"});
@@ -162,15 +181,19 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
       is_member && !is_repeat &&
       ((!terms.tags.empty() &&
         terms.tags != wire::to_tags(authority_.tags_of(known->membership))) ||
+       (terms.tenure != records::Tenure() &&
+        terms.tenure != authority_.tenure_of(known->membership.provenance())) ||
        (!terms.name.empty() && terms.name != known->name));
   if (has_other_terms && wall(now) < known->not_after)
-    return Fail(Rejection{RejectCode::kNotAllowed,
-                          "a token cannot change a member's tags or name; use `ginnel nodes tag` "
-                          "or `ginnel nodes rename`"});
+    return Fail(Rejection{
+        RejectCode::kNotAllowed,
+        "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes tag` "
+        "or `ginnel nodes rename`"});
   if (is_member && !has_other_terms) {
     if (auto extended = extend(now, known->membership)) return *extended;
     return Fail(full);
   }
+  reclaimer_->reclaim_if_stopped(now, enrollment.name);
   const auto lease = first_lease(now, enrollment, id, terms);
   if (!lease) return Fail(lease.error());
   const auto membership = has_quota_for(invitation->hash) ? sign(now, *lease) : std::nullopt;
@@ -263,6 +286,8 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
              records::InvitationState::kOpen &&
          registry_.uses_of(invitation.hash) <= member.membership.terms().uses &&
          has_quota_for(invitation.hash) &&
+         (member.membership.terms().name == member.name || authority_.assigned_name(member.id) ||
+          !registry_.is_reserved(member.name, wall(now))) &&
          (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
 }
 

@@ -129,6 +129,7 @@ void RouteManager::advertise(Instant now, std::vector<wire::WgClient> clients) {
 }
 
 void RouteManager::handle_timeout(Instant now) {
+  if (next_client_end_ && *next_client_end_ <= wall(now)) reconcile(now);
   if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
   if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
 }
@@ -188,6 +189,8 @@ std::vector<KnownWgClient> RouteManager::client_candidates() const {
       const Id id = advertised.id(trust_.network(), gateway);
       KnownWgClient client{advertised, gateway, authority.assigned_name(id) == advertised.name};
       if (is_revoked(client, gateway, authority) || !is_eligible(client, overlay)) continue;
+      client.end =
+          std::min(end_of(client, gateway, trust_), trust_.end_of(certificate.provenance()));
       std::erase_if(client.tags, exceeds_gateway);
       client.tags = authority.retag(id, client.tags);
       if (!gateway.is_hub()) std::erase_if(client.tags, exceeds_gateway);
@@ -206,14 +209,24 @@ bool RouteManager::reconcile_clients(Instant now) {
     grants.merge(std::set(claims.begin(), claims.end()));
   }
   std::vector<KnownWgClient> candidates = client_candidates();
+  std::erase_if(candidates, [&](const KnownWgClient& client) { return client.end <= wall(now); });
+  next_client_end_.reset();
+  for (const KnownWgClient& client : candidates) {
+    if (client.end < next_client_end_.value_or(records::end_of({}))) next_client_end_ = client.end;
+  }
   std::ranges::stable_sort(candidates, std::greater(), [&](const KnownWgClient& client) {
     const KnownWgClient* holder = wg_clients_.find(client.name);
     return std::pair(holder && holder->via == client.via && holder->addresses == client.addresses,
                      grants.count(claim_of(client)));
   });
   const RevokedMembers revoked(trust_.authority());
+  const records::Registry registry(trust_.authority(), self_.identity_key);
   WgClientList list;
   for (const KnownWgClient& client : candidates) {
+    // Rules ignore a name that no admin has approved, but an alias would resolve to it.
+    if (!client.is_approved && !grants.contains(claim_of(client)) &&
+        registry.is_alias_target(client.name, wall(now)))
+      continue;
     if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
                     : grants.contains(claim_of(client)))
       list.add(client);
@@ -319,7 +332,7 @@ void RouteManager::check_routers(Instant now) {
   for (auto& [range, routers] : ranges_) {
     if (routers.all.size() < 2) continue;
     next_health_check_ = now + RouterMonitor::kInterval;
-    const Peer* next = directory_.find(monitor_.choose(now, routers.current, routers.all));
+    const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
     if (!next || next->record.id == routers.current) continue;
     routers.current = next->record.id;
     out_.forwarding_changed();

@@ -1,5 +1,5 @@
 // Routes through other nodes: subnets, exit nodes and WireGuard clients. An advertised route is
-// used only if a local rule accepts it from that router. Emits RoutesChanged on changes.
+// used only if a rule accepts it from that router. Emits RoutesChanged on changes.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/replication/record_service.h"
@@ -30,7 +30,8 @@ class RouteManager : Component {
  public:
   RouteManager(const NodeContext& node, const TrustStore& trust,
                const LocalEndpoints& local_endpoints, const WgClientManager& local_clients,
-               WgClientRegistry& client_records, RecordService& records)
+               WgClientRegistry& client_records, RecordService& records,
+               const HealthReports& health)
       : Component(node),
         admission_(node.services.admission),
         registered_(node.services.registered),
@@ -39,7 +40,7 @@ class RouteManager : Component {
         local_clients_(local_clients),
         client_records_(client_records),
         records_(records),
-        monitor_(node) {}
+        monitor_(node, health) {}
   void start(Instant now);
 
   // --- Application API
@@ -69,7 +70,8 @@ class RouteManager : Component {
   void refresh(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(next_reconcile_, next_health_check_);
+    const auto next = earlier(next_reconcile_, next_health_check_);
+    return next_client_end_ ? earlier(next, clock_.to_instant(*next_client_end_)) : next;
   }
 
  private:
@@ -104,6 +106,7 @@ class RouteManager : Component {
   std::set<std::uint8_t, std::greater<>> lengths_;  // prefix lengths in ranges_
   std::optional<Instant> next_reconcile_, next_health_check_;
   Instant reconcile_bucket_;
+  std::optional<Wall> next_client_end_;
 };
 
 }  // namespace ginnel::node

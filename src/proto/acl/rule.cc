@@ -6,6 +6,7 @@
 #include "proto/wire/fields.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/lock.h"
+#include "proto/wire/proxy_stream.h"
 
 namespace ginnel::acl {
 namespace {
@@ -101,6 +102,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
   if (spec == "*") return PrincipalSelector{Kind::kAny, original};
   if (spec == "internet") return PrincipalSelector{Kind::kInternet, original};
   if (spec.find('=') != spec.npos) return PrincipalSelector{Kind::kTag, original};
+  if (spec.starts_with(kGroupPrefix)) return PrincipalSelector{Kind::kGroup, original};
   if (const auto node = Id::parse(spec)) return PrincipalSelector{Kind::kId, original, *node};
   if (const auto prefix = Prefix::parse(spec))
     return PrincipalSelector{Kind::kRange, original, {}, *prefix};
@@ -116,7 +118,7 @@ bool PrincipalSelector::matches(const Principal& principal) const {
     return (!principal.id.is_nil() && principal.id == id) ||
            std::ranges::count(principal.former_ids, id) > 0;
   }
-  return kind == Kind::kAny || is_in_range(principal, range);
+  return kind == Kind::kAny || (kind == Kind::kRange && is_in_range(principal, range));
 }
 
 std::optional<Service> Service::parse(std::string_view spec) {
@@ -141,6 +143,7 @@ Service Service::messages(std::string_view name) {
 
 Service Service::stream(std::string_view name) {
   if (name == kFilesChannel) return {Kind::kFiles};
+  if (const auto to = wire::parse_proxy_channel(name)) return ip(kTcp, to->port);
   if (!name.starts_with(kForwardChannel)) return messages(name);
   const auto port = parse_number<std::uint16_t>(name.substr(kForwardChannel.size()));
   return port ? ip(kTcp, *port) : messages(name);

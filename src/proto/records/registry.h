@@ -12,6 +12,16 @@ struct Member {
   Wall not_after;  // the latest expiry among equally good leases
 };
 
+// A WireGuard client as its gateway advertises it, whether or not it has access.
+struct AdvertisedClient {
+  Id id;
+  Id gateway;
+  wire::WgClient client;
+  // Its owner defaults to that of its creator. It ends no later than its creator and its gateway.
+  Tenure tenure;
+  bool is_revoked = false;  // itself, or through its owner, creator or gateway
+};
+
 enum class InvitationState : std::uint8_t { kOpen, kUsed, kExpired, kCanceled };
 
 class Registry {
@@ -25,12 +35,17 @@ class Registry {
   std::vector<Member> find_name(std::string_view name) const;
   // Ordered by Id. Includes revoked and expired members.
   std::vector<Member> members() const;
+  std::vector<AdvertisedClient> wg_clients() const;
   // Every hub's lease for the same enrollment.
   std::vector<Membership> leases_of(const Membership& membership) const;
   // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.
   std::set<Id> vouchers_of(const Membership& membership) const;
   // Whether access rules may still mention the name on behalf of a node that has lost access.
   bool is_retired(std::string_view name, const Id& except = {}) const;
+  // Whether a policy that may be in effect relies on the name, so that only an admin can assign it.
+  bool is_reserved(std::string_view name, Wall wall) const;
+  // The same, but only for DNS aliases.
+  bool is_alias_target(std::string_view name, Wall wall) const;
 
   // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
   std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;
@@ -38,6 +53,8 @@ class Registry {
                            const std::optional<Key>& hub = std::nullopt) const;
 
  private:
+  std::vector<const Policy*> policies_at(Wall wall) const;
+
   const Authority& authority_;
   Key preferred_hub_;
 };

@@ -57,8 +57,9 @@ class Engine {
   // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
   // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
   Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
-  // `tun` must outlive the engine. If null, host traffic is not forwarded.
-  Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
+  // Both pointers must outlive the engine. Without `tun`, host traffic is not forwarded.
+  Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families,
+                                       forwarding::PacketDiverter* diverter = nullptr);
   // The number of UDP sockets, which the TUN device's queues should match.
   std::size_t queues() const { return main_->queues(); }
   // Returns null before start_forwarding().
@@ -104,6 +105,9 @@ class Engine {
     return metadata_file_ ? metadata_file_->last_error() : std::nullopt;
   }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
+  // Datagrams dropped by the UDP sockets' receive buffers, and by the TCP transport.
+  std::uint32_t socket_drops() const { return main_->drops() + punched_->drops(); }
+  std::uint64_t tcp_drops() const { return tcp_transport_ ? tcp_transport_->pool().drops() : 0; }
   const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;

@@ -1,0 +1,33 @@
+// Local API endpoints for the policy. Event loop thread only.
+#pragma once
+#include <nlohmann/json.hpp>
+
+#include "node/node.h"
+#include "runtime/api_server/message.h"
+
+namespace ginnel::daemon {
+
+class Daemon;
+
+class PolicyApi {
+ public:
+  explicit PolicyApi(Daemon& daemon);
+
+  // Returns false if the path is not handled here.
+  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
+                      const local_api::Responder& responder);
+  // Recent ACL denials between this node and `peer`, for `ginnel why`.
+  nlohmann::json recent_denials(std::string_view peer) const;
+
+ private:
+  using json = nlohmann::json;
+  using ApiResult = Result<json, Error>;
+
+  json with_dns_state(json policy) const;
+  ApiResult test(const json& body) const;
+
+  Daemon& daemon_;
+  node::Node& node_;
+};
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,34 @@
+#include "proto/acl/network_policy.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/acl/testing/rules.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::acl::testing {
+namespace {
+
+TEST(NetworkPolicy, RoundTrips) {
+  const NetworkPolicy policy{
+      {rule("a=b", "10.0.0.0/8", "tcp/* ip/47"), rule("*", "c", "channel/d*")}};
+  EXPECT_EQ(parse_network_policy(wire::to_bytes(policy)).value(), policy);
+}
+
+TEST(NetworkPolicy, SizeCheckMatchesParser) {
+  Rules rules;
+  const std::string tag = "k=" + std::string(250, 'v');
+  while (NetworkPolicy{rules}.problem().empty()) rules.push_back(rule(tag, tag, "*"));
+  EXPECT_FALSE(parse_network_policy(wire::to_bytes(NetworkPolicy{rules})));
+  rules.pop_back();
+  EXPECT_TRUE(parse_network_policy(wire::to_bytes(NetworkPolicy{rules})));
+  EXPECT_NE(NetworkPolicy{Rules(kRulesMax + 1)}.problem(), "");
+}
+
+TEST(NetworkPolicy, ExpansionIsBounded) {
+  const NetworkPolicy policy{Rules(200, rule("group:g", "*", "*")),
+                             {{"g", Selectors(200, *PrincipalSelector::parse("a"))}}};
+  EXPECT_FALSE(parse_network_policy(wire::to_bytes(policy)));
+}
+
+}  // namespace
+}  // namespace ginnel::acl::testing
