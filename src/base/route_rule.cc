@@ -85,7 +85,8 @@ std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
   std::vector<AcceptRule> out = local;
   for (const AcceptRule& rule : assigned) {
     const auto overrides = [&](const AcceptRule& own) {
-      return own.range == rule.range || (own.is_for_exit() && rule.is_for_exit());
+      return own.range == rule.range ||
+             (own.range && rule.range && RouteScope{own.range}.contains(*rule.range));
     };
     const auto refuses = [&](const RouteScope& scope) {
       return rule.range && scope.contains(*rule.range);

@@ -67,7 +67,8 @@ struct AcceptRule {
 };
 
 // Adds the rules that the policy has `assigned` to the `local` ones. A local rule overrides those
-// for the same range, and `refused` restricts only the assigned rules.
+// within its range. Wider ones stay, since the most specific rule decides on each route. `refused`
+// restricts only the assigned rules.
 std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
                                            const std::vector<AcceptRule>& assigned,
                                            const std::vector<RouteScope>& refused);

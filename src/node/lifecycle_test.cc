@@ -118,10 +118,11 @@ TEST_F(LifecycleTest, EphemeralNodesGetASuffixOnlyIfTheNameIsTaken) {
 
 // The next one enrolls at either hub, at once or later, and the other hub may miss the GOODBYE.
 TEST_F(LifecycleTest, EphemeralNodeThatStopsCleanlyGetsItsNameBack) {
+  const std::string text = ephemeral_token();
   for (int round = 0; round < 36; ++round) {
     SCOPED_TRACE(round);
     const Host via = round % 4 < 2 ? hub_ : hub_b_, next = (round + 1) % 4 < 2 ? hub_ : hub_b_;
-    wire::Token token = *wire::parse_token(ephemeral_token());
+    wire::Token token = *wire::parse_token(text);
     token.hubs = {{via->node->self().session_key, {via->host->endpoint.text()}}};
     const Host job = launch(wire::encode_token(token), "grafana", via->host->endpoint);
     const Id id = job->node->self().id;
@@ -149,6 +150,17 @@ TEST_F(LifecycleTest, EphemeralNodeThatStopsCleanlyGetsItsNameBack) {
     kill(job);
     if (rng_.chance(0.3)) run_for(3s);
   }
+}
+
+TEST_F(LifecycleTest, AnotherTokenGetsAStoppedNodesNameOnlyIfBoundToIt) {
+  const Host job = launch(ephemeral_token(), "job");
+  ASSERT_TRUE(delivers(job, alice_));
+  job->node->leave(wire_.now());
+  run_for(100ms);
+  kill(job);
+  EXPECT_NE(try_join(ephemeral_token(), "job", hub_).value().self.name, "job");
+  const std::string bound = invite({.name = "job", .is_ephemeral = true});
+  EXPECT_EQ(try_join(bound, "job", hub_).value().self.name, "job");
 }
 
 TEST_F(LifecycleTest, NameStaysReservedAfterACrashAndForAPermanentNode) {
@@ -449,6 +461,21 @@ TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
   EXPECT_EQ(laptop->node->self().tags, role("staff"));
   EXPECT_EQ(laptop->node->self().addresses, before.addresses);
   EXPECT_TRUE(delivers(laptop, alice_));
+}
+
+TEST_F(LifecycleTest, JoiningAgainNeitherDropsNorIgnoresAnOwner) {
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  ASSERT_TRUE(join(invite({.tenure = {"ann"}}), identity, "laptop"));
+  pass_days(100);
+  const auto rejoins = [&](const TenureOptions& tenure) {
+    run_for(6s);
+    return join(invite({.tags = {{"role", "b"}}, .tenure = tenure}), identity, "laptop")
+        .has_value();
+  };
+  EXPECT_FALSE(rejoins({}));
+  ASSERT_TRUE(admin().set_ownership(wire_.now(), {identity.id(), records::Owner{"ben"}}));
+  EXPECT_FALSE(rejoins({"ann"}));
+  EXPECT_TRUE(rejoins({"ben"}));
 }
 
 TEST_F(LifecycleTest, JoiningAgainChangesTagsOnlyAfterExpiry) {

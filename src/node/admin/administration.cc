@@ -331,6 +331,7 @@ Result<Id, Error> Administration::rename(Instant now, std::string_view peer,
                       "use 1 to 63 characters from a-z, 0-9 and -"});
   const auto has_name = [&](const auto& entry) { return entry.second->wg_client->name == name; };
   if (is_name_in_use(name, member->id) || names_->clients().find(name) ||
+      registry_.has_ended_client(name, wall(now)) ||
       std::ranges::any_of(sessions_.wg_clients(), has_name))
     return Fail(Error{Errc::kNameTaken, "another node is already named " + name,
                       "choose another name, or rename or revoke that node first"});

@@ -134,6 +134,43 @@ TEST_F(OwnersTest, ReplacementCannotShedTheOwner) {
   EXPECT_FALSE(reaches("new", "admin"));
 }
 
+TEST_F(OwnersTest, ReplacementInheritsAChangeThatItsHubHadMissed) {
+  ASSERT_TRUE(add("pc", invite()));
+  wait(3s);
+  const std::string token = invite({.replace = "pc"});
+  wait(1s);
+  isolate({"hub-c"});
+  const records::Tenure tenure{{"ann"}, in(1h)};
+  ASSERT_TRUE(change("pc", {"ann", tenure.end}));
+  ASSERT_TRUE(add("pc", token, "hub-c", "new"));
+  cuts_.clear();
+  wait(60s);
+  for (const char* hub : kHubNames)
+    EXPECT_EQ(at(hub).authority().tenure_of(at("new").self().provenance), tenure) << hub;
+}
+
+TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
+  add_client("phone", "hub");
+  ASSERT_TRUE(change("phone", {"ann", in(5s)}));
+  wait(10s);
+  ASSERT_EQ(paths_to("phone"), 0);
+  EXPECT_FALSE(add("phone", invite(), "hub-b"));
+  EXPECT_FALSE(admin().rename(now(), "hub-c", "phone"));
+  ASSERT_TRUE(admin().offboard(now(), "ann"));
+  wait(3s);
+  EXPECT_TRUE(add("phone", invite({.name = "phone"})));
+}
+
+TEST_F(OwnersTest, GatewayCannotChangeTheAuditLog) {
+  add_client("phone", "hub");
+  ASSERT_TRUE(change("phone", {"ann"}));
+  const auto before = records::audit_log(at("admin").authority());
+  ASSERT_TRUE(at("hub").wg_registry().revoke(now(), "phone"));
+  wait(5s);
+  ASSERT_EQ(paths_to("phone"), 0);
+  EXPECT_EQ(records::audit_log(at("admin").authority()), before);
+}
+
 // After random changes, partitions and restarts, exactly the nodes that a model predicts have
 // access, and all hubs show the same audit log, with the model's changes of owner.
 TEST_F(OwnersTest, RandomChangesMatchAModel) {

@@ -47,7 +47,13 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
 Result<void, Error> Administration::rollback_policy(Instant now, std::string_view id,
                                                     std::chrono::seconds confirm_timeout) {
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
-  // This also covers a trial that has just ended, so that a late call does not undo two changes.
+  // A late call must not undo two changes. A restart ends the trial only on this node.
+  if (id.empty() && rules_.was_rolled_back()) {
+    const std::uint32_t seconds = rules_.latest()->as<records::PendingPolicy>().rollback_seconds;
+    if (seconds == 0 || records::to_wall(rules_.latest()->time + seconds) <= wall(now))
+      return Fail(Error{Errc::kUsage, "the last change has already been rolled back",
+                        "to go back further, run `ginnel policy rollback ID`; see `ginnel audit`"});
+  }
   // Signing the confirmed policy again would endorse it even if a thief had signed it.
   if (id.empty() && (rules_.rollback_at() || rules_.was_rolled_back()))
     return sign(now, records::PendingPolicy{}, rules_.latest());

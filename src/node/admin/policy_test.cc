@@ -54,7 +54,7 @@ TEST_F(PolicyTest, AllSectionsFollowRandomChangesTogether) {
         restart("laptop");
         wait(5s);
         EXPECT_FALSE(admin().confirm_policy(now()));
-        EXPECT_TRUE(admin().rollback_policy(now())) << "too late, so it has no effect";
+        EXPECT_FALSE(admin().rollback_policy(now())) << "too late";
         break;
       default:
         for (const auto& [name, machine] : machines_) cut("admin", name);
@@ -100,6 +100,45 @@ TEST_F(PolicyTest, NamesThatItReliesOnNeedABoundToken) {
   EXPECT_TRUE(add("user-2", unbound));
 }
 
+TEST_F(PolicyTest, TrialCanBeCanceledOnceEvenAfterARestart) {
+  apply(numbered(1));
+  apply(numbered(2), 600s);
+  restart("admin");
+  wait(10s);
+  EXPECT_TRUE(admin().rollback_policy(now()));
+  wait(3s);
+  EXPECT_FALSE(admin().rollback_policy(now()));
+  expect_everywhere(numbered(1));
+}
+
+TEST_F(PolicyTest, ForgottenEphemeralNodeCannotReturnToAReservedName) {
+  ASSERT_TRUE(add("grafana", invite({.is_ephemeral = true}), "", "early"));
+  ASSERT_TRUE(reaches("early", "admin"));
+  stop("early");
+  wait(180s);
+  apply({.rules = only_from("grafana")});
+  ASSERT_TRUE(add("grafana", invite({.name = "grafana", .is_ephemeral = true})));
+  ASSERT_TRUE(reaches("grafana", "admin"));
+  at("grafana").leave(now());
+  wait(100ms);
+  stop("grafana");
+  restart("early");
+  EXPECT_FALSE(reaches("early", "admin"));
+  wait(120s);
+  EXPECT_FALSE(reaches("early", "admin"));
+  EXPECT_TRUE(at("early").self().name.starts_with("grafana-"));
+  EXPECT_TRUE(at("hub").hub().is_registered(id_of("early")));
+}
+
+TEST_F(PolicyTest, EphemeralHolderKeepsAReservedNameWhileItRuns) {
+  ASSERT_TRUE(add("grafana", invite({.is_ephemeral = true})));
+  wait(3s);
+  apply({.rules = only_from("grafana")});
+  ASSERT_TRUE(add("db", invite()));
+  wait(3s);
+  EXPECT_TRUE(reaches("grafana", "db"));
+}
+
 TEST_F(PolicyTest, RoutesFollowTagsAndSkipTheirRouters) {
   apply({.routes = {{selectors("role=ops"), {kAllIpv4}, selectors("hub")}}});
   const NetworkRules& rules = at("admin").access().network();
@@ -109,6 +148,18 @@ TEST_F(PolicyTest, RoutesFollowTagsAndSkipTheirRouters) {
   wait(1s);
   EXPECT_EQ(rules.assigned_routes(), std::vector{*AcceptRule::parse("0.0.0.0/0 via hub")});
   EXPECT_TRUE(at("hub").access().network().assigned_routes().empty());
+}
+
+TEST(AssignedRoutes, LocalRulePrevailsOverWiderAndNarrowerOnes) {
+  const RoutePolicy policy{
+      .accept = merge_accept_rules(
+          {*AcceptRule::parse("10.1.0.0/16 via mine")},
+          {*AcceptRule::parse("10.0.0.0/8 via gw"), *AcceptRule::parse("10.1.2.0/24 via gw")}, {})};
+  for (const char* range : {"10.1.0.0/16", "10.1.2.0/24"}) {
+    EXPECT_TRUE(policy.accepts(*Prefix::parse(range), "mine", {})) << range;
+    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), "gw", {})) << range;
+  }
+  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.0.0.0/8"), "gw", {}));
 }
 
 TEST(AssignedRoutes, LocalSettingsPrevail) {

@@ -95,17 +95,20 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
       !is_acceptable(now, *offer) || !trust_.authority().verify_signatures(*offer))
     return;
 
+  // The policy may have reserved the name while this node was away. A rejected node cannot read it.
+  const bool yields_name = self_.is_ephemeral && offer->terms().name.empty() &&
+                           offer->grant().has_suffix && offer->grant().ipv4 == self_.ipv4();
   if (offer->enrolled_name() == self_.enrolled_name && offer->grant().ipv4 == self_.ipv4()) {
     const bool is_improvement = !is_acceptable(now, current()) ||
                                 offer->not_after() > wall(now) + offer->lifetime() * 3 / 4;
     if (renewal_time(now) <= wall(now) && is_improvement) reissue(now, *offer);
-  } else if (proves_conflict(
-                 now, *offer,
-                 records::Membership::from(std::span(list).subspan(offer->list().size())))) {
+  } else if (yields_name || proves_conflict(now, *offer,
+                                            records::Membership::from(
+                                                std::span(list).subspan(offer->list().size())))) {
     reissue(now, *offer);
     out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kNameClash)),
-                "another node has this node's name or address; it is now " + self_.name + " at " +
-                    self_.ipv4()->text());
+                "this node's name or address is taken or reserved; it is now " + self_.name +
+                    " at " + self_.ipv4()->text());
   }
 }
 

@@ -63,11 +63,12 @@ bool LeaseIssuer::has_quota_for(const records::Hash& invitation) const {
                        records::kHubQuota.count - used);
 }
 
-bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
+bool LeaseIssuer::is_name_free(Instant now, const std::string& name, const Id& id,
                                const records::Invitation& terms) const {
   if (const auto holder = trust_.pins().holder_of_name(name))
     return *holder == id || (!terms.predecessors.empty() && *holder == terms.predecessors.back());
-  return !names_->clients().find(name) && (!terms.name.empty() || !registry_.is_retired(name, id));
+  return !names_->clients().find(name) && !registry_.has_ended_client(name, wall(now)) &&
+         (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
 // The holder of a token chooses the name, and would gain what the policy grants to it.
@@ -75,6 +76,32 @@ bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const 
                                     const records::Invitation& terms) const {
   return terms.name != name && authority_.assigned_name(id) != name &&
          trust_.pins().holder_of_name(name) != id && registry_.is_reserved(name, wall(now));
+}
+
+bool LeaseIssuer::has_lost_name(Instant now, const Membership& membership) const {
+  return membership.terms().is_ephemeral && needs_bound_token(now, authority_.name_of(membership),
+                                                              membership.id(), membership.terms());
+}
+
+// Whether the enrollment may have its name as soon as the holder has stopped.
+bool LeaseIssuer::may_take_over(Instant now, const records::Enrollment& enrollment,
+                                const records::Invitation& terms) const {
+  const auto holder = trust_.pins().holder_of_name(enrollment.name);
+  if (!holder || !terms.predecessors.empty()) return false;
+  return terms.name == enrollment.name ||
+         (trust_.pins().find(*holder)->provenance.invitation == enrollment.invitation &&
+          !authority_.assigned_name(*holder) && !registry_.is_reserved(enrollment.name, wall(now)));
+}
+
+// Whether a new enrollment would have the token's owner and end, or else the present ones.
+// Ownership records apply to an Id, so they would override the token.
+bool LeaseIssuer::keeps_tenure(const Id& id, const std::optional<records::Member>& known,
+                               const records::Tenure& invited) const {
+  records::Tenure expected =
+      known ? authority_.tenure_of(known->membership.provenance()) : authority_.tenure_of(id);
+  if (!invited.owner.name.empty()) expected.owner = invited.owner;
+  if (invited.end != 0) expected.end = invited.end;
+  return authority_.tenure_of(id, invited) == expected;
 }
 
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
@@ -89,8 +116,11 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
     return !trust_.pins().holder_of(address) && !any_covers(local_clients, Prefix::host(address));
   };
   const auto leases = authority_.set().select(records::kind_of<records::Lease>());
+  std::set<Address> ended;
+  for (const wire::WgClient& client : registry_.ended_clients(wall(now)))
+    ended.insert(client.addresses.begin(), client.addresses.end());
   const auto is_unused = [&](const Address& address) {
-    return is_free(address) && !names_->clients().via(address) &&
+    return is_free(address) && !names_->clients().via(address) && !ended.contains(address) &&
            std::ranges::none_of(leases, [&](const records::RecordPtr& record) {
              const auto& lease = record->as<records::Lease>();
              return lease.ipv4 == address && records::to_wall(lease.expiry) > wall(now);
@@ -105,10 +135,11 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
                                                            const Id& id,
                                                            const records::Invitation& terms) const {
   const std::string name = authority_.assigned_name(id).value_or(enrollment.name);
-  const bool has_suffix = terms.is_ephemeral && (!is_name_free(name, id, terms) ||
+  const bool has_suffix = terms.is_ephemeral && (!is_name_free(now, name, id, terms) ||
                                                  needs_bound_token(now, name, id, terms));
-  if (!is_name_free(has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
-    const bool is_in_use = trust_.pins().holder_of_name(name) || names_->clients().find(name);
+  if (!is_name_free(now, has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
+    const bool is_in_use = trust_.pins().holder_of_name(name) || names_->clients().find(name) ||
+                           registry_.has_ended_client(name, wall(now));
     return Fail(Rejection{
         RejectCode::kNameTaken,
         is_in_use ? "the name is already in use"
@@ -190,13 +221,18 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
         "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes tag` "
         "or `ginnel nodes rename`"});
   if (is_member && !has_other_terms) {
-    if (auto extended = extend(now, known->membership)) return *extended;
+    if (auto extended = extend_or_rename(now, known->membership)) return *extended;
     return Fail(full);
   }
-  reclaimer_->reclaim_if_stopped(now, enrollment.name);
+  if ((!known || known->membership.invitation != invitation) &&
+      !keeps_tenure(id, known, terms.tenure))
+    return Fail(Rejection{RejectCode::kNotAllowed,
+                          "this token has another owner or end date, and requires a new identity"});
+  if (!has_quota_for(invitation->hash)) return Fail(full);
+  if (may_take_over(now, enrollment, terms)) reclaimer_->reclaim_if_stopped(now, enrollment.name);
   const auto lease = first_lease(now, enrollment, id, terms);
   if (!lease) return Fail(lease.error());
-  const auto membership = has_quota_for(invitation->hash) ? sign(now, *lease) : std::nullopt;
+  const auto membership = sign(now, *lease);
   if (!membership) return Fail(full);
   for (const Id& former : terms.predecessors) trust_.pins().release(former);
   if (pin(now, *membership)) return *membership;
@@ -241,6 +277,17 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
   return sign(now, lease);
 }
 
+std::optional<Membership> LeaseIssuer::extend_or_rename(Instant now, const Membership& base) {
+  if (!has_lost_name(now, base)) return extend(now, base);
+  if (base.grant().has_suffix) return std::nullopt;
+  auto own = extend(now, own_lease(base).value_or(base));
+  if (!own || own->lease->signer != self_.identity_key) return std::nullopt;
+  if (own->grant().has_suffix) return own;
+  records::Lease lease = own->grant();
+  lease.has_suffix = true;
+  return sign(now, lease);
+}
+
 void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
   if (!is_enabled() || presented.id().is_hub()) return;
   records_.merge(presented.list());
@@ -264,9 +311,10 @@ void LeaseIssuer::renew(Instant now, Session& session, const Membership& present
   const auto same = std::ranges::find_if(
       leases, [&](const Membership& lease) { return assigns_the_same(lease, presented); });
   const Membership& base = same == leases.end() ? leases.front() : *same;
-  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(base)))
+  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(base));
+      conflict && !has_lost_name(now, base))
     return resolve_conflict(now, session, base, conflict->holder);
-  if (const auto renewed = extend(now, base))
+  if (const auto renewed = extend_or_rename(now, base))
     records_.send_frame(session, wire::FrameType::kLease, renewed->list());
 }
 

@@ -221,11 +221,17 @@ bool RouteManager::reconcile_clients(Instant now) {
   });
   const RevokedMembers revoked(trust_.authority());
   const records::Registry registry(trust_.authority(), self_.identity_key);
+  std::set<std::string> ended_names;
+  if (config_.hub && !candidates.empty()) {
+    for (const wire::WgClient& client : registry.ended_clients(wall(now)))
+      ended_names.insert(client.name);
+  }
   WgClientList list;
   for (const KnownWgClient& client : candidates) {
-    // Rules ignore a name that no admin has approved, but an alias would resolve to it.
+    // Rules ignore a name that no admin has approved, but an alias would resolve to it. A client
+    // that has ended keeps its name.
     if (!client.is_approved && !grants.contains(claim_of(client)) &&
-        registry.is_alias_target(client.name, wall(now)))
+        (registry.is_alias_target(client.name, wall(now)) || ended_names.contains(client.name)))
       continue;
     if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
                     : grants.contains(claim_of(client)))

@@ -20,6 +20,15 @@ bool NodeReaper::has_stopped(const Id& id) const {
   return seen != hub_.sightings().end() && seen->second.has_stopped;
 }
 
+// A name that an admin has chosen does not pass early to a node that chose it for itself.
+bool NodeReaper::outranks(const Id& holder, const PeerRecord& claimant) const {
+  const auto is_bound = [](const auto& x) {
+    return x.provenance.is_name_bound || x.name != x.enrolled_name;
+  };
+  const Pins::Entry& pin = *pins_.find(holder);
+  return pin.name == claimant.name && is_bound(pin) && !is_bound(claimant);
+}
+
 // A hub may reassign a name before this node's own timeout for its holder has passed.
 bool NodeReaper::yields_to(const Id& holder, const PeerRecord& claimant) const {
   if (!pins_.ephemeral().contains(holder) || has_stopped(claimant.id)) return false;
@@ -52,6 +61,10 @@ void NodeReaper::reclaim_for(Instant now, const PeerRecord& claimant) {
   }
   while (const auto conflict = pins_.find_conflict(claimant)) {
     const Id& holder = conflict->holder;
+    if (pins_.ephemeral().contains(holder) && outranks(holder, claimant)) {
+      awaited_.insert(holder);
+      return;
+    }
     if (!yields_to(holder, claimant)) {
       if (pins_.ephemeral().contains(holder) && is_listed(holder)) contested_.insert(holder);
       return;
@@ -94,8 +107,8 @@ void NodeReaper::forget(Instant now, const Id& id) {
 
 bool NodeReaper::handle_timeout(Instant now) {
   if (next_sweep_ <= now) sweep(now);
-  const bool has_vacancy =
-      std::erase_if(contested_, [&](const Id& id) { return !is_listed(id); }) > 0;
+  bool has_vacancy = std::erase_if(contested_, [&](const Id& id) { return !is_listed(id); }) > 0;
+  has_vacancy |= std::erase_if(awaited_, [&](const Id& id) { return !pins_.contains(id); }) > 0;
   if (released_.empty()) return has_vacancy;
   for (const Id& id : std::exchange(released_, {})) forget(now, id);
   out_.forwarding_changed();

@@ -47,6 +47,7 @@ class NodeReaper final : Component, public PinReclaimer {
   bool is_listed(const Id& id) const;
   bool is_present(Instant now, const Id& id) const;
   bool has_stopped(const Id& id) const;
+  bool outranks(const Id& holder, const PeerRecord& claimant) const;
   bool yields_to(const Id& holder, const PeerRecord& claimant) const;
   void sweep(Instant now);
   void release_ephemeral(Instant now, const Id& id, const std::string& name);
@@ -63,6 +64,7 @@ class NodeReaper final : Component, public PinReclaimer {
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
   std::set<Id> released_;          // unpinned; forgotten at the next timeout
   std::set<Id> contested_;         // ephemeral nodes that kept their pins because they were listed
+  std::set<Id> awaited_;  // ephemeral nodes that outranked a claimant, until they are forgotten
   Instant next_sweep_;
 };
 

@@ -124,6 +124,9 @@ Result<void, Error> WgClientRegistry::add(Instant now, wire::WgClient client) {
   if (std::ranges::any_of(exported_, collides) || advertised(now).size() >= wire::kWgClientsMax)
     return reject(Errc::kExists, "a suspended client has its name, key or slot",
                   "revoke that client first");
+  if (records::Registry(trust_.authority(), {}).has_ended_client(client.name, wall(now)))
+    return reject(Errc::kNameTaken, "a client that has ended has its name",
+                  "revoke that client first");
   if (auto added = tunnels_.add(now, to_tunnel_config(client)); !added) return added;
   client.created_seconds = std::max<std::uint64_t>(records::to_seconds(wall(now)), 1);
   out_.notice(Notice::Level::kInfo, "",

@@ -1,7 +1,6 @@
 #include "proto/records/audit.h"
 
 #include "base/rfc3339.h"
-#include "proto/records/registry.h"
 
 namespace ginnel::records {
 namespace {
@@ -80,11 +79,10 @@ class AuditReplay {
       : authority_(authority) {
     for (const RecordPtr& record : authority.all<Revocation>())
       first_names_[record->as<Revocation>().id] = record->as<Revocation>().name;
-    for (const AdvertisedClient& entry : Registry(authority, {}).wg_clients()) {
-      first_names_[entry.id] = entry.client.name;
-      for (const auto& [key, value] : entry.client.tags) values_[entry.id]["tag " + key] = value;
-    }
+    // Advertisements are not used, or a gateway could rewrite the history of its clients.
     for (const AuditEvent& event : events) {
+      const Naming* naming = event.record ? event.record->get_if<Naming>() : nullptr;
+      if (naming && authority.stands(*event.record)) first_names_.emplace(naming->id, naming->name);
       if (!event.enrollment) continue;
       first_names_[event.enrollment->id()] = event.enrollment->enrolled_name();
       enrolled_[event.id] = event.enrollment->id();
@@ -149,7 +147,7 @@ class AuditReplay {
     } else {
       values_[id] = values_[terms.predecessors.back()];
     }
-    set_tenure(id, terms.tenure);
+    set_tenure(id, authority_.inherited_tenure(x.provenance()));
     set(id, "name", x.enrolled_name());
     set(id, "state", "member");
     for (const auto& [field, value] : earlier) {

@@ -18,6 +18,12 @@ Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted, const RecordPt
   return out;
 }
 
+Tenure apply_ownerships(std::vector<RecordPtr> changes, Tenure tenure) {
+  std::ranges::stable_sort(changes, {}, &Record::version);
+  for (const RecordPtr& change : changes) tenure = change->as<Ownership>().applied_to(tenure);
+  return tenure;
+}
+
 }  // namespace
 
 // --- Derived state
@@ -223,10 +229,17 @@ NodeTags Authority::tags_of(const Membership& membership) const {
 // --- Owners
 
 Tenure Authority::tenure_of(const Id& id, Tenure invited) const {
-  std::vector<RecordPtr> changes = all<Ownership>(id);
-  std::ranges::stable_sort(changes, {}, &Record::version);
-  for (const RecordPtr& change : changes) invited = change->as<Ownership>().applied_to(invited);
-  return invited;
+  return apply_ownerships(all<Ownership>(id), std::move(invited));
+}
+
+Tenure Authority::inherited_tenure(const Provenance& from) const {
+  std::vector<RecordPtr> changes;
+  for (const Id& former : from.predecessors) {
+    for (const RecordPtr& change : all<Ownership>(former)) {
+      if (change->version > from.invitation_version) changes.push_back(change);
+    }
+  }
+  return apply_ownerships(std::move(changes), from.tenure);
 }
 
 bool Authority::is_offboarded(const Owner& owner) const {

@@ -109,7 +109,11 @@ class Authority {
   // --- Owners
   // Applies the admins' changes for `id` to what it was invited with.
   Tenure tenure_of(const Id& id, Tenure invited = {}) const;
-  Tenure tenure_of(const Provenance& from) const { return tenure_of(from.id, from.tenure); }
+  Tenure tenure_of(const Provenance& from) const {
+    return tenure_of(from.id, inherited_tenure(from));
+  }
+  // What the node was invited with, and what admins have set for its predecessors since.
+  Tenure inherited_tenure(const Provenance& from) const;
   bool is_offboarded(const Owner& owner) const;
   // The generation that follows the last offboarding of `name`.
   Owner current_owner(const std::string& name) const;

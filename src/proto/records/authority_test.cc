@@ -129,6 +129,12 @@ TEST(AuditLog, ComparesAPolicyWithTheLastConfirmedOne) {
   EXPECT_NE(trial[1].after.value().find("tcp/80"), std::string::npos);
   EXPECT_EQ(changes_of(web), trial);
   EXPECT_TRUE(changes_of(web).empty());
+
+  Policy grouped = web;
+  grouped.groups = {{"ops", acl::testing::parse_selectors<acl::PrincipalSelector>("ann")}};
+  const auto added = changes_of(grouped);
+  ASSERT_EQ(added.size(), 1u);
+  EXPECT_EQ(added[0].after.value(), "group ops = ann");
 }
 
 TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {

@@ -61,10 +61,13 @@ Provenance Membership::provenance() const {
           .enrollment = hash_of(enrollment),
           .is_direct = terms().key == enrollment.identity && lease->signer == enrollment.identity &&
                        terms().expiry == 0,
+          .is_name_bound = !terms().name.empty() && !grant().has_suffix,
           .issuer = wire::derive_id(network(), Role::kHub, lease->signer),
           .sponsor = grant().sponsor,
           .issued = lease->time,
-          .tenure = terms().tenure};
+          .tenure = terms().tenure,
+          .invitation_version = invitation->version,
+          .predecessors = terms().predecessors};
 }
 
 std::optional<Certificate> parse_certificate(ConstBytes bytes) {

@@ -14,14 +14,17 @@ struct Provenance {
   Key admin;
   Hash invitation{};
   Hash enrollment{};
-  bool is_direct = false;  // see Invitation::key
-  Id issuer;               // of the lease
+  bool is_direct = false;      // see Invitation::key
+  bool is_name_bound = false;  // the invitation specifies the enrolled name
+  Id issuer;                   // of the lease
   std::optional<Id> sponsor;
   std::uint64_t issued = 0;
   Tenure tenure{};  // as invited; see Authority::tenure_of()
+  std::uint64_t invitation_version = 0;
+  std::vector<Id> predecessors{};
   static auto fields(auto& x) {
-    return std::tie(x.id, x.admin, x.invitation, x.enrollment, x.is_direct, x.issuer, x.sponsor,
-                    x.issued, x.tenure);
+    return std::tie(x.id, x.admin, x.invitation, x.enrollment, x.is_direct, x.is_name_bound,
+                    x.issuer, x.sponsor, x.issued, x.tenure, x.invitation_version, x.predecessors);
   }
   friend bool operator==(const Provenance&, const Provenance&) = default;
 };

@@ -64,6 +64,19 @@ std::vector<AdvertisedClient> Registry::wg_clients() const {
   return out;
 }
 
+std::vector<wire::WgClient> Registry::ended_clients(Wall wall) const {
+  std::vector<wire::WgClient> out;
+  for (const AdvertisedClient& entry : wg_clients()) {
+    if (!entry.is_revoked && end_of(entry.tenure) <= wall) out.push_back(entry.client);
+  }
+  return out;
+}
+
+bool Registry::has_ended_client(std::string_view name, Wall wall) const {
+  return std::ranges::any_of(ended_clients(wall),
+                             [&](const wire::WgClient& client) { return client.name == name; });
+}
+
 std::vector<Membership> Registry::leases_of(const Membership& membership) const {
   const Hash enrollment = hash_of(membership.grant().enrollment);
   std::vector<Membership> out;

@@ -36,6 +36,9 @@ class Registry {
   // Ordered by Id. Includes revoked and expired members.
   std::vector<Member> members() const;
   std::vector<AdvertisedClient> wg_clients() const;
+  // Clients that an admin can still extend, and that therefore keep their names.
+  std::vector<wire::WgClient> ended_clients(Wall wall) const;
+  bool has_ended_client(std::string_view name, Wall wall) const;
   // Every hub's lease for the same enrollment.
   std::vector<Membership> leases_of(const Membership& membership) const;
   // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.

@@ -43,6 +43,18 @@ json selector_warnings(const node::Node& node, const acl::Selectors& selectors) 
   return out;
 }
 
+void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& policy,
+                           json& warnings) {
+  for (const Id& id : node.pins().ephemeral()) {
+    const auto& pin = *node.pins().find(id);
+    if (pin.provenance.is_name_bound || !policy.relies_on(pin.name)) continue;
+    warnings.push_back(pin.name +
+                       " is ephemeral and will lose its name when it restarts; use `ginnel invite "
+                       "--ephemeral --name " +
+                       pin.name + "`");
+  }
+}
+
 Result<acl::NetworkPolicy, Error> requested_policy(const node::Node& node, const json& body) {
   if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
   const auto lookup = [&](const std::string& text) {
@@ -85,6 +97,7 @@ json show_policy(const node::Node& node) {
   acl::NetworkPolicy with_local = network.policy();
   with_local.rules.insert(with_local.rules.end(), rules.local.begin(), rules.local.end());
   json warnings = selector_warnings(node, with_local.selectors());
+  warn_of_unbound_names(node, network.policy(), warnings);
   if (const auto closed = node.replication().incompleteness()) warnings.push_back(closed->text);
   return {
       {"v", 1},
@@ -103,6 +116,7 @@ Response diff_policy(const node::Node& node, const json& body) {
   if (!policy) return Fail(policy.error());
   json out = diff_json(node.access().network().policy(), *policy);
   out["warnings"] = selector_warnings(node, policy->selectors());
+  warn_of_unbound_names(node, *policy, out["warnings"]);
   if (node.access().network().rollback_at())
     out["warnings"].push_back("compared with a policy that is pending confirmation");
   if (const auto closed = node.replication().incompleteness())
