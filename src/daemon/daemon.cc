@@ -199,7 +199,8 @@ Result<void, Error> Daemon::open_tun() {
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
   if (uses_kill_switch(engine_)) {
-    if (!block_internet(store().directory(), config())) return Fail(std::move(error));
+    if (!block_internet(store().directory(), config(), engine_.startup_state().get_environment))
+      return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);

@@ -34,7 +34,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
      "it was sent to this node's overlay address from outside the tunnel (see "
      "tun.trusted_interfaces)"},
     {"spoofed_source", "its source address does not belong on the interface that it came from"},
-    {"overlay_leak", "it was addressed to the overlay, but routed outside the tunnel"},
+    {"overlay_leak", "it had an overlay address, but was routed outside the tunnel"},
     {"subnet_leak", "it was addressed to an accepted subnet, but routed outside the tunnel"},
     {"dns_leak", "the DNS query would have bypassed the exit node"},
     {"exit_leak", "it would have bypassed the exit node (see routes.local)"},

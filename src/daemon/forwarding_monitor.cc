@@ -14,6 +14,11 @@ constexpr Prefix kExampleIpv6{Address{{0x20, 0x01, 0x0d, 0xb8}}, 32};
 
 // Clients leave a blocked router, so no later traffic may show that its firewall has been fixed.
 constexpr Nanoseconds kTrafficEvidenceLifetime = 5min;
+// A failover breaks connections, so drops must recur over this many checks and this much time.
+constexpr std::uint64_t kDropChecksMin = 3;
+constexpr Nanoseconds kDropDurationMin = 3s;
+// Drops that are further apart are unrelated.
+constexpr Nanoseconds kDropGapMax = 10s;
 
 // An empty UDP datagram, preceded by a virtio header. Firewalls often exempt ICMP.
 ByteVector forwarding_probe(const Address& source, const Address& destination) {
@@ -90,17 +95,21 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
 // Probes pass the firewall even if the subnet's interface has no carrier, or if its route is gone
 // and the default route has taken over.
 bool ForwardingMonitor::is_disconnected(const NetworkView& network, const Prefix& range) {
-  bool& had_route = states_[range].had_route;
+  bool& was_on_link = states_[range].was_on_link;
+  bool has_route = false, has_carrier = false;
   for (const io::Route& route : network.routes) {
     const bool applies =
         is_exit(range) ? route.is_default() && route.target.address.is_v4() == range.address.is_v4()
                        : !route.is_default() && covers(route.target, range);
     if (!applies || !route.is_unicast() || route.index == tun_.index()) continue;
-    had_route = true;
+    has_route = true;
     const auto link = std::ranges::find(network.interfaces, route.index, &io::Interface::index);
-    if (link == network.interfaces.end() || link->running) return false;
+    const bool is_known = link != network.interfaces.end();
+    if (!is_known || link->running) has_carrier = true;
+    if (is_known && !link->tunnel && !route.is_default() && route.gateway.is_unspecified())
+      was_on_link = true;
   }
-  return had_route;
+  return has_route ? !has_carrier : was_on_link;
 }
 
 // The kernel forwards the packet during the write.
@@ -136,8 +145,35 @@ std::optional<bool> ForwardingMonitor::passes(const std::string& traffic) {
   return has_increased(traffic + "_before") ? std::optional(false) : std::nullopt;
 }
 
+// A selective firewall denies connections by design, so only those that it used to allow count
+// against it. Established ones prove nothing: they often outlive a policy that drops all others.
+std::optional<bool> ForwardingMonitor::connections_pass(const std::string& number) {
+  const auto passed = passes("route" + number);
+  const bool has_history = counters_["route" + number + "_after"] != 0;
+  if (!passed.value_or(true) && has_history && !has_increased("repeats" + number))
+    return std::nullopt;
+  return passed;
+}
+
+std::optional<bool> ForwardingMonitor::DropStreak::confirm(Instant now,
+                                                           std::optional<bool> passed) {
+  if (!passed) return std::nullopt;
+  if (*passed || (checks_ > 0 && now - last_ > kDropGapMax)) checks_ = 0;
+  if (*passed) return true;
+  if (checks_++ == 0) first_ = now;
+  last_ = now;
+  if (checks_ < kDropChecksMin || now - first_ < kDropDurationMin) return std::nullopt;
+  return false;
+}
+
 std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std::string& number,
                                                  Probe probe) {
+  RouteState& state = states_[range];
+  // The subnet has moved behind a gateway. At the first check, replies may predate the route's
+  // loss.
+  if (std::exchange(state.lacked_route, probe == Probe::kNoRoute) && probe == Probe::kNoRoute &&
+      has_increased("replies" + number + "_after"))
+    state.was_on_link = false;
   if (probe == Probe::kNoRoute) {
     return Error{Errc::kUnreachable,
                  "this host advertises " + range.text() + " but has no route to it",
@@ -145,15 +181,14 @@ std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std:
   }
   const Instant now = io::now(), expiry = now + kTrafficEvidenceLifetime;
   const bool v4 = range.address.is_v4();
-  RouteState& state = states_[range];
   const bool failed_before = state.probe_failed;
   if (!state.is_selective)
     state.probe_failed = probe != Probe::kSkipped && !has_increased("probe" + number);
-  if (const auto passed = passes("route" + number))
+  if (const auto passed = state.connections.confirm(now, connections_pass(number)))
     state.is_selective = *passed && failed_before && state.probe_failed;
-  if (const auto passed = passes("replies" + number))
+  if (const auto passed = state.replies.confirm(now, passes("replies" + number)))
     state.drops_replies_until = *passed ? now : expiry;
-  if (const auto passed = passes(v4 ? "dns4" : "dns6"))
+  if (const auto passed = state.dns.confirm(now, passes(v4 ? "dns4" : "dns6")))
     state.drops_dns_until = *passed || !is_exit(range) ? now : expiry;
 
   const auto firewall_error = [&](const std::string& traffic, NftHook hook) {

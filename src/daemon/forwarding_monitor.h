@@ -22,13 +22,25 @@ class ForwardingMonitor {
   const std::map<Prefix, Error>& blocked() const { return blocked_; }
 
  private:
+  // The checks that saw one kind of traffic dropped, since any of it last passed.
+  class DropStreak {
+   public:
+    // Returns `passed`, except that a failure becomes nullopt until it has persisted.
+    std::optional<bool> confirm(Instant now, std::optional<bool> passed);
+
+   private:
+    std::uint64_t checks_ = 0;
+    Instant first_, last_;
+  };
   struct RouteState {
     bool probe_failed = false;
     // Real connections pass although probes do not, so the firewall allows selected traffic.
     bool is_selective = false;
     Instant drops_replies_until;
     Instant drops_dns_until;
-    bool had_route = false;  // for a subnet, other than the default route
+    DropStreak connections, replies, dns;
+    bool was_on_link = false;   // the subnet had a connected route, other than on a tunnel
+    bool lacked_route = false;  // at the previous check
   };
   enum class Probe : std::uint8_t { kSkipped, kNoRoute, kSent };
 
@@ -38,6 +50,7 @@ class ForwardingMonitor {
   bool has_increased(const std::string& counter);
   // Returns nullopt if there was no such traffic since the previous check.
   std::optional<bool> passes(const std::string& traffic);
+  std::optional<bool> connections_pass(const std::string& number);
 
   const io::Tun& tun_;
   std::string table_;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "apps/port_forward/connect_status.h"
 #include "base/rfc3339.h"
 #include "daemon/web_ui/metrics.h"
 #include "daemon/web_ui/tap.h"
@@ -104,6 +105,10 @@ NodeWebUi::NodeWebUi(runtime::Engine& engine, ControlSocket& control, const Traf
 NodeWebUi::~NodeWebUi() { engine_.loop().remove(retry_alarm_); }
 
 void NodeWebUi::configure() {
+  for (const auto& [port, target] : engine_.config().ports.serve) {
+    if (target.address.is_loopback() || target.address.is_unspecified())
+      served_ports_.insert(target.port);
+  }
   const config::Config::Http& http = engine_.config().http;
   web_ui::AccessPolicy policy = configured_policy();
   const auto current_endpoint =
@@ -177,12 +182,27 @@ void NodeWebUi::handle_request(const local_api::Request& request,
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
   if (request.target == "/v1/nodes")
     return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
+  if (web_ui::is_admin_path(request.target) && is_served_to_peers()) {
+    return responder.respond(
+        403, "This port is served to other nodes; use `ginnel policy` or `ginnel audit`.\n",
+        "text/plain; charset=utf-8");
+  }
   if (web_ui::is_admin_path(request.target))  // AccessPolicy has checked the user
     return control_.handle_request(request, responder, ApiRole::kAdmin);
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
                                          fetch_document("/v1/members"),
                                          collect_counters(engine_.node(), drops_())));
+}
+
+// The connections of peers then belong to the daemon's user, or to the user of `ginnel serve`.
+bool NodeWebUi::is_served_to_peers() {
+  if (!endpoint_ || served_ports_.contains(endpoint_->port)) return true;
+  const auto out = std::make_shared<std::string>();
+  control_.handle_request(
+      {"POST", "/v1/served", dump({{"channel", apps::forward_channel(endpoint_->port)}})},
+      web_ui::tap([out](std::string text) { *out = std::move(text); }), ApiRole::kAdmin);
+  return bool_at(nlohmann::json::parse(*out, nullptr, false), "served");
 }
 
 // Only for endpoints that respond synchronously.

@@ -95,12 +95,25 @@ bool OverlayDns::is_local_client(const Address& client) const {
          (routes_ && routes_->serves_guests() && routes_->is_guest(client));
 }
 
+// A guest's bridge may be isolated on purpose, and forwarded queries can carry data out of it.
+bool OverlayDns::may_recurse(const Address& client) const {
+  return std::ranges::count(engine_.node().self().addresses, client) > 0 || !routes_ ||
+         !routes_->is_unlisted_guest(client);
+}
+
 bool OverlayDns::is_needed() const {
   if (routes_ && routes_->serves_guests()) return true;
   return is_exit_node() || !engine_.node().wg_clients().advertised_clients(io::now()).empty();
 }
 
 void OverlayDns::update(const std::vector<Address>& addresses) {
+  update_servers(addresses);
+  std::set<Address> listening;
+  for (const auto& each : servers_) listening.insert(each->local().address);
+  if (routes_) routes_->set_dns_addresses(std::move(listening));
+}
+
+void OverlayDns::update_servers(const std::vector<Address>& addresses) {
   failure_.reset();
   if (!is_needed()) return servers_.clear();
   if (server() && std::ranges::count(addresses, server()->local().address) == 0) servers_.clear();
@@ -140,7 +153,8 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
                           .names = std::bind_front(&OverlayDns::names, this),
                           .is_client = is_client,
                           .may_forward = std::bind_front(&OverlayDns::may_forward, this),
-                          .host_resolvers = host_resolvers});
+                          .host_resolvers = host_resolvers,
+                          .may_recurse = std::bind_front(&OverlayDns::may_recurse, this)});
 }
 
 }  // namespace ginnel::daemon

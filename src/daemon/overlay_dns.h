@@ -38,6 +38,8 @@ class OverlayDns {
 
  private:
   Result<std::unique_ptr<DnsServer>, Error> open(const Address& address);
+  void update_servers(const std::vector<Address>& addresses);
+  bool may_recurse(const Address& client) const;
   bool is_exit_node() const;
   bool is_local_client(const Address& client) const;
   bool has_route_to(const Address& resolver) const;

@@ -23,6 +23,7 @@ std::string format_status(const Result<void, Error>& outcome) {
   const ProxyStatus status = outcome                                  ? ProxyStatus::kConnected
                              : outcome.error().code == Errc::kRefused ? ProxyStatus::kRefused
                              : outcome.error().code == Errc::kDenied  ? ProxyStatus::kProhibited
+                             : outcome.error().code == Errc::kLimit   ? ProxyStatus::kUsePackets
                                                                       : ProxyStatus::kFailed;
   return {static_cast<char>(status)};
 }
@@ -32,6 +33,7 @@ int errno_of(ProxyStatus status) {
     case ProxyStatus::kConnected: return 0;
     case ProxyStatus::kRefused: return ECONNREFUSED;
     case ProxyStatus::kProhibited: return EACCES;
+    case ProxyStatus::kUsePackets: return gateway::kNoStream;
     case ProxyStatus::kFailed: break;
   }
   return EHOSTUNREACH;

@@ -3,6 +3,7 @@
 #include "base/host_port.h"
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
+#include "io/port_owner.h"
 #include "runtime/hub_sources.h"
 #include "runtime/status/peers.h"
 
@@ -183,6 +184,7 @@ void RouteManager::members_changed() {
 void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
+  update_guest_resolvers();
   report_side_effects();
   outcome_ =
       host_.apply(io::now(), firewall_, network_.interfaces,
@@ -195,6 +197,26 @@ void RouteManager::reconcile() {
   engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
   report_drift(outcome_.drift);
   engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
+}
+
+void RouteManager::set_dns_addresses(std::set<Address> addresses) {
+  if (addresses == dns_addresses_) return;
+  dns_addresses_ = std::move(addresses);
+  if (serves_guests()) engine_.loop().set(alarm_, io::now());
+}
+
+// Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
+void RouteManager::update_guest_resolvers() {
+  firewall_.guest_resolvers.clear();
+  foreign_resolvers_.clear();
+  if (!serves_guests()) return;
+  for (const Address& address : dns_addresses_) {
+    if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
+      foreign_resolvers_.insert(address);
+    } else {
+      firewall_.guest_resolvers.insert(Prefix::host(address));
+    }
+  }
 }
 
 void RouteManager::update_policy() {
@@ -250,7 +272,6 @@ Firewall RouteManager::desired_firewall() const {
   for (const auto& client : node.wg_clients().advertised_clients(io::now())) {
     for (const Address& address : client.addresses) out.wg_clients.insert(Prefix::host(address));
   }
-  out.serves_guests = engine_.config().dns.names && !out.host.trusted.empty();
   const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
   for (const std::string& text : exit.addresses) {
     const auto address = Address::parse(text);
@@ -300,6 +321,18 @@ std::vector<Error> RouteManager::side_effects() const {
                    range.text() + " is routed into the tunnel instead of " + interface,
                    "to reach it directly, add it to routes.local"});
   }
+  for (const std::string& interface : host_.loosened_interfaces()) {
+    out.push_back(
+        {Errc::kAddressInUse,
+         "rp_filter on " + interface + " is loose while its LAN overlaps an accepted subnet",
+         "if you trust this LAN, add its subnet to routes.local"});
+  }
+  for (const Address& address : foreign_resolvers_) {
+    out.push_back({Errc::kPortBusy,
+                   "another DNS server answers containers and VMs on " + address.text(),
+                   "for member names, make it forward ginnel.internal to port " +
+                       std::to_string(kOverlayDnsPort) + " of that address"});
+  }
   if (firewall_.scope.uses_exit) {
     out.push_back({Errc::kUnreachable,
                    "DNS goes through the exit node, which does not know the LAN's names",
@@ -312,6 +345,15 @@ bool RouteManager::is_guest(const Address& address) const {
   const auto netlink = io::Netlink::open();
   const auto index = netlink ? (*netlink)->egress_interface(address, 0) : std::nullopt;
   return index && firewall_.host.trusted.contains(*index);
+}
+
+bool RouteManager::is_unlisted_guest(const Address& address) const {
+  if (firewall_.host.trusted.empty()) return false;
+  const std::string name = egress_interface(address);
+  const auto link = std::ranges::find(network_.interfaces, name, &io::Interface::name);
+  return link == network_.interfaces.end() ||
+         (firewall_.host.trusted.contains(link->index) &&
+          !io::matches_interface(firewall_.scope.trusted_interfaces, name));
 }
 
 // Unlike the settings that Reconciler manages, these are restored however often they are removed.

@@ -50,9 +50,15 @@ class RouteManager {
 
   const HostLayout& layout() const { return firewall_.host; }
   // Whether there are containers or VMs that may use this node as their resolver.
-  bool serves_guests() const { return firewall_.serves_guests; }
+  bool serves_guests() const {
+    return engine_.config().dns.names && !firewall_.host.trusted.empty();
+  }
   // Asks the kernel whether the address is behind a trusted interface.
   bool is_guest(const Address& address) const;
+  // Whether it may be behind an interface that is trusted only because of its name.
+  bool is_unlisted_guest(const Address& address) const;
+  // Sets the addresses on which the overlay's DNS server is open.
+  void set_dns_addresses(std::set<Address> addresses);
 
  private:
   NetworkView network_view() const {
@@ -62,6 +68,7 @@ class RouteManager {
   Firewall desired_firewall() const;
   bool shares_overlay() const { return !firewall_.host.overlay_lans.empty(); }
   void update_policy();
+  void update_guest_resolvers();
   void reconcile();
   void report_router_changes();
   void report_side_effects();
@@ -75,6 +82,8 @@ class RouteManager {
   io::Alarm alarm_;
   runtime::HostNetwork network_;
   Firewall firewall_;
+  std::set<Address> dns_addresses_;
+  std::set<Address> foreign_resolvers_;  // those on which another program has port 53
   HostConfigurator::Outcome outcome_;
   Instant next_drift_report_;
   std::map<Prefix, Id> reported_routers_;   // as of the last event

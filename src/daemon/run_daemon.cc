@@ -34,12 +34,14 @@ Result<void, Error> load_and_run(const DaemonOptions& options) {
 }  // namespace
 
 Result<void, Error> run_daemon(const DaemonOptions& options) {
+  const runtime::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
   // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
-  (void)block_internet_if_configured(options.paths, read_environment);
+  (void)block_internet_if_configured(options.paths, read_environment, {join});
   const auto done = load_and_run(options);
   if (done) return {};
   Error error = done.error();
-  const auto blocked = block_internet_if_configured(options.paths, read_environment);
+  const auto blocked =
+      block_internet_if_configured(options.paths, read_environment, {join, error.code});
   if (!blocked) error.text += "; cannot apply routes.kill_switch: " + blocked.error().text;
   if (blocked && *blocked) error.text += kKillSwitchNote;
   return Fail(std::move(error));

@@ -63,6 +63,16 @@ void collect_inodes(const std::string& table, const Endpoint& requested,
   }
 }
 
+std::vector<std::string> conflicting_inodes(Transport transport, const Endpoint& local) {
+  // thread-self, not self: a thread may be in its own network namespace.
+  const std::string table =
+      std::string("/proc/thread-self/net/") + (transport == Transport::kUdp ? "udp" : "tcp");
+  std::vector<std::string> inodes;
+  collect_inodes(table, local, inodes);
+  collect_inodes(table + "6", local, inodes);
+  return inodes;
+}
+
 // Returns the first matching entry. Must not throw, since processes can exit at any time.
 template <class Predicate>
 std::optional<fs::path> find_entry(const fs::path& directory, Predicate&& matches) {
@@ -92,13 +102,12 @@ std::optional<pid_t> parse_pid(const std::string& name) {
 
 std::string PortOwner::text() const { return program + " (pid " + std::to_string(pid) + ")"; }
 
+bool is_port_bound(Transport transport, const Endpoint& local) {
+  return !conflicting_inodes(transport, local).empty();
+}
+
 std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local) {
-  // thread-self, not self: a thread may be in its own network namespace.
-  const std::string table =
-      std::string("/proc/thread-self/net/") + (transport == Transport::kUdp ? "udp" : "tcp");
-  std::vector<std::string> inodes;
-  collect_inodes(table, local, inodes);
-  collect_inodes(table + "6", local, inodes);
+  const std::vector<std::string> inodes = conflicting_inodes(transport, local);
   if (inodes.empty()) return std::nullopt;
   const auto process = find_entry("/proc", [&](const fs::path& directory) {
     return parse_pid(directory.filename().string()) &&

@@ -1,4 +1,5 @@
-// Finds the process bound to a port. Scans /proc/*/fd, so use it only for error messages.
+// Finds the process bound to a port. port_owner() scans /proc/*/fd, so use it only for error
+// messages.
 #pragma once
 #include <sys/types.h>
 
@@ -22,5 +23,7 @@ struct PortOwner {
 // Returns the process whose socket conflicts with binding `local`, or nullopt if none is visible to
 // this user.
 std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local);
+// Whether a socket of any user conflicts with binding `local`. Scans no processes.
+bool is_port_bound(Transport transport, const Endpoint& local);
 
 }  // namespace ginnel::io

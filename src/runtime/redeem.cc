@@ -8,6 +8,7 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/event_loop.h"
+#include "io/underlay.h"
 #include "node/identity/joiner.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/host_network.h"
@@ -164,6 +165,7 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   if (!key) return Fail(key.error());
   auto socket = io::UdpSocket::open({.gro = false});
   if (!socket) return Fail(socket.error());
+  io::mark_as_underlay((*socket)->fd());  // passes the kill switch
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
 

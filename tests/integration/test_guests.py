@@ -79,14 +79,17 @@ def test_stacked_devices_and_routes_survive_every_restart(lab, queues):
 def test_guests_reach_their_host_and_resolve_names(lab):
     hub, member = lab.hub, lab.laptop.addresses[0]
 
-    def assert_served(guest):
+    def assert_served(guest, is_listed=False):
         assert_reaches(guest, *hub.addresses)
         for server in hub.addresses:
             for tcp in (False, True):
                 wait_for(f"{server} resolves members", lambda: query_dns(guest, server, NAME, tcp) == member)
-        wait_for("other names resolve", lambda: query_dns(guest, hub.addresses[0], "web.example") == EXIT_ANSWER)
+        if is_listed:
+            wait_for("other names resolve", lambda: query_dns(guest, hub.addresses[0], "web.example") == EXIT_ANSWER)
+        else:
+            assert query_dns(guest, hub.addresses[0], "web.example") != EXIT_ANSWER, "the bridge may be isolated"
 
-    lab.start_hub_resolver()
+    lab.start_hub_resolver("--bind-interfaces", "--listen-address=127.0.0.1")
     for number, name in enumerate(("cni0", "virbr0", "lxdbr0", "cali0123456789a"), 17):
         assert_served(lab.attach(hub, number, name))
     wait_for("the host is a client", lambda: query_dns(hub.ns, hub.addresses[0], NAME, port=7653) == member)
@@ -102,7 +105,7 @@ def test_guests_reach_their_host_and_resolve_names(lab):
     assert_reaches(guest, "10.21.0.1")
     assert not query_dns(guest, hub.addresses[0], NAME)
     configure(hub, "tun.trusted_interfaces", "virbr*")
-    assert_served(guest)
+    assert_served(guest, is_listed=True)
     assert not can_ping(lab.printer, hub.addresses[0])
 
     guest.ip([f"address add {member} dev eth0"])
@@ -114,3 +117,28 @@ def test_guests_reach_their_host_and_resolve_names(lab):
                 sender.bind((source, 0))
                 sender.sendto(b"hello", service.getsockname())
         assert service.recvfrom(100)[1][0] == "10.21.0.2", "a guest cannot pose as a member"
+
+
+@pytest.mark.requires("dnsmasq")
+def test_another_dns_server_keeps_its_guests(lab):
+    guest, server = lab.attach(lab.hub, 17, "cni0"), lab.hub.addresses[0]
+    wait_for("the daemon answers", lambda: query_dns(guest, server, NAME) == lab.laptop.addresses[0])
+    lab.start_hub_resolver()
+    wait_for("dnsmasq answers", lambda: query_dns(guest, server, NAME) == EXIT_ANSWER)
+    assert "another DNS server" in str(lab.hub.json("route", "ls"))
+
+
+def test_guest_cannot_pose_as_an_accepted_subnet(lab):
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 2})
+    lab.route("10.1.0.0/24")
+    guest, host = lab.attach(lab.laptop, 17, "cni0"), lab.laptop.addresses[0]
+    assert_reaches(guest, host)
+    guest.ip(["address add 10.1.0.7 dev eth0"])
+    with lab.laptop.ns.socket(socket.AF_INET) as service:
+        service.bind((host, 5000))
+        service.settimeout(TIMEOUT)
+        for source in ("10.1.0.7", "10.17.0.2"):
+            with guest.socket(socket.AF_INET) as sender:
+                sender.bind((source, 0))
+                sender.sendto(b"hello", (host, 5000))
+        assert service.recvfrom(100)[1][0] == "10.17.0.2"

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from support.host_lab import LAPTOP, Lab, assert_reaches, in_mounts_of
+from support.host_lab import CAFE, LAPTOP, Lab, assert_reaches, in_mounts_of
 from support.lab import World
 from support.mesh import Mesh
 from support.netns import Namespace, call
@@ -70,6 +70,36 @@ def test_standby_takes_over_from_a_router_that_does_not_forward(ginnel, exit_sta
         if repair:
             active.ns.run(*repair.format(**names).split())
     wait_for_codes(hub, standby)
+
+
+@pytest.mark.slow
+def test_denied_connections_do_not_block_a_selective_router(lab):
+    def is_blocked_after_ping(address):
+        can_ping(lab.laptop.ns, address)
+        return "E_FORWARDING" in str(lab.hub.status()["health"])
+
+    allowed, denied = "10.1.0.2", "10.1.0.3"
+    lab.route(SUBNET)
+    for rule in ("-A FORWARD -m conntrack --ctstate ESTABLISHED -j ACCEPT", f"-A FORWARD -d {allowed} -j ACCEPT",
+                 "-P FORWARD DROP"):
+        lab.hub.ns.run("iptables", *rule.split())
+    lab.wait_for_state(SUBNET, "blocked")
+    wait_for("the firewall counts as selective", lambda: not is_blocked_after_ping(allowed))
+    assert not any(is_blocked_after_ping(denied) for _ in range(30))
+    lab.hub.ns.run("iptables", "-D", "FORWARD", "2")
+    wait_for("the loss of allowed traffic is reported", lambda: is_blocked_after_ping(allowed))
+
+
+def test_a_covering_route_may_disappear(lab):
+    subnet = "172.20.1.0/24"
+    lab.laptop.ns.ip([f"route add 172.20.0.0/16 via {CAFE[0]}"])
+    lab.laptop.cli("route", "add", subnet)
+    lab.laptop.stop()
+    lab.laptop.up()  # has certainly seen the route
+    lab.laptop.ns.ip(["route del 172.20.0.0/16"])
+    guest = lab.attach(lab.laptop, 17, "cni0")
+    assert_reaches(guest, lab.laptop.addresses[0])  # the daemon has seen both changes
+    assert "has no route" not in str(lab.laptop.status()["health"])
 
 
 def test_names_that_cannot_be_restored_are_reported(lab):

@@ -86,11 +86,12 @@ def test_wrong_clock_lets_only_ntp_through(lab, skew_library, years):
 
 def test_laptop_on_an_accepted_subnet(lab):
     laptop = lab.laptop
-    laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
+    laptop.ns.sysctl({"net/ipv4/conf/eth0/rp_filter": 1, "net/ipv4/conf/all/rp_filter": 1})
     configure(laptop, "routes.accept", "192.168.10.0/24 via hub")  # as if accepted elsewhere
     lab.route("192.168.10.0/24")
     lab.cafe.ip(["neighbor flush all"])
     wait_for("the laptop answers ARP", lambda: answers_arp(lab))
+    assert "rp_filter on eth0" in str(laptop.json("route", "ls"))
     lab.hub.stop()
     assert "blocks direct access to 192.168.10.0/24 on eth0" in str(laptop.status()["health"])
     assert_resolves(lab, HUB_NAME)
@@ -103,6 +104,7 @@ def test_laptop_on_an_accepted_subnet(lab):
         configure(laptop, key, value)
         assert_reaches(laptop.ns, "192.168.10.9")
         assert "blocks direct access" not in str(laptop.status()["health"])
+        assert laptop.ns.run("cat", "/proc/sys/net/ipv4/conf/eth0/rp_filter").strip() != "2"
         configure(laptop, key, "[]")
         assert not lab.leaks("192.168.10.9")
 
@@ -155,3 +157,24 @@ def test_kill_switch_covers_boot(lab):
     configure(laptop, "routes.kill_switch", "false")
     laptop.cli("down")
     assert not laptop.json("up", "--block-only")["changed"] and not laptop.ns.run("nft", "list ruleset")
+
+
+def test_enrollment_behind_the_boot_kill_switch(lab, skew_library):
+    laptop, skew = lab.laptop, lab.dir / "skew"
+    lab.route(*EVERYTHING)
+    laptop.cli("down", "--unblock")
+    laptop.cli("config", "set", "network.proxy", "http://proxy.example:3128")
+    laptop.cli("up", "--block-only")
+    assert_resolves(lab, "proxy.example")
+    laptop.cli("config", "set", "network.proxy", "none")
+    assert not ntp_source(lab, WEB[0])
+    skew.write_text(str(-365 * 86400))
+    laptop.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(skew)}
+    join, token = ("join", "--new-identity", "--name", "new", "--token-file", "-"), lab.hub.cli("invite")
+    laptop.cli(*join, "--timeout", "3", text=token, check=False)
+    wait_for("NTP passes", lambda: ntp_source(lab, WEB[0]))
+    assert not lab.leaks(*WEB)
+    assert_dns_is_blocked(lab)
+    skew.write_text("0")
+    laptop.cli(*join, text=token)
+    assert not ntp_source(lab, WEB[0])

@@ -170,6 +170,21 @@ def test_only_local_admins_read_the_policy_and_the_audit_log(hub):
     assert statuses(http_address(hub)) == {200}
 
 
+def test_a_served_web_ui_has_no_admin_documents(hub):
+    def status(path="/v1/audit"):
+        return request("127.0.0.1:9004", path).status
+    configure(hub, "http.listen", "9004")
+    assert status() == 200
+    with subprocess.Popen([hub.program, "--dir", hub.dir, "serve", "9004"]) as serve:
+        is_denied = wait_until(lambda: status() == 403)
+        serve.terminate()
+    assert is_denied and wait_until(lambda: status() == 200)
+    for served in ('["80 to 9004"]', "[]"):  # connections outlive their entry
+        configure(hub, "ports.serve", served)
+        assert (status(), status("/v1/policy"), status("/metrics")) == (403, 403, 200)
+    configure(hub, "http.listen", "auto")
+
+
 def test_ephemeral_nodes_have_no_series_of_their_own(hub):
     job = Daemon(hub.program, os.path.join(hub.workdir, "job"))
     token = Path(job.dir + ".token")

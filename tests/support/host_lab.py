@@ -107,9 +107,9 @@ class Lab:
         wait_for("dnsmasq starts", lambda: query_dns(ns, "127.0.0.1", "ready.example") == answer)
         return log
 
-    def start_hub_resolver(self):
+    def start_hub_resolver(self, *options):
         in_mounts_of(self.hub.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
-        self.start_dnsmasq(self.hub.ns, EXIT_ANSWER)
+        self.start_dnsmasq(self.hub.ns, EXIT_ANSWER, *options)
 
 
 def configure(node, key, value):

@@ -297,7 +297,7 @@ Outcome run_join(Context& context, const Arguments& arguments) {
                       "join --new-identity: the node is still running with its old identity",
                       "ginnel down, then retry"});
   }
-  const auto joined = runtime::join_node(*options);
+  const auto joined = daemon::join_behind_kill_switch(*options, context.get_environment);
   if (!joined) return Fail(joined.error());
   if (options->running) {
     if (auto accepted = check_membership(*options); !accepted) return Fail(accepted.error());
@@ -372,7 +372,7 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
     }
   }
   options->only_if_needed = true;
-  const auto joined = runtime::join_node(*options);
+  const auto joined = daemon::join_behind_kill_switch(*options, context.get_environment);
   if (!joined) return Fail(joined.error());
   warn_if_named_differently(context, arguments, joined->name);
   if (joined->setup_hint) context.err << "ginnel: up: " << *joined->setup_hint << "\n";

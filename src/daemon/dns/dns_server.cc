@@ -76,6 +76,7 @@ DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& q
   if (query.error != dns::Rcode::kNoError) return {};
   const NameTable& names = options_.names();
   if (auto response = names.lookup(query.name)) return {*std::move(response)};
+  if (options_.may_recurse && !options_.may_recurse(client)) return {{dns::Rcode::kRefused}, {}};
   std::vector<Endpoint> resolvers = names.split_resolvers(query.name);
   if (resolvers.empty()) return {{dns::Rcode::kRefused}, options_.host_resolvers()};
   std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });

@@ -20,6 +20,8 @@ struct DnsServerOptions {
   std::function<bool(const Address&)> is_client;  // other sources are ignored
   ResolverFilter may_forward;
   std::function<std::vector<Endpoint>()> host_resolvers;
+  // If set, the clients that it rejects get answers only from `names`.
+  std::function<bool(const Address&)> may_recurse{};
 };
 
 // Reads the servers from a file in the format of resolv.conf(5).

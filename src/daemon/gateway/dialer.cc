@@ -91,6 +91,7 @@ Error Dialer::connect_error(int reason) const {
       "cannot connect to " + host + " port " + std::to_string(target_.port) + ": ";
   if (reason == EACCES)
     return {Errc::kDenied, context + "denied by an access rule", "ginnel why " + host};
+  if (reason == ENOBUFS) return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
   if (reason == ECONNREFUSED) {
     return {Errc::kRefused, context + io::errno_text(reason),
             "start the server; a node without a TUN device must also list the port in ports.serve"};

@@ -235,7 +235,7 @@ DialResult TcpStack::dial(const Endpoint& to) { return connect(std::nullopt, to)
 
 DialResult TcpStack::dial_as(const Address& source, const Endpoint& to) {
   restart_if_failed();
-  if (!has_capacity(source)) return Fail(ENOBUFS);
+  if (quarantined_.contains(source) || !has_capacity(source)) return Fail(ENOBUFS);
   assume_address(source);
   return connect(source, to);
 }

@@ -69,7 +69,7 @@ class TcpStack {
   void set_listening_ports(const std::set<std::uint16_t>& ports);
   /// Errors: ENETUNREACH (`to` is local or not unicast), EADDRNOTAVAIL, ENOMEM.
   DialResult dial(const Endpoint& to);
-  /// Connects from the address of a peer. The limits for inbound connections apply (ENOBUFS).
+  /// Connects from the address of a peer. Errors: ENOBUFS (an inbound limit, or quarantine).
   DialResult dial_as(const Address& source, const Endpoint& to);
   /// Whether dial_as() can choose this source port.
   static bool is_transparent_port(std::uint16_t port);

@@ -343,6 +343,22 @@ TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
   }
 }
 
+TEST(TransparentStackTest, DoesNotDialAsAQuarantinedPeer) {
+  StackPeer host(TcpStack::Mode::kTransparent);
+  const Endpoint service{kOwnAddress, 22};
+  const auto connection = *host.stack.dial_as(kPeerAddress, service);
+  const ByteVector syn = host.stack.poll_packet().value();
+  const Endpoint from{kPeerAddress, dataplane::u16be_at(syn, 20)};
+  const std::uint32_t acknowledged = dataplane::u32be_at(syn, 24) + 1;
+  host.inject(Segment{service, from, kSyn | kAck, 0, acknowledged}.packet());
+  corrupt_newest_connection();
+  host.inject(Segment{service, from, kAck, 1, acknowledged}.packet());
+  const auto dialed = host.stack.dial_as(kPeerAddress, service);
+  ASSERT_FALSE(dialed);
+  EXPECT_EQ(dialed.error(), ENOBUFS);
+  EXPECT_TRUE(host.stack.dial_as(Address::v4(10, 66, 0, 3), service));
+}
+
 TEST_F(TcpStackTest, OnlyAMatchingIcmpErrorEndsAConnectionAttempt) {
   const auto connection = *stack.dial({kPeerAddress, 22});
   const ByteVector syn = stack.poll_packet().value();

@@ -120,6 +120,8 @@ class TableWriter {
 
  private:
   void from_tunnel();
+  void check_reverse_path();
+  void track_allowed_flows(int priority);
   void egress_with_exit();
   void block_dns(Lifetime lifetime);
   void count(const std::string& side, int priority);
@@ -182,18 +184,29 @@ void TableWriter::from_tunnel() {
   rule("{}", drop("not_advertised"));
 }
 
-void TableWriter::ingress() {
-  from_tunnel();
-  chain("to_tunnel");
-  if (!host_.trusted.empty())
-    match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "accept");
-  to(firewall_.own, drop("lan_to_overlay"));
-  // Stops a neighbor from posing as a container or as a host in an advertised subnet. The temporary
-  // mark skips our tables, because on some kernels `fib` does not follow IPv6 throw routes.
-  rule("fib daddr oif != {} accept", tun_);
+// Stops a neighbor from posing as a container or as a host in an advertised subnet. The temporary
+// mark skips our tables, because on some kernels `fib` does not follow IPv6 throw routes.
+void TableWriter::check_reverse_path() {
   rule("meta mark set meta mark ^ {} fib saddr . mark . iif oif missing {}", io::kUnderlayMark,
        drop("spoofed_source"));
   rule("meta mark set meta mark ^ {}", io::kUnderlayMark);
+}
+
+void TableWriter::ingress() {
+  from_tunnel();
+  if (!host_.trusted.empty()) {
+    chain("from_guest");
+    check_reverse_path();
+    // On an interface with a default route, every source passes that check.
+    from(host_.subnet_exceptions, "accept");
+    from(scope_.subnets, drop("spoofed_source"));
+  }
+  chain("to_tunnel");
+  if (!host_.trusted.empty())
+    match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "goto from_guest");
+  to(firewall_.own, drop("lan_to_overlay"));
+  rule("fib daddr oif != {} accept", tun_);
+  check_reverse_path();
 
   chain("inbound", "filter", "prerouting", kBeforeConntrack);
   rule("iif {} goto from_tunnel", tun_);
@@ -225,6 +238,10 @@ void TableWriter::egress(Lifetime lifetime) {
   match_overlay_lans("oif", "daddr", "accept");
   to(host_.subnet_exceptions, "accept");
   to(scope_.subnets, drop("subnet_leak"));
+  if (lifetime == Lifetime::kPersistent && firewall_.recovery.needs_time) {
+    for (const char* request : kTimeRequests)
+      rule("{} {} {} accept", request, kSystemUser, counter(kTimeCounter));
+  }
   if (scope_.uses_exit) egress_with_exit();
 }
 
@@ -257,15 +274,15 @@ void TableWriter::address_guard() {
   chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
   if (!host_.trusted.empty()) rule("iif {} accept", set_of(host_.trusted));
   match(fmt::format("iif != {}", tun_), "daddr", firewall_.own,
-        "iif != lo iifname != \"ginnel*\" drop");
+        "iif != lo iifname != \"ginnel*\" " + drop("lan_to_overlay"));
 
   // Without a carrier, open connections and stacked tunnels would follow the default route.
   std::set<io::InterfaceIndex> allowed = host_.internal;
   allowed.insert(host_.trusted.begin(), host_.trusted.end());
   allowed.insert(scope_.device);
   chain("from_own");
-  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" drop");
-  rule("oif != {} drop", set_of(allowed));
+  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" " + drop("overlay_leak"));
+  rule("oif != {} {}", set_of(allowed), drop("overlay_leak"));
   chain("outbound", "filter", "postrouting", kLast);
   match(fmt::format("oif != {}", tun_), "saddr", firewall_.own, "goto from_own");
 }
@@ -284,7 +301,7 @@ void TableWriter::dns_port() {
         }
       };
       if (!clients.empty()) add(fmt::format("{} {} {}addr {}", tun_, ip, client_side, clients));
-      if (firewall_.serves_guests) add(set_of(host_.trusted));
+      if (firewall_.guest_resolvers.contains(own)) add(set_of(host_.trusted));
     }
   };
   std::set<io::InterfaceIndex> served = host_.trusted;
@@ -336,6 +353,29 @@ void TableWriter::forwarding_guard() {
     rule("meta nfproto ipv6 iif {0} oif != {0} {1}", index.value(), drop("not_forwarded"));
 }
 
+// Remembers new connections after the host's firewall, and recognizes similar ones before it.
+void TableWriter::track_allowed_flows(int priority) {
+  for (const bool v4 : {true, false}) {
+    for (const bool has_port : {true, false}) {
+      const char* ip = v4 ? "ip" : "ip6";
+      const std::string set = fmt::format("allowed_{}_{}", ip, has_port ? "ports" : "hosts");
+      const std::string key =
+          fmt::format("{0} saddr . {0} daddr . meta l4proto{1}", ip, has_port ? " . th dport" : "");
+      const std::string is_new = fmt::format("iif {} ct state new meta l4proto {}{{ tcp, udp }}",
+                                             tun_, has_port ? "" : "!= ");
+      if (priority != kLast) {
+        rule("{} {} @{} jump repeats", is_new, key, set);
+        continue;
+      }
+      declarations_ += fmt::format(
+          "set {0} {{ type {1} . {1} . inet_proto{2}; flags dynamic,timeout; timeout 1d; size "
+          "16384; }}\n",
+          set, v4 ? "ipv4_addr" : "ipv6_addr", has_port ? " . inet_service" : "");
+      rule("{} update @{} {{ {} }}", is_new, set, key);
+    }
+  }
+}
+
 void TableWriter::count(const std::string& side, int priority) {
   const auto per_route = [&](const std::string& name, const std::string& suffix,
                              const char* verdict) {
@@ -348,12 +388,18 @@ void TableWriter::count(const std::string& side, int priority) {
   per_route("route", side, "accept");
   per_route("replies", side, "accept");
   if (priority == kLast) per_route("probe", "", "drop");
+  if (priority != kLast) per_route("repeats", "", "return");
   chain("count" + side, "filter", "forward", priority);
+  // Any reply that passes shows that replies work. An ICMP error may come from elsewhere.
+  const std::string replies =
+      fmt::format("oif {} ct direction reply ct state established goto replies{}", tun_, side);
+  if (priority == kLast) rule("{}", replies);
   rule("ct status assured accept");  // only the first packets of a connection are of interest
   rule("iif {0} udp sport {1} udp dport {1} {2}", tun_, kProbePort,
        priority == kLast ? "goto probe" : "accept");
+  track_allowed_flows(priority);
   rule("iif {} ct state new goto route{}", tun_, side);
-  rule("oif {} ct direction reply goto replies{}", tun_, side);
+  if (priority != kLast) rule("{}", replies);
   if (std::ranges::none_of(firewall_.advertised, is_exit, &AdvertisedRoute::range)) return;
   chain("count_dns" + side, "filter", "input", priority);
   for (const char* version : {"4", "6"}) {
@@ -415,7 +461,7 @@ void TableWriter::redirect_dns(const char* egress_interface) {
   to(scope_.local, "accept");
   for (const auto uplink : host_.uplinks)
     redirect(fmt::format("{} {}", egress_interface, uplink.value()));
-  // These are throw routes; see ingress().
+  // These are throw routes; see check_reverse_path().
   if (const std::string set = set_of(host_.uplink_subnets, false); !set.empty())
     redirect("ip6 daddr " + set, false);
   to(scope_.overlay, "accept");
@@ -445,7 +491,7 @@ std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
   table.egress(TableWriter::Lifetime::kDaemon);
-  if (!wg_clients.empty() || serves_guests) table.dns_port();
+  if (!wg_clients.empty() || !guest_resolvers.empty()) table.dns_port();
   if (!advertised.empty()) {
     table.router();
     table.forwarding_guard();

@@ -10,6 +10,9 @@ namespace ginnel::daemon {
 // The source and destination port of forwarding probes (discard, RFC 863).
 inline constexpr std::uint16_t kProbePort = 9;
 
+// Exists in a kill switch table that lets NTP through.
+inline constexpr const char* kTimeCounter = "time_requests";
+
 // The interfaces from which the host forwards only because this node enabled it.
 struct GuardedInterfaces {
   std::set<io::InterfaceIndex> ipv4, ipv6;
@@ -30,14 +33,15 @@ struct Firewall {
   GuardedInterfaces guarded;
   Ranges wg_clients;                    // their port 53 maps to the DNS forwarder
   std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
-  bool serves_guests = false;           // port 53 also maps to it on trusted interfaces
+  Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   RecoveryTraffic recovery;
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
   // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
-  // The counter probeN counts the probes that passed. In all tables, drop_REASON counts dropped
-  // packets.
+  // The counter probeN counts the probes that passed, and repeatsN the new connections with the
+  // addresses, protocol and destination port of one that passed. In all tables, drop_REASON counts
+  // dropped packets.
   std::string main_table() const;
   // Blocks the forwarding that the host did not already allow. Empty if there is none.
   std::string forwarding_table() const;

@@ -56,7 +56,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
 
 NftCounters HostConfigurator::drops() const {
   NftCounters out = main_.drops();
-  for (const PersistentTable* table : {&fallback_, &forwarding_, &kill_switch_}) {
+  for (const PersistentTable* table : {&fallback_, &forwarding_, &kill_switch_, &guard_}) {
     for (const auto& [reason, packets] : table->drops()) out[reason] += packets;
   }
   return out;
@@ -88,10 +88,17 @@ void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
 // takes the host offline. ARP packets cannot be marked.
 void HostConfigurator::loosen_reverse_paths(const HostLayout& host) {
   constexpr int kStrict = 1, kLoose = 2;
+  const auto key_of = [](const std::string& name) { return "ipv4/conf/" + name + "/rp_filter"; };
+  const std::set<std::string> before = std::exchange(loosened_, {});
   for (const auto& [range, interface] : host.pinned_lans) {
-    const std::string key = "ipv4/conf/" + interface + "/rp_filter";
+    if (!range.address.is_v4()) continue;
+    const std::string key = key_of(interface);
     const auto mode = std::max(read_net_sysctl(key), read_net_sysctl("ipv4/conf/all/rp_filter"));
-    if (range.address.is_v4() && mode == kStrict) (void)journal_.set(key, kLoose);
+    if (mode == kStrict ? journal_.set(key, kLoose).has_value() : before.contains(interface))
+      loosened_.insert(interface);
+  }
+  for (const std::string& interface : before) {
+    if (!loosened_.contains(interface)) journal_.undo(key_of(interface));
   }
 }
 
@@ -115,6 +122,12 @@ Result<void, Error> engage_kill_switch(const std::filesystem::path& state_direct
   journal.set_kill_switch(true);
   journal.begin();
   return {};
+}
+
+bool kill_switch_allows_time(const std::filesystem::path& state_directory) {
+  if (!HostJournal::is_blocking(state_directory)) return false;
+  const HostJournal journal(state_directory, io::kFirstOverlayTable);  // adopts the active table
+  return read_counters(journal.kill_switch_table()).contains(kTimeCounter);
 }
 
 }  // namespace ginnel::daemon

@@ -29,6 +29,8 @@ class HostConfigurator {
   }
   // The packets that the tables have dropped, by reason.
   NftCounters drops() const;
+  // The interfaces whose strict rp_filter is currently overridden.
+  const std::set<std::string>& loosened_interfaces() const { return loosened_; }
 
  private:
   struct Failure {
@@ -50,6 +52,7 @@ class HostConfigurator {
   PersistentTable forwarding_{journal_.forwarding_table()};
   PersistentTable kill_switch_{journal_.kill_switch_table()};
   PersistentTable guard_;
+  std::set<std::string> loosened_;
   bool uses_fallback_ = false;
   std::optional<Failure> failure_;
 };
@@ -59,5 +62,7 @@ class HostConfigurator {
 // PersistentTable.
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
                                        const NetworkView& network, Firewall firewall);
+// Whether the kill switch of a stopped node lets NTP through.
+bool kill_switch_allows_time(const std::filesystem::path& state_directory);
 
 }  // namespace ginnel::daemon

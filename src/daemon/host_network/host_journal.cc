@@ -146,6 +146,15 @@ Result<void, Error> HostJournal::set(const std::string& key, int value) {
                     "routing requires root; in a container, enable forwarding from the host"});
 }
 
+void HostJournal::undo(const std::string& key) {
+  const auto saved =
+      std::ranges::find_if(original_values_, [&](const auto& entry) { return entry.first == key; });
+  if (saved == original_values_.end()) return;
+  write_net_sysctl(key, saved->second);
+  original_values_.erase(saved);
+  save();
+}
+
 void HostJournal::undo_sysctls() {
   restore_sysctls();
   save();

@@ -46,6 +46,8 @@ class HostJournal {
   bool has_recorded(const std::string& key) const;
   // Errors: kPermission.
   Result<void, Error> set(const std::string& key, int value);
+  // Restores a sysctl, if its value was saved.
+  void undo(const std::string& key);
   void undo_sysctls();
 
  private:

@@ -8,7 +8,7 @@ namespace ginnel::wire {
 inline constexpr std::string_view kProxyChannelPrefix = "ginnel.tcp:";
 
 // The first byte from the accepting side.
-enum class ProxyStatus : std::uint8_t { kConnected, kRefused, kProhibited, kFailed };
+enum class ProxyStatus : std::uint8_t { kConnected, kRefused, kProhibited, kFailed, kUsePackets };
 
 inline std::string proxy_channel(const Endpoint& destination) {
   return std::string(kProxyChannelPrefix) + destination.text();

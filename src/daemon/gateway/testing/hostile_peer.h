@@ -68,9 +68,12 @@ class HostilePeer : StackPeer {
     last_.from = {is_v6 ? kPeerAddress6 : kPeerAddress, ++port_};
     last_.to = {is_v6 ? kOwnAddress6 : kOwnAddress, kServedPort};
     state_.rcv_nxt = offset();
-    if (is_outbound)
-      state_.connection =
-          *(is_transparent_ ? stack.dial_as(last_.to.address, last_.from) : stack.dial(last_.from));
+    if (is_outbound) {
+      auto dialed =
+          is_transparent_ ? stack.dial_as(last_.to.address, last_.from) : stack.dial(last_.from);
+      GINNEL_ASSERT(dialed.has_value() || drops[Drop::kStackRestart] > 0);  // quarantined
+      if (dialed) state_.connection = *std::move(dialed);
+    }
     observe();
     if (is_outbound && rarely(32)) return;
     send(in_order(is_outbound ? kSyn | kAck : kSyn));
