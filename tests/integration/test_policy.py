@@ -17,7 +17,7 @@ test = [{from = ["group:staff"], to = ["hub-a"], allow = ["tcp/22"]}, {from = ["
 
 
 def assigning(ranges, via="hub"):
-    return OPEN + f'route = [{{nodes = ["laptop"], ranges = {list(ranges)}, via = ["{via}"]}}]'
+    return OPEN + f'route = [{{nodes = ["*"], ranges = {list(ranges)}, via = ["{via}"]}}]'
 
 
 def test_bad_input_changes_nothing(hub):
