@@ -1,6 +1,7 @@
 #include "daemon/route_manager.h"
 
 #include "base/host_port.h"
+#include "base/internet.h"
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
 #include "io/port_owner.h"
