@@ -66,6 +66,9 @@ if(GINNEL_BUILD_DAEMON)
   ginnel_fuzz(proxy_handshake DEPS ginnel::base ginnel::http)
   target_sources(proxy_handshake_fuzz PRIVATE
     ${PROJECT_SOURCE_DIR}/src/daemon/gateway/proxy_handshake.cc)
+  ginnel_fuzz(time_servers DEPS ginnel_io)
+  target_sources(time_servers_fuzz PRIVATE
+    ${PROJECT_SOURCE_DIR}/src/daemon/host_network/time_servers.cc)
   ginnel_fuzz(userspace_tcp DEPS ginnel::userspace_tcp)
 endif()
 ginnel_fuzz(tcp_fallback_wire DEPS ginnel::tcp_fallback)
