@@ -501,7 +501,7 @@ DaemonInfo Daemon::status_info() const {
   out.tun = tun_ && !tun_error_;
   out.userspace = is_userspace();
   out.tun_error = tun_error_;
-  if (out.tun) out.conflicts = tun_->skipped_ranges();
+  if (out.tun) std::ranges::copy(tun_->skipped_ranges(), std::back_inserter(out.conflicts));
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));

@@ -134,6 +134,16 @@ def test_end_dates_and_offboarding(net):
         assert error in node.call(*command.split()).stderr, command
     assert history(admin) == before
 
+    desktop = net.start("desktop", token)
+    admin.run("nodes", "tag", "desktop", "--until", "3s")
+    wait_for("the desktop ends", lambda: "because its access ended" in str(desktop.status()["health"]))
+    assert "--new-identity" not in str(desktop.status()["health"])
+    for pair in (("desktop", "admin"), ("admin", "desktop")):
+        assert "denied: desktop's access ended" in admin.call("policy", "test", *pair, "icmp").stdout
+    report = admin.run("revoke", "desktop")
+    for text in ("still has devices: laptop, phone, tablet", "still has tokens", "ginnel revoke --owner ann"):
+        assert text in report
+
     report = admin.run("revoke", "--owner", "ann")
     for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
         assert text in report
@@ -149,6 +159,16 @@ def test_ephemeral_node_keeps_its_name_across_clean_restarts(net):
         wait_for("its name leads to it", lambda: reaches(net.admin, "grafana"))
         assert grafana.status()["self"]["name"] == "grafana"
         grafana.stop()
+
+    # A node that finds its name taken, as it does after a crash, reports that the policy misses it.
+    token = net.admin.run("invite", "--ephemeral", "--uses", "2", "--name", "dash")
+    net.admin.run("policy", "apply", "-", "--confirm", input='allow = "all"\ndns.aliases.web = "dash"')
+    first = net.start_ephemeral("dash", token)
+    assert "was taken" not in str(first.status()["health"])
+    second = net.node("second")
+    second.environment = first.environment
+    second.up("--name", "dash", "--no-tun", wait_online=True)
+    wait_for("the warning", lambda: "the name dash was taken" in net.hub_a.run("nodes", "--json"))
 
 
 def test_hub_without_keys_cannot_administer(net):

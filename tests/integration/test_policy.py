@@ -28,6 +28,10 @@ def test_bad_input_changes_nothing(hub):
     for text in ("", "# nothing\n", "allow = []", "[dns]", POLICY[:60], POLICY.replace("deny", "allow"), POLICY):
         for command in ("apply - --confirm", "diff -"):
             assert hub.call("policy", *command.split(), input=text).returncode == 7, text
+    for text in (POLICY.replace("carol", "fd00::9/64"), POLICY.replace("hub-a", "192.168.7.9/24", 1),
+                 assigning(["192.168.7.9/24"])):
+        assert "has host bits set" in hub.call("policy", "apply", "-", input=text).stderr, text
+    assert "dash points to typo" in hub.call("policy", "diff", "-", input=OPEN + 'dns.aliases.dash = "typo"').stderr
     assert "no earlier policy" in hub.call("policy", "rollback").stderr
     assert hub.run("policy", "show") == before
     hub.stop()

@@ -35,6 +35,14 @@ std::string dependents_text(const Json& json) {
          held_admin_keys_text(json);
 }
 
+std::string still_owned_text(const Json& owned) {
+  if (!owned.is_object()) return "";
+  const std::string owner = string_at(owned, "owner");
+  return names_line(owned, "devices", "owner " + owner + " still has devices") +
+         names_line(owned, "tokens", "owner " + owner + " still has tokens") +
+         "to revoke those too: `ginnel revoke --owner " + owner + "`\n";
+}
+
 std::string revoked_text(const char* verb, const Json& json) {
   std::string out = verb;
   for (const char* key : {"name", "id"}) {
@@ -42,7 +50,8 @@ std::string revoked_text(const char* verb, const Json& json) {
   }
   if (string_at(json, "name").empty())
     out += "\nthere is no record of that Id; check that it is correct";
-  return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token"));
+  return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token")) +
+         still_owned_text(child(json, "still_owned"));
 }
 
 // Verifies that `via` has stopped advertising the client, instead of trusting its response.

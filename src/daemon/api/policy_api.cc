@@ -3,6 +3,7 @@
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
+#include "runtime/config/policy_file.h"
 #include "runtime/config/rules.h"
 #include "runtime/local_api/json_util.h"
 
@@ -31,6 +32,36 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
   return out;
 }
 
+void add_dns_warnings(const NameTable::Sources& sources, const NamePublisher* publisher,
+                      json& warnings) {
+  for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
+  if (publisher && publisher->uses_hosts_file() && !sources.settings.split.empty())
+    warnings.emplace_back(kNoSplitDnsInHosts);
+}
+
+// Returns the reason for a denial if `principal` is a node whose end date has passed.
+std::optional<std::string> ended_access_reason(const node::Node& node,
+                                               const acl::Principal& principal) {
+  const auto check = [&](const std::string& name,
+                         const records::Provenance& provenance) -> std::optional<std::string> {
+    const Wall end = records::end_of(node.authority().tenure_of(provenance));
+    if (io::wall() < end) return std::nullopt;
+    return name + "'s access ended at " + rfc3339(end);
+  };
+  if (principal.id == node.self().id) return check(node.self().name, node.self().provenance);
+  // Such a node has left the directory, so its address resolves to a host without a name.
+  const auto is_at = [&](const Address& address) {
+    return principal.name.empty() && std::ranges::count(principal.addresses, address) > 0;
+  };
+  for (const records::Member& member : node.registry().members()) {
+    if (member.verdict != records::Verdict::kValid) continue;
+    if (member.id == principal.id || is_at(member.membership.grant().ipv4) ||
+        is_at(member.membership.ipv6()))
+      return check(member.name, member.membership.provenance());
+  }
+  return std::nullopt;
+}
+
 // Also accepts the selectors that stand for a single destination.
 Result<acl::Principal, Error> find_destination(node::Node& node, const std::string& text,
                                                const acl::Service& service) {
@@ -51,6 +82,8 @@ bool PolicyApi::handle_request(const local_api::Request& request, const json& bo
   const auto respond = admin::respond_to(responder);
   if (call == "POST /v1/policy/test") return respond(test(body)), true;
   const auto respond_with_dns_state = [=, this](const ApiResult& done) {
+    if (done && call == "POST /v1/policy/diff")
+      return respond(ApiResult(with_proposed_dns(*done, body)));
     respond(done && done->contains("toml") ? ApiResult(with_dns_state(*done)) : done);
   };
   return request.target.starts_with("/v1/policy") &&
@@ -74,12 +107,20 @@ json PolicyApi::with_dns_state(json policy) const {
   if (publisher)
     policy["published_in"] = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
   json& warnings = policy["warnings"];
-  for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
-  if (publisher && publisher->uses_hosts_file() && !sources.settings.split.empty())
-    warnings.emplace_back(kNoSplitDnsInHosts);
+  add_dns_warnings(sources, publisher, warnings);
   for (const Error& problem : daemon_.split_dns_problems())
     warnings.push_back(problem.text + "; " + problem.hint);
   return policy;
+}
+
+// Adds the warnings for the DNS settings in the request, which are not in effect yet.
+json PolicyApi::with_proposed_dns(json diff, const json& body) const {
+  const auto proposed = config::load_policy(string_at(body, "toml"));
+  if (!proposed) return diff;
+  NameTable::Sources sources = daemon_.overlay_dns().sources();
+  sources.settings = proposed->dns;
+  add_dns_warnings(sources, daemon_.name_publisher(), diff["warnings"]);
+  return diff;
 }
 
 PolicyApi::ApiResult PolicyApi::test(const json& body) const {
@@ -101,12 +142,14 @@ PolicyApi::ApiResult PolicyApi::test(const json& body) const {
     return number ? json(*number) : json();
   };
   const auto denied_by = policy.denied_by(*from, *to, *service);
-  return json{
-      {"v", 1},
-      {"allowed", !denied_by},
-      {"network_rule", matching_rule(policy.network)},
-      {"own_rule", matching_rule(policy.local)},
-      {"reason", denied_by ? json(policy.explain(*denied_by, *from, *to, *service)) : json()}};
+  std::optional<std::string> reason = ended_access_reason(node_, *from);
+  if (!reason) reason = ended_access_reason(node_, *to);
+  if (!reason && denied_by) reason = policy.explain(*denied_by, *from, *to, *service);
+  return json{{"v", 1},
+              {"allowed", !reason},
+              {"network_rule", matching_rule(policy.network)},
+              {"own_rule", matching_rule(policy.local)},
+              {"reason", reason ? json(*reason) : json()}};
 }
 
 }  // namespace ginnel::daemon

@@ -24,6 +24,7 @@ class PolicyApi {
   using ApiResult = Result<json, Error>;
 
   json with_dns_state(json policy) const;
+  json with_proposed_dns(json diff, const json& body) const;
   ApiResult test(const json& body) const;
 
   Daemon& daemon_;

@@ -45,6 +45,14 @@ Error root_cause(const HubSymptoms& symptoms) {
     return make_clock_error(
         {symptoms.clock, *symptoms.clock_ahead, symptoms.hub, symptoms.clock_confirmed});
   }
+  // An end date has no reject code of its own; see TrustStore::check_standing().
+  if (const std::string& reason = symptoms.revocation_reason;
+      cause == Errc::kRevoked && reason.starts_with("its access ended at ")) {
+    return {
+        Errc::kRevoked,
+        "hub " + symptoms.hub + " rejected this node because " + reason.substr(0, reason.find(';')),
+        "ask an admin to extend it: ginnel nodes tag NAME --until DATE"};
+  }
   if (cause) {
     Error out = make_hub_error(*cause, symptoms.hub);
     if (cause == Errc::kRevoked && !symptoms.revocation_reason.empty())

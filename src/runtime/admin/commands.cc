@@ -80,6 +80,35 @@ json keys_of_former_members(const node::Node& node) {
   return out;
 }
 
+std::set<std::string> open_tokens_of(const node::Node& node, const std::string& owner) {
+  std::set<std::string> tokens;
+  for (const records::RecordPtr& record : node.authority().all<records::Invitation>()) {
+    if (record->as<records::Invitation>().tenure.owner.name == owner &&
+        node.registry().state_of(*record, io::wall()) == records::InvitationState::kOpen)
+      tokens.insert(records::short_id(record->hash));
+  }
+  return tokens;
+}
+
+// The devices and tokens that the owner of a revoked device still has, or null if there are none.
+json still_owned_json(const node::Node& node, const Id& revoked) {
+  std::string owner;
+  std::map<std::string, std::set<std::string>> devices;  // by owner
+  for (const records::Member& member : node.registry().members()) {
+    const records::Tenure tenure = node.authority().tenure_of(member.membership.provenance());
+    if (member.id == revoked) owner = tenure.owner.name;
+    if (member.verdict == records::Verdict::kValid) devices[tenure.owner.name].insert(member.name);
+  }
+  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
+    if (entry.id == revoked) owner = entry.tenure.owner.name;
+    if (!entry.is_revoked) devices[entry.tenure.owner.name].insert(entry.client.name);
+  }
+  if (owner.empty()) return {};
+  const std::set<std::string> tokens = open_tokens_of(node, owner);
+  if (devices[owner].empty() && tokens.empty()) return {};
+  return {{"owner", owner}, {"devices", devices[owner]}, {"tokens", tokens}};
+}
+
 Response revoke_with(node::Node& node, const json& body, const node::RevokeOptions& options) {
   const records::Authority& authority = node.authority();
   const node::WgClientList clients = node.clients();
@@ -106,6 +135,7 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
     if (is_lost(client.via) || is_lost(client.creator)) out["wg_clients"].push_back(name);
   }
   out["admin_keys"] = keys_of_former_members(node);
+  out["still_owned"] = still_owned_json(node, *id);
   return out;
 }
 
@@ -119,12 +149,8 @@ Response offboard(node::Node& node, const json& body) {
   for (const records::AdvertisedClient& entry : registry.wg_clients()) {
     if (!entry.is_revoked) clients.insert(entry.id);
   }
-  std::set<std::string> tokens, other_tokens;
-  for (const records::RecordPtr& record : node.authority().all<records::Invitation>()) {
-    if (record->as<records::Invitation>().tenure.owner.name == owner &&
-        registry.state_of(*record, io::wall()) == records::InvitationState::kOpen)
-      tokens.insert(records::short_id(record->hash));
-  }
+  const std::set<std::string> tokens = open_tokens_of(node, owner);
+  std::set<std::string> other_tokens;
   if (auto done = node.admin().offboard(io::now(), owner); !done) return Fail(done.error());
 
   for (const records::Member& member : members) {

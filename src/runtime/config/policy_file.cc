@@ -55,8 +55,22 @@ acl::AccessTest read_test(const Value& test, std::vector<Problem>& problems) {
           services("deny")};
 }
 
+// Prefix::parse() clears host bits, which would turn one host into its whole subnet.
+void reject_host_bits(const Value& value, std::vector<Problem>& problems) {
+  for (const Field& field : value.fields) reject_host_bits(field.value, problems);
+  for (const Value& item : value.items) reject_host_bits(item, problems);
+  const auto range = Prefix::parse(value.text);
+  const std::string host = value.text.substr(0, value.text.find('/'));
+  if (!range || Address::parse(host) == range->address) return;
+  problems.push_back({value.begin, Errc::kConfigValue,
+                      to_toml(value) + " has host bits set; use " + host + " for the host or " +
+                          range->text() + " for the subnet",
+                      ""});
+}
+
 acl::NetworkPolicy read_policy(const Value& root, std::vector<Problem>& problems) {
   check_keys(root, "a policy file", {"allow", "groups", "route", "dns", "test"}, problems);
+  reject_host_bits(root, problems);
   acl::NetworkPolicy out{read_policy_rules(root, problems)};
   if (const Field* groups = root.find("groups")) out.groups = read_groups(*groups, problems);
   if (const Field* dns = root.find("dns")) out.dns = read_dns_settings(*dns, problems);

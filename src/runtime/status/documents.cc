@@ -71,7 +71,13 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
          {"fix", info.tun_error->hint.empty() ? hint_for("E_NO_TUN") : info.tun_error->hint}});
   }
   for (const Error& problem : uplink_problems(status, info)) warn("E_UPLINK", problem);
-  for (const Error& problem : info.conflicts) warn(code_name(problem.code), problem);
+  // A hub's rejection is more recent than the end date that this node has stored.
+  const bool is_rejected = std::ranges::any_of(status.hubs, [](const node::HubStatus& hub) {
+    return hub.diagnosis && hub.diagnosis->code == Errc::kRevoked;
+  });
+  for (const Error& problem : info.conflicts) {
+    if (problem.code != Errc::kRevoked || !is_rejected) warn(code_name(problem.code), problem);
+  }
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
   if (info.names_error) warn("E_NAMES", *info.names_error);

@@ -57,6 +57,29 @@ void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out)
   warn(std::move(text));
 }
 
+// Replicas may share a bound token, so a suffix is a problem only if the policy uses the name.
+std::optional<Error> lost_name_problem(const node::Node& node) {
+  const auto& self = node.self();
+  if (!self.is_ephemeral || self.name != self.enrolled_name) return std::nullopt;
+  const auto certificate = records::parse_certificate(self.chain);
+  if (!certificate || !certificate->grant().has_suffix) return std::nullopt;
+  const std::string name = certificate->terms().name;
+  if (name.empty() || !node.access().network().policy().relies_on(name)) return std::nullopt;
+  // Hubs receive only the text, so it includes the fix.
+  return Error{Errc::kNameClash,
+               "the name " + name + " was taken, so the policy for it does not apply to " +
+                   self.name + "; restart this node once the other has been offline for a minute",
+               "ginnel down, then ginnel up with a token for that name; for replicas, use a tag in "
+               "the policy"};
+}
+
+std::optional<Error> end_date_problem(const node::Node& node) {
+  const Wall end = records::end_of(node.authority().tenure_of(node.self().provenance));
+  if (io::wall() < end) return std::nullopt;
+  return Error{Errc::kRevoked, "this node's access ended at " + rfc3339(end),
+               "ask an admin to extend it: ginnel nodes tag " + node.self().name + " --until DATE"};
+}
+
 }  // namespace
 
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
@@ -77,6 +100,8 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   if (const auto closed = records.incompleteness(); closed && !is_starting)
     out.warnings.push_back(*closed);
   add_expiry_warnings(engine.node(), out.warnings);
+  if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
+  if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
   out.full_disks = DiskFullTag::problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
