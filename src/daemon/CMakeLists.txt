@@ -2,7 +2,7 @@ add_subdirectory(gateway)
 
 ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
-    node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
+    node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc

@@ -315,6 +315,7 @@ void Daemon::sample_traffic() {
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
+  route_coverage_.check(engine_, now - started_, !is_userspace());
   if (now >= next_health_report_) {
     sample_drops();
     next_health_report_ = report_health(engine_, status_info());
@@ -511,6 +512,7 @@ DaemonInfo Daemon::status_info() const {
     out.broken_routes = routes_->broken();
     out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
   }
+  std::ranges::copy(route_coverage_.problems(), std::back_inserter(out.route_problems));
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),

@@ -14,6 +14,7 @@
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
 #include "daemon/port_manager.h"
+#include "daemon/route_coverage.h"
 #include "daemon/route_manager.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
@@ -131,6 +132,7 @@ class Daemon {
   Instant started_;
   Instant next_health_report_;
   DropLog drops_;
+  RouteCoverage route_coverage_;
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
   DiskFullTag disk_tag_;

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from support.host_lab import CAFE, LAPTOP, Lab, assert_reaches, in_mounts_of
+from support.host_lab import CAFE, LAPTOP, Lab, assert_reaches, configure, in_mounts_of
 from support.lab import World
 from support.mesh import Mesh
 from support.netns import Namespace, call
@@ -148,3 +148,37 @@ def test_why_counts_drops(lab):
         assert not can_ping(lab.laptop.ns, lab.hub.addresses[0])
     wait_for("denied packets are counted", lambda: count(lab.hub, lab.laptop, "refused") == 5)
     wait_for("one line is logged", lambda: Path(lab.hub.log).read_text().count("allows icmp from") == 1)
+
+
+def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
+    world = exit_stack.enter_context(World(["open"] * 3))
+    mesh = exit_stack.enter_context(Mesh(ginnel, world))
+    hub, (client, *routers) = mesh.hubs[0], mesh.peers
+    names = [router.name for router in routers]
+
+    def assign(*ranges):
+        route = f'route = [{{nodes = ["{client.name}"], ranges = {list(ranges)}, via = {names}}}]'
+        hub.cli("policy", "apply", "-", "--confirm", text=f'allow = "all"\n{route}')
+
+    def wait_for_warning(text):
+        wait_for(text, lambda: text in str(hub.json("nodes", "--name", client.name)["nodes"][0]["health"]))
+
+    assign(SUBNET)
+    wait_for_warning("none of its routers advertises it")
+    connect_office(world, routers, exit_stack)
+    wait_for_codes(hub, client)
+    wait_for("routers do not clash", lambda: route_states(routers[0], SUBNET).get(names[1]) == "offered")
+    for router in routers:
+        router.stop()
+    wait_for_warning("all of its routers are offline")
+    assert set(route_states(client, SUBNET).values()) == {"blocked"}
+    client.cli("route", "rm", SUBNET)
+    wait_for_codes(hub, client)
+
+    configure(client, "routes.kill_switch", "true")
+    wait_for_warning("traffic leaves directly")
+    assign("0.0.0.0/0", "10.2.0.0/24")
+    wait_for_warning("assigns 10.2.0.0/24")
+    assign("10.2.0.0/24")
+    wait_for_warning("traffic leaves directly")
+    wait_for("the warning is logged", lambda: "traffic leaves directly" in Path(client.log).read_text())

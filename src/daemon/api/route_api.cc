@@ -82,7 +82,7 @@ json advertised_route_json(const node::Node& node, const node::RouteEntry& entry
   const PeerInfo router = lookup_peer(node, entry.router);
   if (is_in_use(node, entry) && broken.contains(entry.range))
     return route_json(entry.range.text(), router.name, "blocked", broken.at(entry.range).text);
-  if (is_in_use(node, entry) && is_router_down(node, router))
+  if (entry.is_accepted && !entry.conflict && is_router_down(node, router))
     return route_json(entry.range.text(), router.name, "blocked", "the router is down");
   if (entry.is_accepted && !entry.conflict && node.health().is_blocked(entry.router, entry.range))
     return route_json(entry.range.text(), router.name, "blocked", "the router does not forward it");
@@ -143,6 +143,12 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
   }
   for (const node::RouteEntry& entry : node.routes().entries()) {
     json& route = out.emplace_back(advertised_route_json(node, entry, broken));
+    const auto& advertised = daemon_.config().routes.advertise;
+    if (entry.conflict &&
+        std::ranges::count(advertised, entry.range, &AdvertisedRoute::range) > 0) {
+      route["state"] = "offered";
+      route["note"] = "this node also advertises it";
+    }
     if (!is_assigned(node, entry)) continue;
     const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(entry.range); };
     if (!entry.is_accepted && std::ranges::any_of(daemon_.config().routes.refuse, refuses))

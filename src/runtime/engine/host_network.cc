@@ -1,6 +1,8 @@
 #include "runtime/engine/host_network.h"
 
 #include <algorithm>
+#include <array>
+#include <set>
 
 #include "io/netlink.h"
 #include "io/resolve.h"
@@ -12,11 +14,37 @@ namespace {
 // Tailscale allocates from 100.64.0.0/10 (RFC 6598).
 const Prefix kTailscale = *Prefix::parse("100.64.0.0/10");
 
-// The host's only uplink may be a VPN. That interface does not count as a tunnel.
-bool is_tunnel(const HostNetwork& network, io::InterfaceIndex index,
-               std::optional<io::InterfaceIndex> uplink) {
-  const auto link = std::ranges::find(network.interfaces, index, &io::Interface::index);
-  return link != network.interfaces.end() && link->tunnel && index != uplink;
+// Tunnels that can be a port of a bridge. A TAP device is not listed, as it usually leads to a VM.
+constexpr std::array<std::string_view, 6> kEthernetTunnelKinds = {
+    "vxlan", "geneve", "gretap", "ip6gretap", "erspan", "ip6erspan"};
+
+// Includes the bridges, bonds and VLANs above a tunnel, unless they have a default route. The
+// host's only uplink may be a VPN. That interface does not count as a tunnel.
+std::set<io::InterfaceIndex> tunnel_interfaces(const HostNetwork& network,
+                                               std::optional<io::InterfaceIndex> uplink) {
+  std::set<io::InterfaceIndex> out;
+  std::vector<const io::Interface*> pending;
+  for (const io::Interface& link : network.interfaces) {
+    if (std::ranges::count(kEthernetTunnelKinds, std::string_view(link.kind)) > 0)
+      pending.push_back(&link);
+  }
+  while (!pending.empty()) {
+    const io::Interface& below = *pending.back();
+    pending.pop_back();
+    for (const io::Interface& link : network.interfaces) {
+      const bool is_above =
+          link.lower == below.index || (link.index == below.master && link.kind != "vrf");
+      if (is_above && out.insert(link.index).second) pending.push_back(&link);
+    }
+  }
+  for (const io::Route& route : network.routes) {
+    if (route.is_unicast() && route.is_default()) out.erase(route.index);
+  }
+  for (const io::Interface& link : network.interfaces) {
+    if (link.tunnel) out.insert(link.index);
+  }
+  if (uplink) out.erase(*uplink);
+  return out;
 }
 
 Address source_toward(io::Netlink& netlink, const Address& destination) {
@@ -59,8 +87,9 @@ std::optional<io::InterfaceIndex> uplink_toward(const HostNetwork& network,
 LocalAddresses reachable_addresses(const HostNetwork& network,
                                    std::optional<io::InterfaceIndex> uplink) {
   LocalAddresses out;
+  const auto tunneled = tunnel_interfaces(network, uplink);
   for (const io::InterfaceAddress& entry : network.addresses) {
-    const bool on_tunnel = is_tunnel(network, entry.index, uplink);
+    const bool on_tunnel = tunneled.contains(entry.index);
     if (on_tunnel || !entry.usable || entry.address.is_loopback() ||
         entry.address.is_link_local()) {
       continue;
@@ -88,9 +117,10 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
                                  std::optional<io::InterfaceIndex> uplink) {
   std::vector<path::RoutedRange> out;
   std::vector<Prefix> untunneled;
+  const auto tunneled = tunnel_interfaces(network, uplink);
   const auto add = [&](const Prefix& range, io::InterfaceIndex index) {
     if (range.address.is_link_local()) return;
-    if (!is_tunnel(network, index, uplink)) return untunneled.push_back(range);
+    if (!tunneled.contains(index)) return untunneled.push_back(range);
     // A host with Tailscale has one route per peer. The range that contains them all is enough.
     const Prefix aggregate = kTailscale.contains(range.address) ? kTailscale : range;
     if (std::ranges::find(out, aggregate, &path::RoutedRange::range) == out.end()) {

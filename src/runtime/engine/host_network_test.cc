@@ -38,6 +38,26 @@ TEST(HostNetwork, UplinkTunnelCountsAsRegularInterface) {
   EXPECT_FALSE(tunnel_ranges(host(), kTunnel).contains(address("10.70.0.2")));
 }
 
+TEST(HostNetwork, DevicesAboveATunnelPortAreTunnels) {
+  constexpr io::InterfaceIndex kBridge{4}, kVlan{5};
+  for (const io::InterfaceIndex index : {kBridge, kVlan}) {
+    HostNetwork network = host();
+    network.interfaces.push_back({.index = kVlan, .kind = "vlan", .lower = kBridge});
+    network.interfaces.push_back({.index = kBridge, .kind = "bridge"});
+    network.interfaces.push_back(
+        {.index = io::InterfaceIndex{6}, .tunnel = true, .kind = "tun", .master = kBridge});
+    network.addresses.push_back({.index = index, .address = address("10.9.0.1"), .length = 120});
+    const Address neighbor = address("10.9.0.2");
+    EXPECT_FALSE(tunnel_ranges(network, kEthernet).contains(neighbor)) << "a VM's port";
+    network.interfaces.back().kind = "vxlan";
+    EXPECT_TRUE(tunnel_ranges(network, kEthernet).contains(neighbor));
+    EXPECT_EQ(reachable_addresses(network, kEthernet).addresses.size(), 1u);
+    EXPECT_FALSE(tunnel_ranges(network, index).contains(neighbor)) << "the uplink";
+    network.routes.push_back({.target = *Prefix::parse("0.0.0.0/0"), .index = index});
+    EXPECT_FALSE(tunnel_ranges(network, kEthernet).contains(neighbor)) << "a standby uplink";
+  }
+}
+
 TEST(HostNetwork, DetectsRangesBehindOtherTunnels) {
   HostNetwork network = host();
   network.routes.push_back({.target = *Prefix::parse("172.17.0.0/16"), .index = kEthernet});
