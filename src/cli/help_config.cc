@@ -213,7 +213,7 @@ constexpr std::array kKeyDescriptions = {
 constexpr std::string_view kAllowHelp =
     "\n"
     "[[allow]] defines an ACL rule. Once any rule exists, only matching traffic and\n"
-    "its replies may pass to or from this node. Network-wide rules (`ginnel policy apply`)\n"
+    "its replies may pass to or from this node. The rules of the network's policy\n"
     "use the same format, and traffic must be allowed by both. Each key is a list:\n"
     "  from, to\n"
     "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24,\n"

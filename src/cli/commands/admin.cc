@@ -90,6 +90,8 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner"))
     return show_as_admin(context, arguments, "/v1/offboard", {{"owner", arguments.get("--owner")}},
                          offboarded_text);
+  if (arguments.positional.empty())
+    return Fail(usage("revoke", "missing arguments; expected PEER"));
   Json body = {{"peer", arguments.positional[0]}};
   const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
   if (!revoked) return Fail(revoked.error());
@@ -163,10 +165,10 @@ std::vector<Command> admin_commands() {
        {{"Offboarding",
          {{"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        {1, 3, 4, 5, 6},
-       1,
+       0,
        1,
        run_revoke,
-       "--owner",
+       {},
        {},
        "A revoked machine can rejoin under a new identity if it has a valid token. This command "
        "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
