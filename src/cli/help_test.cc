@@ -171,7 +171,8 @@ TEST(Help, AllDocumentedFlagsParse) {
         std::istringstream name{std::string(command.name)};
         std::vector<std::string> args;
         for (std::string arg; name >> arg;) args.push_back(arg);
-        for (std::size_t i = 0; i < command.args_min; ++i) args.push_back("word");
+        const std::size_t replaced = flag.name == command.omit_first_arg_flag ? 1 : 0;
+        for (std::size_t i = replaced; i < command.args_min; ++i) args.push_back("word");
         args.emplace_back(flag.name);
         if (!flag.value.empty()) args.emplace_back("value");
         EXPECT_TRUE(parse(args).value().arguments.has(flag.name)) << command.name << flag.name;
