@@ -30,7 +30,7 @@ class BuildLibrary(build_ext):
         self.mkpath(os.path.dirname(target))
         with tempfile.TemporaryDirectory() as prefix:
             self.spawn(["cmake", "--install", self.build_temp, "--component", "library", "--prefix", prefix])
-            self.copy_file(f"{prefix}/lib/libginnel.so.1", target)
+            self.copy_file(f"{prefix}/lib/libginnel.so.2", target)
 
 
 class PlatformWheel(bdist_wheel):

@@ -109,7 +109,7 @@ class Testbed:
             self._start_daemon(ns, name)
         program = [self.build / "bench/messaging_bench"]
         if system in ("python", "pyzmq"):
-            program = ["env", f"PYTHONPATH={reporting.ROOT}/python", f"GINNEL_LIBRARY={self.build}/lib/libginnel.so.1",
+            program = ["env", f"PYTHONPATH={reporting.ROOT}/python", f"GINNEL_LIBRARY={self.build}/lib/libginnel.so.2",
                        sys.executable, HERE / "endpoint.py"]
         process = self._spawn(ns, *program, system, target, role, number, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         read_line(process)

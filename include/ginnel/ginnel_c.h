@@ -44,7 +44,7 @@ extern "C" {
 #endif
 
 /** Incremented on every incompatible ABI change. */
-#define GINNEL_ABI_VERSION 1
+#define GINNEL_ABI_VERSION 2
 
 /** A node. Free it with ginnel_close(). */
 typedef struct ginnel_node ginnel_node;

@@ -339,7 +339,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_key_ring": (c.c_int, [P, DataFn, P, E]),
     "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
 }
-ABI_VERSION = 1
+ABI_VERSION = 2
 MESSAGE_ID_SIZE = 65
 
 
@@ -347,8 +347,8 @@ def _find_library() -> str:
     override = os.environ.get("GINNEL_LIBRARY")
     if override:
         return override
-    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "libginnel.so.1")
-    return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or "libginnel.so.1"
+    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "libginnel.so.2")
+    return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or "libginnel.so.2"
 
 
 def _load_library() -> c.CDLL:
