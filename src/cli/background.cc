@@ -10,8 +10,8 @@
 #include <string>
 
 #include "daemon/run_daemon.h"
-#include "io/child_process.h"
 #include "io/file.h"
+#include "io/linux/child_process.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/setup.h"
 #include "runtime/store/enrollment.h"

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 namespace ginnel::cli {
 

@@ -13,8 +13,8 @@
 
 #include "base/instant.h"
 #include "cli/command.h"
-#include "io/signals.h"
-#include "io/subreaper.h"
+#include "io/linux/signals.h"
+#include "io/linux/subreaper.h"
 
 namespace ginnel::api {
 class DaemonClient;

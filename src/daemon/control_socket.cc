@@ -6,9 +6,9 @@
 #include "daemon/api/api_router.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "io/disk.h"
 #include "io/file.h"
-#include "io/privileges.h"
+#include "io/linux/disk.h"
+#include "io/linux/privileges.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -13,7 +13,7 @@
 #include "daemon/proxy_streams.h"
 #include "daemon/version.h"
 #include "io/clock.h"
-#include "io/privileges.h"
+#include "io/linux/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/local_api/json_util.h"

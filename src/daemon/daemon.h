@@ -18,7 +18,7 @@
 #include "daemon/route_manager.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 #include "runtime/admin/admin_api.h"
 #include "runtime/api_server/line_ring.h"
 #include "runtime/api_server/message.h"

@@ -4,8 +4,8 @@
 #pragma once
 #include "base/instant.h"
 #include "daemon/host_network/firewall.h"
-#include "io/netlink.h"
-#include "io/tun.h"
+#include "io/linux/netlink.h"
+#include "io/linux/tun.h"
 
 namespace ginnel::daemon {
 

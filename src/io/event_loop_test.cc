@@ -10,7 +10,7 @@
 
 #include "io/clock.h"
 #include "io/entropy.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 
 namespace ginnel::io {
 namespace {

@@ -9,7 +9,7 @@
 #include <charconv>
 #include <cstdlib>
 
-#include "io/disk.h"
+#include "io/linux/disk.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {

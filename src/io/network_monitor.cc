@@ -4,8 +4,8 @@
 
 #include <cerrno>
 
-#include "io/netlink_message.h"
-#include "io/network_parse.h"
+#include "io/linux/netlink_message.h"
+#include "io/linux/network_parse.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {

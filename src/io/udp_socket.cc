@@ -9,9 +9,9 @@
 #include <cerrno>
 
 #include "base/assert.h"
+#include "io/linux/udp_control.h"
 #include "io/port_owner.h"
 #include "io/system_error.h"
-#include "io/udp_control.h"
 
 namespace ginnel::io {
 namespace {

@@ -13,9 +13,9 @@
 #include <cstring>
 #include <fstream>
 
+#include "io/linux/test_namespace.h"
 #include "io/port_owner.h"
 #include "io/test_allocations.h"
-#include "io/test_namespace.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <csignal>
 
-#include "io/signals.h"
+#include "io/linux/signals.h"
 #include "tools/demo/failover_demo.h"
 #include "tools/demo/link_demo.h"
 #include "tools/demo/nat_demo.h"

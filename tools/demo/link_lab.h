@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "io/tun.h"
+#include "io/linux/tun.h"
 #include "tools/demo/process.h"
 
 namespace ginnel::demo {

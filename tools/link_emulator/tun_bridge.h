@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "io/tun.h"
+#include "io/linux/tun.h"
 #include "tools/link_emulator/link_model.h"
 
 namespace ginnel::emulator {

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "io/clock.h"
-#include "io/test_namespace.h"
+#include "io/linux/test_namespace.h"
 
 namespace ginnel::emulator {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "cli/admin_call.h"
 #include "cli/table.h"
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 namespace ginnel::cli {
 namespace {

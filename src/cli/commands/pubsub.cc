@@ -7,7 +7,7 @@
 #include "cli/message_writer.h"
 #include "cli/run.h"
 #include "io/clock.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 
 namespace ginnel::cli {
 namespace {

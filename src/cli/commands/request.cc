@@ -11,7 +11,7 @@
 #include "cli/known_peers.h"
 #include "cli/reply_jobs.h"
 #include "io/clock.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 
 namespace ginnel::cli {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "cli/context.h"
 #include "cli/top/top_view.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 
 namespace ginnel::cli {
 

@@ -1,6 +1,6 @@
 #include "daemon/diagnostics/disk_check.h"
 
-#include "io/disk.h"
+#include "io/linux/disk.h"
 
 namespace ginnel::diagnostics {
 

@@ -8,9 +8,9 @@
 #include <fstream>
 
 #include "io/fd.h"
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
+#include "io/linux/tun.h"
 #include "io/system_error.h"
-#include "io/tun.h"
 #include "runtime/engine/uplinks.h"
 
 namespace ginnel::diagnostics {

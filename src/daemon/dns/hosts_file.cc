@@ -12,7 +12,7 @@
 #include "daemon/dns/hosts_text.h"
 #include "io/fd.h"
 #include "io/file.h"
-#include "io/process_identity.h"
+#include "io/linux/process_identity.h"
 #include "io/system_error.h"
 
 namespace ginnel::daemon {

@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "daemon/dns/hosts_text.h"
-#include "io/process_identity.h"
+#include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
 namespace {

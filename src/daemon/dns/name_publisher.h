@@ -13,7 +13,7 @@
 #include "daemon/dns/short_names.h"
 #include "daemon/dns/split_dns.h"
 #include "daemon/host_network/reconciler.h"
-#include "io/file_watch.h"
+#include "io/linux/file_watch.h"
 
 namespace ginnel::daemon {
 

@@ -8,7 +8,7 @@
 #include "daemon/cluster/cluster_api.h"
 #include "daemon/gossip_agent/key_file.h"
 #include "io/file.h"
-#include "io/signals.h"
+#include "io/linux/signals.h"
 #include "runtime/api_server/server.h"
 #include "runtime/config/config.h"
 #include "runtime/gossip/member_engine.h"

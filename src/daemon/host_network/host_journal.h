@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "io/process_identity.h"
+#include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
 

@@ -8,7 +8,7 @@
 // Ranges that stay local are `throw` routes in these tables.
 #pragma once
 #include "daemon/host_network/host_layout.h"
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 namespace ginnel::daemon {
 

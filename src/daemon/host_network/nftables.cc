@@ -10,8 +10,8 @@
 #include <csignal>
 
 #include "base/reader.h"
-#include "io/netlink_message.h"
-#include "io/privileges.h"
+#include "io/linux/netlink_message.h"
+#include "io/linux/privileges.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 namespace ginnel::daemon {
 

@@ -3,7 +3,7 @@
 #pragma once
 #include <filesystem>
 
-#include "io/tun.h"
+#include "io/linux/tun.h"
 
 namespace ginnel::daemon {
 

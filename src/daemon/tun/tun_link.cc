@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "daemon/host_network/nftables.h"
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "daemon/tun/persistent_device.h"
 #include "dataplane/receiver.h"
-#include "io/netlink.h"
-#include "io/tun.h"
+#include "io/linux/netlink.h"
+#include "io/linux/tun.h"
 
 namespace ginnel::daemon {
 

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "io/netlink.h"
-#include "io/test_namespace.h"
+#include "io/linux/netlink.h"
+#include "io/linux/test_namespace.h"
 
 namespace ginnel::daemon {
 namespace {

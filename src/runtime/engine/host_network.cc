@@ -4,7 +4,7 @@
 #include <array>
 #include <set>
 
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 #include "io/resolve.h"
 #include "io/underlay.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 namespace ginnel::runtime {
 namespace {

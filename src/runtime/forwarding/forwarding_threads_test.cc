@@ -16,8 +16,8 @@
 
 #include "crypto/testing/allocations.h"
 #include "io/clock.h"
+#include "io/linux/test_namespace.h"
 #include "io/socket_address.h"
-#include "io/test_namespace.h"
 
 namespace ginnel::forwarding {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "dataplane/rcu_publisher.h"
 #include "dataplane/receiver.h"
-#include "io/tun.h"
+#include "io/linux/tun.h"
 #include "runtime/forwarding/sender.h"
 #include "runtime/forwarding/transmit_loop.h"
 

@@ -5,7 +5,7 @@
 
 #include "dataplane/rcu_publisher.h"
 #include "dataplane/transmitter.h"
-#include "io/tun.h"
+#include "io/linux/tun.h"
 #include "runtime/forwarding/packet_diverter.h"
 #include "runtime/forwarding/sender.h"
 

@@ -2,7 +2,7 @@
 // flush() before blocking.
 #pragma once
 #include "dataplane/coalescer.h"
-#include "io/tun.h"
+#include "io/linux/tun.h"
 
 namespace ginnel::forwarding {
 

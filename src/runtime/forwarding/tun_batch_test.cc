@@ -5,7 +5,7 @@
 #include <poll.h>
 
 #include "dataplane/testing/packets.h"
-#include "io/test_namespace.h"
+#include "io/linux/test_namespace.h"
 #include "io/udp_socket.h"
 
 namespace ginnel::forwarding {

@@ -9,9 +9,9 @@
 #include <cstring>
 
 #include "base/assert.h"
-#include "io/disk.h"
 #include "io/fd.h"
 #include "io/file.h"
+#include "io/linux/disk.h"
 #include "io/system_error.h"
 
 namespace ginnel::store {

@@ -1,4 +1,4 @@
-#include "io/disk.h"
+#include "io/linux/disk.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

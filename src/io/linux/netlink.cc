@@ -1,4 +1,4 @@
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 #include <net/if.h>
 #include <sys/socket.h>
@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <fstream>
 
-#include "io/netlink_message.h"
-#include "io/network_parse.h"
+#include "io/linux/netlink_message.h"
+#include "io/linux/network_parse.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {

@@ -1,4 +1,4 @@
-#include "io/tun.h"
+#include "io/linux/tun.h"
 
 #include <fcntl.h>
 #include <linux/if_tun.h>

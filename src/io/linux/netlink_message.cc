@@ -1,4 +1,4 @@
-#include "io/netlink_message.h"
+#include "io/linux/netlink_message.h"
 
 #include "base/assert.h"
 

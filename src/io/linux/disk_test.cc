@@ -1,4 +1,4 @@
-#include "io/disk.h"
+#include "io/linux/disk.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "io/signals.h"
+#include "io/linux/signals.h"
 
 #include <sys/signalfd.h>
 

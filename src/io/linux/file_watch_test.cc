@@ -1,4 +1,4 @@
-#include "io/file_watch.h"
+#include "io/linux/file_watch.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

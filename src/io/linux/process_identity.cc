@@ -1,4 +1,4 @@
-#include "io/process_identity.h"
+#include "io/linux/process_identity.h"
 
 #include <unistd.h>
 

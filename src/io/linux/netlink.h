@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "io/fd.h"
+#include "io/linux/routing_rule.h"
 #include "io/network_state.h"
-#include "io/routing_rule.h"
 #include "io/underlay.h"
 
 namespace ginnel::io {

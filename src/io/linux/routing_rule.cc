@@ -1,9 +1,9 @@
-#include "io/routing_rule.h"
+#include "io/linux/routing_rule.h"
 
 #include <linux/fib_rules.h>
 #include <sys/socket.h>
 
-#include "io/netlink_message.h"
+#include "io/linux/netlink_message.h"
 #include "io/underlay.h"
 
 namespace ginnel::io {

@@ -1,4 +1,4 @@
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

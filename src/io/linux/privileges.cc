@@ -1,4 +1,4 @@
-#include "io/privileges.h"
+#include "io/linux/privileges.h"
 
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>

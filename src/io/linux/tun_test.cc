@@ -1,5 +1,5 @@
 // These tests use a real TUN device in a private network namespace.
-#include "io/tun.h"
+#include "io/linux/tun.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@
 
 #include "base/reader.h"
 #include "base/writer.h"
-#include "io/test_namespace.h"
+#include "io/linux/test_namespace.h"
 #include "io/udp_socket.h"
 
 namespace ginnel::io {

@@ -1,4 +1,4 @@
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -11,7 +11,7 @@
 #include <array>
 #include <cerrno>
 
-#include "io/privileges.h"
+#include "io/linux/privileges.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {

@@ -4,7 +4,7 @@
 #pragma once
 #include <functional>
 
-#include "io/child_process.h"
+#include "io/linux/child_process.h"
 
 namespace ginnel::io {
 

@@ -1,4 +1,4 @@
-#include "io/network_parse.h"
+#include "io/linux/network_parse.h"
 
 #include <net/if.h>
 
@@ -6,7 +6,7 @@
 #include <array>
 #include <string_view>
 
-#include "io/netlink_message.h"
+#include "io/linux/netlink_message.h"
 
 namespace ginnel::io {
 namespace {

@@ -1,4 +1,4 @@
-#include "io/udp_control.h"
+#include "io/linux/udp_control.h"
 
 #include <netinet/udp.h>
 

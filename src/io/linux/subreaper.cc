@@ -1,4 +1,4 @@
-#include "io/subreaper.h"
+#include "io/linux/subreaper.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "io/fd.h"
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 namespace ginnel::io {
 

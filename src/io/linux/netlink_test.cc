@@ -1,16 +1,16 @@
 // These tests use the real kernel in a private network namespace.
-#include "io/netlink.h"
+#include "io/linux/netlink.h"
 
 #include <gtest/gtest.h>
 #include <linux/rtnetlink.h>
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "io/netlink_message.h"
+#include "io/linux/netlink_message.h"
+#include "io/linux/network_parse.h"
+#include "io/linux/test_namespace.h"
+#include "io/linux/tun.h"
 #include "io/network_monitor.h"
-#include "io/network_parse.h"
-#include "io/test_namespace.h"
-#include "io/tun.h"
 
 namespace ginnel::io {
 namespace {
