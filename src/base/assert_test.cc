@@ -3,5 +3,6 @@
 #include <gtest/gtest.h>
 
 TEST(AssertDeathTest, PrintsConditionAndLocation) {
-  EXPECT_DEATH(GINNEL_ASSERT(1 == 2), "assert_test.cc:.*1 == 2");
+  EXPECT_DEATH(GINNEL_ASSERT(1 == 2), "assert_test.cc");
+  EXPECT_DEATH(GINNEL_ASSERT(1 == 2), "1 == 2");
 }

@@ -1,5 +1,8 @@
 # For tests only: counts every allocation in the program it is linked into.
 add_library(ginnel_allocations OBJECT EXCLUDE_FROM_ALL testing/allocations.cc)
+if(WIN32)
+  target_link_libraries(ginnel_allocations PUBLIC OpenSSL::Crypto -Wl,--wrap=malloc)
+endif()
 
 ginnel_module(crypto
   SOURCES aead.cc aes_cfb.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc libraries.cc pbkdf2.cc

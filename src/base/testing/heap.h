@@ -27,6 +27,12 @@ namespace ginnel::testing {
 inline std::size_t heap_bytes() {
 #ifdef GINNEL_SANITIZER_MALLOC
   return __sanitizer_get_current_allocated_bytes();
+#elif defined(_WIN32)
+  std::size_t total = 0;
+  for (_HEAPINFO block{}; _heapwalk(&block) == _HEAPOK;) {
+    if (block._useflag == _USEDENTRY) total += block._size;
+  }
+  return total;
 #else
   const auto heap = mallinfo2();
   return heap.uordblks + heap.hblkhd;

@@ -17,6 +17,25 @@ std::uint64_t allocations() { return count.load(std::memory_order_relaxed); }
 [[maybe_unused]] const int kHooks = __sanitizer_install_malloc_and_free_hooks(
     [](const volatile void*, std::size_t) { count.fetch_add(1, std::memory_order_relaxed); },
     [](const volatile void*) {});
+#elif defined(_WIN32)
+#include <openssl/crypto.h>
+
+// The linker redirects the program's own calls, including operator new's, but not libcrypto's.
+extern "C" {
+void* __real_malloc(std::size_t size);
+void* __wrap_malloc(std::size_t size) {
+  count.fetch_add(1, std::memory_order_relaxed);
+  return __real_malloc(size);
+}
+}
+
+[[maybe_unused]] const int kHooks =
+    CRYPTO_set_mem_functions([](std::size_t size, const char*, int) { return __wrap_malloc(size); },
+                             [](void* old, std::size_t size, const char*, int) {
+                               count.fetch_add(1, std::memory_order_relaxed);
+                               return realloc(old, size);
+                             },
+                             [](void* block, const char*, int) { free(block); });
 #else
 // Interpose glibc's allocator. This also affects shared libraries.
 extern "C" {

@@ -27,8 +27,9 @@ TEST(Timestamp, SuccessorCarriesIntoTheSeconds) {
 TEST(TimestampSource, IncreasesDespiteStalledOrRewoundClock) {
   TimestampSource source;
   Timestamp last = source.next({1'700'000'000'000'000'000});
-  for (const std::int64_t ns : {1'700'000'000'000'000'000, 1'700'000'000'000'000'001,
-                                1'600'000'000'000'000'000, 0L, -5L, 1'700'000'001'000'000'000}) {
+  for (const std::int64_t ns : std::initializer_list<std::int64_t>{
+           1'700'000'000'000'000'000, 1'700'000'000'000'000'001, 1'600'000'000'000'000'000, 0, -5,
+           1'700'000'001'000'000'000}) {
     const Timestamp next = source.next({ns});
     EXPECT_GT(next, last) << ns;
     last = next;
