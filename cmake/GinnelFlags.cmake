@@ -18,9 +18,20 @@ add_compile_definitions(_FILE_OFFSET_BITS=64)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion
   -Wno-missing-field-initializers  # designated initializers rely on member defaults
   -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=
-  -ffp-contract=off  # fused multiply-add would make simulations differ between architectures
-  -ffunction-sections)
-add_link_options(LINKER:--gc-sections,--as-needed)
+  -ffp-contract=off)  # fused multiply-add would make simulations differ between architectures
+
+if(WIN32)
+  add_compile_definitions(_WIN32_WINNT=0x0A00 WIN32_LEAN_AND_MEAN NOGDI NOMINMAX=1)
+  add_compile_options(-Wa,-mbig-obj $<$<COMPILE_LANGUAGE:CXX>:-fno-keep-inline-dllexport>)
+  if(BUILD_SHARED_LIBS)
+    add_compile_definitions(GINNEL_BUILDING_DLL)
+  endif()
+  # There is no default directory for header-only libraries.
+  include_directories(SYSTEM $<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>)
+else()
+  add_compile_options(-ffunction-sections)
+  add_link_options(LINKER:--gc-sections,--as-needed)
+endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # False positives inside std::variant and std::vector; notes about ABI changes in GCC 7 and 10.
@@ -69,7 +80,11 @@ function(ginnel_harden)
     endif()
   endforeach()
 endfunction()
-if(GINNEL_HARDEN)
+if(GINNEL_HARDEN AND WIN32)
+  add_compile_options(-fstack-protector-strong)
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
+  add_link_options(-fstack-protector-strong LINKER:--dynamicbase,--high-entropy-va,--nxcompat)
+elseif(GINNEL_HARDEN)
   ginnel_harden()
 endif()
 

@@ -11,6 +11,7 @@ endif()
 
 install(TARGETS libginnel EXPORT ginnelTargets
   LIBRARY COMPONENT library NAMELINK_COMPONENT development
+  RUNTIME COMPONENT library
   ARCHIVE COMPONENT development
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/ginnel COMPONENT library)
@@ -57,7 +58,7 @@ endif()
 if(GINNEL_WITH_SYSTEMD)
   add_subdirectory(packaging/systemd)
 endif()
-if(BUILD_SHARED_LIBS)
+if(BUILD_SHARED_LIBS AND NOT WIN32)
   add_subdirectory(python)
 endif()
 

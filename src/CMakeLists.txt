@@ -22,7 +22,7 @@ ginnel_bundle(libginnel ginnel_c_api ginnel_memberlist)
 set_target_properties(libginnel PROPERTIES OUTPUT_NAME ginnel EXPORT_NAME ginnel
   SOVERSION 2  # GINNEL_ABI_VERSION
   VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
-if(BUILD_SHARED_LIBS)
+if(BUILD_SHARED_LIBS AND NOT WIN32)
   set(exports ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/exports.map.in ${exports} @ONLY)
   target_link_options(libginnel PRIVATE LINKER:--version-script=${exports})

@@ -4,8 +4,10 @@
 #define GINNEL_EXPORT_H
 
 /** @def GINNEL_EXPORT
- * Gives a symbol default visibility. */
-#if defined(__GNUC__)
+ * Makes a symbol visible outside the library. */
+#if defined(GINNEL_BUILDING_DLL)
+#define GINNEL_EXPORT __declspec(dllexport)
+#elif defined(__GNUC__) && !defined(_WIN32)
 #define GINNEL_EXPORT __attribute__((visibility("default")))
 #else
 #define GINNEL_EXPORT
