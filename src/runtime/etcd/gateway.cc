@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 
 #include <array>
+#include <filesystem>
 
 #include "io/file.h"
 
@@ -37,6 +38,21 @@ int check_canceled(void* flag, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
 
 // Bad Gateway, Service Unavailable and Gateway Timeout, and the gateway's code for a canceled call.
 bool is_unavailable(long status) { return (status >= 502 && status <= 504) || status == 408; }
+
+// A static libcurl knows only the trust store of the distribution that built it. Returns this
+// host's if that one is missing, or else an empty string.
+std::string fallback_ca_file(CURL* curl) {
+  std::error_code error;
+  char* built_in = nullptr;
+  curl_easy_getinfo(curl, CURLINFO_CAINFO, &built_in);
+  if (built_in != nullptr && std::filesystem::exists(built_in, error)) return {};
+  for (const char* path : {"/etc/ssl/certs/ca-certificates.crt",                 // Debian, Alpine
+                           "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora, RHEL
+                           "/etc/ssl/ca-bundle.pem"}) {                          // SUSE
+    if (std::filesystem::exists(path, error)) return path;
+  }
+  return {};
+}
 
 class CurlGateway final : public Gateway {
  public:
@@ -78,6 +94,7 @@ class CurlGateway final : public Gateway {
 bool CurlGateway::configure() {
   if (!curl_) return false;
   if (!options_.ca_file.empty()) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  const auto ca_file = options_.ca_file.empty() ? fallback_ca_file(curl_.get()) : options_.ca_file;
   // With HTTP/2, a connection to a dead member would be reused after a timeout. QUICK_EXIT keeps a
   // slow DNS lookup from outlasting the timeout.
   return set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1}) && set(CURLOPT_QUICK_EXIT, 1L) &&
@@ -87,8 +104,7 @@ bool CurlGateway::configure() {
          set(CURLOPT_WRITEFUNCTION, append_response) &&
          set(CURLOPT_XFERINFOFUNCTION, check_canceled) &&
          set(CURLOPT_XFERINFODATA, options_.is_canceled) && set(CURLOPT_NOPROGRESS, 0L) &&
-         set_file(CURLOPT_CAINFO, options_.ca_file) &&
-         set_file(CURLOPT_SSLCERT, options_.cert_file) &&
+         set_file(CURLOPT_CAINFO, ca_file) && set_file(CURLOPT_SSLCERT, options_.cert_file) &&
          set_file(CURLOPT_SSLKEY, options_.key_file);
 }
 
