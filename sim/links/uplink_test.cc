@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kFiber = 0, kLte = 1;
 constexpr Nanoseconds kPauseMax = 1200ms;  // twice that of MPTCP
+constexpr std::int64_t kStandbyBytesPerDayMax = 3'000'000;
 
 class Uplinks : public ::testing::TestWithParam<int>, Workload {
  protected:
@@ -86,6 +87,11 @@ class Uplinks : public ::testing::TestWithParam<int>, Workload {
       switches_ += selected() != before;
     }
     return pause;
+  }
+  std::int64_t standby_bytes_per_day(Nanoseconds time, Nanoseconds interval) {
+    lines_[kLte].bytes = 0;
+    chat(time, interval);
+    return record("bytes_per_day", static_cast<std::int64_t>(lines_[kLte].bytes) * (24h / time));
   }
   static std::string message(int number) { return std::to_string(number) + std::string(300, ' '); }
   void on_message(MachineId at, MachineId, const std::string&, ConstBytes bytes) override {
@@ -244,18 +250,45 @@ TEST_P(Uplinks, IdleOrRestartedNodeStaysReachable) {
       network_.wait(6s, [&] { return network_.node(alice_)->hub_client().has_online_hub(); }));
 }
 
-TEST_P(Uplinks, StandbyCostsUnderThreeMegabytesADay) {
+TEST_P(Uplinks, StandbyIsCheapBesideLossyUplink) {
   network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
-  // The preferred uplink stalls every two seconds. Its false alarms first use up the burst
-  // allowance.
-  wan(kFiber).up.set_model([](Instant now, std::size_t) {
-    return std::optional(now + 5ms + std::max(240ms - (now - Instant{}) % 2030ms, 0ns));
-  });
-  chat(10min, 2s);
-  lines_[kLte].bytes = 0;
-  chat(5min, 2s);
-  EXPECT_LT(record("bytes_per_day", static_cast<std::int64_t>(lines_[kLte].bytes) * 288),
-            3'000'000);
+  set(kFiber, {5ms, 0.01});
+  chat(30s, 1s);
+  EXPECT_LT(standby_bytes_per_day(10min, 1s), kStandbyBytesPerDayMax);
+}
+
+TEST_P(Uplinks, StandbyIsCheapBesideStallingUplink) {
+  network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
+  // The stalls first keep their phase relative to the messages, and then drift through all phases.
+  for (const Nanoseconds period : {2000ms, 2030ms}) {
+    wan(kFiber).up.set_model([period](Instant now, std::size_t) {
+      return std::optional(now + 5ms + std::max(240ms - (now - Instant{}) % period, 0ns));
+    });
+    if (period == 2s) chat(10min, 2s);  // false alarms empty the token bucket for probes
+    EXPECT_LT(standby_bytes_per_day(5min, 2s), kStandbyBytesPerDayMax) << period / 1ms;
+  }
+  EXPECT_EQ(switches_, 0);
+}
+
+// Most hole punching probes are lost by design, and they leave gaps in the packet counter.
+TEST_P(Uplinks, OnlyRealLossEnablesLinkRepair) {
+  const auto repairs = [&](MachineId from, MachineId to) {
+    const Id peer = network_.host(to).id();
+    return network_.node(from)->status().peer_info(world_.now(), peer)->repair.is_on;
+  };
+  for (const bool is_cut : {true, false}) {
+    ASSERT_FALSE(repairs(alice_, bob_) || repairs(bob_, alice_));
+    is_cut ? cut(kFiber) : heal(kFiber);
+    for (int second = 0; second < 25; ++second) {
+      chat(1s, 100ms);
+      ASSERT_FALSE(repairs(alice_, bob_) || repairs(bob_, alice_)) << is_cut << " " << second;
+    }
+  }
+  EXPECT_EQ(switches_, 2);
+  set(kLte, {25ms, 0.05});
+  cut(kFiber);
+  chat(20s);
+  EXPECT_TRUE(repairs(alice_, bob_) && repairs(bob_, alice_));
 }
 
 }  // namespace

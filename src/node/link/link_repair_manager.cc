@@ -108,8 +108,7 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
                                      const PeerLink::Deliver& deliver) {
   if (frame.type == FrameType::kLossReport) {
     const auto losses = wire::parse_loss_report(frame.body);
-    if (losses && loss_limits_tcp(losses->loss_rate(), rtt))
-      handle_loss(now, session, losses->loss_rate(), rtt);
+    if (losses) handle_loss_report(now, session, *losses, rtt);
     return;
   }
   if (frame.type == FrameType::kAck && !session.link()) return;
@@ -190,6 +189,21 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
   repair.saturated_since = since;
   if (session.is_managed() || now - since >= kTunables.mode.saturation_time_min)
     add_reason(now, session, IpMode::kSaturated, rtt);
+}
+
+// The peer reports only recurring gaps, but stray probes make a single outage look like those. What
+// they do not explain therefore takes a second report, and packets are managed in the meantime.
+void LinkRepairManager::handle_loss_report(Instant now, Session& session, wire::LossReport report,
+                                           std::optional<Nanoseconds> rtt) {
+  const std::uint32_t strays = session.path.stray_probes.covered_by(report, session.key_pairs);
+  report.lost -= std::min(report.lost, strays);
+  if (!loss_limits_tcp(report.loss_rate(), rtt)) return;
+  const auto previous = std::exchange(repair_of(session).loss_suspected_at, now);
+  if (strays == 0 || previous > now - kTunables.meter.window) {
+    handle_loss(now, session, report.loss_rate(), rtt);
+  } else {
+    add_reason(now, session, IpMode::kProbing, rtt);
+  }
 }
 
 void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,

@@ -65,6 +65,8 @@ class LinkRepairManager : Component {
   bool needs_probing(const Session& session, std::optional<Nanoseconds> rtt) const;
   void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  void handle_loss_report(Instant now, Session& session, wire::LossReport report,
+                          std::optional<Nanoseconds> rtt);
   void handle_loss(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
   void add_reason(Instant now, Session& session, IpMode::Reason reason,
                   std::optional<Nanoseconds> rtt);

@@ -171,6 +171,8 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
     return std::nullopt;
   }
   const auto transmit = session.path.agent->poll_transmit(now, plaintext);
+  if (transmit && transmit->path == kSocket && !session.path.agent->is_validated(transmit->to))
+    session.path.stray_probes.on_sent(session.key_pairs);
   // A path may fail because our NAT mapping has changed, which the hubs must learn before they can
   // relay.
   const path::ProbedPath* active =

@@ -17,6 +17,7 @@
 #include "node/session_state/peer_link.h"
 #include "node/session_state/peer_timeout.h"
 #include "node/session_state/signature_budget.h"
+#include "node/session_state/stray_probes.h"
 #include "node/session_state/throughput_meter.h"
 #include "proto/path/agent.h"
 #include "proto/path/mtu_search.h"
@@ -74,6 +75,7 @@ struct SessionPath {
   Nanoseconds rtt{0};
   Instant rate_advised_at;                   // of the last RELAY_RATE from this peer
   double relay_rate = path::kUnlimitedRate;  // its limit, in bytes per second
+  StrayProbes stray_probes;
 };
 
 // A node's credentials at a relay.
@@ -105,7 +107,8 @@ struct SessionRepair {
   std::optional<Instant> next_review;  // set while managed and active
   std::optional<Instant> saturated_since;
   Instant loss_reported_at;
-  Instant last_loss;  // reported by the peer or detected here
+  std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
+  Instant last_loss;                         // reported by the peer or detected here
   Instant suspended_until;
   bool was_on = false;  // state before the suspension
   bool is_ip_next = true;

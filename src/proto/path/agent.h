@@ -159,6 +159,8 @@ class PathAgent {
   Reason reason() const { return reason_; }
   // Returns true even if a better relay carries the data.
   bool has_direct_path() const { return selected_ && selected_->path == kSocket; }
+  // Returns true if the direct path to `remote` is known to work.
+  bool is_validated(const Endpoint& remote) const;
   // Returns why the last hole punching round failed, if it did.
   std::optional<Reason> punch_failure() const;
   std::optional<Instant> last_received_from(const Endpoint& remote) const;

@@ -265,6 +265,11 @@ void PathAgent::add_punched(Instant now, const Endpoint& remote) {
   if (pair) pair->on_received(now, true);
 }
 
+bool PathAgent::is_validated(const Endpoint& remote) const {
+  const CandidatePair* const pair = find_pair(remote);
+  return pair && pair->is_validated();
+}
+
 std::optional<Instant> PathAgent::last_received_from(const Endpoint& remote) const {
   const CandidatePair* const pair = find_pair(remote);
   return pair ? pair->last_received() : std::nullopt;
