@@ -127,33 +127,49 @@ bool UplinkManager::is_overdue(Instant now, const Entry& entry, Nanoseconds by) 
 
 // --- selection
 
-path::Option UplinkManager::option(Instant now, std::size_t index) const {
+// Returns true if no session has worked for a whole trial, and `entry` has a hub to probe.
+bool UplinkManager::is_cut_off(Instant now, const Entry& entry) const {
+  return now - connected_at_ >= kUplinkTrial + idle_.backoff() && entry.monitor.last_probe();
+}
+
+// Both probes and sessions give evidence of the selected uplink.
+path::Health UplinkManager::selected_health(Instant now) const {
+  using enum path::Health;
+  const Entry& entry = entries_[selected_];
+  if (entry.ignores_probes) return is_cut_off(now, entry) ? kDead : kAlive;
+  const Nanoseconds timeout = entry.monitor.rtt() ? kUplinkTimeout : kFirstUplinkTimeout;
+  return std::max(entry.monitor.health(now, timeout), is_cut_off(now, entry) ? kDoubtful : kAlive);
+}
+
+// A standby is rarely probed, so the evidence that it needs depends on the selected uplink.
+path::Health UplinkManager::standby_health(Instant now, std::size_t index) const {
   using enum path::Health;
   const Entry &entry = entries_[index], &current = entries_[selected_];
   const bool has_answered = entry.monitor.rtt().has_value();
-  const bool is_cut_off =
-      now - connected_at_ >= kUplinkTrial + idle_.backoff() && entry.monitor.last_probe();
-  path::Option out{entry.monitor.estimate(now, has_answered ? kUplinkTimeout : kFirstUplinkTimeout),
-                   static_cast<int>(index), now < entry.hold.until};
-  if (index == selected_) {
-    if (entry.ignores_probes) out.health = is_cut_off ? kDead : kAlive;
-    if (is_cut_off) out.health = std::max(out.health, kDoubtful);
-    return out;
-  }
-  out.is_settling =
-      !entry.hold.is_forgotten(now) && now - entry.contender_since.value_or(now) < kUplinkTrial;
+  const bool is_held = now < entry.hold.until;
   // Where UDP is blocked, only the sessions can tell whether an uplink works again.
-  if (!has_answered) out.health = entry.ignores_probes && !out.is_held ? kAlive : kDead;
-  const path::Health current_health = option(now, selected_).health;
-  if (current_health == kDoubtful && out.is_held && index > 0) out.health = kDead;
-  if (current_health != kDead) return out;
+  const path::Health assumed = entry.ignores_probes && !is_held ? kAlive : kDead;
+  const path::Health known = has_answered ? entry.monitor.health(now, kUplinkTimeout) : assumed;
+  switch (selected_health(now)) {
+    case kAlive: return known;
+    case kDoubtful: return is_held && index > 0 ? kDead : known;
+    case kDead: break;
+  }
   // If the hubs have been silent, the selected uplink is about to answer too.
   const Nanoseconds grace = 2 * kUplinkTick + current.monitor.rtt().value_or(0ns);
-  if (now - entry.confirmed_at.value_or(now) < grace) out.health = kDead;
+  if (known != kDead && now - entry.confirmed_at.value_or(now) >= grace) return known;
   // Try an uplink that probes cannot judge, and then go back to the host's own choice.
   const bool hubs_were_down = current.monitor.silence(connected_at_) > 3 * kUplinkTrial;
-  const bool may_try = !out.is_held && (!has_answered || hubs_were_down);
-  if (is_cut_off && (may_try || index == 0)) out.health = std::min(out.health, kDoubtful);
+  const bool may_try = index == 0 || (!is_held && (!has_answered || hubs_were_down));
+  return may_try && is_cut_off(now, entry) ? kDoubtful : kDead;
+}
+
+path::Option UplinkManager::option(Instant now, std::size_t index) const {
+  const Entry& entry = entries_[index];
+  path::Option out{entry.monitor.estimate(now), static_cast<int>(index), now < entry.hold.until};
+  out.health = index == selected_ ? selected_health(now) : standby_health(now, index);
+  out.is_settling = index != selected_ && !entry.hold.is_forgotten(now) &&
+                    now - entry.contender_since.value_or(now) < kUplinkTrial;
   return out;
 }
 
@@ -310,7 +326,7 @@ std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
     if (!is_enabled() || (!monitor.last_received() && monitor.silence(now) < monitor.kTimeout))
       continue;
     status.is_alive =
-        (i == selected_ ? option(now, i).health : monitor.health(now, kUplinkTimeout)) ==
+        (i == selected_ ? selected_health(now) : monitor.health(now, kUplinkTimeout)) ==
         path::Health::kAlive;
     if (!*status.is_alive) {
       status.rtt.reset();

@@ -41,6 +41,9 @@ class UplinkManager : Component {
   bool is_overdue(Instant now, const Entry& entry, Nanoseconds by) const;
   void handle_response(Instant now, std::uint64_t id);
   void review_sessions(Instant now);
+  bool is_cut_off(Instant now, const Entry& entry) const;
+  path::Health selected_health(Instant now) const;
+  path::Health standby_health(Instant now, std::size_t index) const;
   path::Option option(Instant now, std::size_t index) const;
   void move_to(Instant now, std::size_t index, path::Verdict verdict);
   Nanoseconds probe_interval(Instant now, std::size_t index);
