@@ -173,7 +173,8 @@ def run_interruptibly(work: Callable[[], T], cleanup: Handler[T] | None = None) 
     except RuntimeError:  # the interpreter is shutting down
         return work()
     try:
-        finished.wait()
+        while not finished.wait(SLICE_SECONDS):  # on Windows, Ctrl-C does not interrupt a wait
+            pass
     except BaseException:
         with lock:
             if not finished.is_set():
@@ -289,10 +290,16 @@ def create_handle(function: CFunction, *arguments: Any) -> int:
 def c_string(value: StrPath | None) -> bytes | None:
     if value is None:
         return None
-    raw = os.fsencode(value)
+    text = os.fspath(value)
+    raw = text.encode(sys.getfilesystemencoding(), "surrogateescape") if isinstance(text, str) else text
     if 0 in raw:  # C would use only the prefix, which may name something else
         raise ValueError(f"embedded null byte in {value!r}")
     return raw
+
+
+def from_c_string(raw: bytes) -> str:
+    """The inverse of c_string(). Unlike os.fsdecode() on Windows, it accepts any bytes."""
+    return raw.decode(sys.getfilesystemencoding(), "surrogateescape")
 
 
 def to_bytes(data: Data) -> bytes:

@@ -5,7 +5,7 @@ import collections
 import contextlib
 import ctypes as c
 import operator
-import select
+import selectors
 import threading
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -254,9 +254,9 @@ class KvCursor:
         if timeout_ms and lib.ginnel_in_callback(self._node._checked_handle()):
             raise GinnelError(Code.USAGE, "E_USAGE", "a handler cannot wait for a cursor", "use Kv.watch()")
         if self._node._external:
-            poller = select.poll()
-            poller.register(self._node, select.POLLIN)
-            poller.poll(timeout_ms)
+            with selectors.DefaultSelector() as selector:
+                selector.register(self._node, selectors.EVENT_READ)
+                selector.select(timeout_ms / 1000)
             self._node.poll()
         else:
             self._changed.wait(timeout_ms / 1000)

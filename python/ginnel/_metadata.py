@@ -1,13 +1,12 @@
 """The eventually consistent metadata store."""
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, check_in_slices, collect,
-                    copy_data, create_handle, to_bytes)
+                    copy_data, create_handle, from_c_string, to_bytes)
 from ._message import Subscription
 from ._native import lib
 
@@ -66,7 +65,7 @@ class Metadata:
 
     def keys(self, prefix: str = "") -> list[str]:
         """Returns a sorted list of the keys that start with `prefix`."""
-        return collect(_native.TextFn, os.fsdecode, lib.ginnel_metadata_keys, self._handle(), c_string(prefix))
+        return collect(_native.TextFn, from_c_string, lib.ginnel_metadata_keys, self._handle(), c_string(prefix))
 
     def wait_synced(self, timeout: float | None = None) -> None:
         """Waits for the first sync, or fails with `Code.TIMEOUT`.
@@ -102,8 +101,8 @@ class Metadata:
 
 def _value(view: Any) -> Value:
     value = view[0]
-    return Value(os.fsdecode(value.key), copy_data(value), os.fsdecode(value.version),
-                 os.fsdecode(value.writer), bool(value.deleted))
+    return Value(from_c_string(value.key), copy_data(value), from_c_string(value.version),
+                 from_c_string(value.writer), bool(value.deleted))
 
 
 def _value_callback(handler: Handler[Value]) -> Any:

@@ -347,8 +347,9 @@ def _find_library() -> str:
     override = os.environ.get("GINNEL_LIBRARY")
     if override:
         return override
-    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "libginnel.so.2")
-    return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or "libginnel.so.2"
+    name = "libginnel.dll" if os.name == "nt" else "libginnel.so.2"
+    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
+    return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or name
 
 
 def _load_library() -> c.CDLL:

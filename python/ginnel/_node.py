@@ -47,7 +47,8 @@ def _invalidate_after_fork() -> None:
         _open_nodes.discard(node)
 
 
-os.register_at_fork(after_in_child=_invalidate_after_fork)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_invalidate_after_fork)
 
 
 class Node:
