@@ -15,14 +15,18 @@ jobs:
       fail-fast: false
       matrix:
         job: [clang-tidy, coverage, mutants, model, churn, debian-12, debian-13, clang, library, arm64, armhf,
-              packages, container, kernel-wireguard, etcd, soaks, tsan, headers]
+              packages, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers
     steps:
-      - run: apt-get update && apt-get install -y ca-certificates git
+      - run: apt-get update && apt-get install -y bzip2 ca-certificates git
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
+      - if: matrix.job == 'windows'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: ./dev nightly ${{ matrix.job }}
 
   workflows:

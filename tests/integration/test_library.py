@@ -31,11 +31,12 @@ def start_suite(shared_hub, artifact, module_workdir):
     shared_hub.run("policy", "apply", rules)
     shared_hub.run("policy", "confirm")
 
-    def run(mode, suite):
+    def run(mode, suite, program=None):
         node, peer = (join(shared_hub, f"{role}-{suite.lower()}-{mode}") for role in ("node", "peer"))
         if mode.startswith("attached"):
             node.up(wait_online=True)
-        command = ["timeout", "280", artifact("conformance"), mode, node.dir, peer.dir, f"--gtest_filter={suite}.*"]
+        program = program or [artifact("conformance")]
+        command = ["timeout", "280", *program, mode, node.dir, peer.dir, f"--gtest_filter={suite}.*"]
         output = ""
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
             for line in process.stdout:
@@ -49,7 +50,7 @@ def start_suite(shared_hub, artifact, module_workdir):
 
     # The suites mostly wait, so they run concurrently.
     with concurrent.futures.ThreadPoolExecutor(len(MODES)) as pool:
-        yield lambda mode, suite: pool.submit(run, mode, suite)
+        yield lambda *arguments: pool.submit(run, *arguments)
 
 
 @pytest.fixture(scope="module")
@@ -190,10 +191,10 @@ def test_watch_commands(shared_hub):
     node.up(wait_online=True)
     node.run("metadata", "put", "w/1", "one")
     stored = json.loads(node.run("metadata", "get", "w/1", "--json"))
-    assert json.loads(node.run("metadata", "watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
+    assert json.loads(node.run("metadata", "ls", "--watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
     node.run("metadata", "put", "w/1", "mine", "--own")
-    assert node.run("metadata", "watch", "w/", "-n", "1", "--node", "watcher").split() == ["put", "w/1", "mine"]
-    with subprocess.Popen(node.command("metadata", "watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
+    assert node.run("metadata", "ls", "--watch", "w/", "-n", "1", "--node", "watcher").split() == ["put", "w/1", "mine"]
+    with subprocess.Popen(node.command("metadata", "ls", "--watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
         try:
             assert watch.stdout.readline() == "put w/1 one\n"
             node.run("metadata", "del", "w/1")

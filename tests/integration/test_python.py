@@ -847,7 +847,7 @@ def test_memberlist(api):
         return api.Memberlist(name, ANY_PORT, keys=[key], delegate=Hooks(), tuning={"probe_timeout": 0.9}, **options)
 
     with start("a", log=lambda _, text: log.append(text), receive_buffer_bytes=43_210) as a, start("b", meta="meta") as b:
-        assert 43_210 in receive_buffers()
+        assert sys.platform != "linux" or 43_210 in receive_buffers()
         a.metadata.put("key", "value")
         a.publish("blob")
         assert b.join(a.local().address) == 1

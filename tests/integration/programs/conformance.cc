@@ -7,11 +7,11 @@
 // channel "forbidden" and allow the others.
 #include <ginnel/ginnel.h>
 #include <gtest/gtest.h>
-#include <poll.h>
 
-#include <filesystem>
 #include <iostream>
 #include <thread>
+
+#include "tests/integration/programs/descriptors.h"
 
 namespace ginnel {
 namespace {
@@ -43,8 +43,7 @@ class Conformance : public ::testing::Test {
   static bool eventually(const std::function<bool()>& condition) {
     for (const auto deadline = Clock::now() + kTimeout; !condition();) {
       if (Clock::now() > deadline) return false;
-      pollfd descriptor{node->fd(), POLLIN, 0};
-      if (::poll(&descriptor, 1, 2) > 0) node->poll().value();
+      if (wait_readable(node->fd(), 2)) node->poll().value();
     }
     return true;
   }
@@ -269,10 +268,7 @@ TEST_F(Conformance, DeferredMessageIsAcknowledgedOnCompletion) {
 }
 
 TEST_F(Conformance, HundredsOfChannelsNeedNoDescriptors) {
-  const auto descriptors = [] {
-    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
-  };
-  const auto before = descriptors();
+  const auto before = open_descriptors();
   std::vector<Subscription> responders;
   std::vector<Future<Result<Message, Error>>> replies;
   for (int i = 0; i < 150; ++i) {
@@ -282,7 +278,7 @@ TEST_F(Conformance, HundredsOfChannelsNeedNoDescriptors) {
     replies.push_back(node->request(other_, channel, "", kTimeout));
     replies.push_back(peer->request(self_, channel, "", kTimeout));
   }
-  EXPECT_LT(descriptors(), before + 10);
+  EXPECT_LT(open_descriptors(), before + 10);
   for (auto& reply : replies) ASSERT_EQ(code_of(await(std::move(reply))), "ok");
 }
 
