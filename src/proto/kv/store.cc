@@ -43,17 +43,17 @@ std::string group_of(const std::string& key) {
   return row_hash(bytes_of(key.substr(0, key.find('/') + 1)), kGroupBytes);
 }
 
-std::string receipts_since(std::uint64_t sequence) {
+std::string completions_since(std::uint64_t sequence) {
   std::array<std::byte, 9> out;
   Writer(out).u8('r').u64be(sequence);
   return std::string(as_string_view(out));
 }
 
-std::string receipt_key(const RequestId& id) {
-  return receipts_since(sequence_of(id.since)) + row_hash(records::encode(id), kRowHashBytes);
+std::string completion_key(const RequestId& id) {
+  return completions_since(sequence_of(id.since)) + row_hash(records::encode(id), kRowHashBytes);
 }
 
-struct Receipt {
+struct CompletionRecord {
   Status verdict{};
   std::string digest{};
   static auto fields(auto& x) { return std::tie(x.verdict, x.digest); }
@@ -76,13 +76,13 @@ struct WriteRows {
   const Entry& data;
   const Entry& tombstone;
   const Entry& floor;
-  const Entry& receipt;
+  const Entry& completion;
 
   static std::vector<std::string> keys(const Write& write) {
     const std::string group = group_of(write.key);
     return {kDataBegin + write.key,
             kTombstones + group + row_hash(bytes_of(write.key), kRowHashBytes), kFloors + group,
-            receipt_key(write.id)};
+            completion_key(write.id)};
   }
   // The highest token that may have written the key, or nullopt if a row is corrupt.
   std::optional<std::uint64_t> fence_of(const std::string& key) const {
@@ -201,7 +201,7 @@ Result<Store::Snapshot, Response> Store::read(Storage::Query query, Needs needs)
 }
 
 // The head is a condition of every commit, so that a paused hub cannot write after the store has
-// stopped, or after the receipt that would have prevented it has expired.
+// stopped, or after the completion record that would have prevented it has expired.
 Store::Outcome Store::commit(const Snapshot& seen, Storage::Transaction transaction) {
   transaction.require(seen.head_row);
   for (const Entry& row : seen.found) transaction.require(row);
@@ -253,7 +253,7 @@ Store::Outcome Store::attempt(const Write& write) {
   auto seen = read({WriteRows::keys(write)});
   if (!seen) return Fail(seen.error());
   const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
-  if (rows.receipt.revision != 0) return replay(write, rows.receipt);
+  if (rows.completion.revision != 0) return replay(write, rows.completion);
   if (auto rejection = check_id(write, *seen)) return *std::move(rejection);
   const auto fence = rows.fence_of(write.key);
   if (!fence) return corrupt();
@@ -263,7 +263,8 @@ Store::Outcome Store::attempt(const Write& write) {
   if (!applies && !write.has_duplicates) return Response{verdict, base_ + seen->sequence};
 
   Storage::Transaction transaction{
-      .puts = {{rows.receipt.key, records::encode(Receipt{verdict, digest_of(write)})}}};
+      .puts = {
+          {rows.completion.key, records::encode(CompletionRecord{verdict, digest_of(write)})}}};
   if (applies) add_effect(write, rows, std::max(write.fence, *fence), transaction);
   const Outcome done = commit(*seen, std::move(transaction));
   if (!done) return done.error().status == Status::kFull ? resolve_full(done.error(), write) : done;
@@ -271,7 +272,7 @@ Store::Outcome Store::attempt(const Write& write) {
     journal_.push_back(
         {write.key, write.value.value_or(ByteVector()), done->revision, !write.value});
   if (applies && !write.value && deletions_++ % kDeletionsPerSweep == 0) expire_tombstones();
-  expire_receipts(*std::move(seen));
+  expire_completions(*std::move(seen));
   return Response{verdict, done->revision};
 }
 
@@ -288,26 +289,27 @@ std::optional<Response> Store::check_id(const Write& write, const Snapshot& seen
 }
 
 Store::Outcome Store::replay(const Write& write, const Entry& row) const {
-  const auto receipt = decode_row<Receipt>(row);
-  if (!receipt || !is_verdict(receipt->verdict)) return corrupt();
-  if (receipt->digest != digest_of(write)) return failure(Status::kReusedId);
-  return Response{receipt->verdict, base_ + row.revision};
+  const auto completion = decode_row<CompletionRecord>(row);
+  if (!completion || !is_verdict(completion->verdict)) return corrupt();
+  if (completion->digest != digest_of(write)) return failure(Status::kReusedId);
+  return Response{completion->verdict, base_ + row.revision};
 }
 
 // etcd applies the write that exceeds its quota, and still reports an error.
 Store::Outcome Store::resolve_full(const Response& full, const Write& write) {
-  const auto seen = read({{receipt_key(write.id)}}, Needs::kData);
+  const auto seen = read({{completion_key(write.id)}}, Needs::kData);
   if (!seen) return failure(Status::kUnknown, full.detail);
   return seen->found.front().revision == 0 ? full : replay(write, seen->found.front());
 }
 
 // --- Expiry. After a failure, a later write tries again.
 
-void Store::expire_receipts(Snapshot seen) {
+void Store::expire_completions(Snapshot seen) {
   if (seen.sequence <= seen.head.horizon + retention_ + retention_ / 100) return;
   seen.head.horizon = seen.sequence - retention_;
   seen.found.clear();
-  (void)commit_head(seen, {.erasures = {{receipts_since(0), receipts_since(seen.head.horizon)}}});
+  (void)commit_head(seen,
+                    {.erasures = {{completions_since(0), completions_since(seen.head.horizon)}}});
 }
 
 void Store::expire_tombstones() {

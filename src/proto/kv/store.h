@@ -5,13 +5,13 @@
 //   f GROUP KEY-HASH    the fencing token of a deleted key
 //   g GROUP             FenceFloors: a summary of the group's expired `f` rows
 //   k KEY               fencing token and value
-//   r SINCE ID-HASH     a receipt: the result of a write, for its duplicates
+//   r SINCE ID-HASH     a completion record: the result of a write, for its duplicates
 #pragma once
 #include "proto/kv/storage.h"
 
 namespace ginnel::kv {
 
-// How many revisions receipts and `f` rows are kept for.
+// How many revisions completion records and `f` rows are kept for.
 inline constexpr std::uint64_t kRetention = 100'000;
 
 // The writes in (after, changes.revision], or the reason why they are unknown.
@@ -46,7 +46,7 @@ class Store {
   struct Head {
     Phase phase = Phase::kLoading;
     std::uint64_t pages = 0;    // loaded so far
-    std::uint64_t horizon = 0;  // receipts with an earlier SINCE have been erased
+    std::uint64_t horizon = 0;  // completion records with an earlier SINCE have been erased
     static auto fields(auto& x) { return std::tie(x.phase, x.pages, x.horizon); }
   };
   struct Snapshot : Storage::View {
@@ -76,7 +76,7 @@ class Store {
   std::optional<Response> check_id(const Write& write, const Snapshot& seen) const;
   Outcome replay(const Write& write, const Entry& row) const;
   Outcome resolve_full(const Response& full, const Write& write);
-  void expire_receipts(Snapshot seen);
+  void expire_completions(Snapshot seen);
   void expire_tombstones();
 
   Storage& storage_;

@@ -80,7 +80,7 @@ TEST_F(KvStore, RepeatsTheFirstResultOfAWrite) {
   EXPECT_TRUE(run(Get{"a"}).entries.empty());
 }
 
-TEST_F(KvStore, APausedHubCannotApplyAWriteWhoseReceiptHasExpired) {
+TEST_F(KvStore, APausedHubCannotApplyAWriteWhoseCompletionRecordHasExpired) {
   const Write write = put("a");
   storage_.before_commit = [&] {
     ASSERT_TRUE(run(write).ok());
