@@ -34,6 +34,15 @@ void dispatch(Node& node, const ginnel::KvEntry& job, std::uint64_t fence) {
     (void)node.kv().erase(job.key, {.expected_revision = job.revision, .fence = fence});
 }
 
+void wait_for_job(Node& node) {
+  std::atomic<bool> has_job = false;
+  const auto watch = node.kv().watch("jobs/", [&](const ginnel::KvEntry&) {
+    has_job = true;
+    has_job.notify_one();
+  });
+  has_job.wait(false);
+}
+
 void lead(Node& node) {
   const auto lock = node.lock("scheduler", 1min).get();
   if (!lock) return;
@@ -42,8 +51,12 @@ void lead(Node& node) {
     const auto jobs = node.kv().list("jobs/", {.after = after, .limit = 32});
     if (!jobs) return;
     if (jobs->entries.empty()) {
+      if (after.empty()) {
+        wait_for_job(node);
+      } else {
+        std::this_thread::sleep_for(100ms);  // before retrying the jobs that failed
+      }
       after.clear();
-      std::this_thread::sleep_for(100ms);
       continue;
     }
     if (!node.kv().put("leader", node.name(), {.fence = lock->fence()})) return;

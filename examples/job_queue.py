@@ -58,9 +58,12 @@ async def lead(node: aio.Node) -> None:
                 await node.kv.put("leader", node.name, fence=lock.fence)
                 after = jobs[-1].key
                 await asyncio.gather(*(dispatch(node, job, lock.fence) for job in jobs))
-            else:
+            elif after:
                 after = ""
-                await asyncio.sleep(0.1)
+                await asyncio.sleep(0.1)  # before retrying the jobs that failed
+            else:
+                with node.kv.watch("jobs/") as changes:
+                    await anext(changes)
 
 
 async def run_worker(name: str) -> None:
