@@ -208,6 +208,7 @@ class Device {
   void install_as_responder(Peer& peer, Instant now, std::unique_ptr<KeyPair> pair,
                             const Timestamp& timestamp);
   bool is_replay(Instant now, const Timestamp& timestamp, const Timestamp& highest) const;
+  Result<Opened, Drop> consume_initiation(const Arrival& arrival, const Initiation& message);
   bool should_quarantine(const Peer& peer, const Arrival& arrival) const;
   void confirm(Peer& peer);
   void report_source(Peer& peer, const Route& from);

@@ -65,13 +65,19 @@ Result<Opened, Drop> Device::handle_initiation(const Arrival& arrival, Bytes byt
   if (const auto reason = check_macs(arrival, bytes, message->sender, demand_cookie)) {
     return Fail(*reason);
   }
-  auto opened = open_initiation(local_, *message);
+  auto result = consume_initiation(arrival, *message);
+  if (!result && result.error() != Drop::kUnknownInitiator) load_.record_failure(arrival.now);
+  return result;
+}
+
+Result<Opened, Drop> Device::consume_initiation(const Arrival& arrival, const Initiation& message) {
+  auto opened = open_initiation(local_, message);
   if (!opened) return Fail(opened.error());
   if (opened->remote_static == local_.public_key) return Fail(Drop::kOwnKey);
   Peer* peer = find(opened->remote_static);
-  if (peer == nullptr) return handle_unknown(arrival, std::move(*opened), *message);
+  if (peer == nullptr) return handle_unknown(arrival, std::move(*opened), message);
 
-  const auto timestamp = open_timestamp(*opened, *message, peer->keys.static_static);
+  const auto timestamp = open_timestamp(*opened, message, peer->keys.static_static);
   if (!timestamp) return Fail(timestamp.error());
   if (is_replay(arrival.now, *timestamp, peer->last_accepted_timestamp)) {
     return Fail(Drop::kReplayedTimestamp);

@@ -329,6 +329,21 @@ TEST(Device, HighHandshakeRateTriggersLoadMode) {
   EXPECT_EQ(world.deliver(1, initiation).error(), Drop::kReplayedTimestamp);
 }
 
+// The host gets through only 100 messages of the flood per second.
+TEST(Device, SlowHostRequiresCookiesDuringFlood) {
+  World world;
+  world.connect();
+  const ByteVector initiation = last_message_of(world, 0, MessageType::kInitiation);
+  for (int i = 0; i < 2000; ++i) {
+    (void)world.deliver(1, initiation);
+    world.run_for(10ms);
+  }
+  EXPECT_LE(world[1].drops[Drop::kReplayedTimestamp], 700);
+  EXPECT_GE(world[1].drops[Drop::kCookieRequired], 1300);
+  world.run_for(2s);
+  EXPECT_EQ(world.deliver(1, initiation).error(), Drop::kReplayedTimestamp);
+}
+
 TEST(Device, RateLimitsValidCookiesUnderLoad) {
   World world;
   world.device(1).set_under_load(true);
