@@ -143,6 +143,36 @@ TEST_F(IncarnationTest, CloneTakesOverWhenOriginalDies) {
   EXPECT_TRUE(wire_.run(60s, [&] { return online(*copy); }));
 }
 
+TEST_F(IncarnationTest, CloneWithoutHubGetsPeerSessionOnlyAfterOriginalDies) {
+  const auto first = start_alice(at_);
+  const auto bob = join_and_start("bob");
+  ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*bob, "alice"); }));
+  first->node->receiver().subscribe("chat");
+  const auto send = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      EXPECT_TRUE(bob->node->messages().send(wire_.now(), "alice", "chat", bytes_of("x")));
+      run_for(1s);
+    }
+  };
+  send(20);
+  const Endpoint elsewhere{Address::v4(192, 0, 2, 77), 4000};
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return from.address == elsewhere.address && to.address == kHubEndpoint.address;
+  };
+  const auto copy = start_alice(elsewhere, PersistentState::from_records(first->disk));
+  copy->node->receiver().subscribe("chat");
+  send(150);  // includes a rekey
+  hub_->host->down = true;
+  send(150);
+  EXPECT_EQ(first->messages.size(), 320u);
+  EXPECT_TRUE(copy->messages.empty());
+  for (const auto& node : {first, copy, bob})
+    EXPECT_GE(count_notices(*node, "E_DUPLICATE_IDENTITY"), 1);
+  first->host->down = true;
+  send(120);
+  EXPECT_FALSE(copy->messages.empty());
+}
+
 // The clone contacts its cached peers.
 TEST_F(IncarnationTest, ClonedHubDoesNotCapturePeers) {
   const auto alice = start_alice(at_);

@@ -127,7 +127,7 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
   return out;
 }
 
-// Peers cannot tell a clone from a restart, so a clone would take over the original's sessions.
+// A peer that has no session with the original cannot tell a clone from a restart.
 bool PeerCache::may_dial() const {
   return is_enabled() && std::ranges::none_of(sessions_.hubs(), [](const auto& hub) {
            return hub.second->rejection() == wire::RejectCode::kDuplicateIdentity;

@@ -9,7 +9,7 @@ using wire::RejectCode;
 
 void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
-  const auto hello = wire::parse_hello(body);
+  const auto hello = out_.parsed(wire::parse_hello(body));
   if (!hello) return;
   if (!wire::negotiate({}, *hello)) {
     return reject(session,
@@ -70,6 +70,9 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
   const bool was_ready = session.is_ready();
   session.hello.accept(now, hello, session.key_pair_created);
   device_.make_permanent(session.handle);
+  // A hub relays only for the incarnation that it has accepted, so peers check direct handshakes.
+  if (!config_.hub && !record.id.is_hub())
+    device_.pin_endpoint(session.handle, Nanoseconds::max(), kSocket);
   if (session.has_proven_key()) assign_key_owner(now, session, record);
   if (Session* old = find(record.id); old && old != &session) migrate_session(now, *old, session);
   nodes_.set_record(record);
@@ -139,7 +142,7 @@ void HelloHandler::migrate_session(Instant now, Session& old, Session& session) 
 }
 
 void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes body) {
-  const auto rejected = wire::parse_rejected(body);
+  const auto rejected = out_.parsed(wire::parse_rejected(body));
   if (!rejected) return;
   if (rejected->code == RejectCode::kNotRegistered) {
     hub_client_.handle_not_registered(now, session);
@@ -185,7 +188,7 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
 }
 
 void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body) {
-  const auto goodbye = wire::parse_goodbye(body);
+  const auto goodbye = out_.parsed(wire::parse_goodbye(body));
   if (!goodbye || !session.id) return;
   hub_.handle_goodbye(now, *session.id);
   if (session.is_to_hub()) {

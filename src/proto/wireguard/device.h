@@ -135,8 +135,9 @@ class Device {
 
   // Guards against cloned machines that share a key. If the peer was active within `active_window`,
   // an initiation from another address gets a quarantined key pair, which decrypts but changes no
-  // state until accept_quarantined() or reject_quarantined(). Zero disables this.
-  void pin_endpoint(PeerHandle peer, Nanoseconds active_window);
+  // state until accept_quarantined() or reject_quarantined(). Zero disables this. If `path` is set,
+  // initiations on other paths are exempt.
+  void pin_endpoint(PeerHandle peer, Nanoseconds active_window, std::optional<PathId> path = {});
   bool is_quarantined(ReceiverIndex index) const;
   // If `is_new_incarnation`, also wipes the peer's older key pairs. Returns false if nothing is
   // quarantined.

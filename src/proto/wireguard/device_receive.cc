@@ -53,6 +53,7 @@ bool Device::is_replay(Instant now, const Timestamp& timestamp, const Timestamp&
 bool Device::should_quarantine(const Peer& peer, const Arrival& arrival) const {
   if (peer.pin_window == Nanoseconds{} || !peer.key_confirmed) return false;
   if (!peer.route || *peer.route == arrival.from) return false;
+  if (peer.pin_path && *peer.pin_path != arrival.from.path) return false;
   const auto last_received = peer.activity->last_received();
   return last_received && arrival.now - *last_received < peer.pin_window &&
          peer.sending_pair(arrival.now);
@@ -334,8 +335,12 @@ void Device::report_source(Peer& peer, const Route& from) {
 
 // --- quarantined key pairs
 
-void Device::pin_endpoint(PeerHandle handle, Nanoseconds active_window) {
-  if (Peer* peer = find(handle)) peer->pin_window = active_window;
+void Device::pin_endpoint(PeerHandle handle, Nanoseconds active_window,
+                          std::optional<PathId> path) {
+  Peer* peer = find(handle);
+  if (!peer) return;
+  peer->pin_window = active_window;
+  peer->pin_path = path;
 }
 
 bool Device::is_quarantined(ReceiverIndex index) const {

@@ -75,6 +75,7 @@ struct Peer {
   std::optional<Instant> last_failure;
 
   Nanoseconds pin_window{};  // see Device::pin_endpoint()
+  std::optional<PathId> pin_path;
   std::optional<QuarantinedKeyPair> quarantined;
 
   bool key_confirmed = true;  // false from key rotation until the next handshake
