@@ -2,7 +2,7 @@
 ginnel_module(userspace_tcp
   SOURCES lwip_runtime.cc packet_filter.cc segment_guard.cc stack_connection.cc tcp_stack.cc
   DEPS ginnel_dataplane)
-target_link_libraries(ginnel_userspace_tcp PRIVATE PkgConfig::GINNEL_LWIP)
+target_link_libraries(ginnel_userspace_tcp PRIVATE PkgConfig::GINNEL_LWIP ${CMAKE_DL_LIBS})
 
 ginnel_module(gateway
   SOURCES dialer.cc dns_lookup.cc gateway.cc host_connection.cc proxy_handshake.cc session.cc

@@ -1,16 +1,18 @@
 #include "daemon/gateway/lwip_runtime.h"
 
-#include <unistd.h>
+#include <dlfcn.h>
 
 #include <csetjmp>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <string_view>
 
 #include <lwip/init.h>
 #include <lwip/ip.h>
 #include <lwip/priv/tcp_priv.h>
+#include <lwip/sys.h>
 
 namespace ginnel::gateway::lwip {
 namespace {
@@ -24,11 +26,9 @@ struct alignas(std::max_align_t) Block {
 constinit Block permanent_blocks, resettable_blocks;
 bool is_initialized = false;
 bool is_failed = false;
-struct sigaction previous_action;
-thread_local void* volatile recovery_point = nullptr;  // a sigjmp_buf
+thread_local sigjmp_buf* volatile recovery_point = nullptr;
 
 void* allocate(std::size_t bytes) {
-  const FatalScope fatal;
   void* const memory = std::malloc(sizeof(Block) + bytes);
   if (!memory) return nullptr;
   Block& list = is_initialized ? resettable_blocks : permanent_blocks;
@@ -39,26 +39,28 @@ void* allocate(std::size_t bytes) {
 }
 
 void deallocate(Block* block) {
-  const FatalScope fatal;
   block->previous->next = block->next;
   block->next->previous = block->previous;
   std::free(block);
 }
 
-// A signal from another process, such as systemd's watchdog, stays fatal.
-void handle_abort(int, siginfo_t* info, void*) {
-  if (recovery_point && info->si_pid == ::getpid())
-    siglongjmp(*static_cast<sigjmp_buf*>(recovery_point), 1);
-  ::sigaction(SIGABRT, &previous_action, nullptr);
-  ::raise(SIGABRT);
+bool is_in_shared_lwip(const void* code) {
+  Dl_info info{};
+  if (::dladdr(code, &info) == 0 || !info.dli_fname) return false;
+  const std::string_view path = info.dli_fname;
+  return path.substr(path.rfind('/') + 1).starts_with("liblwip");
 }
 
-// Since glibc 2.41, abort() bypasses the handler on a thread that blocks the signal.
-void unblock_abort() {
+// Does what POSIX specifies for abort().
+[[noreturn]] void abort_process() {
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGABRT);
   ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+  std::raise(SIGABRT);
+  std::signal(SIGABRT, SIG_DFL);
+  std::raise(SIGABRT);
+  std::_Exit(128 + SIGABRT);  // the first process of a container ignores the signal
 }
 
 void initialize() {
@@ -68,11 +70,6 @@ void initialize() {
   tcp_active_pcbs = tcp_new();
   tcp_timer_needed();
   is_initialized = true;
-
-  struct sigaction action{};
-  action.sa_sigaction = handle_abort;
-  action.sa_flags = SA_SIGINFO | SA_NODEFER;  // saves run() a system call for the signal mask
-  ::sigaction(SIGABRT, &action, &previous_action);
 }
 
 }  // namespace
@@ -103,7 +100,6 @@ std::size_t allocated_blocks() {
 bool run(void (*function)(const void*), const void* argument) {
   if (is_failed) return false;
   if (recovery_point) return function(argument), true;
-  [[maybe_unused]] thread_local const bool kUnblocked = (unblock_abort(), true);
   sigjmp_buf point;
   if (sigsetjmp(point, 0) == 0) {
     recovery_point = &point;
@@ -115,14 +111,31 @@ bool run(void (*function)(const void*), const void* argument) {
   return !is_failed;
 }
 
-FatalScope::FatalScope() : suspended_(recovery_point) { recovery_point = nullptr; }
-FatalScope::~FatalScope() { recovery_point = suspended_; }
-
 }  // namespace ginnel::gateway::lwip
 
-// These replace all of lwIP's mem.c, in the shared library as well as in the static one.
 extern "C" {
 
+// A static lwIP is compiled to call this instead of abort().
+[[noreturn]] void ginnel_lwip_abort() {
+  namespace lwip = ginnel::gateway::lwip;
+  if (lwip::recovery_point) siglongjmp(*lwip::recovery_point, 1);
+  lwip::abort_process();
+}
+
+// A shared lwIP binds to this definition. The C library's checks of the stack, the heap and buffer
+// sizes do not, so they stay fatal even within lwIP. Weak, because a static C library has its own.
+[[gnu::weak, gnu::visibility("default")]] void abort() noexcept {
+  namespace lwip = ginnel::gateway::lwip;
+  if (lwip::recovery_point && lwip::is_in_shared_lwip(__builtin_return_address(0)))
+    ginnel_lwip_abort();
+  lwip::abort_process();
+}
+
+// One thread at a time uses lwIP, and an assertion could leave its mutex locked.
+[[gnu::visibility("default")]] sys_prot_t sys_arch_protect() { return 0; }
+[[gnu::visibility("default")]] void sys_arch_unprotect(sys_prot_t) {}
+
+// These replace all of lwIP's mem.c, in the shared library as well as in the static one.
 [[gnu::visibility("default")]] void mem_init() {}
 [[gnu::visibility("default")]] void* mem_trim(void* memory, mem_size_t) { return memory; }
 

@@ -2,8 +2,9 @@
 //
 //   if (!lwip::run([&] { tcp_tmr(); })) lwip::reset();
 //
-// A SIGABRT handler returns from run() with siglongjmp(). lwIP's state is then inconsistent, so
-// reset() discards it without reading it. Like lwIP, this is global and not thread-safe.
+// lwIP's calls to abort(), and no others, return from run() with siglongjmp(). Its state is then
+// inconsistent, so reset() discards it without reading it. Like lwIP, this is global and not
+// thread-safe.
 #pragma once
 #include <cstddef>
 
@@ -23,17 +24,5 @@ template <class Function>
 bool run(const Function& function) {
   return run([](const void* erased) { (*static_cast<const Function*>(erased))(); }, &function);
 }
-
-/// Makes abort() fatal again within a callback, so that a corrupt heap is not mistaken for an
-/// assertion of lwIP. Do not call lwIP while one exists.
-class FatalScope {
- public:
-  FatalScope();
-  FatalScope(const FatalScope&) = delete;
-  ~FatalScope();
-
- private:
-  void* const suspended_;
-};
 
 }  // namespace ginnel::gateway::lwip

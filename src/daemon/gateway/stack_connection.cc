@@ -21,7 +21,6 @@ StackConnection::StackConnection(tcp_pcb* pcb, std::set<StackConnection*>& regis
     return ERR_OK;
   };
   pcb->sent = [](void* self, tcp_pcb*, u16_t) -> err_t {
-    const lwip::FatalScope fatal;
     static_cast<StackConnection*>(self)->wake();
     return ERR_OK;
   };
@@ -89,7 +88,6 @@ bool StackConnection::has_unacknowledged() const {
 }
 
 void StackConnection::handle_connected() {
-  const lwip::FatalScope fatal;
   is_connecting_ = false;
   wake();
 }
@@ -100,7 +98,6 @@ void StackConnection::abandon(int reason) {
 }
 
 void StackConnection::handle_data(pbuf* data) {
-  const lwip::FatalScope fatal;
   if (data) {
     for (const pbuf* part = data; part; part = part->next) {
       const auto* const payload = static_cast<const std::byte*>(part->payload);
@@ -114,7 +111,6 @@ void StackConnection::handle_data(pbuf* data) {
 }
 
 void StackConnection::handle_failure(int reason) {
-  const lwip::FatalScope fatal;
   const bool has_ended = error_ != 0 || (!pcb_ && fin_received_ && fin_queued_);
   pcb_ = nullptr;
   if (has_ended) return;

@@ -222,7 +222,6 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
   tcp_accept(pcb, [](void* self, tcp_pcb* client, err_t error) -> err_t {
     if (error != ERR_OK) return error;
     const Flow flow{client->local_port, {remote_address(*client), client->remote_port}};
-    const lwip::FatalScope fatal;
     TcpStack& stack = *static_cast<TcpStack*>(self);
     stack.accepted_.push_back(
         {flow, std::make_unique<StackConnection>(client, stack.connections_)});
@@ -385,7 +384,6 @@ void TcpStack::input_whole(const dataplane::TunPacket& packet) {
 
 void TcpStack::output(const pbuf& packet) {
   if (packets_.size() == kQueuedPacketsMax) return drops_.count(Drop::kQueueFull);
-  const lwip::FatalScope fatal;
   ByteVector& out = packets_.emplace_back();
   for (const pbuf* part = &packet; part; part = part->next) {
     const auto* const payload = static_cast<const std::byte*>(part->payload);

@@ -1,6 +1,8 @@
 #include "daemon/gateway/tcp_stack.h"
 
 #include <gtest/gtest.h>
+#include <csignal>
+
 #include <lwip/priv/tcp_priv.h>
 
 #include "daemon/gateway/testing/hostile_peer.h"
@@ -317,11 +319,20 @@ TEST_F(TcpStackTest, QuarantinesThePeerThatCausedARestart) {
 TEST(LwipRuntimeDeathTest, OtherAbortsStayFatal) {
   lwip::reset();
   EXPECT_DEATH(std::abort(), "");
-  const auto abort_in_callback = [] {
-    const lwip::FatalScope fatal;
-    std::abort();
+  EXPECT_DEATH(lwip::run([] { std::abort(); }), "");
+  EXPECT_DEATH(lwip::run([] { std::terminate(); }), "");
+  EXPECT_DEATH(lwip::run([] { std::raise(SIGABRT); }), "");  // as the C library's checks do
+}
+
+TEST(LwipRuntimeTest, AnAssertionLeavesNoLockBehind) {
+  const auto free_unreferenced_buffer = [] {
+    lwip::reset();
+    pbuf buffer{};
+    EXPECT_FALSE(lwip::run([&] { pbuf_free(&buffer); }));
   };
-  EXPECT_DEATH(lwip::run(abort_in_callback), "");
+  free_unreferenced_buffer();
+  io::thread_without_signals(free_unreferenced_buffer).join();
+  lwip::reset();
 }
 
 TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
