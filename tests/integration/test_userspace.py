@@ -266,6 +266,29 @@ def test_nc_keeps_sending_after_the_server_half_closes(lab):
         assert (nc.returncode, reader.read()) == (0, b"late")
 
 
+@pytest.mark.parametrize("is_reset", [False, True])
+def test_nc_reports_a_reset_after_the_end_of_its_input(lab, is_reset):
+    for node, peer in ((lab.box, lab.office), (lab.office, lab.hub)):
+        with listen(peer.ns) as listener, \
+                node.start("nc", peer.name, str(SPARE), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as nc:
+            with accept(listener) as server:
+                assert server.recv(1) == b""
+                server.sendall(b"part")
+                assert nc.stdout.read(4) == b"part"
+                server.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", is_reset, 0))
+            assert (nc.wait(TIMEOUT) != 0) == is_reset, node.name
+
+
+def test_proxy_serves_only_loopback_clients(lab):
+    with lab.office.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as client:
+        client.settimeout(TIMEOUT)
+        client.bind((lab.office.addresses[0], 0))
+        client.connect(("127.0.0.1", PROXY))
+        with contextlib.suppress(ConnectionError):
+            client.sendall(b"\5\1\0")
+            assert client.recv(2) == b""
+
+
 def test_access_rules_apply_in_both_directions(lab, exit_stack):
     exit_stack.enter_context(only_rule(lab.box, "office", "box", f"tcp/{WEB}"))
     wait_for("outbound is denied", lambda: nc_error(lab.box, "office", ECHO) == "E_DENIED")

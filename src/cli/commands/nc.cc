@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/reader.h"
 #include "cli/daemon.h"
 #include "io/system_error.h"
 #include "runtime/local_api/client.h"
@@ -13,11 +14,43 @@
 namespace ginnel::cli {
 namespace {
 
+// Removes the length prefixes from the output of /v1/connect.
+class FrameReader {
+ public:
+  // Like read(2), but fails with ECONNRESET if the socket closes before the last, empty frame.
+  ssize_t read(int socket, Bytes out) {
+    const bool is_prefix = remaining_ == 0;
+    const Bytes into = is_prefix ? Bytes(prefix_).subspan(prefix_size_)
+                                 : out.first(std::min(out.size(), remaining_));
+    const ssize_t result = ::read(socket, into.data(), into.size());
+    if (result == 0) errno = ECONNRESET;
+    if (result <= 0) return -1;
+    if (!is_prefix) {
+      remaining_ -= static_cast<std::size_t>(result);
+      return result;
+    }
+    prefix_size_ += static_cast<std::size_t>(result);
+    if (prefix_size_ == prefix_.size()) {
+      prefix_size_ = 0;
+      remaining_ = Reader(prefix_).u32be();
+      if (remaining_ == 0) return 0;
+    }
+    errno = EAGAIN;
+    return -1;
+  }
+
+ private:
+  std::array<std::byte, 4> prefix_{};
+  std::size_t prefix_size_ = 0;
+  std::size_t remaining_ = 0;  // bytes of the current frame
+};
+
 // Copies from one descriptor to another. The standard streams are shared with other processes, so
 // they stay in blocking mode.
 class DescriptorCopy {
  public:
-  DescriptorCopy(int source, int target) : source_(source), target_(target) {}
+  DescriptorCopy(int source, int target, FrameReader* frames = nullptr)
+      : source_(source), target_(target), frames_(frames) {}
 
   pollfd awaited() const {
     if (has_ended_) return {-1, 0, 0};
@@ -27,7 +60,7 @@ class DescriptorCopy {
   bool step() {
     const bool is_reading = pending_.empty();
     // A writable pipe accepts PIPE_BUF bytes without blocking.
-    const ssize_t result = is_reading ? ::read(source_, buffer_.data(), buffer_.size())
+    const ssize_t result = is_reading ? read()
                                       : ::write(target_, pending_.data(),
                                                 std::min<std::size_t>(pending_.size(), PIPE_BUF));
     if (result < 0 && (errno == EINTR || errno == EAGAIN)) return true;
@@ -40,7 +73,13 @@ class DescriptorCopy {
   bool has_ended() const { return has_ended_; }
 
  private:
+  ssize_t read() {
+    return frames_ ? frames_->read(source_, buffer_)
+                   : ::read(source_, buffer_.data(), buffer_.size());
+  }
+
   const int source_, target_;
+  FrameReader* const frames_;  // null if the source is not framed
   ByteVector buffer_ = ByteVector(64 << 10);
   ConstBytes pending_;  // within buffer_
   bool has_ended_ = false;
@@ -76,7 +115,8 @@ Outcome finish_netcat_upload(const Context& context, DescriptorCopy& upload, int
 
 // Like OpenBSD's `nc -N`, passes on the end of the input.
 Outcome relay_standard_streams(const Context& context, int socket) {
-  DescriptorCopy upload(STDIN_FILENO, socket), download(socket, STDOUT_FILENO);
+  FrameReader frames;
+  DescriptorCopy upload(STDIN_FILENO, socket), download(socket, STDOUT_FILENO, &frames);
   int upload_error = 0;
   while (!download.has_ended()) {
     pollfd ready[] = {upload.awaited(), download.awaited(), {context.interrupt_fd, POLLIN, 0}};

@@ -81,6 +81,8 @@ void Gateway::accept_proxy_client() {
   if (count_sessions(std::nullopt) >= kOutboundMax) return pause_proxy();
   auto client = settings_.proxy->accept();
   if (client) {
+    // With route_localnet, which kube-proxy sets, other hosts can reach a loopback address.
+    if (!client->peer().address.is_loopback()) return drops_.count(Drop::kUnsupported);
     add_session(std::nullopt, std::make_unique<HostConnection>(*loop_, *std::move(client)));
   } else if (client.error() == io::TcpListener::AcceptError::kExhausted) {
     pause_proxy();
@@ -99,7 +101,7 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
       return;
     }
     add_session(std::nullopt, std::make_unique<HostConnection>(*loop_, std::move(*socket)), to,
-                response);
+                response, Splice::Framing::kLengthPrefix);
   });
 }
 
@@ -148,6 +150,7 @@ void Gateway::advance_sessions() {
     if (entry.session->advance(now)) {
       loop_->set(entry.alarm, entry.session->next_timeout());
     } else {
+      if (entry.session->has_invalid_request()) drops_.count(Drop::kProxyRequest);
       loop_->remove(entry.alarm);
       sessions_.erase(found);
     }

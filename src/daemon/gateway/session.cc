@@ -8,9 +8,10 @@ Session::Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> clie
 }
 
 Session::Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client, Target target,
-                 ResponseFormat format)
+                 ResponseFormat format, Splice::Framing framing)
     : Session(overlay, std::move(waker), std::move(client)) {
   format_ = std::move(format);
+  framing_ = framing;
   dialer_.emplace(overlay_, std::move(target), waker_);
 }
 
@@ -52,7 +53,7 @@ bool Session::advance_dialer(Instant now) {
   if (!*server) outcome = Fail(server->error());
   if (!respond(format_ ? format_(outcome) : handshake_.response(outcome))) return false;
   if (!outcome) return client_->shutdown_write(), false;
-  splice_.emplace(std::move(client_), **std::move(server), handshake_.early_data());
+  splice_.emplace(std::move(client_), **std::move(server), handshake_.early_data(), framing_);
   return splice_->advance(now);
 }
 

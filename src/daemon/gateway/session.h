@@ -17,7 +17,7 @@ class Session {
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client);
   /// Serves a client whose request has already been read.
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client, Target target,
-          ResponseFormat format);
+          ResponseFormat format, Splice::Framing framing = Splice::Framing::kNone);
   /// Joins two connections.
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client,
           std::unique_ptr<Connection> server);
@@ -26,6 +26,7 @@ class Session {
   /// Call initially, when woken and at next_timeout(). Returns false when the session has ended.
   bool advance(Instant now);
   std::optional<Instant> next_timeout() const;
+  bool has_invalid_request() const { return handshake_.has_failed(); }
 
  private:
   bool advance_handshake(Instant now);
@@ -38,6 +39,7 @@ class Session {
   ProxyHandshake handshake_;
   std::optional<Instant> handshake_deadline_;
   ResponseFormat format_;  // null for a client of the proxy
+  Splice::Framing framing_ = Splice::Framing::kNone;
   std::optional<Dialer> dialer_;
   std::optional<Splice> splice_;
 };

@@ -1,6 +1,7 @@
 #include "daemon/gateway/splice.h"
 
 #include "base/assert.h"
+#include "base/writer.h"
 
 namespace ginnel::gateway {
 namespace {
@@ -12,17 +13,31 @@ constexpr Nanoseconds kDrainPollInterval = 20ms;
 
 }  // namespace
 
-Splice::Direction::Direction(Connection& source, Connection& target, ConstBytes pending)
-    : source_(source), target_(target), pending_(buffer_.get(), pending.size()) {
+Splice::Direction::Direction(Connection& source, Connection& target, ConstBytes pending,
+                             Framing framing)
+    : source_(source), target_(target), framing_(framing), pending_(buffer_.get(), pending.size()) {
   GINNEL_ASSERT(pending.size() <= kBufferBytes);
   std::ranges::copy(pending, buffer_.get());
+}
+
+Connection::IoResult Splice::Direction::fill_buffer() {
+  using Status = Connection::Status;
+  constexpr std::size_t kPrefixBytes = sizeof(std::uint32_t);
+  const Bytes buffer(buffer_.get(), kBufferBytes);
+  if (framing_ == Framing::kNone) return source_.read(buffer);
+  if (has_last_frame_) return {Status::kEof};
+  const auto [status, size] = source_.read(buffer.subspan(kPrefixBytes));
+  if (status != Status::kOk && status != Status::kEof) return {status};
+  has_last_frame_ = status == Status::kEof;
+  Writer(buffer).u32be(static_cast<std::uint32_t>(size));
+  return {Status::kOk, kPrefixBytes + size};
 }
 
 bool Splice::Direction::copy() {
   using Status = Connection::Status;
   if (has_ended_ || source_.is_connecting() || target_.is_connecting()) return false;
   if (pending_.empty()) {
-    const auto [status, size] = source_.read({buffer_.get(), kBufferBytes});
+    const auto [status, size] = fill_buffer();
     if (status == Status::kWouldBlock) return false;
     if (status == Status::kEof) target_.shutdown_write();
     has_ended_ = status != Status::kOk;
@@ -39,11 +54,11 @@ bool Splice::Direction::is_drained() const {
 }
 
 Splice::Splice(std::unique_ptr<Connection> client, std::unique_ptr<Connection> server,
-               ConstBytes early_data)
+               ConstBytes early_data, Framing framing)
     : client_(std::move(client)),
       server_(std::move(server)),
-      upload_(*client_, *server_, early_data),
-      download_(*server_, *client_, {}) {}
+      upload_(*client_, *server_, early_data, Framing::kNone),
+      download_(*server_, *client_, {}, framing) {}
 
 bool Splice::advance(Instant now) {
   for (int copies = 1;; ++copies) {

@@ -13,9 +13,13 @@ class Splice {
   /// The time allowed without progress after one direction has ended, when keepalives stop.
   static constexpr Nanoseconds kHalfClosedTimeout = 1h;
 
+  /// A Unix socket cannot be reset. With kLengthPrefix, each piece of data for the client follows
+  /// its length as a 32-bit big-endian number, and a length of zero marks an orderly end.
+  enum class Framing : std::uint8_t { kNone, kLengthPrefix };
+
   /// `early_data`, at most kBufferBytes, has already been read from `client`.
   Splice(std::unique_ptr<Connection> client, std::unique_ptr<Connection> server,
-         ConstBytes early_data = {});
+         ConstBytes early_data = {}, Framing framing = Framing::kNone);
 
   /// Call when a connection wakes and at next_timeout(). Returns false when the splice has ended.
   bool advance(Instant now);
@@ -24,7 +28,7 @@ class Splice {
  private:
   class Direction {
    public:
-    Direction(Connection& source, Connection& target, ConstBytes pending);
+    Direction(Connection& source, Connection& target, ConstBytes pending, Framing framing);
     // Returns true if it made progress.
     bool copy();
     bool has_ended() const { return has_ended_; }
@@ -32,12 +36,16 @@ class Splice {
     bool is_drained() const;
 
    private:
+    Connection::IoResult fill_buffer();
+
     Connection& source_;
     Connection& target_;
+    const Framing framing_;
     // Left uninitialized, so that pages are committed only when used.
     std::unique_ptr<std::byte[]> buffer_ =
         std::make_unique_for_overwrite<std::byte[]>(kBufferBytes);
     ConstBytes pending_;  // within buffer_
+    bool has_last_frame_ = false;
     bool has_ended_ = false;
   };
 

@@ -72,6 +72,10 @@ std::optional<std::string> set_proxy_listen(Config& c, const Value& v) {
   if (!local || !local->address.is_loopback())
     return R"(must be "off", a port, or a loopback address and port such as "[::1]:1080")";
   if (is_listener_taken(c, *local)) return "is already used by ports.forward";
+  for (const auto& [port, target] : c.ports.serve) {
+    if (target == *local || (target.port == local->port && target.address.is_unspecified()))
+      return "is exposed to peers by ports.serve, and the proxy has no authentication";
+  }
   c.proxy.listen = local;
   return std::nullopt;
 }

@@ -25,7 +25,9 @@ TEST(PortKeys, RejectsInvalidAndDuplicateEntries) {
         "ports.serve = ['10.0.0.1:80']", "ports.serve = ['80', '80 to 81']",
         "ports.forward = ['80']", "ports.forward = ['80 to db']",
         "ports.forward = ['80 to a:1', '80 to b:1']",
-        "ports.forward = ['80 to a:1']\nproxy.listen = 80"})
+        "ports.forward = ['80 to a:1']\nproxy.listen = 80",
+        "proxy.listen = 80\nports.serve = ['80']",
+        "ports.serve = ['1 to 0.0.0.0:80']\nproxy.listen = 80"})
     EXPECT_EQ(load(text).problems.size(), 1u) << text;
 }
 
