@@ -67,12 +67,13 @@ int OutputBuffer::finish() {
 int LossyOutputBuffer::sync() {
   std::string text = str();
   str({});
+  const std::size_t messages = text.empty() ? 0 : 1;
   if (dropped_ > 0) text.insert(0, "ginnel: messages dropped: " + std::to_string(dropped_) + "\n");
   pollfd ready{fd_, POLLOUT, 0};  // a writable pipe has space for PIPE_BUF bytes
   const bool is_written =
       ::poll(&ready, 1, 0) == 1 && ready.revents == POLLOUT &&
       ::write(fd_, text.data(), std::min<std::size_t>(text.size(), PIPE_BUF)) >= 0;
-  dropped_ = is_written ? 0 : dropped_ + 1;
+  dropped_ = is_written ? 0 : dropped_ + messages;
   return 0;
 }
 

@@ -52,6 +52,9 @@ class LossyOutputBuffer : public std::stringbuf {
  public:
   explicit LossyOutputBuffer(int fd) : fd_(fd) {}
 
+  // The next flush that succeeds reports their number, even without a new message.
+  bool has_unreported_drops() const { return dropped_ > 0; }
+
  protected:
   int sync() override;
 

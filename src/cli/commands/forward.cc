@@ -13,6 +13,7 @@
 #include "cli/daemon.h"
 #include "cli/other_networks.h"
 #include "cli/standard_streams.h"
+#include "io/clock.h"
 #include "io/descriptor_limit.h"
 #include "io/resolve.h"
 
@@ -58,7 +59,13 @@ struct ForwardRuntime {
     if (context.interrupt_fd >= 0) {
       (void)loop->watch(context.interrupt_fd, {.read = true}, [&](io::Ready) { loop->stop(); });
     }
-    loop->after_iteration([&] { tasks.run(); });
+    const io::Alarm retry = loop->add_alarm([] {});  // only causes an iteration
+    loop->after_iteration([this, retry] {
+      tasks.run();
+      if (!log_buffer.has_unreported_drops()) return;
+      log.flush();
+      loop->set(retry, io::now() + 1s);
+    });
     loop->run();
     return 130;
   }
