@@ -55,10 +55,8 @@ void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime, boo
   had_assigned_exit_ = (had_assigned_exit_ || has_exit) && routes.kill_switch &&
                        std::ranges::none_of(routes.accept, &AcceptRule::is_for_exit);
   std::vector<Error> found;
-  const bool has_settled = uptime >= kRouteSettleTime;
-  if (has_settled) found = unserved_assignments(engine, has_tun);
-  if (routes.kill_switch && !has_exit &&
-      (had_assigned_exit_ || (has_settled && accept_rules(engine).empty()))) {
+  if (uptime >= kRouteSettleTime) found = unserved_assignments(engine, has_tun);
+  if (had_assigned_exit_ && !has_exit) {
     found.push_back({Errc::kUnreachable,
                      "routes.kill_switch is set, but no exit node is selected, so internet "
                      "traffic leaves directly",

@@ -176,7 +176,7 @@ def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
     wait_for_codes(hub, client)
 
     configure(client, "routes.kill_switch", "true")
-    wait_for_warning("traffic leaves directly")
+    assert "does not cover internet traffic" in str(client.json("route", "ls"))
     assign("0.0.0.0/0", "10.2.0.0/24")
     wait_for_warning("assigns 10.2.0.0/24")
     assign("10.2.0.0/24")
