@@ -1,6 +1,5 @@
 #include "daemon/kill_switch.h"
 
-#include "base/host_port.h"
 #include "daemon/host_network/time_servers.h"
 #include "daemon/route_manager.h"
 #include "io/file.h"
@@ -12,33 +11,19 @@
 namespace ginnel::daemon {
 namespace {
 
-bool wants_kill_switch(const store::StatePaths& paths,
-                       const runtime::GetEnvironment& get_environment) {
-  const auto file = runtime::read_config_file(paths.config_file, get_environment);
-  if (file && file->loaded.config.tun.enable == config::TunEnable::kNo) return false;
-  if (file && file->loaded.config.routes.kill_switch &&
-      will_use_exit(file->loaded.config, paths.state))
-    return true;
-  const bool is_valid = file && file->loaded.problems.empty();
-  return !is_valid && HostJournal::had_kill_switch(paths.state);
+bool wants_kill_switch(const std::filesystem::path& state_directory, const config::Config& config,
+                       bool is_valid) {
+  if (config.tun.enable == config::TunEnable::kNo) return false;
+  if (config.routes.kill_switch && will_use_exit(config, state_directory)) return true;
+  return !is_valid && HostJournal::had_kill_switch(state_directory);
 }
 
-std::set<std::string> startup_names(const config::Config& config,
-                                    const runtime::GetEnvironment& get_environment,
-                                    const runtime::JoinOptions* join) {
-  std::set<std::string> out{"ipv4only.arpa"};  // RFC 7050
-  const auto add = [&](const std::string& text) {
-    const auto parsed = HostPort::parse(text);
-    if (parsed && !parsed->address()) out.insert(parsed->host);
-  };
-  for (const config::HubAddress& hub : config.network.hubs) {
-    if (!hub.endpoint()) out.insert(hub.host);
-  }
-  const tcp_transport::DialPlanner planner(config.network.proxy, get_environment);
-  if (planner.proxy()) add(planner.proxy()->host_port);
+std::vector<runtime::HubSource> startup_hubs(const config::Config& config,
+                                             const runtime::JoinOptions* join) {
+  auto out = runtime::hub_sources(config, store::Enrollment());
   if (!join || !join->token) return out;
   if (const auto token = wire::parse_token(*join->token)) {
-    for (const wire::TokenHub& hub : token->hubs) std::ranges::for_each(hub.endpoints, add);
+    for (const wire::TokenHub& hub : token->hubs) out.push_back({std::nullopt, "", hub.endpoints});
   }
   return out;
 }
@@ -55,7 +40,9 @@ Result<void, Error> block_internet(const std::filesystem::path& state_directory,
   exceptions.scope.local = {config.routes.local.begin(), config.routes.local.end()};
   exceptions.scope.trusted_interfaces = config.tun.trusted_interfaces;
   RecoveryTraffic& recovery = exceptions.recovery;
-  recovery.names = startup_names(config, get_environment, join.options);
+  const auto proxy = tcp_transport::DialPlanner(config.network.proxy, get_environment).proxy();
+  recovery.names =
+      underlay_names(startup_hubs(config, join.options), proxy ? proxy->host_port : "");
   // A service manager retries at once, so the exception must last through the next attempt.
   recovery.needs_time = join.failure ? *join.failure == Errc::kClock
                                      : join.options && kill_switch_allows_time(state_directory);
@@ -68,14 +55,14 @@ Result<void, Error> block_internet(const std::filesystem::path& state_directory,
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
                                                  const runtime::GetEnvironment& get_environment,
                                                  const JoinProgress& join) {
-  if (!wants_kill_switch(paths, get_environment)) return false;
+  const auto file = runtime::read_config_file(paths.config_file, get_environment);
+  const config::Config config = file ? file->loaded.config : config::Config();
+  if (!wants_kill_switch(paths.state, config, file && file->loaded.problems.empty())) return false;
   if (!runtime::check_no_ephemeral_daemon(paths)) return false;
   (void)io::make_directory(paths.state, 0700);  // an ephemeral node may have none
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
   if (!lock) return Fail(lock.error());
-  const auto file = runtime::read_config_file(paths.config_file, get_environment);
-  const config::Config config = file ? file->loaded.config : config::Config();
   if (auto done = block_internet(paths.state, config, get_environment, join); !done)
     return Fail(done.error());
   return true;

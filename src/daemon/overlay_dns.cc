@@ -61,7 +61,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
 // The packet filter sees only this node's address, so it cannot check a forwarded query.
 bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) const {
   const auto& gate = engine_.node().access().access_policy();
-  if (!gate || is_local_client(client)) return true;
+  if (!gate) return true;
   const acl::Filter& filter = gate->filter;
   return !filter.policy().denied_by(filter.principal_at(client),
                                     filter.principal_at(resolver.address),
@@ -69,7 +69,8 @@ bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) con
 }
 
 bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) const {
-  return has_route_to(resolver.address) && is_allowed(client, resolver);
+  return has_route_to(resolver.address) &&
+         (is_local_client(client) || is_allowed(client, resolver));
 }
 
 std::vector<Error> OverlayDns::split_problems() const {
@@ -86,19 +87,44 @@ std::vector<Error> OverlayDns::split_problems() const {
   return out;
 }
 
+// It is no fault if the access rules keep this node from a resolver.
+void OverlayDns::check_split_resolvers() {
+  SplitMonitor::Domains domains = engine_.node().dns().split;
+  const auto is_unusable = [&](const Endpoint& resolver) {
+    return !has_route_to(resolver.address) ||
+           !is_allowed(engine_.node().self().addresses.front(), resolver);
+  };
+  for (auto& [domain, resolvers] : domains) std::erase_if(resolvers, is_unusable);
+  if (!monitor_) monitor_.emplace(engine_.loop());
+  monitor_->check(domains);
+}
+
+std::optional<Error> OverlayDns::resolver_error() const {
+  for (const auto& [domain, resolvers] : engine_.node().dns().split) {
+    if (!monitor_ || !monitor_->is_down(domain)) continue;
+    const std::string address = resolvers.front().address.text();
+    return Error{Errc::kUnreachable, "no resolver of " + domain + " responds",
+                 "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
+  }
+  return std::nullopt;
+}
+
 bool OverlayDns::is_exit_node() const {
   return std::ranges::any_of(engine_.config().routes.advertise, is_exit, &AdvertisedRoute::range);
 }
 
 bool OverlayDns::is_local_client(const Address& client) const {
+  using enum RouteManager::Origin;
   return std::ranges::count(engine_.node().self().addresses, client) > 0 ||
-         (routes_ && routes_->serves_guests() && routes_->is_guest(client));
+         (routes_ && routes_->serves_guests() &&
+          routes_->origin_of(client).value_or(kElsewhere) != kElsewhere);
 }
 
 // A guest's bridge may be isolated on purpose, and forwarded queries can carry data out of it.
 bool OverlayDns::may_recurse(const Address& client) const {
+  using enum RouteManager::Origin;
   return std::ranges::count(engine_.node().self().addresses, client) > 0 || !routes_ ||
-         !routes_->is_unlisted_guest(client);
+         routes_->origin_of(client).value_or(kUnlistedGuest) != kUnlistedGuest;
 }
 
 bool OverlayDns::is_needed() const {
@@ -148,13 +174,14 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
     if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});  // as in resolv.conf(5)
     return out;
   };
-  return DnsServer::open(engine_.loop(),
-                         {.bind = {address, kOverlayDnsPort},
-                          .names = std::bind_front(&OverlayDns::names, this),
-                          .is_client = is_client,
-                          .may_forward = std::bind_front(&OverlayDns::may_forward, this),
-                          .host_resolvers = host_resolvers,
-                          .may_recurse = std::bind_front(&OverlayDns::may_recurse, this)});
+  return DnsServer::open(
+      engine_.loop(), {.bind = {address, kOverlayDnsPort},
+                       .names = std::bind_front(&OverlayDns::names, this),
+                       .is_client = is_client,
+                       .may_forward = std::bind_front(&OverlayDns::may_forward, this),
+                       .host_resolvers = host_resolvers,
+                       .may_recurse = std::bind_front(&OverlayDns::may_recurse, this),
+                       .on_no_response = std::bind_front(&OverlayDns::handle_no_response, this)});
 }
 
 }  // namespace ginnel::daemon

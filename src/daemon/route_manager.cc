@@ -5,7 +5,6 @@
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
 #include "io/port_owner.h"
-#include "runtime/hub_sources.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -115,15 +114,21 @@ std::vector<Error> protection_problems(const Firewall& firewall) {
 }  // namespace
 
 std::set<std::string> underlay_names(const runtime::Engine& engine) {
+  const auto proxy = engine.proxy();
+  return underlay_names(
+      runtime::hub_sources(engine.config(), engine.startup_state().identity.enrollment),
+      proxy ? proxy->host_port : "");
+}
+
+std::set<std::string> underlay_names(const std::vector<runtime::HubSource>& hubs,
+                                     const std::string& proxy) {
   std::set<std::string> out{"ipv4only.arpa"};  // RFC 7050
   const auto add = [&](const std::string& text) {
     const auto parsed = HostPort::parse(text);
     if (parsed && !parsed->address()) out.insert(parsed->host);
   };
-  for (const auto& hub :
-       runtime::hub_sources(engine.config(), engine.startup_state().identity.enrollment))
-    std::ranges::for_each(hub.addresses, add);
-  if (const auto proxy = engine.proxy()) add(proxy->host_port);
+  for (const runtime::HubSource& hub : hubs) std::ranges::for_each(hub.addresses, add);
+  if (!proxy.empty()) add(proxy);
   return out;
 }
 
@@ -185,6 +190,7 @@ void RouteManager::members_changed() {
 void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
+  if (firewall_.recovery.needs_time) firewall_.recovery.names.merge(time_servers_.names(io::now()));
   update_guest_resolvers();
   report_side_effects();
   outcome_ =
@@ -197,7 +203,18 @@ void RouteManager::reconcile() {
   for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
   engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
   report_drift(outcome_.drift);
+  report_host_denials();
   engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
+}
+
+// These are no health problem, because the operator may well intend them.
+void RouteManager::report_host_denials() {
+  for (const acl::Flow& flow : flows_dropped_by_host(host_.main_table_name())) {
+    const bool is_out = firewall_.own.contains(Prefix::host(flow.source)) ||
+                        std::ranges::count(firewall_.host.addresses, flow.source) > 0;
+    engine_.node().access().report_host_denial(
+        io::now(), is_out ? acl::Direction::kOut : acl::Direction::kIn, flow);
+  }
 }
 
 void RouteManager::set_dns_addresses(std::set<Address> addresses) {
@@ -338,23 +355,22 @@ std::vector<Error> RouteManager::side_effects() const {
     out.push_back({Errc::kUnreachable,
                    "DNS goes through the exit node, which does not know the LAN's names",
                    "to keep using a DNS server, add it to routes.local"});
+  } else if (engine_.config().routes.kill_switch) {
+    out.push_back({Errc::kUnreachable,
+                   "without an exit node, the kill switch does not cover internet traffic",
+                   "to cover it: ginnel route accept 0.0.0.0/0"});
   }
   return out;
 }
 
-bool RouteManager::is_guest(const Address& address) const {
-  const auto netlink = io::Netlink::open();
-  const auto index = netlink ? (*netlink)->egress_interface(address, 0) : std::nullopt;
-  return index && firewall_.host.trusted.contains(*index);
-}
-
-bool RouteManager::is_unlisted_guest(const Address& address) const {
-  if (firewall_.host.trusted.empty()) return false;
+std::optional<RouteManager::Origin> RouteManager::origin_of(const Address& address) const {
+  if (firewall_.host.trusted.empty()) return Origin::kElsewhere;
   const std::string name = egress_interface(address);
   const auto link = std::ranges::find(network_.interfaces, name, &io::Interface::name);
-  return link == network_.interfaces.end() ||
-         (firewall_.host.trusted.contains(link->index) &&
-          !io::matches_interface(firewall_.scope.trusted_interfaces, name));
+  if (link == network_.interfaces.end()) return std::nullopt;
+  if (!firewall_.host.trusted.contains(link->index)) return Origin::kElsewhere;
+  return io::matches_interface(firewall_.scope.trusted_interfaces, name) ? Origin::kListedGuest
+                                                                         : Origin::kUnlistedGuest;
 }
 
 // Unlike the settings that Reconciler manages, these are restored however often they are removed.

@@ -8,8 +8,10 @@
 #include "daemon/forwarding_monitor.h"
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
+#include "daemon/host_network/time_servers.h"
 #include "daemon/tun/tun_link.h"
 #include "runtime/engine/engine.h"
+#include "runtime/hub_sources.h"
 
 namespace ginnel::daemon {
 
@@ -53,10 +55,13 @@ class RouteManager {
   bool serves_guests() const {
     return engine_.config().dns.names && !firewall_.host.trusted.empty();
   }
-  // Asks the kernel whether the address is behind a trusted interface.
-  bool is_guest(const Address& address) const;
-  // Whether it may be behind an interface that is trusted only because of its name.
-  bool is_unlisted_guest(const Address& address) const;
+  enum class Origin : std::uint8_t {
+    kElsewhere,
+    kListedGuest,    // behind one of tun.trusted_interfaces
+    kUnlistedGuest,  // behind an interface that is trusted only because of its name
+  };
+  // Asks the kernel where the address is. Returns nullopt if that fails.
+  std::optional<Origin> origin_of(const Address& address) const;
   // Sets the addresses on which the overlay's DNS server is open.
   void set_dns_addresses(std::set<Address> addresses);
 
@@ -72,6 +77,7 @@ class RouteManager {
   void reconcile();
   void report_router_changes();
   void report_side_effects();
+  void report_host_denials();
   void report_drift(const std::string& drift);
 
   runtime::Engine& engine_;
@@ -82,6 +88,7 @@ class RouteManager {
   io::Alarm alarm_;
   runtime::HostNetwork network_;
   Firewall firewall_;
+  TimeServerCache time_servers_;
   std::set<Address> dns_addresses_;
   std::set<Address> foreign_resolvers_;  // those on which another program has port 53
   HostConfigurator::Outcome outcome_;
@@ -92,6 +99,9 @@ class RouteManager {
 
 // The DNS names that the node needs in order to connect.
 std::set<std::string> underlay_names(const runtime::Engine& engine);
+// The same for these hubs and for a proxy, which is "HOST:PORT" or empty.
+std::set<std::string> underlay_names(const std::vector<runtime::HubSource>& hubs,
+                                     const std::string& proxy);
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
 bool is_router_down(const node::Node& node, const PeerInfo& router);

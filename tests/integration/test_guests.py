@@ -56,6 +56,7 @@ def test_stacked_devices_and_routes_survive_every_restart(lab, queues):
     before = indexes(laptop)
     for stop in random.Random(queues).sample([laptop.stop, laptop.kill, lambda: laptop.cli("down")], 3):
         stop()
+        laptop.ns.run("nft", "flush ruleset")
         assert_isolated_from_lan(lab)
         queues = 3 - queues
         laptop.cli("config", "set", "tun.queues", str(queues))
@@ -128,17 +129,20 @@ def test_another_dns_server_keeps_its_guests(lab):
     assert "another DNS server" in str(lab.hub.json("route", "ls"))
 
 
-def test_guest_cannot_pose_as_an_accepted_subnet(lab):
+def test_guest_cannot_forge_its_source(lab):
     lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 2})
     lab.route("10.1.0.0/24")
     guest, host = lab.attach(lab.laptop, 17, "cni0"), lab.laptop.addresses[0]
     assert_reaches(guest, host)
-    guest.ip(["address add 10.1.0.7 dev eth0"])
+    forged = ("10.1.0.7", lab.hub.addresses[0], CAFE[0])
+    guest.ip([f"address add {address} dev eth0" for address in forged])
     with lab.laptop.ns.socket(socket.AF_INET) as service:
         service.bind((host, 5000))
         service.settimeout(TIMEOUT)
-        for source in ("10.1.0.7", "10.17.0.2"):
-            with guest.socket(socket.AF_INET) as sender:
-                sender.bind((source, 0))
-                sender.sendto(b"hello", (host, 5000))
-        assert service.recvfrom(100)[1][0] == "10.17.0.2"
+        for change in (lambda: None, lab.laptop.kill, lambda: lab.laptop.ns.run("nft", "flush ruleset")):
+            change()
+            for source in (*forged, "10.17.0.2"):
+                with guest.socket(socket.AF_INET) as sender:
+                    sender.bind((source, 0))
+                    sender.sendto(b"hello", (host, 5000))
+            assert service.recvfrom(100)[1][0] == "10.17.0.2"

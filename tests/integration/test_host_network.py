@@ -1,6 +1,7 @@
 """Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN."""
 import json
 import re
+import select
 import shutil
 import socket
 from pathlib import Path
@@ -8,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from support.host_lab import (CAFE, CONTAINER, EVERYTHING, EXIT_ANSWER, FORWARDING, HUB, LAPTOP, OFFICE, PRINTER, WEB,
-                              Lab, assert_reaches, in_mounts_of)
+                              Lab, assert_reaches, configure, in_mounts_of)
 from support.isolation import mount_namespace
 from support.mesh import NodeFailed
-from support.netns import call
+from support.netns import call, terminate_processes
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
 from support.resolved import Resolved
@@ -392,10 +393,10 @@ def test_kill_switch(lab):
     laptop.cli("config", "set", "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
     laptop.kill()
-    assert not lab.leaks(*WEB)
+    lab.assert_blocked_after_flush()
     laptop.cli("down", check=False)  # as the systemd unit does before each start
-    assert not lab.leaks(*WEB)
-    laptop.ns.run("nft", "flush ruleset")
+    lab.assert_blocked_after_flush()
+    terminate_processes([laptop.ns])
     assert not lab.leaks(WEB[0]), "the route suffices for IPv4"
     assert_reaches(laptop.ns, *CAFE)
     laptop.up()
@@ -403,11 +404,49 @@ def test_kill_switch(lab):
     laptop.stop()
     delete_rules(laptop.ns)
     assert not lab.leaks(*WEB), "the firewall suffices"
+    lab.assert_blocked_after_flush()
     assert doctor_severity(laptop) == "warning"
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
     assert not laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
+
+
+def test_kill_switch_keeps_only_incoming_connections(lab):
+    def connect(ns, server_ns, address):
+        listener = lab.stack.enter_context(server_ns.socket(socket.AF_INET6, socket.SOCK_STREAM))
+        listener.bind(("::", 0))
+        listener.listen()
+        with ns.entered():
+            client = socket.create_connection((address, listener.getsockname()[1]), TIMEOUT)
+        return lab.stack.enter_context(client), lab.stack.enter_context(listener.accept()[0])
+
+    def carries(sender, receiver, timeout=TIMEOUT):
+        sender.send(b"x")
+        return bool(select.select([receiver], [], [], timeout)[0])
+
+    laptop = lab.laptop
+    lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
+    outgoing = [connect(laptop.ns, lab.web, address) for address in 2 * WEB]
+    incoming = [connect(lab.web, laptop.ns, LAPTOP[1])]
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    incoming.append(connect(lab.web, laptop.ns, LAPTOP[1]))
+    for client, server in outgoing[:2]:
+        assert carries(server, client)  # connection tracking now takes the server for the client
+    assert not any(carries(client, server, 0.1) for client, server in outgoing)
+    assert all(carries(server, client) for client, server in incoming)
+
+
+def test_ipv6_forwarding_stays_on_only_for_other_programs(lab):
+    lab.hub.ns.sysctl({"net/ipv6/conf/all/forwarding": 0})
+    lab.route(OFFICE[1])
+    for settings, expected in (({}, "0"), (FORWARDING, "1")):
+        assert_reaches(lab.laptop.ns, PRINTER[1])
+        lab.hub.ns.sysctl(settings)
+        lab.hub.stop()
+        assert lab.hub.ns.run("sysctl", "-n", "net.ipv6.conf.all.forwarding").strip() == expected
+        lab.hub.up()
 
 
 def test_kill_switch_without_a_tun_device(lab):
@@ -431,6 +470,7 @@ def test_kill_switch_after_a_failed_start(lab):
     config, key, journal = (Path(laptop.dir, name) for name in ("ginnel.toml", "state/identity.key", "state/host-changes"))
 
     def reboot():
+        terminate_processes([laptop.ns])
         laptop.ns.run("nft", "flush ruleset")
         delete_rules(laptop.ns)
         journal.write_text("earlier-" + journal.read_text())
@@ -450,6 +490,8 @@ def test_kill_switch_after_a_failed_start(lab):
     assert not leaks_after_failed_start(key, "corrupt")
     reboot()
     assert not leaks_after_failed_start(config, "[syntax error")
+    terminate_processes([laptop.ns])
+    assert not lab.leaks(*WEB), "the table outlasts the process that holds its copy"
     laptop.ns.run("nft", "flush ruleset")
     with laptop.ns.socket(socket.AF_INET) as occupant:
         occupant.bind(("0.0.0.0", 7800))

@@ -144,7 +144,7 @@ def test_kill_switch_covers_boot(lab):
     laptop.ns.ip(["link set eth0 up", f"address add {LAPTOP[0]}/24 dev eth0", f"address add {LAPTOP[1]}/64 dev eth0 nodad",
                   *(f"route add default via {gateway}" for gateway in CAFE)])
     assert_reaches(lab.cafe, *LAPTOP)
-    assert not lab.leaks(*WEB)
+    lab.assert_blocked_after_flush()
     for server in (CAFE[0], link_local):
         assert_resolves(lab, HUB_NAME, server)
         assert_dns_is_blocked(lab, server)
@@ -157,6 +157,7 @@ def test_kill_switch_covers_boot(lab):
     configure(laptop, "routes.kill_switch", "false")
     laptop.cli("down")
     assert not laptop.json("up", "--block-only")["changed"] and not laptop.ns.run("nft", "list ruleset")
+    wait_for("no process remains", lambda: not laptop.ns.pids())
 
 
 def test_enrollment_behind_the_boot_kill_switch(lab, skew_library):

@@ -84,15 +84,23 @@ class Lab:
     def wait_for_state(self, subnet, state):
         wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
 
-    def leaks(self, *addresses, source=""):
+    def leaks(self, *addresses, source="", device=""):
         """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
         def leaks_to(address):
             before = self.cafe.run("nft", "list table inet leaks")
             with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
+                sender.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, device.encode())
                 sender.bind((source, 0))
                 sender.sendto(b"secret", (address, 4444))
             return self.cafe.run("nft", "list table inet leaks") != before
         return tuple(filter(leaks_to, addresses))
+
+    def assert_blocked_after_flush(self):
+        """No kind of socket gets past the laptop's kill switch."""
+        self.laptop.ns.run("nft", "flush ruleset")
+        assert not self.leaks(*WEB) and not self.leaks(*WEB, device="eth0")
+        for address, source in zip(WEB, LAPTOP):
+            assert not self.leaks(address, source=source)
 
     def spawn(self, ns, *command):
         process = self.stack.enter_context(subprocess.Popen(ns.command(*command)))

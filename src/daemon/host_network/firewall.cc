@@ -21,6 +21,8 @@ constexpr int kLast = 1000;
 
 // A bit of the connection mark: the connection did not originate in the tunnel.
 constexpr std::uint32_t kOutsideBit = 0x0800'0000;
+// Another bit: this host has accepted the TCP connection.
+constexpr std::uint32_t kAcceptedBit = 0x0400'0000;
 
 constexpr const char* kToPort = "meta l4proto { tcp, udp } th dport";
 
@@ -113,6 +115,7 @@ class TableWriter {
   void router();
   void forwarding_guard();
   void counters();
+  void local_flows();
   void reply_marks();
   void recovery();
   void exit_dns();
@@ -122,7 +125,9 @@ class TableWriter {
   void from_tunnel();
   void check_reverse_path();
   void track_allowed_flows(int priority);
-  void egress_with_exit();
+  void from_guest();
+  void egress_with_exit(Lifetime lifetime);
+  void only_accepted_tcp();
   void block_dns(Lifetime lifetime);
   void count(const std::string& side, int priority);
   void redirect_dns(const char* egress_interface);
@@ -192,15 +197,18 @@ void TableWriter::check_reverse_path() {
   rule("meta mark set meta mark ^ {}", io::kUnderlayMark);
 }
 
+void TableWriter::from_guest() {
+  if (host_.trusted.empty()) return;
+  chain("from_guest");
+  check_reverse_path();
+  // On an interface with a default route, every source passes that check.
+  from(host_.subnet_exceptions, "accept");
+  from(scope_.subnets, drop("spoofed_source"));
+}
+
 void TableWriter::ingress() {
   from_tunnel();
-  if (!host_.trusted.empty()) {
-    chain("from_guest");
-    check_reverse_path();
-    // On an interface with a default route, every source passes that check.
-    from(host_.subnet_exceptions, "accept");
-    from(scope_.subnets, drop("spoofed_source"));
-  }
+  from_guest();
   chain("to_tunnel");
   if (!host_.trusted.empty())
     match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "goto from_guest");
@@ -220,6 +228,7 @@ void TableWriter::ingress() {
 
 // Drops whatever the routing rules should have sent into the tunnel.
 void TableWriter::egress(Lifetime lifetime) {
+  if (lifetime == Lifetime::kPersistent) only_accepted_tcp();
   chain("to_overlay");
   match_overlay_lans("oif", "daddr", "return");
   rule("{}", drop("overlay_leak"));
@@ -242,7 +251,7 @@ void TableWriter::egress(Lifetime lifetime) {
     for (const char* request : kTimeRequests)
       rule("{} {} {} accept", request, kSystemUser, counter(kTimeCounter));
   }
-  if (scope_.uses_exit) egress_with_exit();
+  if (scope_.uses_exit) egress_with_exit(lifetime);
 }
 
 void TableWriter::block_dns(Lifetime lifetime) {
@@ -257,24 +266,50 @@ void TableWriter::block_dns(Lifetime lifetime) {
   }
 }
 
-void TableWriter::egress_with_exit() {
+// Stops outgoing connections that predate the kill switch. Connection tracking takes their
+// direction from whichever packet it sees first, so only the port tells them from incoming ones.
+void TableWriter::only_accepted_tcp() {
+  chain("own_tcp");
+  rule("ct direction reply tcp flags & (syn | ack) == syn | ack ct mark set ct mark | {}",
+       kAcceptedBit);
+  rule("ct mark & {} != 0 accept", kAcceptedBit);
+  rule("ct direction reply tcp flags & rst == rst accept");
+  std::string ports;
+  for (const std::uint16_t port : firewall_.server_ports)
+    ports += (ports.empty() ? "" : ", ") + std::to_string(port);
+  if (!ports.empty()) rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} accept", ports);
+  rule("{}", drop("exit_leak"));
+}
+
+void TableWriter::egress_with_exit(Lifetime lifetime) {
   to(host_.exit_exceptions, "accept");
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
   from(firewall_.own, drop("exit_leak"));
+  if (lifetime == Lifetime::kPersistent) rule("meta l4proto tcp fib saddr type local goto own_tcp");
   rule("ct direction reply accept");
   // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
   // session in which the exit node was selected.
-  rule("tcp flags & (syn | ack) == ack fib saddr type local accept");
+  if (lifetime == Lifetime::kDaemon)
+    rule("tcp flags & (syn | ack) == ack fib saddr type local accept");
   rule("{}", drop("exit_leak"));
 }
 
 // Runs after the main table, which counts these packets while the daemon is running.
 void TableWriter::address_guard() {
+  from_guest();
+  chain("to_own");
+  if (!host_.trusted.empty()) {
+    rule("iif != {} {}", set_of(host_.trusted), drop("lan_to_overlay"));
+    match_overlay_lans("iif", "saddr", "goto from_guest");
+    from(scope_.overlay, drop("spoofed_source"));
+    rule("goto from_guest");
+  } else {
+    rule("{}", drop("lan_to_overlay"));
+  }
   chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
-  if (!host_.trusted.empty()) rule("iif {} accept", set_of(host_.trusted));
   match(fmt::format("iif != {}", tun_), "daddr", firewall_.own,
-        "iif != lo iifname != \"ginnel*\" " + drop("lan_to_overlay"));
+        "iif != lo iifname != \"ginnel*\" goto to_own");
 
   // Without a carrier, open connections and stacked tunnels would follow the default route.
   std::set<io::InterfaceIndex> allowed = host_.internal;
@@ -413,6 +448,47 @@ void TableWriter::counters() {
   count("_after", kLast);
 }
 
+// Of TCP, only handshakes are recorded, and a SYN-ACK without its ephemeral port. The later set is
+// larger, keeps its entries longer and takes only known flows, so it has every flow that passed.
+void TableWriter::record_flows(const std::string& side) {
+  const bool is_after = side == "_after";
+  chain("flows" + side);
+  rule("tcp flags & syn == 0 accept");
+  for (const bool v4 : {true, false}) {
+    const char* set = v4 ? "flows4" : "flows6";
+    declarations_ += fmt::format(
+        "set {0}{1} {{ type {2} . {2} . inet_proto . inet_service; flags dynamic,timeout; {3}; "
+        "}}\n",
+        set, side, v4 ? "ipv4_addr" : "ipv6_addr",
+        is_after ? "timeout 4s; size 8192" : "timeout 3s; size 1024");
+    const auto record = [&](const char* packets, const char* port) {
+      const std::string key =
+          fmt::format("{0} saddr . {0} daddr . meta l4proto . {1}", v4 ? "ip" : "ip6", port);
+      const std::string is_known = is_after ? fmt::format("{} @{}_before", key, set) : "";
+      rule("{} {} update @{}{} {{ {} }} accept", packets, is_known, set, side, key);
+    };
+    record("meta l4proto udp", "th dport");
+    record("tcp flags & ack == 0", "th dport");
+    record("tcp flags & ack != 0", "th dport & 0");
+    record("meta l4proto != { tcp, udp }", "th dport & 0");
+  }
+}
+
+// NAT must not come between the two sides, because it would change a flow's key.
+void TableWriter::local_flows() {
+  const auto add = [&](const std::string& side, int input_priority, int output_priority) {
+    record_flows(side);
+    chain("input" + side, "filter", "input", input_priority);
+    rule("iif {} goto flows{}", tun_, side);
+    if (!host_.trusted.empty())
+      match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "goto flows" + side);
+    chain("output" + side, "filter", "output", output_priority);
+    rule("oif {} goto flows{}", tun_, side);
+  };
+  add("_before", kFirst, kAfterDnat + 1);
+  add("_after", kSnat - 1, kLast);
+}
+
 // Replies leave the way their connection arrived, even if they come from a container.
 void TableWriter::reply_marks() {
   chain("inbound_marks", "filter", "prerouting", kAfterDnat);
@@ -491,6 +567,7 @@ std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
   table.egress(TableWriter::Lifetime::kDaemon);
+  table.local_flows();
   if (!wg_clients.empty() || !guest_resolvers.empty()) table.dns_port();
   if (!advertised.empty()) {
     table.router();

@@ -35,13 +35,15 @@ struct Firewall {
   std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   RecoveryTraffic recovery;
+  std::set<std::uint16_t> server_ports;  // the TCP listeners when the kill switch was turned on
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
   // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
   // The counter probeN counts the probes that passed, and repeatsN the new connections with the
   // addresses, protocol and destination port of one that passed. In all tables, drop_REASON counts
-  // dropped packets.
+  // dropped packets. The sets flows4_before, flows4_after and their IPv6 counterparts hold the
+  // recent flows between the tunnel and the host itself, as source . destination . protocol . port.
   std::string main_table() const;
   // Blocks the forwarding that the host did not already allow. Empty if there is none.
   std::string forwarding_table() const;

@@ -21,7 +21,8 @@ class HostConfigurator {
   HostConfigurator(const std::filesystem::path& state_directory, const Address& overlay_ipv6,
                    std::string guard_table);
 
-  // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded`.
+  // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded` and
+  // `firewall.server_ports`.
   Outcome apply(Instant now, Firewall& firewall, std::span<const io::Interface> interfaces,
                 HostRoutes::Options options);
   std::string main_table_name() const {
@@ -48,11 +49,13 @@ class HostConfigurator {
   HostRouter router_{journal_};
   HostRoutes routes_{journal_.routing_table()};
   OwnedTable main_{journal_.main_table()};
-  PersistentTable fallback_{journal_.main_table()};  // where tables cannot be owned
+  // Replaces main_ where tables cannot be owned.
+  PersistentTable fallback_{journal_.main_table(), PersistentTable::Copy::kNone};
   PersistentTable forwarding_{journal_.forwarding_table()};
   PersistentTable kill_switch_{journal_.kill_switch_table()};
   PersistentTable guard_;
   std::set<std::string> loosened_;
+  std::optional<std::set<std::uint16_t>> server_ports_;  // set while the kill switch is on
   bool uses_fallback_ = false;
   std::optional<Failure> failure_;
 };

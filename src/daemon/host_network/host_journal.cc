@@ -163,10 +163,12 @@ void HostJournal::undo_sysctls() {
 void HostJournal::restore_sysctls() {
   // We never set ip_forward, so if it is on, another program now depends on forwarding.
   const bool others_forward = read_net_sysctl("ipv4/ip_forward") == 1;
+  const bool others_forward_ipv6 = read_net_sysctl(kIpv6Forwarding) == 1;
   for (; !original_values_.empty(); original_values_.pop_back()) {
     const auto& [key, value] = original_values_.back();
-    const bool is_needed =
-        others_forward && key.starts_with("ipv4/") && key.ends_with("/forwarding");
+    const bool is_needed = key.starts_with("ipv6/")
+                               ? others_forward_ipv6
+                               : others_forward && key.ends_with("/forwarding");
     if (!is_needed) write_net_sysctl(key, value);
   }
 }

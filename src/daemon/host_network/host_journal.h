@@ -15,6 +15,10 @@ namespace ginnel::daemon {
 std::optional<int> read_net_sysctl(const std::string& key);
 bool write_net_sysctl(const std::string& key, int value);
 
+inline constexpr const char* kIpv6Forwarding = "ipv6/conf/all/forwarding";
+// The kernel treats any value but 0 alike. Other programs write 1, which shows that they need it.
+inline constexpr int kOwnIpv6Forwarding = 2;
+
 enum class KillSwitch : std::uint8_t { kKeep, kLift };
 
 class HostJournal {

@@ -3,8 +3,6 @@
 namespace ginnel::daemon {
 namespace {
 
-constexpr const char* kIpv6Forwarding = "ipv6/conf/all/forwarding";
-
 std::string ipv4_forwarding(const std::string& interface) {
   return "ipv4/conf/" + interface + "/forwarding";
 }
@@ -20,15 +18,16 @@ bool HostRouter::is_managed(const std::string& key) const {
   return journal_.has_recorded(key) || read_net_sysctl(key) == 0;
 }
 
-// A container runtime that starts later announces itself by setting ip_forward. IPv6 has only the
-// one switch that is already on, so bridges that appear later are left unguarded.
+// A container runtime that starts later announces itself by setting ip_forward, or IPv6
+// forwarding, to 1. In case it finds the latter already on, later bridges are left unguarded.
 GuardedInterfaces HostRouter::prepare(const Firewall& firewall,
                                       std::span<const io::Interface> interfaces) {
   const bool had_ipv4 = std::exchange(routes_ipv4_, routes_family(firewall, true));
   const bool had_ipv6 = std::exchange(routes_ipv6_, routes_family(firewall, false));
   if ((had_ipv4 && !routes_ipv4_) || (had_ipv6 && !routes_ipv6_)) journal_.undo_sysctls();
   const bool manages_ipv4 = routes_ipv4_ && read_net_sysctl("ipv4/ip_forward") != 1;
-  const bool manages_ipv6 = routes_ipv6_ && is_managed(kIpv6Forwarding);
+  const bool manages_ipv6 =
+      routes_ipv6_ && is_managed(kIpv6Forwarding) && read_net_sysctl(kIpv6Forwarding) != 1;
   if (manages_ipv6 && read_net_sysctl(kIpv6Forwarding) == 0) {
     preexisting_.clear();
     for (const io::Interface& link : interfaces) preexisting_.insert(link.index);
@@ -67,7 +66,7 @@ Result<void, Error> HostRouter::enable_ipv6(io::InterfaceIndex device,
       if (auto done = journal_.set(directory + "accept_ra", 2); !done) return done;
     }
   }
-  return journal_.set(kIpv6Forwarding, 1);
+  return journal_.set(kIpv6Forwarding, kOwnIpv6Forwarding);
 }
 
 }  // namespace ginnel::daemon

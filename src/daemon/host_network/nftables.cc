@@ -6,8 +6,13 @@
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <charconv>
 #include <csignal>
+#include <thread>
 
 #include "base/reader.h"
 #include "io/linux/netlink_message.h"
@@ -18,13 +23,21 @@ namespace {
 
 constexpr int kNftTimeoutMs = 20'000;
 
-Result<io::ChildProcess, Error> spawn_nft(const std::string& option) {
+// An interactive nft prints nothing on success, so a second command marks the end of the output.
+constexpr const char* kEndCommand = "describe meta mark\n";
+constexpr const char* kEndOutput = "datatype";
+
+// With an `input` of its own, the process is detached.
+Result<io::ChildProcess, Error> spawn_nft(const std::string& option,
+                                          const io::Fd* input = nullptr) {
+  using Mode = io::ChildProcess::Mode;
   for (const char* program : {"/usr/sbin/nft", "/sbin/nft"}) {
     auto child = io::ChildProcess::spawn(
-        {program, option}, {.mode = io::ChildProcess::Mode::kCapture,
+        {program, option}, {.mode = input ? Mode::kDetached : Mode::kCapture,
                             .environment = {{"HOME", "/dev/null"}},  // no history file
                             .inherit_environment = false,
-                            .capability = CAP_NET_ADMIN});
+                            .capability = CAP_NET_ADMIN,
+                            .input = input});
     if (child) return child;
   }
   return Fail(Error{Errc::kPermission, "cannot run nft", "apt install nftables"});
@@ -54,14 +67,21 @@ std::string string_attribute(ConstBytes attributes, unsigned type) {
 }
 
 // Calls visit(family, attributes) for each object in `table`, or in all tables if it is empty.
+// `set` selects the set whose elements are dumped.
 template <class Visit>
-void dump_objects(unsigned message, const std::string& table, const Visit& visit) {
+void dump_objects(unsigned message, const std::string& table, const Visit& visit,
+                  const std::string& set = "") {
   static_assert(int{NFTA_RULE_TABLE} == int{NFTA_OBJ_TABLE});
+  static_assert(int{NFTA_RULE_TABLE} == int{NFTA_SET_ELEM_LIST_TABLE});
+  const std::uint8_t family = set.empty() ? NFPROTO_UNSPEC : NFPROTO_INET;
   const io::Fd socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
   io::NetlinkRequest request(static_cast<std::uint16_t>(NFNL_SUBSYS_NFTABLES << 8 | message),
-                             NLM_F_DUMP, nfgenmsg{NFPROTO_UNSPEC, NFNETLINK_V0, 0});
+                             NLM_F_DUMP, nfgenmsg{family, NFNETLINK_V0, 0});
   if (!table.empty())
     request.attribute(NFTA_RULE_TABLE, std::as_bytes(std::span(table.c_str(), table.size() + 1)));
+  if (!set.empty())
+    request.attribute(NFTA_SET_ELEM_LIST_SET,
+                      std::as_bytes(std::span(set.c_str(), set.size() + 1)));
   const ConstBytes bytes = request.finish(1);
   if (::send(socket.get(), bytes.data(), bytes.size(), 0) < 0) return;
   // The kernel queues each part of a dump during the previous call, so none is ever pending.
@@ -83,12 +103,88 @@ std::size_t count_rules(const std::string& table) {
   return out;
 }
 
-NftCounters with_drops_of(const std::string& table, NftCounters totals) {
+NftCounters with_drops_of(const NftCounters& counters, NftCounters totals) {
   constexpr std::string_view kPrefix = "drop_";
-  for (const auto& [name, packets] : read_counters(table)) {
+  for (const auto& [name, packets] : counters) {
     if (name.starts_with(kPrefix)) totals[name.substr(kPrefix.size())] += packets;
   }
   return totals;
+}
+
+std::string owned_table_commands(const std::string& name, const std::string& body) {
+  std::string line = "table inet " + name + " { flags owner;" + body + "}";
+  std::ranges::replace(line, '\n', ';');
+  return line + "\n" + kEndCommand;
+}
+
+// A holder is the nft process that owns the copy of a PersistentTable. Its input is a netlink
+// socket, whose port is part of the copy's name. Sending to that port requires CAP_NET_ADMIN, and
+// unlike a signal, it works across users and PID namespaces.
+std::string copy_prefix(const std::string& table) { return table + "_held_"; }
+
+std::string copy_name(const std::string& table, std::uint32_t port) {
+  return copy_prefix(table) + std::to_string(port);
+}
+
+std::vector<std::uint32_t> find_holders(const std::string& table) {
+  const std::string prefix = copy_prefix(table);
+  std::vector<std::uint32_t> out;
+  dump_objects(NFT_MSG_GETTABLE, "", [&](int, ConstBytes object) {
+    const std::string name = string_attribute(object, NFTA_TABLE_NAME);
+    if (!name.starts_with(prefix)) return;
+    std::uint32_t port = 0;
+    std::from_chars(name.data() + prefix.size(), name.data() + name.size(), port);
+    if (port != 0 && name == copy_name(table, port)) out.push_back(port);
+  });
+  return out;
+}
+
+// nft reads one byte at a time, which would truncate longer datagrams.
+bool send_to_holder(std::uint32_t port, std::string_view commands) {
+  const io::Fd socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
+  const timeval timeout{kNftTimeoutMs / 1000, 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+  sockaddr_nl address{AF_NETLINK, 0, port, 0};
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  if (::connect(socket.get(), generic, size) != 0 ||
+      ::getsockname(socket.get(), generic, &size) != 0)
+    return false;
+  if (address.nl_pid == port) return false;  // the holder has died, and this socket got its port
+  return std::ranges::all_of(commands,
+                             [&](char byte) { return ::send(socket.get(), &byte, 1, 0) == 1; });
+}
+
+Result<void, Error> stop_holder(const std::string& table, std::uint32_t port) {
+  const bool was_told = send_to_holder(port, "\nquit\n");
+  for (int waited_ms = 0; count_rules(copy_name(table, port)) > 0; ++waited_ms) {
+    if (!was_told || waited_ms == kNftTimeoutMs) {
+      return Fail(Error{Errc::kPermission, "cannot remove the table " + copy_name(table, port),
+                        "end the nft process that owns it"});
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return {};
+}
+
+// Returns the holder's port.
+std::optional<std::uint32_t> start_holder(const std::string& table, const std::string& body) {
+  io::Fd input(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
+  sockaddr_nl address{AF_NETLINK, 0, 0, 0};
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  if (::bind(input.get(), generic, size) != 0 || ::getsockname(input.get(), generic, &size) != 0)
+    return std::nullopt;
+  auto child = spawn_nft("--interactive", &input);
+  if (!child) return std::nullopt;
+  child->wait();
+  input.close();
+  const std::uint32_t port = address.nl_pid;
+  if (send_to_holder(port, owned_table_commands(copy_name(table, port), body)) &&
+      child->exchange("", kEndOutput, kNftTimeoutMs) && count_rules(copy_name(table, port)) > 0)
+    return port;
+  (void)stop_holder(table, port);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -104,6 +200,8 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
   NftCounters drops_before = drops();
   const std::string output = child->communicate(commands).value_or("");
   if (child->wait().code != 0) return Fail(nft_error(output));
+  body_.reset();
+  if (auto done = replace_copy(body); !done) return done;
   body_ = body;
   earlier_drops_ = std::move(drops_before);
   // Counting zero rules means that the table has already been removed again.
@@ -111,13 +209,42 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
   return {};
 }
 
-NftCounters PersistentTable::drops() const {
-  return rules_ > 0 ? with_drops_of(name_, earlier_drops_) : earlier_drops_;
+Result<void, Error> PersistentTable::replace_copy(const std::string& body) {
+  const std::vector<std::uint32_t> previous = find_holders(name_);
+  holder_.reset();
+  // No process outlives the first one of a container.
+  if (copy_ == Copy::kHeld && !body.empty() && ::getpid() != 1) {
+    holder_ = start_holder(name_, body);
+    if (!holder_) spdlog::warn("cannot protect the table {} from `nft flush ruleset`", name_);
+  }
+  Result<void, Error> out;
+  for (const std::uint32_t port : previous) {
+    if (port == holder_) continue;  // the previous holder has just died
+    if (auto done = stop_holder(name_, port); !done) out = std::move(done);
+  }
+  return out;
 }
 
-bool PersistentTable::has_rules() const { return count_rules(name_) > 0; }
+NftCounters PersistentTable::counters() const {
+  NftCounters out = read_counters(name_);
+  for (const std::uint32_t port : find_holders(name_)) {
+    for (const auto& [name, packets] : read_counters(copy_name(name_, port))) out[name] += packets;
+  }
+  return out;
+}
 
-bool PersistentTable::is_damaged() const { return rules_ > 0 && count_rules(name_) != rules_; }
+NftCounters PersistentTable::drops() const {
+  return rules_ > 0 ? with_drops_of(counters(), earlier_drops_) : earlier_drops_;
+}
+
+bool PersistentTable::has_rules() const {
+  return count_rules(name_) > 0 || !find_holders(name_).empty();
+}
+
+bool PersistentTable::is_damaged() const {
+  return (rules_ > 0 && count_rules(name_) != rules_) ||
+         (holder_ && count_rules(copy_name(name_, *holder_)) == 0);
+}
 
 OwnedTable::~OwnedTable() {
   if (owner_) stop_nft(*owner_);
@@ -128,11 +255,8 @@ Result<void, Error> OwnedTable::load(const std::string& body) {
   if (owner_ && body == body_ && !is_damaged()) return {};
   auto child = spawn_nft("--interactive");
   if (!child) return Fail(child.error());
-  std::string line = "table inet " + prefix_ + "_" + std::to_string(generation_ + 1) +
-                     " { flags owner;" + body + "}";
-  std::ranges::replace(line, '\n', ';');
-  // Success prints nothing, so a second command marks the end of the output.
-  const auto output = child->exchange(line + "\ndescribe meta mark\n", "datatype", kNftTimeoutMs);
+  const std::string next = prefix_ + "_" + std::to_string(generation_ + 1);
+  const auto output = child->exchange(owned_table_commands(next, body), kEndOutput, kNftTimeoutMs);
   if (!output || output->find("Error") != output->npos) {
     stop_nft(*child);
     return Fail(nft_error(output.value_or("no response")));
@@ -146,7 +270,7 @@ Result<void, Error> OwnedTable::load(const std::string& body) {
 }
 
 NftCounters OwnedTable::drops() const {
-  return owner_ ? with_drops_of(name(), earlier_drops_) : earlier_drops_;
+  return owner_ ? with_drops_of(read_counters(name()), earlier_drops_) : earlier_drops_;
 }
 
 bool OwnedTable::is_damaged() const { return owner_ && count_rules(name()) == 0; }
@@ -158,6 +282,19 @@ NftCounters read_counters(const std::string& table) {
     out[string_attribute(object, NFTA_OBJ_NAME)] =
         Reader(find_attribute(data, NFTA_COUNTER_PACKETS)).u64be();
   });
+  return out;
+}
+
+std::set<ByteVector> read_set(const std::string& table, const std::string& set) {
+  std::set<ByteVector> out;
+  const auto add = [&](unsigned, ConstBytes element) {
+    out.insert(
+        to_vector(find_attribute(find_attribute(element, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE)));
+  };
+  const auto add_all = [&](int, ConstBytes list) {
+    io::for_each_attribute(find_attribute(list, NFTA_SET_ELEM_LIST_ELEMENTS), add);
+  };
+  dump_objects(NFT_MSG_GETSETELEM, table, add_all, set);
   return out;
 }
 

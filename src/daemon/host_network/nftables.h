@@ -4,8 +4,10 @@
 #include <ginnel/error.h>
 
 #include <map>
+#include <set>
 #include <string>
 
+#include "base/bytes.h"
 #include "io/linux/child_process.h"
 
 namespace ginnel::daemon {
@@ -13,24 +15,35 @@ namespace ginnel::daemon {
 // Packet counts by name.
 using NftCounters = std::map<std::string, std::uint64_t>;
 
-// A table that remains until it is deleted.
+// A table that remains until load() deletes it, in this or another process.
 class PersistentTable {
  public:
-  explicit PersistentTable(std::string name) : name_(std::move(name)) {}
+  // With kHeld, a detached nft process owns a copy that `nft flush ruleset` skips, so the rules
+  // must tolerate running twice. Before Linux 5.12, there is no copy.
+  enum class Copy : std::uint8_t { kNone, kHeld };
+
+  explicit PersistentTable(std::string name, Copy copy = Copy::kHeld)
+      : name_(std::move(name)), copy_(copy) {}
 
   // Replaces the contents atomically, unless they are already in place. An empty body deletes the
   // table. Errors: kPermission (nft is missing or failed).
   Result<void, Error> load(const std::string& body);
-  // Returns true if another program deleted the table, or added or deleted rules.
+  // Returns true if another program deleted the table or its copy, or added or deleted rules.
   bool is_damaged() const;
+  // These two include the copy.
   bool has_rules() const;
+  NftCounters counters() const;
   // The counters named drop_REASON, by reason, including those of earlier contents.
   NftCounters drops() const;
   const std::string& name() const { return name_; }
 
  private:
+  Result<void, Error> replace_copy(const std::string& body);
+
   std::string name_;
-  std::optional<std::string> body_;  // unknown at first
+  Copy copy_;
+  std::optional<std::uint32_t> holder_;  // the netlink port of the copy's process
+  std::optional<std::string> body_;      // unknown at first
   std::size_t rules_ = 0;
   NftCounters earlier_drops_;
 };
@@ -64,6 +77,8 @@ class OwnedTable {
 
 // Returns the packet counts of a table's named counters.
 NftCounters read_counters(const std::string& table);
+// Returns the keys of a set. Each field of a concatenation is padded to four bytes.
+std::set<ByteVector> read_set(const std::string& table, const std::string& set);
 
 struct NftChain {
   std::string family, table, name;

@@ -61,6 +61,14 @@ void die_with_parent(pid_t parent) {
   if (::getppid() != parent) ::_exit(1);  // the parent died before prctl() took effect
 }
 
+// Returns in a grandchild, which init adopts.
+void detach_from_parent() {
+  if (::fork() != 0) ::_exit(0);
+  ::setsid();
+  ::signal(SIGPIPE, SIG_IGN);
+  if (::chdir("/") != 0) ::_exit(1);
+}
+
 void await_close(ChildPipe& pipe) {
   pipe.writer.close();
   char byte = 0;
@@ -76,7 +84,6 @@ void redirect_stream(int stream, const Fd& target) {
   sigset_t none;
   sigemptyset(&none);
   ::pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  ::signal(SIGPIPE, SIG_DFL);
   ::execvpe(argv[0], argv, envp);
   const int error = errno;
   [[maybe_unused]] const ssize_t written = ::write(error_pipe.get(), &error, sizeof error);
@@ -115,14 +122,16 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
   if (child.pid_ == 0) {
     // The parent may have other threads, so this branch must not allocate or lock.
     if (child.has_group_) ::setpgid(0, 0);
-    die_with_parent(parent);
+    ::signal(SIGPIPE, SIG_DFL);
+    options.mode == Mode::kDetached ? detach_from_parent() : die_with_parent(parent);
     if (barrier.reader) await_close(barrier);
     if (has_pipes) {
       redirect_stream(STDIN_FILENO, input.reader);
       redirect_stream(STDOUT_FILENO, output.writer);
     }
     if (errors.writer) redirect_stream(STDERR_FILENO, errors.writer);
-    if (options.mode == Mode::kCapture) {
+    if (options.input) redirect_stream(STDIN_FILENO, *options.input);
+    if (options.mode == Mode::kCapture || options.mode == Mode::kDetached) {
       redirect_stream(STDERR_FILENO, output.writer);
       // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.
       ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);

@@ -44,6 +44,9 @@ class ChildProcess {
     kFilter,
     /// Like kFilter, with stderr merged into stdout.
     kCapture,
+    /// Like kCapture, but the program outlives the caller, in a session of its own, and ignores
+    /// SIGPIPE. pid() is that of an intermediate process, which exits at once and needs wait().
+    kDetached,
   };
   struct Options {
     Mode mode = Mode::kSupervised;
@@ -55,6 +58,8 @@ class ChildProcess {
     std::optional<int> capability{};
     /// With kFilter, receives stderr during communicate(), instead of it being inherited.
     std::function<void(std::string_view)> on_stderr{};
+    /// If set, becomes the child's stdin.
+    const Fd* input = nullptr;
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.
