@@ -39,6 +39,21 @@ TEST(StandardStreams, HandlesNonBlockingPipe) {
   ::close(pipe[0]);
 }
 
+TEST(StandardStreams, ReportsDroppedMessagesWithoutANewOne) {
+  int pipe[2];
+  ASSERT_EQ(::pipe2(pipe, O_NONBLOCK), 0);
+  LossyOutputBuffer buffer(pipe[1]);
+  std::ostream log(&buffer);
+  while (!buffer.has_unreported_drops()) log << std::string(1000, 'x') << std::flush;
+  log.flush();
+  std::string text(1 << 20, '\0');
+  ASSERT_GT(::read(pipe[0], text.data(), text.size()), 0);
+  log.flush();
+  ASSERT_GT(::read(pipe[0], text.data(), text.size()), 0);
+  EXPECT_TRUE(text.starts_with("ginnel: messages dropped: 1\n"));
+  for (const int end : pipe) ::close(end);
+}
+
 TEST(StandardStreams, ReadErrorIsNotEof) {
   const int directory = ::open("/tmp", O_RDONLY | O_DIRECTORY);
   InputBuffer buffer(directory);
