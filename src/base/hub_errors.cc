@@ -89,7 +89,7 @@ Error make_no_witness_error() {
   return {Errc::kNoQuorum,
           "two hubs without a witness cannot fail over: the second cannot distinguish a failure of "
           "the first from a partition, so no Master is elected",
-          "make an always-on peer the tiebreaker: ginnel hub witness PEER; or add a third hub: "
+          "make an always-on peer the tiebreaker: ginnel hub promote PEER; or add a third hub: "
           "ginnel invite --hub"};
 }
 

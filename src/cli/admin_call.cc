@@ -83,12 +83,4 @@ Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body) {
   return {};
 }
 
-std::string held_admin_keys_text(const Json& revoked) {
-  std::string out;
-  for (const std::string& name : strings_at(revoked, "admin_keys"))
-    out += "warning: it holds an admin key, which stays valid until `ginnel admin remove " + name +
-           "`\n";
-  return out;
-}
-
 }  // namespace ginnel::cli

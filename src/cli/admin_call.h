@@ -33,7 +33,5 @@ inline Outcome show_as_admin(Context& context, const Arguments& arguments, const
 
 // A line with `title` and the strings under `key`, or nothing if there are none.
 std::string names_line(const Json& json, std::string_view key, const std::string& title);
-// Warns about the admin keys of a node that was revoked.
-std::string held_admin_keys_text(const Json& revoked);
 
 }  // namespace ginnel::cli

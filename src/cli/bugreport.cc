@@ -44,7 +44,7 @@ const std::vector<ReportSection>& report_sections() {
       {"status.txt", {"status"}},
       {"events.txt", {"events"}},
       {"log.txt", {"log"}},
-      {"config.toml", {"config", "show", "--origin"}},
+      {"config.toml", {"config", "get", "--origin"}},
   };
   return kSections;
 }

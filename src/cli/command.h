@@ -58,7 +58,7 @@ struct Command {
   std::size_t args_min = 0;
   std::size_t args_max = 0;
   Outcome (*run)(Context&, const Arguments&) = nullptr;
-  std::string_view omit_first_arg_flag = {};  // flag that replaces the first argument
+  std::string_view argument_flag = {};  // flag that replaces one argument
   // Shown if one-time output, such as a token, could not be written.
   std::string_view lost_output_hint = {};
   // Additional help text, in full sentences.
@@ -105,8 +105,8 @@ std::vector<Command> file_commands();
 std::vector<Command> admin_commands();
 std::vector<Command> admin_key_commands();  // in admin_commands()
 std::vector<Command> nodes_commands();
-std::vector<Command> node_attribute_commands();  // in admin_commands()
-std::vector<Command> route_commands();           // in admin_commands()
+Command nodes_set_command();            // in admin_commands()
+std::vector<Command> route_commands();  // in admin_commands()
 std::vector<Command> gossip_commands();
 std::vector<Command> cluster_commands();
 std::vector<Command> cluster_key_commands();

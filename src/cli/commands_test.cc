@@ -148,17 +148,19 @@ TEST_F(CommandTest, StoppingSucceedsWithoutDaemon) {
 TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
   const std::map<std::string, std::vector<std::vector<std::string>>> cases = {
       {"more than once",
-       {{"nodes", "tag", "x", "role=a", "role=b"},
+       {{"nodes", "set", "x", "role=a", "role=b"},
         {"tags", "a=1", "a=2"},
         {"invite", "--tag", "a=1", "--tag", "a=2"},
         {"query", "q", "--tag", "a=1", "--tag", "a=2"},
         {"wg", "export", "p", "--tag", "a=1", "--tag", "a=2"},
         {"status", "--dir", "other"}}},
       {"cannot be",
-       {{"nodes", "tag", "x", "a=1", "--del", "a"},
+       {{"nodes", "set", "x", "a=1", "--del", "a"},
         {"invite", "--list", "--uses", "2"},
         {"revoke", "bob", "--owner", "alice"},
         {"invite", "--cancel", "1", "--list"},
+        {"lock", "--list", "a"},
+        {"kv", "ls", "--watch", "--limit", "1"},
         {"map", "--dot", "--json"},
         {"ip", "-4", "-6"},
         {"status", "--check", "--watch"},
@@ -167,12 +169,13 @@ TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
        {{"invite", "--cancel", ""},
         {"wait", "--peer", ""},
         {"msg", "--channel=", "a", "b", "hi"},
+        {"kv", "ls", "-n", "1"},
+        {"metadata", "ls", "--published"},
         {"gossip", "--join-once"}}},
       {"must be at least", {{"ping", "b", "-i", "1ms"}, {"invite", "--ttl", "0.5"}}},
       {"-- CMD", {{"lock", "a", "job", "--timeout", "5"}, {"reply", "a", "b", "--", "cat"}}},
-      {"output file is required", {{"key", "export", "-o", "-"}, {"hub", "backup", "-"}}},
-      {"longer than",
-       {{"join", "--token-file", "/dev/zero"}, {"key", "use", "--token-file", "/dev/zero"}}},
+      {"output file is required", {{"hub", "backup", "-"}}},
+      {"longer than", {{"join", "--token-file", "/dev/zero"}, {"keyring", "--use", "/dev/zero"}}},
       {"Is a directory", {{"join", "--token-file", "/"}, {"policy", "apply", "/"}}}};
   for (const auto& [message, command_lines] : cases) {
     for (const auto& args : command_lines) {
@@ -203,10 +206,11 @@ TEST_F(CommandTest, IpPrintsOneAddress) {
 }
 TEST_F(CommandTest, ConfigUnsetRestoresDefault) {
   write("ginnel.toml", "[tun]\nmtu = 1300\ntypo = 1\n");
-  EXPECT_EQ(ginnel({"config", "unset", "tun.typo"}).exit, 0);
-  EXPECT_EQ(ginnel({"config", "unset", "tun.typo"}).exit, 7);
+  EXPECT_EQ(ginnel({"config", "set", "--default", "tun.typo"}).exit, 0);
+  EXPECT_EQ(ginnel({"config", "set", "--default", "tun.typo"}).exit, 7);
   for (const char* expected : {"\"changed\":true", "\"changed\":false"})
-    EXPECT_THAT(ginnel({"config", "unset", "tun.mtu", "--json"}).out, HasSubstr(expected));
+    EXPECT_THAT(ginnel({"config", "set", "--default", "tun.mtu", "--json"}).out,
+                HasSubstr(expected));
   EXPECT_EQ(ginnel({"config", "get", "tun.mtu"}).out, "auto\n");
 }
 TEST_F(CommandTest, ConfigSetAcceptsAnySpellingOfASwitch) {
@@ -251,7 +255,7 @@ TEST_F(CommandTest, ExitsWith3WithoutDaemon) {
                                                        {"revoke", "bob"},
                                                        {"nodes"},
                                                        {"invite", "--list"},
-                                                       {"wg", "show"},
+                                                       {"lock", "--list"},
                                                        {"wg", "export", "p"},
                                                        {"config", "reload"},
                                                        {"wait"}};
@@ -769,10 +773,10 @@ TEST_F(CommandTest, ConfigSetPreservesFileMode) {
 TEST_F(CommandTest, ConfigShowPrintsOrigins) {
   write("ginnel.toml", "[log]\nlevel = \"warn\"\n");
   environment_["GINNEL_LOG"] = "debug";
-  EXPECT_THAT(ginnel({"config", "show", "--origin"}).out,
+  EXPECT_THAT(ginnel({"config", "get", "--origin"}).out,
               testing::ContainsRegex("level = \"debug\" +# environment GINNEL_LOG"));
   environment_["GINNEL_LOG"] = "loud";
-  EXPECT_EQ(ginnel({"config", "show"}).exit, 7);
+  EXPECT_EQ(ginnel({"config", "get"}).exit, 7);
 }
 
 TEST_F(CommandTest, VersionIncludesCommit) {

@@ -45,9 +45,9 @@ TEST(Completion, BashCompletesCommands) {
   EXPECT_EQ(*out, "status\nexit 0");
 }
 TEST(Completion, BashCompletesSubcommands) {
-  const auto out = bash_completions("ginnel config sh");
+  const auto out = bash_completions("ginnel config ch");
   if (!out) GTEST_SKIP() << "no bash";
-  EXPECT_EQ(*out, "show\nexit 0");
+  EXPECT_EQ(*out, "check\nexit 0");
 }
 TEST(Completion, BashCompletesFlagsAfterArguments) {
   const auto out = bash_completions("ginnel --dir somewhere ping bob --unt");

@@ -195,16 +195,16 @@ constexpr std::array kChecks = {
                    "and firewall tables."},
     CheckParagraph{
         "E_NAMES",
-        "Programs on this host cannot resolve the names of members. The node checks this by "
-        "looking up its own full name, as `getent ahosts` would. Usually /etc/hosts has been "
-        "replaced by a file that the daemon cannot write, or /etc/nsswitch.conf or "
-        "/etc/resolv.conf bypasses the place where the names are published."},
+        "Programs on this host cannot resolve the network's names. The node looks up its own name "
+        "and those of the policy, as `getent ahosts` would, and queries the resolvers of split "
+        "domains. Usually /etc/hosts is not writable or has another entry for the name, "
+        "/etc/nsswitch.conf or /etc/resolv.conf bypasses Ginnel, or a resolver is down."},
     CheckParagraph{
         "E_EXPIRES_SOON",
         "A certificate expires within 14 days, usually because its node has been offline for "
         "weeks. The node renews it as soon as it reaches a hub. `ginnel nodes` shows the "
         "dates, `ginnel nodes readmit NAME` renews the certificate of an offline node, even after "
-        "it has expired, and `ginnel nodes rm NAME` removes a node that is gone."},
+        "it has expired, and `ginnel revoke --retire NAME` removes a node that is gone."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "
@@ -245,7 +245,7 @@ constexpr std::array kChecks = {
         "E_WITNESS",
         "The hubs elect a Master, which coordinates work that must run only once. With two hubs, "
         "the second cannot distinguish a failed Master from a partition, so it does not take over. "
-        "Run `ginnel hub witness PEER` to give an always-on peer a tiebreaking vote; then either "
+        "Run `ginnel hub promote PEER` to give an always-on peer a tiebreaking vote; then either "
         "hub can fail. Ignore this if you do not use the Master."},
     CheckParagraph{
         "E_HUB_KEYS",

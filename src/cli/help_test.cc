@@ -103,6 +103,7 @@ TEST(Help, OverviewFitsOneScreenAndNamesEveryTopLevelCommand) {
   }
 }
 TEST(Help, FullListHasEveryCommand) {
+  EXPECT_LT(all_commands().size(), 89u) << "extend a command instead of adding one";
   const std::string list = help_on("all").value();
   expect_fits_80_columns(list);
   for (const Command& command : all_commands())
@@ -171,7 +172,7 @@ TEST(Help, AllDocumentedFlagsParse) {
         std::istringstream name{std::string(command.name)};
         std::vector<std::string> args;
         for (std::string arg; name >> arg;) args.push_back(arg);
-        const std::size_t replaced = flag.name == command.omit_first_arg_flag ? 1 : 0;
+        const std::size_t replaced = flag.name == command.argument_flag ? 1 : 0;
         for (std::size_t i = replaced; i < command.args_min; ++i) args.push_back("word");
         args.emplace_back(flag.name);
         if (!flag.value.empty()) args.emplace_back("value");

@@ -205,12 +205,12 @@ class CommandParser {
   Result<void, Error> check_count(const Arguments& arguments) const {
     const std::string expected =
         command_.synopsis.empty() ? "no arguments" : std::string(command_.synopsis);
-    const bool first_omitted =
-        !command_.omit_first_arg_flag.empty() && arguments.has(command_.omit_first_arg_flag);
-    if (arguments.positional.size() + (first_omitted ? 1 : 0) < command_.args_min)
+    const bool one_omitted =
+        !command_.argument_flag.empty() && arguments.has(command_.argument_flag);
+    if (arguments.positional.size() + (one_omitted ? 1 : 0) < command_.args_min)
       return Fail(usage_error(
           std::string(command_.name) + ": missing arguments; expected " + expected, hint()));
-    const std::size_t args_max = command_.args_max - (first_omitted ? 1 : 0);
+    const std::size_t args_max = command_.args_max - (one_omitted ? 1 : 0);
     if (arguments.positional.size() > args_max) {
       return Fail(usage_error(std::string(command_.name) + ": unexpected argument \"" +
                                   arguments.positional[args_max] + "\"; expected " + expected,

@@ -15,11 +15,11 @@ namespace {
 // A call that ends with a slash is a prefix. Calls in neither list require the admin role. Events
 // and key-value entries contain application data, so reading them needs the application role.
 constexpr std::string_view kReadOnlyCalls[] = {
-    "GET /v1/policy",       "GET /v1/hubs",         "GET /v1/kind",          "GET /v1/locks",
-    "GET /v1/map",          "GET /v1/master",       "GET /v1/members",       "GET /v1/nodes",
-    "GET /v1/peers",        "GET /v1/routes",       "GET /v1/status",        "GET /v1/wg/show",
-    "GET /v1/why/",         "POST /v1/policy/test", "POST /v1/master/watch", "POST /v1/wait",
-    "POST /v1/policy/diff", "GET /v1/resolve/"};
+    "GET /v1/policy",       "GET /v1/hubs",          "GET /v1/kind",    "GET /v1/locks",
+    "GET /v1/map",          "GET /v1/master",        "GET /v1/members", "GET /v1/nodes",
+    "GET /v1/peers",        "GET /v1/routes",        "GET /v1/status",  "GET /v1/why/",
+    "POST /v1/policy/test", "POST /v1/master/watch", "POST /v1/wait",   "POST /v1/policy/diff",
+    "GET /v1/resolve/"};
 constexpr std::string_view kApplicationCalls[] = {
     "POST /v1/attach", "POST /v1/bench",     "POST /v1/connect", "POST /v1/event",
     "POST /v1/events", "POST /v1/metadata/", "POST /v1/ping",    "POST /v1/query",

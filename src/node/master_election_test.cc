@@ -140,7 +140,7 @@ TEST_F(MasterElectionTest, DuplicateIdentityLosesVote) {
   EXPECT_TRUE(votes(*hub_));
   copy->host->down = true;
   wire_.run(10s, [] { return false; });
-  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub-c", Role::kHub, true));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub-c", true));
   EXPECT_TRUE(wire_.run(20s, [&] { return votes(*third); }));
 }
 
@@ -158,7 +158,7 @@ TEST_F(MasterElectionTest, TwoHubsAndWitnessTolerateEitherHubFailing) {
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second, alice}); }));
   ASSERT_TRUE(wire_.run(10s, [&] { return second->node->resolve("alice").has_value(); }));
   // The second hub forwards the request to the Master.
-  const auto change = second->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, true);
+  const auto change = second->node->admin().set_vote(wire_.now(), "alice", true);
   ASSERT_TRUE(change);
   ASSERT_TRUE(wire_.run(5s, [&] {
     return second->node->election_manager().is_conf_change_complete(wire_.now(), *change);
@@ -178,7 +178,7 @@ TEST_F(MasterElectionTest, RemovedWitnessLosesVote) {
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second, alice}); }));
   ElectionManager& master = hub_->node->election_manager();
   for (const bool is_member : {true, false}) {
-    const auto change = hub_->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, is_member);
+    const auto change = hub_->node->admin().set_vote(wire_.now(), "alice", is_member);
     ASSERT_TRUE(change);
     ASSERT_TRUE(
         wire_.run(5s, [&] { return master.is_conf_change_complete(wire_.now(), *change); }));
@@ -191,7 +191,7 @@ TEST_F(MasterElectionTest, DemotedMasterTransfersLeadership) {
   const auto second = add_hub("hub-b");
   const auto third = add_hub("hub-c");
   ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3 && all_agree_on("hub", {third}); }));
-  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub", Role::kHub, false));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub", false));
   EXPECT_TRUE(wire_.run(10s, [&] {
     const std::string next = master_of(*hub_);
     return next.starts_with("hub-") && voters(*hub_) == 1 && all_agree_on(next, {second, third});
@@ -204,10 +204,10 @@ TEST_F(MasterElectionTest, CannotDemoteLastHub) {
   const auto second = add_hub("hub-b");
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second}); }));
   ElectionManager& master = hub_->node->election_manager();
-  const auto first = hub_->node->admin().set_vote(wire_.now(), "hub-b", Role::kHub, false);
+  const auto first = hub_->node->admin().set_vote(wire_.now(), "hub-b", false);
   ASSERT_TRUE(first);
   ASSERT_TRUE(wire_.run(5s, [&] { return master.is_conf_change_complete(wire_.now(), *first); }));
-  const auto last = hub_->node->admin().set_vote(wire_.now(), "hub", Role::kHub, false);
+  const auto last = hub_->node->admin().set_vote(wire_.now(), "hub", false);
   ASSERT_FALSE(last);
   EXPECT_EQ(last.error().code, Errc::kUsage);
 }
@@ -229,12 +229,11 @@ TEST_F(MasterElectionTest, HubWithoutAdminKeyChangesOnlyItsOwnVote) {
   ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3; }));
   ElectionManager& keyless = third->node->election_manager();
   EXPECT_EQ(third->node->admin().recover_election(wire_.now()).error().code, Errc::kDenied);
-  EXPECT_EQ(third->node->admin().set_vote(wire_.now(), "hub-b", Role::kHub, false).error().code,
-            Errc::kDenied);
+  EXPECT_EQ(third->node->admin().set_vote(wire_.now(), "hub-b", false).error().code, Errc::kDenied);
   // This sends the same request without the local check.
   keyless.handle_duplicate_identity(wire_.now(), second->node->self().id);
   EXPECT_FALSE(wire_.run(5s, [&] { return voters(*hub_) != 3; }));
-  ASSERT_TRUE(third->node->admin().set_vote(wire_.now(), "hub-c", Role::kHub, false));
+  ASSERT_TRUE(third->node->admin().set_vote(wire_.now(), "hub-c", false));
   EXPECT_TRUE(wire_.run(5s, [&] { return voters(*hub_) == 1; }));
 }
 
@@ -361,7 +360,7 @@ TEST_F(ElectionFaultTest, IgnoresConfigurationInventedByWitness) {
   const auto second = add_hub("hub-b");
   const auto alice = join_and_start("alice");
   wait(5s);
-  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, true));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "alice", true));
   ASSERT_TRUE(wire_.run(10s, [&] { return voters(*second) == 3; }));
   alice->host->down = true;
   wait(20s);

@@ -37,7 +37,7 @@ constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "se
 
 Error invalid_export_error(const std::string& reason) {
   return {Errc::kKeyUnreadable, "not a valid node backup or export: " + reason,
-          "use a file created by `ginnel hub backup` or `ginnel key export -o`"};
+          "use a file created by `ginnel hub backup`"};
 }
 
 std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash)); }
@@ -280,6 +280,7 @@ Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
   out.session = fingerprint(wire::key_hash(crypto::IdentityPublic(certificate.session.bytes())));
   out.admin = fingerprint(wire::key_hash(certificate.invitation->signer));
   out.issuer = fingerprint(wire::key_hash(certificate.lease->signer));
+  out.session_key = certificate.session.base64();
   out.serial = certificate.sequence;
   out.not_before = certificate.not_before();
   out.not_after = certificate.not_after();

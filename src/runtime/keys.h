@@ -23,8 +23,9 @@ struct KeyInfo {
   bool uses_shared_secret = false;
   // Fingerprints: the first 8 bytes of hash("ginnel key v1", public key).
   std::string identity, session;
-  std::string admin;   // the key that signed the invitation
-  std::string issuer;  // the identity key that signed the lease
+  std::string admin;        // the key that signed the invitation
+  std::string issuer;       // the identity key that signed the lease
+  std::string session_key;  // in base64, as WireGuard writes it
   std::uint64_t serial = 0;
   Wall not_before, not_after;
   std::filesystem::path directory;

@@ -28,9 +28,10 @@ Result<void, Error> check_matches_enrollment(const ConfigFile& file,
   // A rename does not update the file, which may be read-only, so tolerate the mismatch.
   const bool was_renamed = enrollment.current_name() != enrollment.name;
   if (!was_renamed && !config.node.name.empty() && config.node.name != enrollment.name) {
-    return mismatch("node.name is \"" + config.node.name + "\", but the certificate has \"" +
-                        enrollment.name + "\"",
-                    "revert the change; to rename the node, run `ginnel nodes rename`");
+    return mismatch(
+        "node.name is \"" + config.node.name + "\", but the certificate has \"" + enrollment.name +
+            "\"",
+        "revert the change; to rename the node, run `ginnel nodes set PEER --name NAME`");
   }
   if (config.network.cidr && *config.network.cidr != enrollment.cidr) {
     return mismatch("network.cidr is " + config.network.cidr->text() + ", but the network uses " +

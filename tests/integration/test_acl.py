@@ -262,11 +262,11 @@ class Lab:
     def add_wg_client(self):
         phone = self.stack.enter_context(
             WireGuardGo(self.sites["phone"].peers[0].ns, self.mesh.workdir, "phone"))
-        wg_status = self.db.json("wg", "show")
-        endpoint = f"{self.sites['db'].external}:{wg_status['port']}"
+        port = self.db.json("status")["self"]["listen"][0].rpartition(":")[2]
+        endpoint = f"{self.sites['db'].external}:{port}"
         config = self.db.cli("wg", "export", "phone", "--public-key", phone.public,
                              "--endpoint", endpoint)
-        phone.configure(wg_status["public_key"], self.db.addresses, endpoint)
+        phone.configure(self.db.json("key", "ls")["session"]["public_key"], self.db.addresses, endpoint)
         phone.up(re.search(r"Address = (.*)", config)[1].split(", "), self.db.addresses)
         flush(phone, self.db)
         return phone
@@ -400,14 +400,14 @@ def removing_tag_closes_connections(lab):
     with connection(lab.ops, lab.db, 8000) as (client, server), \
             forwarded(lab.ops, lab.db, 5432) as (near, far):
         exchange_data(near, far)
-        lab.hub.cli("nodes", "tag", "ops", "--del", "role")
+        lab.hub.cli("nodes", "set", "ops", "--del", "role")
         wait_for_output(lab.db, ["policy", "test", "ops", "db", "tcp/8000"], "denied")
         client.send(b"x")
         return not arrives(lab.ops, lab.db, server) and readable(far, TIMEOUT)
 
 
 def adding_tag_grants_access(lab):
-    lab.hub.cli("nodes", "tag", "mallory", "role=ops")
+    lab.hub.cli("nodes", "set", "mallory", "role=ops")
     return eventually(lambda: tcp(lab.mallory, lab.db, 5432))
 
 
@@ -420,23 +420,23 @@ def renaming_keeps_connections(lab):
             return names.read().split()
     eventually(lambda: "far" in members())
     with connection(lab.far, lab.db, 5432) as sockets:
-        lab.hub.cli("nodes", "rename", "far", "remote")
+        lab.hub.cli("nodes", "set", "far", "--name", "remote")
         eventually(lambda: "remote" in hosts() and "far" not in hosts())
         eventually(lambda: members() & {"far", "remote"} == {"remote"})
         return exchange_data(*sockets)
 
 
 def renaming_warns_about_network_rules(lab):
-    warns = lab.hub.json("nodes", "rename", "db", "database")["rules"] == 2
+    warns = lab.hub.json("nodes", "set", "db", "--name", "database")["rules"] == 2
     eventually(lambda: lab.db.status()["self"]["name"] == "database")
-    is_quiet = lab.hub.json("nodes", "rename", "database", "db")["rules"] == 0
+    is_quiet = lab.hub.json("nodes", "set", "database", "--name", "db")["rules"] == 0
     return eventually(lambda: lab.db.status()["self"]["name"] == "db") and warns and is_quiet
 
 
 def renaming_warns_about_local_rules(lab):
-    lab.hub.cli("nodes", "rename", "web", "www")
+    lab.hub.cli("nodes", "set", "web", "--name", "www")
     wait_for_output(lab.web, ["log"], "ginnel.toml still refers to web")
-    lab.hub.cli("nodes", "rename", "www", "web")
+    lab.hub.cli("nodes", "set", "www", "--name", "web")
     return eventually(lambda: lab.web.status()["self"]["name"] == "web")
 
 

@@ -96,7 +96,7 @@ def test_hub_replies_from_floating_address(network, family):
     assert_pings(alice, bob.addresses[0])
     assert wait_until(lambda: alice.path_kind(bob) == "relay-udp")
 
-    phone.configure(hub.json("wg", "show")["public_key"], hub.addresses[:1], endpoint=f"{public}:{PORT}")
+    phone.configure(hub.json("key", "ls")["session"]["public_key"], hub.addresses[:1], endpoint=f"{public}:{PORT}")
     phone.up([CLIENT + "/32"], routes=hub.addresses[:1])
     assert_pings(phone, hub.addresses[0])
 
@@ -211,7 +211,7 @@ def test_wireguard_peer_follows_its_name(network):
     site = network.stack.enter_context(WireGuardGo(world.peers[0].ns, network.workdir, "site"))
     hub = network.hub(world.hubs[0], world.hubs[0].addresses[0], hosts="198.51.100.200 site.lab",
                       config=wireguard_peer(site, 'endpoint = "site.lab:51820"'))
-    site.configure(hub.json("wg", "show")["public_key"], hub.addresses[:1], port=51820)
+    site.configure(hub.json("key", "ls")["session"]["public_key"], hub.addresses[:1], port=51820)
     site.up([CLIENT + "/32"], routes=hub.addresses[:1])
     set_hosts(hub, f"{world.peers[0].address} site.lab")
     assert_pings(hub, CLIENT)

@@ -118,7 +118,7 @@ def test_end_dates_and_offboarding(net):
     laptop.run(*export, "tablet")
     admin.run(*export, "phone", "--owner", "ann", "--until", "3s")
     wait_for("the phone ends", lambda: entry(admin, "phone").get("state") == "ended")
-    admin.run("nodes", "tag", "phone", "--until", "never")
+    admin.run("nodes", "set", "phone", "--until", "never")
     wait_for("the phone returns", lambda: entry(admin, "phone").get("state") == "offline")
     owned = json.loads(admin.run("nodes", "--json", "--owner", "ann"))["nodes"]
     assert [node["name"] for node in owned] == ["laptop", "phone", "tablet"]
@@ -127,15 +127,15 @@ def test_end_dates_and_offboarding(net):
     for node, command, error in (
             (admin, "invite --owner Ann", "not a valid owner"), (admin, "invite --hub --owner ann", "a hub has no"),
             (admin, "invite --until 1969-01-01", "has passed"), (admin, "invite --until 2099-02-30", "expected"),
-            (admin, "nodes tag laptop a=b --until 2020-01-01", "has passed"),
-            (admin, "nodes tag laptop --del typo --owner ben", "no tag"), (admin, "nodes tag admin --until 1d", "own end"),
+            (admin, "nodes set laptop a=b --until 2020-01-01", "has passed"),
+            (admin, "nodes set laptop --del typo --owner ben", "no tag"), (admin, "nodes set admin --until 1d", "own end"),
             (admin, "revoke --owner anne", "E_UNKNOWN_PEER"), (laptop, "revoke --owner ann", "cannot revoke itself"),
             (net.hub_b, " ".join(export) + " pc --until 1d", "no admin key")):
         assert error in node.call(*command.split()).stderr, command
     assert history(admin) == before
 
     desktop = net.start("desktop", token)
-    admin.run("nodes", "tag", "desktop", "--until", "3s")
+    admin.run("nodes", "set", "desktop", "--until", "3s")
     wait_for("the desktop ends", lambda: "because its access ended" in str(desktop.status()["health"]))
     assert "--new-identity" not in str(desktop.status()["health"])
     for pair in (("desktop", "admin"), ("admin", "desktop")):
@@ -177,12 +177,12 @@ def test_hub_without_keys_cannot_administer(net):
     for hub, other in ((net.hub_a, "hub-b"), (net.hub_b, "hub-a")):
         wait_for("a Master", lambda: hub.call("master").returncode == 0)
         for command in ("invite", "invite --hub", "invite --replace admin", f"invite --cancel {token_id}",
-                        "revoke admin", f"revoke {other}", "nodes tag admin role=ops", "nodes rename admin other",
-                        "nodes rm admin", "nodes readmit admin", "policy apply -", "policy confirm", "policy rollback",
-                        f"hub demote {other}", f"hub promote {other}", f"hub retire {other}", "hub witness admin",
+                        "revoke admin", f"revoke {other}", "nodes set admin role=ops", "nodes set admin --name other",
+                        "revoke --retire admin", "nodes readmit admin", "policy apply -", "policy confirm", "policy rollback",
+                        f"hub demote {other}", f"hub promote {other}", f"revoke --retire {other}", "hub promote admin",
                         "hub recover --yes"):
             assert "E_DENIED" in hub.call(*command.split(), input=RULES).stderr, command
-        for command in ("add", "rotate", "remove admin --keep-all"):
+        for command in ("add", "add --replace", "remove admin --keep-all"):
             assert "E_DENIED" in hub.call("admin", *command.split()).stderr, command
         assert history(hub) == before
 
@@ -274,8 +274,8 @@ def test_retiring_a_hub_changes_no_access(net):
         laptop = net.start("laptop", token)
     wait_for("the laptop has access", lambda: allows(net.admin, "laptop"))
     laptop.stop()
-    net.admin.run("nodes", "tag", "laptop", "--del", "role")
-    net.admin.run("hub", "retire", "hub-a")
+    net.admin.run("nodes", "set", "laptop", "--del", "role")
+    net.admin.run("revoke", "--retire", "hub-a")
     wait_for("hub-b takes over", lambda: master_name(net.hub_b) == "hub-b")
     net.hub_a.stop()
 
@@ -316,7 +316,7 @@ def test_stolen_admin_key(net):
     wait_for("the enrollment", lambda: entry(net.admin, "fired"))
     net.admin.run("revoke", "fired")
     net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
-    net.admin.run("nodes", "tag", "alice", "role=ops")
+    net.admin.run("nodes", "set", "alice", "role=ops")
     net.admin.stop()
     thief = net.node("thief")
     copy_state(net.admin, thief.dir)
@@ -328,7 +328,7 @@ def test_stolen_admin_key(net):
     thief.up(wait_online=True)
     bad_token = thief.run("invite", "--uses", "2", "--tag", "role=ops")
     intruder = net.start("intruder", bad_token)
-    for command in ("nodes tag bob role=ops", "nodes rename db loot", "policy apply - --confirm", "revoke alice",
+    for command in ("nodes set bob role=ops", "nodes set db --name loot", "policy apply - --confirm", "revoke alice",
                     "revoke hub-b"):
         thief.run(*command.split(), input='allow = "all"')
     wait_for("the damage", lambda: allows(db, "rescue") and online_hubs(db) == {"hub-a"} and alice.health("E_REVOKED"))
@@ -374,14 +374,14 @@ def test_admin_restored_from_a_backup(net):
         shutil.rmtree(admin.dir)
         shutil.copytree(backup, admin.dir)
         admin.up(wait_online=True)
-        admin.run("nodes", "tag", "hub-b", tag)
+        admin.run("nodes", "set", "hub-b", tag)
         heads += ["--last-good", history(admin, "--admin", "admin")[-1]]
     assert "fork" in admin.run("audit")
-    assert "admin remove" in admin.call("admin", "rotate", *net.root).stderr, "a fork could be a thief's"
+    assert "admin remove" in admin.call("admin", "add", "--replace", *net.root).stderr, "a fork could be a thief's"
     admin.run("admin", "remove", "admin", *heads, *net.root)
     admin.run("admin", "add", *net.root)
-    admin.run("admin", "rotate", *net.root)
-    admin.run("nodes", "tag", "hub-b", "rotated=1")
+    admin.run("admin", "add", "--replace", *net.root)
+    admin.run("nodes", "set", "hub-b", "rotated=1")
     wait_for("both branches stand", lambda: set(entry(net.hub_a, "hub-b")["tags"]) == {"before", "after", "rotated"})
 
 
@@ -397,14 +397,14 @@ def test_passphrases(hub):
     join(hub, "bob").up(wait_online=True)  # a restarted hub rotates only after syncing with another node
     assert succeeds("admin passphrase", NEW_PASSPHRASE="daily")
     assert succeeds(f"admin passphrase --root-key {root_key(hub)}", NEW_PASSPHRASE="safe")
-    for command in ("invite", "nodes tag alice role=ops", "policy apply - --confirm", "revoke alice"):
+    for command in ("invite", "nodes set alice role=ops", "policy apply - --confirm", "revoke alice"):
         assert not succeeds(command)
         assert succeeds(command, PASSPHRASE="daily")
     hub.stop()
     hub.up()
     assert not succeeds("invite", PASSPHRASE="safe")
-    assert not succeeds("admin rotate", PASSPHRASE="daily", ROOT_PASSPHRASE="daily")
-    assert succeeds("admin rotate", PASSPHRASE="daily", ROOT_PASSPHRASE="safe")
+    assert not succeeds("admin add --replace", PASSPHRASE="daily", ROOT_PASSPHRASE="daily")
+    assert succeeds("admin add --replace", PASSPHRASE="daily", ROOT_PASSPHRASE="safe")
     assert not succeeds("invite"), "the new key is encrypted too"
     assert succeeds("admin passphrase --remove", PASSPHRASE="daily")
     assert succeeds("invite")

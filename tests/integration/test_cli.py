@@ -43,8 +43,8 @@ def test_wait_for_direct_establishes_path(alice):
 
 
 def test_stdout_write_errors_fail_the_command(shared_hub, alice, bob):
-    commands = ["status", "peers", "hubs", "members", "events", "why bob", "ping bob -c 1", "wg show",
-                "key ls", "key new", "config show", "config get node.name", "version", "help", "help ping",
+    commands = ["status", "peers", "hubs", "members", "events", "why bob", "ping bob -c 1",
+                "key ls", "key new", "config get", "config get node.name", "version", "help", "help ping",
                 "status --json", "completion bash", "doctor", "--help", "query uptime"]
     for args in commands:
         with open("/dev/full", "w", encoding="utf-8") as full:

@@ -1,20 +1,58 @@
-"""The state, backups and tokens of an incompatible release get a version error, and no file changes."""
+"""State, backups and tokens of this minor version keep working. Older ones get a version error, and no file changes."""
 import json
-import shutil
 from pathlib import Path
 
 import pytest
 
+from support import releases
 from support.daemon import Daemon, join
-from support.releases import RELEASES_DIR
+from support.polling import wait_for
+
+
+@pytest.fixture(params=releases.compatible_releases() or ["this-build"])
+def compatible(request, ginnel, skew_library, private_network, workdir):
+    frozen = releases.RELEASES_DIR / request.param
+    if request.param == "this-build":  # keeps tools/freeze-release working until this version is frozen
+        frozen = releases.freeze(ginnel, skew_library, workdir, Path(workdir, "frozen"))
+    return releases.restore(frozen, Path(workdir, "restored"))
+
+
+@pytest.mark.root
+def test_compatible_release(compatible, ginnel, skew_library):
+    vectors = releases.read_vectors(compatible / "vectors.txt")
+    assert vectors and vectors <= releases.read_vectors(*releases.vector_files())
+
+    facts = json.loads((compatible / "facts.json").read_text())
+    network = releases.Network(ginnel, skew_library, compatible, facts["time"] + 3600)
+    alice, hub = network.node("alice"), network.node("hub")
+    for node in (alice, hub):  # each alone, so that it cannot learn from the other
+        node.up()
+        assert releases.identity(node) == facts[node.name]
+        assert releases.allows(node, "tcp/22") and not releases.allows(node, "tcp/23")
+        assert "192.0.2.9" in node.run("policy", "show")
+        node.shut_down()
+
+    hub.up()
+    states = {node["name"]: node["state"] for node in json.loads(hub.run("nodes", "--all", "--json"))["nodes"]}
+    assert (states["alice"], states["mallory"]) == ("offline", "revoked")
+    assert releases.next_fence(hub) > facts["fence"]
+    assert hub.run("kv", "get", "answer").strip() == "42"
+    with pytest.raises(AssertionError, match="E_TOKEN_USED"):
+        network.join("carol", facts["used_token"])
+    network.join("bob", facts["unused_token"]).up(wait_online=True)
+    alice.up(wait_online=True)
+    wait_for("an old peer reaches a new one", lambda: alice.call("ping", "bob", "--count", "1").returncode == 0)
+    hub.shut_down()
+
+    replacement = network.node("replacement")
+    replacement.run("hub", "restore", compatible / "hub.backup")
+    replacement.up()
+    assert releases.identity(replacement) == facts["hub"]
 
 
 @pytest.fixture
 def release(workdir):
-    copy = shutil.copytree(RELEASES_DIR / "0.1.0", Path(workdir, "old"))
-    for path in copy.rglob("*"):  # Git does not record these permissions
-        path.chmod(0o700 if path.is_dir() else 0o600)
-    return copy
+    return releases.restore(releases.RELEASES_DIR / "0.1.0", Path(workdir, "old"))
 
 
 def assert_version_error(node, *arguments, **options):
@@ -36,7 +74,7 @@ def test_old_state(release, hub, name):
     assert_version_error(node, "key", "ls")
     assert_version_error(node, "init", "--hub", "--public", "127.0.0.1:7700")
     assert_version_error(node, "join", "--token-file", "-", input=hub.run("invite"))
-    assert_version_error(node, "key", "export", "-o", release / "exported")
+    assert_version_error(node, "hub", "backup", release / "exported")
 
 
 def test_old_backup(release, hub):

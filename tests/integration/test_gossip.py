@@ -180,13 +180,13 @@ def test_keys(start_member, ginnel, workdir):
     os.chmod(path, 0o600)
     a = start_member("k", "--app", "serf", "--key-file", path)
     a.wait_event("ready")
-    a.ok("key", "install", "--token-file", "-", stdin=new)
-    a.ok("key", "use", "--token-file", "-", stdin=new)
+    a.ok("keyring", "--install", "-", stdin=new)
+    a.ok("keyring", "--use", "-", stdin=new)
     keys = json.loads(a.ok("key", "ls", "--json"))["keys"]
     assert len(keys) == 2 and sum(key["primary"] for key in keys) == 1, keys
-    code, out, _ = a.cli("key", "rm", "--token-file", "-", stdin=new)
+    code, out, _ = a.cli("keyring", "--remove", "-", stdin=new)
     assert code == 1 and "primary" in out, f"removing the primary: {code} {out}"
-    a.ok("key", "rm", "--token-file", "-", stdin=old)
+    a.ok("keyring", "--remove", "-", stdin=old)
     assert open(path).read() == new + "\n", "the key file must match the keyring"
     assert a.wait_event("key", op="rm")["fingerprint"]
     assert not any(new in json.dumps(e) for e in a.events), "an event contains the key"

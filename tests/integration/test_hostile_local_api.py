@@ -32,7 +32,7 @@ def test_other_users_are_rejected(shared_hub):
     nobody = {"user": "nobody", "group": "nogroup", "extra_groups": [], "capture_output": True,
               "text": True, "timeout": 30, "check": False}
     for command in ("status", "sub", "msg hub x", "ping hub", "events", "down", "invite",
-                    "send /etc/hostname hub", "netcheck", "config show"):
+                    "send /etc/hostname hub", "netcheck", "config get"):
         result = subprocess.run([program, "--dir", shared_hub.dir, *command.split()], **nobody)
         if result.returncode != 4 or "[E_PERMISSION]" not in result.stderr:
             failures.append(f"{command}: exit {result.returncode} {result.stderr}")

@@ -36,11 +36,11 @@ def mount_small_disk(hub):
 
 
 class Mirror:
-    """The state that `kv watch` reports."""
+    """The state that `kv ls --watch` reports."""
 
     def __init__(self, node):
         self.state = {}
-        self.process = node.start("kv", "watch", "--json", stdout=subprocess.PIPE, text=True)
+        self.process = node.start("kv", "ls", "--watch", "--json", stdout=subprocess.PIPE, text=True)
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self):
@@ -146,10 +146,10 @@ def test_retiring_a_hub_does_not_strand_the_store(cluster, workdir):
     kv(first, "move", "hub-2")
     fails(first, "no longer serves", "hub", "backup", f"{workdir}/backup")
     assert kv(second, "get", "a") == "1"
-    fails(first, "kv move", "hub", "retire", "hub-2")
+    fails(first, "kv move", "revoke", "--retire", "hub-2")
     fails(second, "kv move", "leave", "--forget")
     kv(first, "del", "a")
-    first.run("hub", "retire", "hub-2")
+    first.run("revoke", "--retire", "hub-2")
     assert contents(cluster.peers[0]) == {}
 
 
@@ -189,4 +189,4 @@ def test_keys_cannot_collide_or_forge_output(cluster):
         fails(hub, "E_USAGE", store, "put", "p\udcff", "1")
     fails(hub, "E_USAGE", "kv", "put", "a\ndel b", "1")
     hub.run("metadata", "put", "a\ndel b", "1")
-    assert len(hub.run("metadata", "watch", "a", "-n", "1").splitlines()) == 1
+    assert len(hub.run("metadata", "ls", "--watch", "a", "-n", "1").splitlines()) == 1

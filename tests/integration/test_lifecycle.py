@@ -90,7 +90,7 @@ def test_down_waits_for_an_ephemeral_daemon_that_is_joining(hub, exit_stack):
 def test_ephemeral_daemon_can_be_reconfigured(hub, exit_stack):
     job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
     assert wait_until(lambda: job.call("status").returncode == 0)
-    assert job.run("config", "get", "network.retain").strip() in job.run("config", "show")
+    assert job.run("config", "get", "network.retain").strip() in job.run("config", "get")
     assert job.run("config", "reload") == ""
     job.run("config", "set", "network.retain", "1m")
     assert job.run("config", "reload") == "changed network.retain\n"
@@ -99,7 +99,7 @@ def test_ephemeral_daemon_can_be_reconfigured(hub, exit_stack):
 def test_replacement_does_not_undo_a_later_rename(hub):
     start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
     token = hub.run("invite", "--replace", "db")
-    hub.run("nodes", "rename", "db", "archive")
+    hub.run("nodes", "set", "db", "--name", "archive")
     assert wait_until(lambda: names(hub) == ["archive"])
     new = Daemon(hub.program, os.path.join(hub.workdir, "new"))
     assert new.call("join", "--token-file", "-", "--name", "db", input=token).returncode != 0
@@ -118,8 +118,8 @@ def test_list_filter_and_remove(hub):
     rules = pathlib.Path(hub.workdir, "rules.toml")
     rules.write_text('[[allow]]\nfrom = ["mail"]\nto = ["*"]\nwhat = ["*"]\n', encoding="ascii")
     hub.run("policy", "apply", str(rules))
-    assert hub.run("nodes", "rm", "web-1", "mail").splitlines() == [
-        "removed web-1", "removed mail; reusing its name takes `ginnel invite --name mail`"]
+    assert hub.run("revoke", "--retire", "web-1", "mail").splitlines() == [
+        "retired web-1", "retired mail; reusing its name takes `ginnel invite --name mail`"]
 
     db.shut_down()
     hub.stop()

@@ -52,16 +52,16 @@ def test_lock_lifecycle(hub, workdir):
     bob.up()
     first = Holder(alice, workdir, "first")
     fence = first.fence()
-    assert wait_until(lambda: "alice" in bob.call("locks").stdout), "bob knows the Master and the holder"
+    assert wait_until(lambda: "alice" in bob.call("lock", "--list").stdout), "bob knows the Master and the holder"
     rejected = bob.call("lock", "--no-wait", "backup", "--", "true")
     assert rejected.returncode == 1 and "E_WOULD_BLOCK" in rejected.stderr, rejected.stderr
     assert "cannot acquire lock backup: alice holds it" in rejected.stderr
     timed_out = bob.call("lock", "--timeout", "1", "backup", "--", "true")
     assert timed_out.returncode == 6 and "alice holds it" in timed_out.stderr, timed_out.stderr
     second = Holder(bob, workdir, "second")
-    assert wait_until(lambda: json.loads(hub.run("locks", "--json"))["locks"][0]["waiting"] == 1), \
-        "`locks` counts the waiter"
-    (entry,) = json.loads(bob.run("locks", "--json"))["locks"]
+    assert wait_until(lambda: json.loads(hub.run("lock", "--list", "--json"))["locks"][0]["waiting"] == 1), \
+        "`lock --list` counts the waiter"
+    (entry,) = json.loads(bob.run("lock", "--list", "--json"))["locks"]
     assert (entry["name"], entry["holder"]["name"], entry["fence"]) == ("backup", "alice", fence), entry
     assert not second.read(), "the second command waits"
     assert first.finish() == 7, "`lock` returns the command's exit code"

@@ -75,7 +75,7 @@ def test_values_replicate(members):
     a.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "--published")
     b.ok("metadata", "put", "--published", "hello")
     assert c.ok("metadata", "get", "--published", retry=True) == b"hello"
-    assert c.ok("metadata", "watch", "--published", "-n", "1") == b"put hello\n"
+    assert c.ok("metadata", "ls", "--watch", "--published", "-n", "1") == b"put hello\n"
     keys = json.loads(a.ok("metadata", "ls", "--json"))["keys"]
     assert [k["key"] for k in keys] == ["big", "raw"], keys
     b.ok("metadata", "del", "raw")
@@ -102,7 +102,7 @@ def test_per_node_keys_and_long_tags(members):
 def test_watch_reports_matching_keys(members):
     a, b, _ = members
     b.ok("metadata", "put", "w/1", "one")
-    watch = subprocess.Popen([b.program, "metadata", "watch", "w/", "-n", "3", "--dir", b.dir],
+    watch = subprocess.Popen([b.program, "metadata", "ls", "--watch", "w/", "-n", "3", "--dir", b.dir],
                              stdout=subprocess.PIPE, text=True)
     first = watch.stdout.readline()
     a.ok("metadata", "put", "other", "-", stdin=b"ignored")
@@ -136,7 +136,6 @@ def test_agent_with_a_directory_survives_a_kill(start_member):
     member = start_member("saved", "--app", "ginnel")
     member.ok("metadata", "put", "k", "shared")
     member.ok("metadata", "put", "k", "own", "--own")
-    wait_until_saved(member.dir, 2)
     member.process.kill()
     member.process.wait()
     member = start_member("saved", "--app", "ginnel")
@@ -170,13 +169,12 @@ def test_damaged_and_blocked_file_is_reported(api, workdir):
     with api.Memberlist("a", ANY_PORT, dir=workdir, log=lambda _, text: log.append(text)) as member:
         assert "metadata.db.damaged" in log[0]
         member.metadata.put("first", "v")
-        wait_until_saved(workdir, 1)
         with connect(workdir) as db:
             db.execute("BEGIN EXCLUSIVE")
-            member.metadata.put("second", "v")
-            member.metadata.put("third", "old")
-            wait_for("the report", lambda: any("metadata is not saved" in line for line in log))
-            member.metadata.put("third", "new")
+            for key, value in (("second", "v"), ("third", "old"), ("third", "new")):
+                with pytest.raises(api.GinnelError, match="in effect, but not saved.*E_FILE"):
+                    member.metadata.put(key, value)
+            assert any("metadata is not saved" in line for line in log)
         wait_until_saved(workdir, 3)
     with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
         assert member.metadata.get("third").text == "new"
@@ -213,7 +211,11 @@ def test_embedded_hub_saves_on_close(api, workdir, external):
 
 
 def test_tombstone_limit_is_named(api, workdir):
-    with api.Node.create("hub", workdir, ANY_PORT, external=True) as node:
+    # An ephemeral node does not wait for the disk.
+    with api.Node.create("hub", workdir, ANY_PORT) as hub, \
+            api.Node.join(hub.invite(ephemeral=True), "writer", external=True) as node:
+        node.metadata.wait_synced(TIMEOUT)
+        hub.close()
         for number in range(16_384):
             node.metadata.put(str(number), "v")
             node.metadata.delete(str(number))
@@ -222,13 +224,15 @@ def test_tombstone_limit_is_named(api, workdir):
         assert caught.value.name == "E_LIMIT"
 
 
-def test_peer_writes_while_its_hub_is_down(ginnel, workdir):
+def test_write_without_a_hub_survives_a_kill(ginnel, workdir):
     hub = start_hub(ginnel, workdir)
     peer = start_peer(ginnel, workdir, "peer", hub.invite(1))
     hub.stop()
     peer.stop()
     peer.up()
     peer.run("metadata", "put", "k", "v")
+    peer.stop(signal.SIGKILL)
+    peer.up()
     hub.up()
     wait_for("the key", lambda: hub.call("metadata", "get", "k").stdout == "v")
 

@@ -23,7 +23,7 @@ def assigning(ranges, via="hub"):
 def test_bad_input_changes_nothing(hub):
     hub.run("policy", "apply", "-", "--confirm", input=POLICY)
     join(hub, "bob")
-    hub.run("nodes", "tag", "bob", "role=ops")
+    hub.run("nodes", "set", "bob", "role=ops")
     before = hub.run("policy", "show")
     for text in ("", "# nothing\n", "allow = []", "[dns]", POLICY[:60], POLICY.replace("deny", "allow"), POLICY):
         for command in ("apply - --confirm", "diff -"):

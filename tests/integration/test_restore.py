@@ -179,12 +179,12 @@ def test_unsaved_changes_fail(ginnel, workdir):
 
 
 def test_hub_moves(hub):
-    """The hub moves with `key export` to an address that its running peers do not know."""
+    """The hub moves with `hub backup` to an address that its running peers do not know."""
     erin = join(hub, "erin")
     erin.up()
     wait_until(erin.is_registered)
     hub.stop()
-    hub.run("key", "export", "-o", hub.dir + ".node")
+    hub.run("hub", "backup", hub.dir + ".node")
     moved = Daemon(hub.program, hub.dir + "-moved")
     moved.run("init", "--from", hub.dir + ".node")
     address = f"127.0.0.1:{free_port()}"

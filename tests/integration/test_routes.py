@@ -173,7 +173,7 @@ class Scenario:
         assert "cannot grant the tag" in error_of(shop, *export)
         config = shop.cli(*export[:-2])
         eventually(lambda: "phone" in hub.cli("nodes"), "the hub lists the phone")
-        hub.cli("nodes", "tag", "phone", "role=mobile")
+        hub.cli("nodes", "set", "phone", "role=mobile")
         values = {k: v.split(", ") for k, v in re.findall(r"^(\w+) = (.*)", config, re.M)}
         self.phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
         self.phone.up(values["Address"], values["AllowedIPs"], values["MTU"][0])
@@ -249,7 +249,7 @@ class Scenario:
 
     def rename(self):
         survivor = next(router for router in self.routers if router is not self.dead)
-        self.hub.cli("nodes", "rename", survivor.name, "office")
+        self.hub.cli("nodes", "set", survivor.name, "--name", "office")
         eventually(lambda: route_states(self.shop, OFFICE).get("office") == "active", "a renamed router stays in use")
 
     def cleanup(self):

@@ -68,7 +68,7 @@ class Scenario:
 
     def add_witness(self):
         hub1, hub2 = self.hubs[:2]
-        hub1.run("hub", "witness", "peer-1")
+        hub1.run("hub", "promote", "peer-1")
         self.expect_voters({"hub-1", "hub-2", "peer-1"}, [hub1, hub2, self.peer], "two hubs and a witness")
         for victim, survivor in ((hub1, hub2), (hub2, hub1)):
             victim.kill()
@@ -91,7 +91,7 @@ class Scenario:
         hubs[0].run("hub", "demote", "hub-4")
         self.expect_voters({"hub-1", "hub-2", "hub-3"}, hubs, "two of five are demoted")
         hubs[0].run("hub", "demote", "hub-3")
-        hubs[0].run("hub", "witness", "--remove", "peer-1")
+        hubs[0].run("hub", "demote", "peer-1")
         hubs[0].run("hub", "demote", "hub-1")
         self.expect_voters({"hub-2"}, hubs, "the first hub is demoted too")
         try:

@@ -23,21 +23,21 @@ from support.polling import TIMEOUT, wait_until
 pytestmark = [pytest.mark.root, pytest.mark.requires("ip")]
 
 MONITORING = SOURCE_DIR / "packaging/monitoring"
-NOBODY = 65534
 
 
 def http_address(node):
     return (node.status()["self"]["page"] or "").removeprefix("http://")
 
 
-def request(address, path, method="GET", user=0, **headers):
-    connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
-    os.seteuid(user)
-    try:
-        connection.connect()
-    finally:
-        os.seteuid(0)
-    connection.request(method, path, headers={"Connection": "close", **headers})
+def admin_address(node):
+    """Includes the path prefix with the token."""
+    return node.run("status", "--ui").strip().removeprefix("http://").removesuffix("/")
+
+
+def request(address, path, method="GET", **headers):
+    host, slash, prefix = address.partition("/")
+    connection = http.client.HTTPConnection(host, timeout=TIMEOUT)
+    connection.request(method, slash + prefix + path, headers={"Connection": "close", **headers})
     return connection.getresponse()
 
 
@@ -70,6 +70,8 @@ def nodes(ginnel, module_workdir):
         for node in (alice, bob):
             node.up()
             wait_until(node.is_registered)
+        for node in (hub, alice):
+            configure(node, "http.public", "true")
         yield hub, alice, bob
 
 
@@ -104,7 +106,8 @@ def test_metrics(hub, alice):
     assert 0 < received <= samples(address)['ginnel_peer_received_bytes_total{peer="alice"}']
     port = int(hub.status()["self"]["listen"][0].rsplit(":", 1)[1])
     with socket.socket(type=socket.SOCK_DGRAM) as udp:
-        for reason, datagram in (("wrong_mac1", b"\1" + bytes(147)), ("reserved_outer", b"\xff" * 64)):
+        for reason, datagram in (("wrong_mac1", b"\1" + bytes(147)), ("reserved_outer", b"\xff" * 64),
+                                 ("unknown_receiver", b"\4" + bytes(31)), ("unknown_type", b"\x70")):
             udp.sendto(datagram, ("127.0.0.1", port))
             name = f'ginnel_dropped_packets_total{{reason="{reason}"}}'
             assert wait_until(lambda: samples(address)[name] > 0), name
@@ -135,7 +138,7 @@ def test_files_and_documents(alice):
 
 
 def test_feed_describes_machines_on_hubs_and_peers(hub, alice):
-    bob_id = json.loads(hub.run("nodes", "tag", "bob", "role=db", "--json"))["id"]
+    bob_id = json.loads(hub.run("nodes", "set", "bob", "role=db", "--json"))["id"]
     for node in (hub, alice):
         with request(http_address(node), "/v1/live") as stream:
             listed = wait_for_event(stream, "nodes", lambda document: any(
@@ -148,41 +151,20 @@ def test_access_control(alice):
     assert request(address, "/v1/status", Host="page.example").status == 421, "an unknown Host is rejected"
     configure(alice, "http.names", '["page.example"]')
     assert request(address, "/v1/status", Host="page.example").status == 200
-    rejected = request(address, "/metrics", user=NOBODY)
-    assert rejected.status == 403 and f"""http.users '["{NOBODY}"]'""" in rejected.read().decode(), \
-        "another user is rejected with a hint"
-    for users, other_status in (('["*"]', 200), (f'["{NOBODY}"]', 403), ('["nobody"]', 403)):
-        configure(alice, "http.users", users)
-        assert [request(address, "/", user=user).status for user in (NOBODY, 4711)] == [200, other_status], \
-            f"http.users = {users}"
 
 
-def test_only_local_admins_read_the_policy_and_the_audit_log(hub):
-    def statuses(address, **options):
-        return {request(address, path, **options).status for path in ("/v1/policy", "/v1/audit", "/v1/audit?x")}
-    configure(hub, "http.users", '["*"]')
-    configure(hub, "http.names", '["proxy.example"]')
-    assert statuses(http_address(hub), user=NOBODY) == {403}
-    assert statuses(http_address(hub), Host="proxy.example") == {403}, "a reverse proxy may run as root"
-    configure(hub, "http.listen", "0.0.0.0:9003")
-    assert statuses("127.0.0.1:9003") == {403}, "the daemon connects on behalf of other nodes"
-    configure(hub, "http.listen", "auto")
-    assert statuses(http_address(hub)) == {200}
-
-
-def test_a_served_web_ui_has_no_admin_documents(hub):
-    def status(path="/v1/audit"):
-        return request("127.0.0.1:9004", path).status
-    configure(hub, "http.listen", "9004")
-    assert status() == 200
-    with subprocess.Popen([hub.program, "--dir", hub.dir, "serve", "9004"]) as serve:
-        is_denied = wait_until(lambda: status() == 403)
-        serve.terminate()
-    assert is_denied and wait_until(lambda: status() == 200)
-    for served in ('["80 to 9004"]', "[]"):  # connections outlive their entry
-        configure(hub, "ports.serve", served)
-        assert (status(), status("/v1/policy"), status("/metrics")) == (403, 403, 200)
-    configure(hub, "http.listen", "auto")
+def test_only_the_token_grants_admin_access(hub, bob):
+    """This test runs as root, like a forwarder that exposes the port to others."""
+    def statuses(address):
+        return {request(address, path).status for path in ("/v1/policy", "/v1/audit", "/v1/audit?x")}
+    assert [request(address(bob), "/metrics").status for address in (http_address, admin_address)] == [403, 200]
+    before = admin_address(hub)
+    assert statuses(http_address(hub)) == {403} and statuses(before) == {200}
+    assert request(http_address(hub), "/v1/ui").status == 404
+    assert before.rsplit("/", 1)[1] not in "".join(hub.run(command, "--json") for command in ("status", "log", "events"))
+    for listen in ("off", "auto"):
+        configure(hub, "http.listen", listen)
+    assert statuses(before) == {403} and statuses(admin_address(hub)) == {200}, "a token ends with its listener"
 
 
 def test_ephemeral_nodes_have_no_series_of_their_own(hub):
@@ -193,7 +175,7 @@ def test_ephemeral_nodes_have_no_series_of_their_own(hub):
     job.up("--token-file", token, "--name", "job-1", "--no-tun")
     assert wait_until(lambda: samples(http_address(hub)).get('ginnel_node_healthy{node="(ephemeral)"}'))
     assert not [name for name in samples(http_address(hub)) if "job-1" in name]
-    assert job.status()["self"]["id"] not in "".join(samples(http_address(job)))
+    assert job.status()["self"]["id"] not in "".join(samples(admin_address(job)))
     job.stop()
 
 
@@ -204,10 +186,10 @@ def test_listen_addresses(alice):
     assert wait_until(lambda: http_address(alice) == "127.0.0.1:9000") and not alice.health("E_PORT_BUSY"), \
         "the port is bound once it is free"
     configure(alice, "http.listen", "[::1]:9001")
-    assert [request("[::1]:9001", "/", user=user).status for user in (0, 4711)] == [200, 403]
+    assert request(admin_address(alice), "/v1/policy").status == 200
     configure(alice, "http.listen", "0.0.0.0:9002")
-    assert request("127.0.0.1:9002", "/", user=4711, Host="alice:9002").status == 200, \
-        "a non-loopback listener accepts any user, and the node's name as Host"
+    assert request("127.0.0.1:9002", "/", Host="alice:9002").status == 200, \
+        "a non-loopback listener accepts the node's name as Host"
     configure(alice, "http.listen", "off")
     with socket.socket() as probe:
         assert probe.connect_ex(("127.0.0.1", 9002)) != 0 and not http_address(alice)

@@ -57,7 +57,7 @@ def generate_activity(mesh):
         start_traffic(mesh.node(a), mesh.node(b), mean)
     mesh.node("db").cli("tags", "app=postgres", "zone=eu-1")
     mesh.node("db").cli("route", "add", "172.30.0.0/24")
-    mesh.node("hub-a").cli("nodes", "tag", "db", "role=db")
+    mesh.node("hub-a").cli("nodes", "set", "db", "role=db")
     mesh.node("laptop").cli("down")
     mesh.node("alice").cli("wg", "export", "phone", "--endpoint", "203.0.113.10:7700")
 

@@ -64,7 +64,7 @@ def test_export(hub):
     before = read_config(hub)
     result = wg(hub, f"export phone --public-key {KEY} --via hub --endpoint vpn.example.org:7700")
     assert result.returncode == 0, result.stderr
-    hub_key = hub.run("wg", "show").split()[2]
+    hub_key = hub.run("key", "ls").split()[-1]
     for line in (f"PublicKey = {hub_key}", "Endpoint = vpn.example.org:7700"):
         assert line + "\n" in result.stdout, line
     assert "\nPrivateKey" not in result.stdout, "--public-key suppresses key generation"

@@ -4,6 +4,7 @@ The tests share the network. No fencing token may be lower than one from an earl
 """
 import base64
 import json
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -11,7 +12,9 @@ import pytest
 
 from support.etcd import ADDRESSES, PASSWORD, EtcdCluster, make_certificate
 from support.hub_cluster import HubCluster
+from support.isolation import mount_namespace
 from support.lock_history import LockHistory
+from support.netns import call
 from support.polling import TIMEOUT, wait_for
 
 pytestmark = [pytest.mark.netns, pytest.mark.requires("etcd", "openssl")]
@@ -133,7 +136,7 @@ def test_holder_keeps_its_lock_when_the_master_is_killed(network, workdir, exit_
     dead.kill()
     exit_stack.callback(HubCluster.start, dead)
     network.new_master()
-    wait_for("the new Master lists the lock", lambda: str(fence) in network.peer.cli("locks", check=False))
+    wait_for("the new Master lists the lock", lambda: str(fence) in network.peer.cli("lock", "--list", check=False))
     assert network.master().start("lock", "--no-wait", "kept", "--", "true").wait(TIMEOUT) == 1
     assert holder.poll() is None
 
@@ -154,6 +157,20 @@ def test_bad_credentials_are_reported(network, module_workdir, exit_stack, chang
     network.restart([hub], network.settings | changes)
     wait_for(reason, lambda: reason in health(hub))
     assert not view(hub)
+
+
+def test_trust_store_of_another_distribution(network, module_workdir, workdir, exit_stack):
+    """The static program is built on Debian, and may run on a host with Fedora's layout."""
+    (hub,) = set(network.hubs) - {network.master()}
+    store = Path(workdir, "pki/ca-trust/extracted/pem")
+    store.mkdir(parents=True)
+    shutil.copy(f"{module_workdir}/ca.crt", store / "tls-ca-bundle.pem")
+    exit_stack.callback(network.restart, [hub], network.settings)
+    with mount_namespace():
+        call("mount", "-t", "overlay", "-o", f"lowerdir={workdir}:/etc", "none", "/etc")
+        call("mount", "-t", "tmpfs", "none", "/etc/ssl")
+        network.restart([hub], network.settings | {"hub.etcd_ca_file": None})
+    wait_for("the hub learns the Master from etcd", lambda: view(hub))
 
 
 def test_master_resigns_when_it_stops(network):

@@ -177,7 +177,7 @@ def write_secret(path, text):
 
 def remove_key(member, file):
     """Succeeds once all members respond. On a retry, those without the key report an error."""
-    code, text = member.cli("key", "rm", "--token-file", file, "--json", check=False)
+    code, text = member.cli("keyring", "--remove", file, "--json", check=False)
     response = json.loads(text)
     return code == 0 or response["answered"] == response["members"]
 
@@ -224,7 +224,7 @@ def test_keys(lab):
     assert len(entries) == 1, f"key ls: {entries}"
     assert new not in json.dumps(entries), "key ls must not reveal keys"
     wait_within("key install of an existing key", 60,
-                lambda: ours[2].cli("key", "install", "--token-file", new_file, check=False)[0] == 0)
+                lambda: ours[2].cli("keyring", "--install", new_file, check=False)[0] == 0)
     step("a key rotation started by serf and finished by Ginnel reaches all members")
 
     serfs[2].kill()

@@ -103,7 +103,7 @@ endpoint = "{self.office_site.external}:51820"
 allowed_ips = ["{OFFICE_RANGE}"]
 ''')
         self.hub.up()
-        self.key = self.hub.json("wg", "show")["public_key"]
+        self.key = self.hub.json("key", "ls")["session"]["public_key"]
         self.v4, self.v6 = self.hub.addresses
 
     def start_peers(self):

@@ -1,5 +1,6 @@
-"""Writes the compatibility fixtures of a release; see docs/design/testing.md."""
+"""Writes and restores the compatibility fixtures of a release; see docs/design/testing.md."""
 import json
+import re
 import shutil
 import time
 from pathlib import Path
@@ -21,12 +22,32 @@ what = ["tcp/22"]
 [[allow]]
 from = ["*"]
 to = ["*"]
-what = ["lock/*"]
+what = ["kv/*", "lock/*"]
 """
 
 
 def vector_files():
     return sorted(SOURCE_DIR.glob("src/**/testdata/vectors.txt"))
+
+
+def read_vectors(*paths):
+    """Returns the (name, hex) pairs in files of the format of src/base/testing/vectors.h."""
+    return {(name, "".join(digits.split())) for path in paths
+            for name, digits in re.findall(r"^(\S.*)\n((?:  .*\n)+)", path.read_text(), re.M)}
+
+
+def compatible_releases():
+    """Returns the names of the frozen releases of this minor version."""
+    minor = re.search(r"project\(ginnel VERSION (\d+\.\d+)", (SOURCE_DIR / "CMakeLists.txt").read_text())[1]
+    return sorted(path.name for path in RELEASES_DIR.glob(f"{minor}.*"))
+
+
+def restore(release, target):
+    """Copies a release's fixtures, with the private permissions that Git does not record."""
+    shutil.copytree(release, target)
+    for path in target.rglob("*"):
+        path.chmod(0o700 if path.is_dir() else 0o600)
+    return target
 
 
 class Network:
@@ -70,11 +91,12 @@ def _populate(network):
     alice = network.join("alice", used)
     network.join("mallory", hub.invite(1))
     hub.run("revoke", "mallory")
-    hub.run("nodes", "tag", "alice", "role=ops")
+    hub.run("nodes", "set", "alice", "role=ops")
     hub.run("policy", "apply", "-", "--confirm", input=RULES + '[dns.records]\nprinter = "192.0.2.9"\n')
     alice.up(wait_online=True)
     wait_for("alice has the rules", lambda: allows(alice, "tcp/22") and not allows(alice, "tcp/23"))
     wait_for("alice has the DNS settings", lambda: "printer" in alice.run("policy", "show"))
+    hub.run("kv", "put", "answer", "42")
     facts = {"time": FROZEN_AT, "hub": identity(hub), "alice": identity(alice), "fence": next_fence(hub),
              "used_token": used, "unused_token": unused}
     alice.shut_down()
@@ -82,11 +104,11 @@ def _populate(network):
     return facts
 
 
-def freeze(program, skew_library, workdir):
+def freeze(program, skew_library, workdir, releases_dir=RELEASES_DIR):
     """Replaces the fixtures for the version of `program`, and returns their directory."""
     network = Network(program, skew_library, workdir, FROZEN_AT)
     facts = _populate(network)
-    release = RELEASES_DIR / json.loads(network.node("hub").run("version", "--json"))["version"]
+    release = releases_dir / json.loads(network.node("hub").run("version", "--json"))["version"]
     shutil.rmtree(release, ignore_errors=True)
     for name in ("hub", "alice"):
         shutil.copytree(network.workdir / name, release / name, ignore=shutil.ignore_patterns("lock"))

@@ -1,4 +1,4 @@
-// revoke, hub retire, completion, version, help.
+// revoke, completion, version, help.
 #include "cli/admin_call.h"
 #include "cli/commands/backup.h"
 #include "cli/commands/config.h"
@@ -30,9 +30,11 @@ std::string dependents_text(const Json& json) {
     out +=
         "existing tokens still list that hub and none that was added later; replace long-lived "
         "ones\n";
-  return names_line(json, "hubs", "remaining hubs") + out +
-         names_line(json, "wg_clients", "these WireGuard clients lost access") +
-         held_admin_keys_text(json);
+  out += names_line(json, "wg_clients", "these WireGuard clients lost access");
+  for (const std::string& name : strings_at(json, "admin_keys"))
+    out += "warning: it holds an admin key, which stays valid until `ginnel admin remove " + name +
+           "`\n";
+  return names_line(json, "hubs", "remaining hubs") + out;
 }
 
 std::string still_owned_text(const Json& owned) {
@@ -43,8 +45,8 @@ std::string still_owned_text(const Json& owned) {
          "to revoke those too: `ginnel revoke --owner " + owner + "`\n";
 }
 
-std::string revoked_text(const char* verb, const Json& json) {
-  std::string out = verb;
+std::string revoked_text(const Json& json) {
+  std::string out = "revoked";
   for (const char* key : {"name", "id"}) {
     if (const std::string text = string_at(json, key); !text.empty()) out += " " + text;
   }
@@ -56,12 +58,13 @@ std::string revoked_text(const char* verb, const Json& json) {
 
 // Verifies that `via` has stopped advertising the client, instead of trusting its response.
 Outcome check_wg_client_removed(Context& context, const Arguments& arguments,
-                                const std::string& via) {
+                                const std::string& client, const Json& revoked) {
+  const std::string via = string_at(revoked, "via");
   const auto response = call_daemon(context, arguments, {"GET", "/v1/peers"});
   if (!response) return Fail(response.error());
   const Json document = parse_document(*response);
   for (const Json& peer : child(document, "peers")) {
-    if (string_at(peer, "name") != arguments.positional[0]) continue;
+    if (string_at(peer, "name") != client) continue;
     return Fail(Error{Errc::kTimeout, via + " confirmed, but the network still lists this client",
                       "if `ginnel nodes` still lists it, run: ginnel revoke " + via});
   }
@@ -78,12 +81,37 @@ std::string offboarded_text(const Json& json) {
         "warning: one of these nodes joined with another token, which is still valid: `ginnel "
         "invite --cancel " +
         id + "`\n";
-  for (const std::string& name : strings_at(json, "admin_keys"))
-    out +=
-        "warning: a revoked node holds an admin key, which stays valid until `ginnel admin "
-        "remove " +
-        name + "`\n";
   return out;
+}
+
+Outcome revoke_peer(Context& context, const Arguments& arguments, Json& body) {
+  const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
+  if (!revoked) return Fail(revoked.error());
+  if (!string_at(*revoked, "via").empty()) {
+    const Outcome removed = retry_while(Errc::kTimeout, std::chrono::seconds(10), [&] {
+      return check_wg_client_removed(context, arguments, string_at(body, "peer"), *revoked);
+    });
+    if (!removed) return removed;
+  }
+  return print_response(context, arguments, revoked, revoked_text);
+}
+
+std::string retired_text(const Json& json) {
+  const std::string name = string_at(json, "name");
+  std::string out = "retired " + name;
+  if (bool_at(json, "name_retired"))
+    out += "; reusing its name takes `ginnel invite --name " + name + "`";
+  return out + "\n" + dependents_text(json);
+}
+
+Outcome retire_peer(Context& context, const Arguments& arguments, Json& body) {
+  auto retired = call_as_admin(context, arguments, "/v1/retire", body);
+  if (!retired && retired.error().code == Errc::kConflict) {
+    const auto moved = move_empty_store(context, arguments, body);
+    if (!moved) return Fail(moved.error());
+    if (*moved) retired = call_as_admin(context, arguments, "/v1/retire", body);
+  }
+  return print_response(context, arguments, retired, retired_text);
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
@@ -92,27 +120,14 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
                          offboarded_text);
   if (arguments.positional.empty())
     return Fail(usage("revoke", "missing arguments; expected PEER"));
-  Json body = {{"peer", arguments.positional[0]}};
-  const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
-  if (!revoked) return Fail(revoked.error());
-  if (const std::string via = string_at(*revoked, "via"); !via.empty()) {
-    const Outcome removed = retry_while(Errc::kTimeout, std::chrono::seconds(10), [&] {
-      return check_wg_client_removed(context, arguments, via);
-    });
-    if (!removed) return removed;
+  Json body;  // keeps the passphrase
+  for (const std::string& peer : arguments.positional) {
+    body["peer"] = peer;
+    Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, body)
+                                             : revoke_peer(context, arguments, body);
+    if (!done) return done;
   }
-  return print_response(context, arguments, revoked, std::bind_front(revoked_text, "revoked"));
-}
-
-Outcome run_hub_retire(Context& context, const Arguments& arguments) {
-  Json body{{"peer", arguments.positional[0]}};
-  auto retired = call_as_admin(context, arguments, "/v1/hub/retire", body);
-  if (!retired && retired.error().code == Errc::kConflict) {
-    const auto moved = move_empty_store(context, arguments, body);
-    if (!moved) return Fail(moved.error());
-    if (*moved) retired = call_as_admin(context, arguments, "/v1/hub/retire", body);
-  }
-  return print_response(context, arguments, retired, std::bind_front(revoked_text, "retired"));
+  return 0;
 }
 
 Outcome run_version(Context& context, const Arguments& arguments) {
@@ -158,15 +173,16 @@ Outcome run_help(Context& context, const Arguments& arguments) {
 std::vector<Command> admin_commands() {
   std::vector<Command> out = {
       {"revoke",
-       "PEER",
+       "PEER…",
        "Permanently revoke a node, client or owner (admin)",
-       {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff",
-        "ginnel revoke --owner alice"},
-       {{"Offboarding",
-         {{"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
+       {"ginnel revoke bob", "ginnel revoke --retire web-1 hub-a", "ginnel revoke --owner alice"},
+       {{"Reason",
+         {{"--retire", "",
+           "it was not stolen: unlist a peer and free its name, or confirm all nodes of a hub"},
+          {"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        {1, 3, 4, 5, 6},
        0,
-       1,
+       SIZE_MAX,
        run_revoke,
        {},
        {},
@@ -177,21 +193,10 @@ std::vector<Command> admin_commands() {
        "needs no admin key to revoke its own WireGuard clients.",
        {},
        {"--owner"}},
-      {.name = "hub retire",
-       .synopsis = "HUB",
-       .summary = "Permanently remove a hub that was not stolen (admin)",
-       .examples = {"ginnel hub retire hub-a"},
-       .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = 1,
-       .run = run_hub_retire,
-       .notes = "Confirms every node, then revokes the hub. Nodes and tokens keep working through "
-                "the other hubs, but its WireGuard clients lose access. For a stolen hub, use "
-                "`ginnel revoke`."},
   };
   for (Command& command : admin_key_commands()) out.push_back(std::move(command));
   for (Command& command : nodes_commands()) out.push_back(std::move(command));
-  for (Command& command : node_attribute_commands()) out.push_back(std::move(command));
+  out.push_back(nodes_set_command());
   for (Command& command : backup_commands()) out.push_back(std::move(command));
   for (Command& command : node_key_commands()) out.push_back(std::move(command));
   for (Command& command : route_commands()) out.push_back(std::move(command));

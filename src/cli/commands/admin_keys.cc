@@ -1,4 +1,4 @@
-// admin add, remove, rotate, ls, move-root, passphrase; audit.
+// admin add, remove, ls, move-root, passphrase; audit.
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/table.h"
@@ -78,14 +78,10 @@ std::string records_table(const Json& list) {
 }
 
 Outcome run_admin_add(Context& context, const Arguments& arguments) {
+  const char* target = arguments.has("--replace") ? "/v1/admin/rotate" : "/v1/admin/add";
   const auto added =
-      call_with_root_key(context, arguments, "/v1/admin/add", {{"name", arguments.get("--name")}});
+      call_with_root_key(context, arguments, target, {{"name", arguments.get("--name")}});
   return print_response(context, arguments, added, new_admin_key_line);
-}
-
-Outcome run_admin_rotate(Context& context, const Arguments& arguments) {
-  const auto rotated = call_with_root_key(context, arguments, "/v1/admin/rotate", Json::object());
-  return print_response(context, arguments, rotated, new_admin_key_line);
 }
 
 std::string removal_text(const Json& removal) {
@@ -220,15 +216,20 @@ std::vector<Command> admin_key_commands() {
   const Flag root_key = {"--root-key", "FILE", "file with the root key", "state/root.key"};
   return {
       {.name = "admin add",
-       .summary = "Create an admin key on this node",
+       .summary = "Create or rotate this node's admin key",
        .examples = {"ginnel admin add --root-key root.key"},
        .groups = {{"Keys",
-                   {{"--name", "NAME", "name of the new key", "the node's name"}, root_key}}},
+                   {{"--name", "NAME", "name of the new key", "the node's name"},
+                    {"--replace", "",
+                     "rotate the key, keeping its name, passphrase and records; stops if it was "
+                     "also used elsewhere"},
+                    root_key}}},
        .exits = {1, 3, 4, 6},
        .run = run_admin_add,
        .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
                 "It works only on this node, which must be running and not ephemeral. If "
-                "GINNEL_NEW_PASSPHRASE is set, the key is encrypted with it."},
+                "GINNEL_NEW_PASSPHRASE is set, the key is encrypted with it.",
+       .conflicts = {{"--replace", "--name"}}},
       {.name = "admin remove",
        .synopsis = "NAME",
        .summary = "Remove an admin key, and void what a thief signed with it",
@@ -249,14 +250,6 @@ std::vector<Command> admin_key_commands() {
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, "
                 "only prints the records that would be void and the nodes that would lose access, "
                 "if there are any. Run it again to correct a mistake."},
-      {.name = "admin rotate",
-       .summary = "Replace this node's admin key",
-       .examples = {"ginnel admin rotate --root-key root.key"},
-       .groups = {{"Keys", {root_key}}},
-       .exits = {1, 3, 4, 6},
-       .run = run_admin_rotate,
-       .notes = "The name, the passphrase and all that this machine has signed are kept. Stops if "
-                "the old key has also been used elsewhere."},
       {.name = "admin ls",
        .summary = "List the admin keys",
        .examples = {"ginnel admin ls"},

@@ -10,6 +10,14 @@
 namespace ginnel::cli {
 namespace {
 
+Result<std::string, Error> export_state(const Context& context, const Arguments& arguments) {
+  const store::StatePaths paths = state_paths(context, arguments);
+  return runtime::export_node(paths, [&](const auto& network, const kv::StoreAddress& store) {
+    const auto file = runtime::load_valid_config(paths.config_file, context.get_environment);
+    return file ? daemon::open_etcd_snapshot(*file, network, store) : nullptr;
+  });
+}
+
 Outcome run_backup(Context& context, const Arguments& arguments) {
   if (arguments.positional[0] == "-")
     return Fail(usage("hub backup", "an output file is required for private keys"));
@@ -46,14 +54,6 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 
 }  // namespace
 
-Result<std::string, Error> export_state(const Context& context, const Arguments& arguments) {
-  const store::StatePaths paths = state_paths(context, arguments);
-  return runtime::export_node(paths, [&](const auto& network, const kv::StoreAddress& store) {
-    const auto file = runtime::load_valid_config(paths.config_file, context.get_environment);
-    return file ? daemon::open_etcd_snapshot(*file, network, store) : nullptr;
-  });
-}
-
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path) {
   if (!runtime::read_exported_store(text)) return;
@@ -73,7 +73,7 @@ std::vector<Command> backup_commands() {
   return {
       {"hub backup",
        "FILE",
-       "Back up this hub's keys and state to a file",
+       "Back up the keys and state of this hub or peer",
        {"ginnel hub backup /backup/hub-a"},
        {},
        {1, 4},
@@ -88,7 +88,7 @@ std::vector<Command> backup_commands() {
        "root key and an admin key, if the hub holds them."},
       {"hub restore",
        "FILE",
-       "Restore a hub from a backup",
+       "Restore a hub or peer from a backup",
        {"ginnel hub restore /backup/hub-a", "ginnel hub restore --replace /backup/hub-a"},
        {{"Confirmation", {{"--replace", "", "overwrite a different node in the directory"}}}},
        {1, 4},

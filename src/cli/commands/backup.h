@@ -8,8 +8,6 @@ std::vector<Command> backup_commands();
 // Says that `holder` contains the root key or an admin key, if the node does.
 void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder);
 
-// See runtime::export_node().
-Result<std::string, Error> export_state(const Context& context, const Arguments& arguments);
 // Explains the next step if the export `text`, read from `path`, contains the key-value store.
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path);

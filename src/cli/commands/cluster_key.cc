@@ -1,4 +1,4 @@
-// key ls, install, use, rm: keyring management for encrypted gossip clusters.
+// key ls, keyring: key management for encrypted gossip clusters.
 #include "cli/commands/key.h"
 #include "cli/daemon.h"
 #include "cli/input.h"
@@ -45,28 +45,19 @@ Outcome key_outcome(Context& context, const Arguments& arguments, const std::str
                     "ginnel key ls shows how many members have each key; then retry"});
 }
 
-Result<std::string, Error> key_text(const Context& context, const Arguments& arguments,
-                                    const std::string& command) {
-  const std::string file = arguments.get("--token-file");
-  if (file.empty())
-    return Fail(usage(command, "missing key: use --token-file FILE, or - for standard input"));
-  return read_input(context, file, kKeyFileMax);
-}
-
-Outcome change_key(Context& context, const Arguments& arguments, const std::string& op) {
-  const std::string command = "key " + op;
-  const auto key = key_text(context, arguments, command);
+Outcome run_keyring(Context& context, const Arguments& arguments) {
+  if (arguments.flags.size() != 1)
+    return Fail(usage("keyring", "specify one of --install, --use and --remove"));
+  const std::string& flag = arguments.flags.begin()->first;
+  const std::string op = flag == "--remove" ? "rm" : flag.substr(2);
+  const auto key = read_input(context, arguments.get(flag), kKeyFileMax);
   if (!key) return Fail(key.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   const auto response = client->call({"POST", "/v1/key/" + op, dump({{"key", *key}})});
   if (!response) return Fail(response.error());
-  return key_outcome(context, arguments, command, *response);
+  return key_outcome(context, arguments, "keyring", *response);
 }
-
-Outcome run_key_install(Context& c, const Arguments& a) { return change_key(c, a, "install"); }
-Outcome run_key_use(Context& c, const Arguments& a) { return change_key(c, a, "use"); }
-Outcome run_key_rm(Context& c, const Arguments& a) { return change_key(c, a, "rm"); }
 
 Outcome run_key_ls(Context& context, const Arguments& arguments) {
   auto client = connect(context, arguments);
@@ -79,14 +70,6 @@ Outcome run_key_ls(Context& context, const Arguments& arguments) {
   if (!response) return Fail(response.error());
   if (!arguments.json) context.out << render_keys(parse_document(*response));
   return key_outcome(context, arguments, "key ls", *response);
-}
-
-const FlagGroup kKeyGroup = {
-    "Key", {{"--token-file", "FILE", "file containing the base64 key, or - for stdin"}}};
-
-Command keyring_command(std::string_view name, std::string_view summary, std::string_view example,
-                        Outcome (*run)(Context&, const Arguments&)) {
-  return {name, "", summary, {example}, {kKeyGroup}, {1, 3, 4, 6, 130}, 0, 0, run};
 }
 
 }  // namespace
@@ -102,12 +85,17 @@ std::vector<Command> cluster_key_commands() {
        0,
        0,
        run_key_ls},
-      keyring_command("key install", "Add a key to every member's keyring",
-                      "ginnel key install --token-file new.key", run_key_install),
-      keyring_command("key use", "Make a key the primary key on every member",
-                      "ginnel key use --token-file new.key", run_key_use),
-      keyring_command("key rm", "Remove a key from every member's keyring",
-                      "ginnel key rm --token-file old.key", run_key_rm),
+      {.name = "keyring",
+       .summary = "Change the keyring of every member of a gossip cluster",
+       .examples = {"ginnel keyring --install new.key", "ginnel keyring --use new.key",
+                    "ginnel keyring --remove old.key"},
+       .groups = {{"Change",
+                   {{"--install", "FILE", "add a key"},
+                    {"--use", "FILE", "make it the primary key"},
+                    {"--remove", "FILE", "remove a key"}}}},
+       .exits = {1, 3, 4, 6, 130},
+       .run = run_keyring,
+       .notes = "FILE (- for stdin) contains a base64 key. `ginnel key ls` lists the keys."},
   };
 }
 

@@ -105,7 +105,7 @@ Json setting_value(const config::Setting& setting) {
   }
 }
 
-Outcome run_show(Context& context, const Arguments& arguments) {
+Outcome print_all_settings(Context& context, const Arguments& arguments) {
   const auto file = load_config(context, arguments);
   if (!file) return Fail(file.error());
   if (!file->loaded.problems.empty())
@@ -128,6 +128,7 @@ Error key_error(const std::string& command, const Problem& problem) {
 }
 
 Outcome run_get(Context& context, const Arguments& arguments) {
+  if (arguments.positional.empty()) return print_all_settings(context, arguments);
   const std::string& key = arguments.positional[0];
   const auto file = load_config(context, arguments);
   if (!file) return Fail(file.error());
@@ -146,7 +147,8 @@ Outcome run_get(Context& context, const Arguments& arguments) {
                          {"origin", setting.origin}})
                 << "\n";
   } else {
-    context.out << config::plain_value(setting) << "\n";
+    context.out << config::plain_value(setting)
+                << (arguments.has("--origin") ? "  # " + setting.origin : "") << "\n";
   }
   return 0;
 }
@@ -182,7 +184,7 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
   if (key != "node.name" || enrollment.current_name() == value) return {};
   return Fail(Error{Errc::kConfigValue,
                     "config set node.name: this node is enrolled as " + enrollment.current_name(),
-                    "to rename it, run `ginnel nodes rename`"});
+                    "to rename it, run `ginnel nodes set PEER --name NAME`"});
 }
 
 // Saves the result of editing `text`, or explains why there is none.
@@ -209,7 +211,7 @@ Outcome save_edit(Context& context, const Arguments& arguments, const std::strin
   return 0;
 }
 
-Outcome run_set(Context& context, const Arguments& arguments) {
+Outcome assign_setting(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
   const auto literal = config::literal_for(key, arguments.positional[1]);
   if (!literal) return Fail(key_error("config set", literal.error()));
@@ -221,15 +223,20 @@ Outcome run_set(Context& context, const Arguments& arguments) {
   return save_edit(context, arguments, *text, config::set_key(*text, key, *literal));
 }
 
-Outcome run_unset(Context& context, const Arguments& arguments) {
+Outcome reset_setting(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
   const auto text = read_config_or_empty(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   const auto edited = config::unset_key(*text, key);
   // An unknown key that is in the file can be removed, since that repairs the file.
   if (edited == *text && config::find_key(key) == nullptr)
-    return Fail(key_error("config unset", config::unknown_key(key, {})));
+    return Fail(key_error("config set", config::unknown_key(key, {})));
   return save_edit(context, arguments, *text, edited);
+}
+
+Outcome run_set(Context& context, const Arguments& arguments) {
+  return arguments.has("--default") ? reset_setting(context, arguments)
+                                    : assign_setting(context, arguments);
 }
 
 Outcome run_reload(Context& context, const Arguments& arguments) {
@@ -256,41 +263,26 @@ std::vector<Command> config_commands() {
        0,
        0,
        run_check},
-      {"config show",
-       "",
-       "Print the effective configuration",
-       {"ginnel config show", "ginnel config show --origin"},
-       {{"Output", {{"--origin", "", "show where each value comes from"}}}},
-       {4, 7},
-       0,
-       0,
-       run_show},
-      {"config get",
-       "KEY",
-       "Print a configuration value",
-       {"ginnel config get tun.mtu", "ginnel config get network.hubs"},
-       {},
-       {4, 7},
-       1,
-       1,
-       run_get},
-      {"config set",
-       "KEY VALUE",
-       "Set a configuration value, preserving comments",
-       {"ginnel config set tun.enable no", "ginnel config set network.hubs a.example.net:7700"},
-       {},
-       {4, 7},
-       2,
-       2,
-       run_set},
-      {.name = "config unset",
-       .synopsis = "KEY",
-       .summary = "Restore the default of a configuration value",
-       .examples = {"ginnel config unset tun.mtu"},
+      {.name = "config get",
+       .synopsis = "[KEY]",
+       .summary = "Print the effective configuration, or one value",
+       .examples = {"ginnel config get --origin", "ginnel config get tun.mtu"},
+       .groups = {{"Output", {{"--origin", "", "show where each value comes from"}}}},
        .exits = {4, 7},
-       .args_min = 1,
        .args_max = 1,
-       .run = run_unset},
+       .run = run_get},
+      {.name = "config set",
+       .synopsis = "KEY VALUE",
+       .summary = "Set a configuration value, preserving comments",
+       .examples = {"ginnel config set tun.enable no",
+                    "ginnel config set network.hubs a.example.net:7700",
+                    "ginnel config set tun.mtu --default"},
+       .groups = {{"Value", {{"--default", "", "in place of VALUE: remove KEY from the file"}}}},
+       .exits = {4, 7},
+       .args_min = 2,
+       .args_max = 2,
+       .run = run_set,
+       .argument_flag = "--default"},
       {"config reload",
        "",
        "Reload the running node's configuration",

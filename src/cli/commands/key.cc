@@ -1,8 +1,7 @@
-// key new, rotate, export, and key ls for a node.
+// key new, key rotate, and key ls for a node.
 #include "cli/commands/key.h"
 
 #include "base/rfc3339.h"
-#include "cli/commands/backup.h"
 #include "cli/daemon.h"
 #include "cli/table.h"
 #include "runtime/keys.h"
@@ -32,20 +31,6 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
   return 0;
 }
 
-// Private keys are written only to a file, never to stdout.
-Outcome run_key_export(Context& context, const Arguments& arguments) {
-  const std::string path = arguments.get("--output");
-  if (path.empty() || path == "-") {
-    return Fail(Error{Errc::kUsage, "key export: an output file is required for private keys",
-                      "ginnel key export -o FILE"});
-  }
-  const auto text = export_state(context, arguments);
-  if (!text) return Fail(text.error());
-  if (auto done = runtime::write_private_file(path, *text); !done) return Fail(done.error());
-  note_held_keys(context, arguments, path);
-  return report_written(context, arguments, path);
-}
-
 Outcome run_key_rotate(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"POST", "/v1/key/rotate"}, [](const Json& json) {
     return "session key " + string_at(json, "fingerprint") + " of " + string_at(json, "id") + "\n";
@@ -60,7 +45,7 @@ Json key_info_json(const runtime::KeyInfo& info) {
       {"network",
        {{"id", info.network}, {"name", info.network_name}, {"by_secret", info.uses_shared_secret}}},
       {"identity", {{"fingerprint", info.identity}}},
-      {"session", {{"fingerprint", info.session}}},
+      {"session", {{"fingerprint", info.session}, {"public_key", info.session_key}}},
       {"certificate",
        {{"serial", info.serial},
         {"not_before", rfc3339(info.not_before)},
@@ -78,7 +63,7 @@ std::string key_info_text(const runtime::KeyInfo& info) {
   table.add({"admin", info.admin, "signed the invitation"});
   table.add({"network", info.network.substr(0, 16),
              info.network_name + (info.uses_shared_secret ? ", by shared secret" : ", by token")});
-  return table.text();
+  return table.text() + "WireGuard public key: " + info.session_key + "\n";
 }
 
 }  // namespace
@@ -116,15 +101,6 @@ std::vector<Command> node_key_commands() {
        0,
        0,
        run_key_rotate},
-      {"key export",
-       "",
-       "Export this node's identity for backup or migration",
-       {"ginnel key export -o alice.node"},
-       {to_file},
-       {1, 4},
-       0,
-       0,
-       run_key_export},
   };
 }
 

@@ -1,4 +1,4 @@
-// kv get, put, del, ls, watch and request-id.
+// kv get, put, del, ls and request-id.
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/commands/kv_move.h"
@@ -139,6 +139,12 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
   return waited ? *outcome : Fail(waited.error());
 }
 
+Outcome list_or_watch(Context& context, const Arguments& arguments) {
+  if (arguments.has("--watch")) return watch_prefix(context, arguments);
+  if (arguments.has("--number")) return Fail(usage("kv ls", "--number requires --watch"));
+  return list_prefix(context, arguments);
+}
+
 Outcome print_request_id(Context& context, const Arguments& arguments) {
   const auto id = call_store<std::string>(
       context, arguments,
@@ -186,27 +192,21 @@ std::vector<Command> kv_commands() {
        1,
        1,
        delete_key},
-      {"kv ls",
-       "[PREFIX]",
-       "List keys",
-       {"ginnel kv ls", "ginnel kv ls jobs/ --limit 10 --json"},
-       {{"Read",
-         {{"--limit", "N", "list at most N keys"},
-          {"--after", "KEY", "start after KEY"},
-          timeout}}},
-       {1, 3, 4, 6, 130},
-       0,
-       1,
-       list_prefix},
-      {"kv watch",
-       "[PREFIX]",
-       "Print keys, then their changes",
-       {"ginnel kv watch db/", "ginnel kv watch --json"},
-       {{"Watch", {{"--number", "N", "exit after N lines", "", "", false, 'n'}}}},
-       {1, 3, 4, 130},
-       0,
-       1,
-       watch_prefix},
+      {.name = "kv ls",
+       .synopsis = "[PREFIX]",
+       .summary = "List or watch keys",
+       .examples = {"ginnel kv ls jobs/ --limit 10 --json", "ginnel kv ls db/ --watch"},
+       .groups = {{"Read",
+                   {{"--limit", "N", "list at most N keys"},
+                    {"--after", "KEY", "start after KEY"},
+                    timeout}},
+                  {"Watch",
+                   {{"--watch", "", "print the values, then their changes"},
+                    {"--number", "N", "exit after N lines", "", "", false, 'n'}}}},
+       .exits = {1, 3, 4, 6, 130},
+       .args_max = 1,
+       .run = list_or_watch,
+       .conflicts = {{"--watch", "--limit"}, {"--watch", "--after"}, {"--watch", "--timeout"}}},
       {"kv request-id",
        "",
        "Print an id that makes a write safe to repeat",

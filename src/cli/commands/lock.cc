@@ -1,4 +1,4 @@
-// lock, locks.
+// The `lock` command.
 #include <sys/stat.h>
 
 #include "cli/daemon.h"
@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kLockArgsMax = 1024;
 
-Outcome run_lock(Context& context, const Arguments& arguments) {
+Outcome run_locked_command(Context& context, const Arguments& arguments) {
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
   ::umask(context.file_mask);  // inherited by the command
@@ -35,8 +35,11 @@ std::string render_locks(const Json& document) {
   return table.text();
 }
 
-Outcome run_locks(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/locks"}, render_locks);
+Outcome run_lock(Context& context, const Arguments& arguments) {
+  if (arguments.has("--list")) return show(context, arguments, {"GET", "/v1/locks"}, render_locks);
+  if (arguments.positional.size() < 2)
+    return Fail(usage("lock", "missing arguments; expected NAME -- CMD…"));
+  return run_locked_command(context, arguments);
 }
 
 }  // namespace
@@ -52,9 +55,10 @@ std::vector<Command> lock_commands() {
          {{"--no-wait", "", "exit with 1 if the lock is already held"},
           {"--allow-provisional", "",
            "accept a lock from a provisional Master, without a fencing token"},
-          {"--timeout", "S", "wait up to S seconds for the lock", "forever"}}}},
+          {"--timeout", "S", "wait up to S seconds for the lock", "forever"},
+          {"--list", "", "list the locks and their holders instead"}}}},
        {1, 3, 4, 6, 9, 130},
-       2,
+       0,
        kLockArgsMax,
        run_lock,
        {},
@@ -62,16 +66,9 @@ std::vector<Command> lock_commands() {
        "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
        "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a stalled "
        "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit status "
-       "is 9. Descendants that remain when CMD exits are terminated too."},
-      {"locks",
-       "",
-       "List locks and their holders",
-       {"ginnel locks", "ginnel locks --json | jq .locks"},
+       "is 9. Descendants that remain when CMD exits are terminated too.",
        {},
-       {1, 3, 4, 9},
-       0,
-       0,
-       run_locks},
+       {"--list"}},
   };
 }
 

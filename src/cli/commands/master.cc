@@ -1,4 +1,4 @@
-// master, hub promote, hub demote, hub witness, hub recover.
+// master, hub promote, hub demote, hub recover.
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -155,13 +155,10 @@ std::string role_change_line(const Json& member) {
 }
 
 Outcome change_membership(Context& context, const Arguments& arguments, const char* target) {
-  const Json body = {{"peer", arguments.positional[0]}, {"remove", arguments.has("--remove")}};
+  const Json body = {{"peer", arguments.positional[0]}};
   return show_as_admin(context, arguments, target, body, role_change_line);
 }
 
-Outcome run_witness(Context& context, const Arguments& arguments) {
-  return change_membership(context, arguments, "/v1/hub/witness");
-}
 Outcome run_promote(Context& context, const Arguments& arguments) {
   return change_membership(context, arguments, "/v1/hub/promote");
 }
@@ -192,23 +189,9 @@ std::vector<Command> master_commands() {
        "The fencing token only increases. Storage that rejects writes with an older token is safe "
        "from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, GINNEL_FENCE and "
        "GINNEL_MASTER_HERE (1 if this node is the Master)."},
-      {"hub witness",
-       "PEER",
-       "Give a peer a tiebreaking vote in elections (admin)",
-       {"ginnel hub witness alice", "ginnel hub witness --remove alice"},
-       {{"Witness", {{"--remove", "", "remove the witness"}}}},
-       {1, 3, 4, 5, 6, 9},
-       1,
-       1,
-       run_witness,
-       {},
-       {},
-       "Two hubs cannot distinguish a failure from a partition, so failover needs a third vote. "
-       "Choose an always-on peer that does not share a machine with a hub. A witness never becomes "
-       "Master."},
       {"hub demote",
-       "HUB",
-       "Exclude a hub from elections",
+       "NODE",
+       "Exclude a hub or witness from elections",
        {"ginnel hub demote hub-b"},
        {},
        {1, 3, 4, 5, 6, 9},
@@ -217,13 +200,14 @@ std::vector<Command> master_commands() {
        run_demote,
        {},
        {},
-       "The node remains a hub. Use this before extended downtime. To remove a hub from the "
-       "network permanently, use `ginnel hub retire`. Only a hub's own vote can be changed without "
+       "A demoted hub remains a hub. Use this before extended downtime. To remove a hub from the "
+       "network permanently, use `ginnel revoke --retire`. Only a hub's own vote can be changed "
+       "without "
        "an admin key."},
       {"hub promote",
-       "HUB",
-       "Return a demoted hub to elections",
-       {"ginnel hub promote hub-b"},
+       "NODE",
+       "Let a demoted hub vote, or make a peer a witness",
+       {"ginnel hub promote hub-b", "ginnel hub promote alice"},
        {},
        {1, 3, 4, 5, 6, 9},
        1,
@@ -231,7 +215,9 @@ std::vector<Command> master_commands() {
        run_promote,
        {},
        {},
-       "New hubs (`ginnel invite --hub`) take part automatically."},
+       "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a failure "
+       "from a partition, so failover needs a third vote. Choose an always-on peer that does not "
+       "share a machine with a hub. Such a witness never becomes Master."},
       {"hub recover",
        "[HUB]",
        "Make one hub the only voter after quorum loss (admin)",

@@ -84,12 +84,6 @@ std::string render_metadata_list(const Json& document) {
   return table.text();
 }
 
-Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
-  Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]}};
-  add_key_flags(arguments, body);
-  return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
-}
-
 Json change_document(const SharedValue& value) {
   const auto version = swim::metadata::Version::parse(value.version);
   Json out = {{"v", 1},
@@ -165,12 +159,21 @@ Outcome run_metadata_watch(Context& context, const Arguments& arguments) {
   return watch(context, arguments, body);
 }
 
+Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
+  if (arguments.has("--watch")) return run_metadata_watch(context, arguments);
+  if (arguments.has("--number") || arguments.has("--published"))
+    return Fail(usage("metadata ls", "--number or --published requires --watch"));
+  Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]}};
+  add_key_flags(arguments, body);
+  return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
+}
+
 const Flag kPublished = {"--published", "", "use the published value, which has no KEY"};
 const Flag kOwn = {"--own", "", "use a key that only this member can write"};
 const Flag kNode = {"--node", "NAME", "read keys owned by member NAME"};
 const FlagGroup kWatchGroup = {"Watch",
-                               {{"--number", "N", "exit after N lines", "", "", false, 'n'},
-                                kNode,
+                               {{"--watch", "", "print the values, then their changes"},
+                                {"--number", "N", "exit after N lines", "", "", false, 'n'},
                                 {"--published", "", "watch the published value instead of keys"}}};
 
 }  // namespace
@@ -215,22 +218,13 @@ std::vector<Command> metadata_commands() {
        run_metadata_del},
       {"metadata ls",
        "[PREFIX]",
-       "List metadata keys",
-       {"ginnel metadata ls", "ginnel metadata ls db/ --json", "ginnel metadata ls --node web-1"},
-       {{"Key", {kNode}}},
+       "List or watch metadata keys",
+       {"ginnel metadata ls", "ginnel metadata ls db/ --watch", "ginnel metadata ls --node web-1"},
+       {{"Key", {kNode}}, kWatchGroup},
        {1, 3, 4, 130},
        0,
        1,
        run_metadata_ls},
-      {"metadata watch",
-       "[PREFIX]",
-       "Print metadata keys, then their changes",
-       {"ginnel metadata watch db/", "ginnel metadata watch --json"},
-       {kWatchGroup},
-       {1, 3, 4, 130},
-       0,
-       1,
-       run_metadata_watch},
   };
 }
 

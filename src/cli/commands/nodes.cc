@@ -1,4 +1,4 @@
-// nodes, nodes rm, nodes readmit.
+// nodes, nodes readmit.
 #include <fnmatch.h>
 
 #include <algorithm>
@@ -65,28 +65,6 @@ Outcome run_nodes(Context& context, const Arguments& arguments) {
   });
 }
 
-std::string removed_node_text(const Json& node) {
-  const std::string name = string_at(node, "name");
-  std::string out = "removed " + name;
-  if (bool_at(node, "name_retired"))
-    out += "; reusing its name takes `ginnel invite --name " + name + "`";
-  for (const std::string& client : strings_at(node, "wg_clients"))
-    out += "\nthe WireGuard client " + client + " lost access";
-  return out + "\n" + held_admin_keys_text(node);
-}
-
-Outcome run_nodes_rm(Context& context, const Arguments& arguments) {
-  Json body;
-  for (const std::string& peer : arguments.positional) {
-    body["peer"] = peer;
-    Outcome removed =
-        print_response(context, arguments, call_as_admin(context, arguments, "/v1/nodes/rm", body),
-                       removed_node_text);
-    if (!removed) return removed;
-  }
-  return 0;
-}
-
 Outcome run_nodes_readmit(Context& context, const Arguments& arguments) {
   return show_as_admin(context, arguments, "/v1/nodes/readmit", {{"peer", arguments.positional[0]}},
                        [&](const Json& json) { return render_nodes(json, style_of(context)); });
@@ -110,21 +88,8 @@ std::vector<Command> nodes_commands() {
                     {"--all", "", "include ephemeral nodes that have stopped"}}}},
        .exits = {1, 3, 4, 5},
        .run = run_nodes,
-       .notes = "Works on hubs and on nodes with an admin key. Use `ginnel nodes tag`, `ginnel "
-                "nodes rename`, `ginnel "
-                "nodes readmit` and `ginnel nodes rm` to modify one."},
-      {.name = "nodes rm",
-       .synopsis = "PEER…",
-       .summary = "Revoke nodes and remove them from the list (admin)",
-       .examples = {"ginnel nodes rm bob", "ginnel nodes rm web-1 web-2"},
-       .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = SIZE_MAX,
-       .run = run_nodes_rm,
-       .notes = "Any new node can then take the name, unless the node was revoked before or the "
-                "access rules mention it. For a "
-                "stolen machine, use `ginnel revoke`. Stops "
-                "at the first error."},
+       .notes = "Works on hubs and on nodes with an admin key. To modify a node, see `ginnel nodes "
+                "set`, `ginnel nodes readmit` and `ginnel revoke`."},
       {.name = "nodes readmit",
        .synopsis = "PEER",
        .summary = "Confirm an expired or unconfirmed node (admin)",

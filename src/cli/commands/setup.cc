@@ -441,7 +441,7 @@ std::vector<Command> setup_commands() {
         "ginnel init --hub --network home --public 203.0.113.9:7700",
         "ginnel init --from alice.node"},
        {{"Identity",
-         {name, listen, {"--from", "FILE", "restore a node from `ginnel key export` output"}}},
+         {name, listen, {"--from", "FILE", "restore a node from `ginnel hub backup` output"}}},
         {"Network",
          {{"--hub", "", "create a network with this node as its first hub"},
           {"--network", "NAME", "network name", "generated"},

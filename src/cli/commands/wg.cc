@@ -17,14 +17,6 @@ namespace {
 // WireGuard's recommended interval for keeping NAT mappings alive.
 constexpr int kKeepaliveSeconds = 25;
 
-Outcome run_wg_show(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/wg/show"}, [](const Json& json) {
-    const auto port = static_cast<int>(number_at(json, "port").value_or(0));
-    return "public key: " + string_at(json, "public_key") +
-           "\nlistening port: " + std::to_string(port) + "\n";
-  });
-}
-
 // Converts addresses to host prefixes, such as "10.66.9.7/32" or "fd12::7/128".
 std::vector<std::string> host_ranges(std::vector<std::string> addresses) {
   for (std::string& text : addresses) text += text.find(':') == std::string::npos ? "/32" : "/128";
@@ -129,15 +121,6 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
 
 std::vector<Command> wg_commands() {
   return {
-      {"wg show",
-       "",
-       "Show this node's WireGuard public key and port",
-       {"ginnel wg show", "ginnel wg show --json"},
-       {},
-       {1, 3, 4},
-       0,
-       0,
-       run_wg_show},
       {"wg export",
        "NAME",
        "Add a WireGuard client and print its configuration",

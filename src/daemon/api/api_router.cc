@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/daemon.h"
+#include "daemon/node_web_ui.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "io/entropy.h"
@@ -87,7 +88,7 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
   if (call.starts_with(kWhy)) {
     return explain_path(local_api::percent_decoded(call.substr(kWhy.size())), responder), true;
   }
-  if (call == "GET /v1/wg/show") return wg_show(responder), true;
+  if (call == "POST /v1/ui") return web_ui_link(responder), true;
   if (call == "POST /v1/served") return report_served(body, responder), true;
   if (call == "POST /v1/key/rotate") return rotate_key(responder), true;
   if (call == "POST /v1/events") return stream_lines(daemon_.event_lines(), body, responder), true;
@@ -259,14 +260,15 @@ void ApiRouter::on_deregistered(const node::Deregistered& ended) {
   }
 }
 
+void ApiRouter::web_ui_link(const Responder& responder) {
+  const auto url = daemon_.web_ui().admin_url();
+  if (!url) return responder.fail(url.error());
+  responder.ok(dump({{"v", 1}, {"url", *url}}));
+}
+
 void ApiRouter::report_served(const json& body, const Responder& responder) {
   const bool is_served = broker_.streams().is_served(string_at(body, "channel"));
   responder.ok(dump({{"v", 1}, {"served", is_served}}));
-}
-
-void ApiRouter::wg_show(const Responder& responder) {
-  const std::string key = daemon_.node().status().snapshot(io::now()).session_key;
-  responder.ok(dump({{"v", 1}, {"public_key", key}, {"port", daemon_.port()}}));
 }
 
 }  // namespace ginnel::daemon

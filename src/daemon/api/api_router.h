@@ -49,11 +49,11 @@ class ApiRouter {
   void relocate_hubs(const json& body, const Responder& responder);
   void reload(const Responder& responder);
   void leave(const Responder& responder);
+  void web_ui_link(const Responder& responder);
   void rotate_key(const Responder& responder);
   void on_key_rotated(const node::KeyRotated& rotated);
   void forget(const Responder& responder);
   void on_deregistered(const node::Deregistered& ended);
-  void wg_show(const Responder& responder);
   void report_served(const json& body, const Responder& responder);
   void stream_lines(const local_api::LineRing& ring, const json& body, const Responder& responder);
 

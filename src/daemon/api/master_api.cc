@@ -29,24 +29,22 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
     responder.ok(dump(master_json()));
   } else if (request.target == "/v1/master/watch" && request.method == "POST") {
     watch(body, responder);
-  } else if (request.target == "/v1/hub/witness" && request.method == "POST") {
-    request_change(body, Role::kPeer, !body.value("remove", false), responder);
   } else if (request.target == "/v1/hub/promote" && request.method == "POST") {
-    request_change(body, Role::kHub, true, responder);
+    request_change(body, true, responder);
   } else if (request.target == "/v1/hub/demote" && request.method == "POST") {
-    request_change(body, Role::kHub, false, responder);
+    request_change(body, false, responder);
   } else {
     return false;
   }
   return true;
 }
 
-void MasterApi::request_change(const json& body, Role role, bool participates,
+void MasterApi::request_change(const json& body, bool participates,
                                const local_api::Responder& responder) {
   const auto change = std::make_shared<raft::ConfChangeRequest>();  // passed between the callbacks
   const auto vote = [=, this] {
     const auto request =
-        daemon_.node().admin().set_vote(io::now(), string_at(body, "peer"), role, participates);
+        daemon_.node().admin().set_vote(io::now(), string_at(body, "peer"), participates);
     if (request) *change = *request;
     return admin::to_response(request);
   };

@@ -1,4 +1,4 @@
-// Handles `ginnel master` and `ginnel hub promote|demote|witness`. Event loop thread only.
+// Handles `ginnel master` and `ginnel hub promote|demote`. Event loop thread only.
 #pragma once
 #include <map>
 #include <nlohmann/json.hpp>
@@ -39,7 +39,7 @@ class MasterApi {
   };
 
   json master_json() const;
-  void request_change(const nlohmann::json& body, Role role, bool participates,
+  void request_change(const nlohmann::json& body, bool participates,
                       const local_api::Responder& responder);
   void check_changes();
   bool try_complete(const PendingChange& change, Instant now) const;

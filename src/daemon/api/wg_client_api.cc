@@ -52,7 +52,7 @@ Result<void, Error> check_gateway_has_tags(const node::Node& node,
                       "the gateway " + gateway->name + " cannot grant the tag " + tag.first + "=" +
                           tag.second + ", which it does not have",
                       client.via.is_hub()
-                          ? "omit --tag, and run `ginnel nodes tag` on a node with an admin key"
+                          ? "omit --tag, and run `ginnel nodes set` on a node with an admin key"
                           : "tag the gateway first, or use a hub as the gateway"});
   }
   return {};
@@ -61,7 +61,7 @@ Result<void, Error> check_gateway_has_tags(const node::Node& node,
 std::string unapproved_note(const node::KnownWgClient& client) {
   return "access rules on other nodes cannot select " + client.name + " by name" +
          (client.via.is_hub()
-              ? " until an admin runs `ginnel nodes tag " + client.name + " KEY=VALUE`"
+              ? " until an admin runs `ginnel nodes set " + client.name + " KEY=VALUE`"
               : ", because its gateway is not a hub");
 }
 

@@ -96,7 +96,7 @@ TEST(CheckState, RecommendsWitnessOnlyOnTwoHubs) {
       << "a peer can do nothing about it";
   node.hub = true;
   EXPECT_EQ(check_witness(node, daemon).severity, Severity::kWarning);
-  EXPECT_THAT(check_witness(node, daemon).fix, HasSubstr("ginnel hub witness"));
+  EXPECT_THAT(check_witness(node, daemon).fix, HasSubstr("ginnel hub promote"));
   daemon.lacks_witness = false;
   EXPECT_EQ(check_witness(node, daemon).severity, Severity::kOk);
 }

@@ -105,7 +105,7 @@ Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
   records_.publish(now, record);
   if (!authority_.set().find(record->hash))
     return Fail(Error{Errc::kDenied, "this key has reached its limit of records",
-                      "ginnel admin rotate --root-key FILE"});
+                      "ginnel admin add --replace --root-key FILE"});
   observer_->records_changed(now);
   return record;
 }

@@ -190,13 +190,13 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
                       "run this on another node with an admin key; see `ginnel admin add --help`"});
   if (options.is_retirement && !id->is_hub())
     return Fail(Error{Errc::kUsage, std::string(peer) + " is not a hub",
-                      "ginnel nodes rm " + std::string(peer)});
+                      "ginnel revoke --retire " + std::string(peer)});
   if (auto checked = check_retirement(*id); !checked && options.is_retirement)
     return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
     if (options.is_unlisted && !options.is_retirement)
       return Fail(Error{Errc::kUsage, "cannot remove " + std::string(peer) + ": it is a hub",
-                        "ginnel hub retire " + std::string(peer)});
+                        "ginnel revoke --retire " + std::string(peer)});
     if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
       return Fail(confirmed.error());
   }
@@ -238,11 +238,11 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
   if (trust_.end_of(member->membership.provenance()) <= wall(now))
     return Fail(Error{Errc::kRevoked,
                       "cannot readmit " + member->name + ": its end date has passed",
-                      "ginnel nodes tag " + member->name + " --until DATE"});
+                      "ginnel nodes set " + member->name + " --until DATE"});
   if (is_name_in_use(member->name, member->id))
     return Fail(Error{Errc::kNameTaken,
                       "cannot readmit " + std::string(peer) + ": another node has its name",
-                      "ginnel nodes rename"});
+                      "ginnel nodes set PEER --name NAME"});
   if (auto done = sign(now, records::Confirmation{{member->membership.provenance().enrollment}});
       !done)
     return Fail(done.error());

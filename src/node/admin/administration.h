@@ -107,7 +107,7 @@ class Administration : Component {
   // --- The election (votes.cc)
   // Adds or removes a witness, or promotes or demotes a hub. A hub needs no key for its own vote.
   // Fails like ElectionManager::plan_conf_change().
-  Result<raft::ConfChangeRequest, Error> set_vote(Instant now, const std::string& peer, Role role,
+  Result<raft::ConfChangeRequest, Error> set_vote(Instant now, const std::string& peer,
                                                   bool participates);
   // Makes `hub`, by default this node or the only hub online, the only voter after a permanent loss
   // of the quorum. Fails like ElectionManager::plan_recovery().

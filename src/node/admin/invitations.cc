@@ -72,7 +72,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
       kInvitationsMax)
     return Fail(Error{Errc::kDenied,
                       "cannot invite: this admin key has reached its limit of invitations",
-                      "ginnel admin rotate --root-key FILE"});
+                      "ginnel admin add --replace --root-key FILE"});
 
   const auto ttl = static_cast<std::uint64_t>(std::max(options.ttl, 0s).count());
   wire::Token token{

@@ -12,7 +12,7 @@ Result<records::Ownership, Error> Administration::plan_ownership(
   const std::uint64_t end = options.end.value_or(0);
   if (id.is_hub() && !options.empty())
     return fail("a hub has no owner or end date, because other nodes depend on it",
-                "remove it with `ginnel hub retire` when the time comes");
+                "remove it with `ginnel revoke --retire` when the time comes");
   if (!owner.empty() && !records::is_valid_owner(owner))
     return fail("\"" + owner + "\" is not a valid owner",
                 "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");

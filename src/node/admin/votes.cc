@@ -3,9 +3,9 @@
 namespace ginnel::node {
 
 Result<raft::ConfChangeRequest, Error> Administration::set_vote(Instant now,
-                                                                const std::string& peer, Role role,
+                                                                const std::string& peer,
                                                                 bool participates) {
-  const auto request = election_.plan_conf_change(now, peer, role, participates);
+  const auto request = election_.plan_conf_change(now, peer, participates);
   if (!request) return request;
   if (auto allowed = signer_.check("change other votes"); !allowed) {
     if (!config_.hub || request->id != self_.id) return Fail(allowed.error());

@@ -16,7 +16,7 @@ bool Deregistration::request() {
     emit(Deregistered{
         Error{Errc::kDenied,
               "the name " + self_.name + " was not released: only an admin can retire a hub",
-              "on another node with an admin key, run: ginnel hub retire " + self_.name}});
+              "on another node with an admin key, run: ginnel revoke --retire " + self_.name}});
     return false;
   }
   retry_.request();

@@ -51,7 +51,7 @@ Error root_cause(const HubSymptoms& symptoms) {
     return {
         Errc::kRevoked,
         "hub " + symptoms.hub + " rejected this node because " + reason.substr(0, reason.find(';')),
-        "ask an admin to extend it: ginnel nodes tag NAME --until DATE"};
+        "ask an admin to extend it: ginnel nodes set NAME --until DATE"};
   }
   if (cause) {
     Error out = make_hub_error(*cause, symptoms.hub);

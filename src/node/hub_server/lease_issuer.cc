@@ -218,8 +218,7 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
   if (has_other_terms && wall(now) < known->not_after)
     return Fail(Rejection{
         RejectCode::kNotAllowed,
-        "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes tag` "
-        "or `ginnel nodes rename`"});
+        "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes set`"});
   if (is_member && !has_other_terms) {
     if (auto extended = extend_or_rename(now, known->membership)) return *extended;
     return Fail(full);

@@ -99,7 +99,7 @@ std::optional<Rejection> TrustStore::check_standing(const records::Provenance& f
   if (wall < end_of(from)) return std::nullopt;
   return Rejection{RejectCode::kRevoked,
                    "its access ended at " + rfc3339(end_of(from)) +
-                       "; an admin can extend it with `ginnel nodes tag --until`"};
+                       "; an admin can extend it with `ginnel nodes set --until`"};
 }
 
 std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {

@@ -75,7 +75,7 @@ class ElectionManager : Component {
   // Checks a request to add or remove a witness, or to promote or demote a hub.
   // Errors: kNoQuorum, kUsage (wrong role or last hub), those of NameResolver::resolve.
   Result<raft::ConfChangeRequest, Error> plan_conf_change(Instant now, const std::string& peer,
-                                                          Role role, bool participates) const;
+                                                          bool participates) const;
   // The request expires after kConfChangeTimeout; see is_conf_change_complete().
   void request_conf_change(Instant now, const raft::ConfChangeRequest& request);
   // Returns true once the change is applied and the voter set has converged.

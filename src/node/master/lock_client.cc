@@ -153,7 +153,8 @@ void LockClient::handle(Instant, Locks::iterator it, const LockRejected& rejecte
     case LockRejected::Code::kLost:
       return fail(it, lock_lost(name, "the Master has no record of this node holding it"));
     case LockRejected::Code::kFull:
-      return fail(it, {Errc::kWouldBlock, "the Master has reached its lock limit", "ginnel locks"});
+      return fail(
+          it, {Errc::kWouldBlock, "the Master has reached its lock limit", "ginnel lock --list"});
     case LockRejected::Code::kProvisional:
       return fail(it, {Errc::kNoQuorum, "only a provisional Master is available", ""});
   }

@@ -10,15 +10,6 @@ namespace {
 
 using raft::Member;
 
-Error wrong_role_error(const std::string& peer, const Id& id) {
-  if (id.is_hub()) {
-    return {Errc::kUsage, peer + " is a hub and cannot be a witness",
-            "specify a peer; `ginnel peers` lists them"};
-  }
-  return {Errc::kUsage, peer + " is not a hub",
-          "to let a peer vote, run: ginnel hub witness " + peer};
-}
-
 bool leaves_eligible_hub(const raft::ConfChangeRequest& request, const raft::Members& members) {
   return std::ranges::any_of(members, [&](const Member& member) {
     return !member.is_witness() && !member.is_demoted && member.id != request.id;
@@ -29,7 +20,6 @@ bool leaves_eligible_hub(const raft::ConfChangeRequest& request, const raft::Mem
 
 Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant now,
                                                                          const std::string& peer,
-                                                                         Role role,
                                                                          bool participates) const {
   const auto master = this->master(now);
   if (uses_etcd()) return Fail(external_election_error());
@@ -38,7 +28,6 @@ Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant
   }
   const auto id = names_->resolve(peer);
   if (!id) return Fail(id.error());
-  if (id->is_hub() != (role == Role::kHub)) return Fail(wrong_role_error(peer, *id));
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
     return Fail(Error{Errc::kUsage, peer + " is the last hub that can be Master",
@@ -70,8 +59,8 @@ void ElectionManager::handle_duplicate_identity(Instant now, const Id& id) {
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDuplicateIdentity)),
               name +
                   " no longer votes because two machines share its identity; stop one of them, "
-                  "then run `ginnel hub " +
-                  (id.is_hub() ? "promote " : "witness ") + name + "`");
+                  "then run `ginnel hub promote " +
+                  name + "`");
   pump(now);
 }
 
@@ -84,7 +73,7 @@ bool ElectionManager::is_conf_change_complete(Instant now,
 }
 
 void ElectionManager::handle_conf_change(Instant now, const Id& from, ConstBytes body) {
-  const auto request = raft::parse_conf_change_request(body);
+  const auto request = out_.parsed(raft::parse_conf_change_request(body));
   if (!request || request->id != from || !is_master(now)) return;
   if (!raft::is_applied(*request, raft_->config().members)) conf_changes_.add(now, *request);
   pump(now);

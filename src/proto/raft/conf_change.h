@@ -1,4 +1,4 @@
-// An operator's membership change: `hub witness`, `hub promote` or `hub demote`. A hub forwards
+// An operator's membership change: `hub promote` or `hub demote`. A hub forwards
 // it, and the Master applies it.
 //
 //   0  participates u8 (0, 1)   1  id 17

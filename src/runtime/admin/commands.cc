@@ -166,8 +166,7 @@ Response offboard(node::Node& node, const json& body) {
               {"nodes", lost_members(members, registry)},
               {"wg_clients", lost_clients},
               {"tokens", tokens},
-              {"open_tokens", other_tokens},
-              {"admin_keys", keys_of_former_members(node)}};
+              {"open_tokens", other_tokens}};
 }
 
 // Revoking the only voter would leave nobody to hand the election over, so it is demoted first.
@@ -175,7 +174,7 @@ Response offboard(node::Node& node, const json& body) {
 Result<void, Error> hand_over_election(node::Node& node, const std::string& hub) {
   const Instant now = io::now();
   const auto master = node.election_manager().master(now);
-  const auto demotion = node.election_manager().plan_conf_change(now, hub, Role::kHub, false);
+  const auto demotion = node.election_manager().plan_conf_change(now, hub, false);
   if (!demotion || !master->is_present || demotion->id == node.self().id ||
       std::ranges::count(master->members, true, &raft::Member::is_voter) > 2 ||
       std::ranges::none_of(master->members, [&](const raft::Member& member) {
@@ -184,23 +183,23 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
     return {};
   const records::RecordPtr vote = node.authority().current<records::Vote>(demotion->id);
   if (!vote || vote->as<records::Vote>().participates) {
-    if (auto done = node.admin().set_vote(now, hub, Role::kHub, false); !done)
-      return Fail(done.error());
+    if (auto done = node.admin().set_vote(now, hub, false); !done) return Fail(done.error());
   }
   return Fail(Error{Errc::kWouldBlock, "cannot retire " + hub + ": no hub has taken over its vote",
                     "start another hub, run `ginnel hub demote " + hub + "`, and try again"});
 }
 
-Response retire_hub(node::Node& node, const json& body) {
-  const Id hub = node.admin().resolve(io::now(), string_at(body, "peer")).value_or(Id());
+Response retire_hub(node::Node& node, const json& body, const Id& hub) {
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, string_at(body, "peer")); !done)
     return Fail(done.error());
   return revoke_with(node, body, {.is_retirement = true});
 }
 
-// Any token holder could take a free name, and with it what the rules allow.
-Response remove_node(node::Node& node, const json& body) {
+Response retire(node::Node& node, const json& body) {
+  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
+  if (id && id->is_hub()) return retire_hub(node, body, *id);
+  // Any token holder could take a free name, and with it what local rules allow.
   const bool is_in_rules = count_rules_naming(node, current_name(node, body)) > 0;
   return revoke_with(node, body, {.retires_name = is_in_rules, .is_unlisted = true});
 }
@@ -303,7 +302,7 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/invite/cancel", cancel_invite},
     {"POST /v1/revoke", revoke},
     {"POST /v1/offboard", offboard},
-    {"POST /v1/nodes/rm", remove_node},
+    {"POST /v1/retire", retire},
     {"POST /v1/nodes/readmit", readmit},
     {"POST /v1/nodes/tag", tag},
     {"POST /v1/nodes/rename", rename},
@@ -314,7 +313,6 @@ constexpr std::pair<std::string_view, Command> kCommands[] = {
     {"POST /v1/kv/abort", abort_store_move},
     {"POST /v1/kv/stop", continue_store_move<&node::Administration::stop_store>},
     {"POST /v1/kv/start", continue_store_move<&node::Administration::start_store>},
-    {"POST /v1/hub/retire", retire_hub},
     {"POST /v1/hub/recover", recover_election}};
 
 }  // namespace

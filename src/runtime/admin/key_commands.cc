@@ -94,8 +94,9 @@ Response add_key(runtime::Engine& engine, const json& body) {
   const auto root = root_key_at(node, body);
   if (!root) return Fail(root.error());
   if (active_admin_key(engine))
-    return Fail(Error{Errc::kExists, "this node already has an admin key",
-                      "replace it with `ginnel admin rotate`, or run `ginnel admin remove` first"});
+    return Fail(
+        Error{Errc::kExists, "this node already has an admin key",
+              "replace it with `ginnel admin add --replace`, or run `ginnel admin remove` first"});
   std::string name = string_at(body, "name");
   if (name.empty()) name = node.self().name;
   if (const auto other = node.admin_keys().resolve(name);

@@ -77,7 +77,7 @@ std::optional<Error> end_date_problem(const node::Node& node) {
   const Wall end = records::end_of(node.authority().tenure_of(node.self().provenance));
   if (io::wall() < end) return std::nullopt;
   return Error{Errc::kRevoked, "this node's access ended at " + rfc3339(end),
-               "ask an admin to extend it: ginnel nodes tag " + node.self().name + " --until DATE"};
+               "ask an admin to extend it: ginnel nodes set " + node.self().name + " --until DATE"};
 }
 
 }  // namespace

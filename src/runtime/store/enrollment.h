@@ -23,7 +23,7 @@ struct Enrollment {
 
   // Requires that `chain` parses, which load_identity() checks.
   records::Certificate certificate() const { return records::parse_certificate(chain).value(); }
-  // The name in the certificate. It differs from `name` after `ginnel nodes rename`.
+  // The name in the certificate. It differs from `name` after `ginnel nodes set PEER --name NAME`.
   std::string current_name() const { return certificate().name; }
 };
 
