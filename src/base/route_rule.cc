@@ -92,7 +92,7 @@ std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
       return rule.range && scope.contains(*rule.range);
     };
     if (std::ranges::none_of(local, overrides) && std::ranges::none_of(refused, refuses))
-      out.push_back({rule.range, rule.via, refused});
+      out.push_back({rule.range, rule.via, refused, rule.needs_approval});
   }
   return out;
 }

@@ -56,6 +56,7 @@ struct AcceptRule {
   std::optional<Prefix> range;        // nullopt matches any subnet
   std::string via;                    // a selector
   std::vector<RouteScope> refused{};  // routes that overlap these are exempt
+  bool needs_approval = false;        // a name in `via` must be one that an admin has signed
 
   static std::optional<AcceptRule> parse(std::string_view text);
   std::string text() const;
@@ -63,6 +64,9 @@ struct AcceptRule {
   // An exit rule matches only default routes, of either family. Other rules match subnets within
   // `range`.
   bool applies_to(const Prefix& advertised) const;
+  bool selects(std::string_view name, bool is_name_approved, const NodeTags& tags) const {
+    return matches_selector(via, is_name_approved || !needs_approval ? name : "", tags);
+  }
   friend bool operator==(const AcceptRule&, const AcceptRule&) = default;
 };
 

@@ -235,6 +235,10 @@ std::string render_status(const Json& status, const Style& style) {
       network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
   out += uplink_lines(child(status, "uplinks"));
   out += kv_lines(child(status, "kv"));
+  const Json& policy = child(status, "pending_policy");
+  if (const auto seconds = number_at(policy, "trial_left"))
+    out += "policy " + string_at(policy, "id") + " reverts in " +
+           std::to_string(static_cast<int>(*seconds)) + " s unless an admin confirms it\n";
   out += peer_relay_line(child(child(status, "self"), "relay"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
   Table table = peer_table();

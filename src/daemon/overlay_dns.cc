@@ -22,6 +22,10 @@ NameTable::Sources OverlayDns::sources() const {
   const node::Node& node = engine_.node();
   NameTable::Sources out{collect_names(node), node.dns(), node.local_endpoints().overlay(),
                          underlay_names(engine_)};
+  for (const auto& [name, addresses] : out.members) out.unapproved.insert(name);
+  for (const acl::Principal& member : node.access().principals()) {
+    if (member.is_name_approved) out.unapproved.erase(member.name);
+  }
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);

@@ -27,7 +27,7 @@ std::vector<Error> unserved_assignments(const runtime::Engine& engine, bool has_
     bool is_matched = false;
     for (const node::RouteEntry& entry : node.routes().entries()) {
       if (!rule.applies_to(entry.range)) continue;
-      if (node.routes().matches_selector(rule.via, entry.router)) is_matched = true;
+      if (node.routes().selects(rule, entry.router)) is_matched = true;
       if (entry.is_accepted)
         is_online[entry.range] |= !is_router_down(node, lookup_peer(node, entry.router));
     }

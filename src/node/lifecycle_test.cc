@@ -175,6 +175,28 @@ TEST_F(LifecycleTest, NameStaysReservedAfterACrashAndForAPermanentNode) {
     EXPECT_NE(try_join(ephemeral_token(), name, hub_).value().self.name, name);
 }
 
+TEST_F(LifecycleTest, NameOfACrashedNodePassesToItsSuccessorAndNotToAReplica) {
+  const std::string token = invite({.uses = 9, .name = "job", .is_ephemeral = true});
+  Host job = launch(token, "job");
+  const Host replica = launch(token, "job");
+  run_for(30s);
+  for (int crashes = 1; crashes <= 2; ++crashes) {
+    for (int i = 0; i < crashes; ++i) {
+      kill(job);
+      job = launch(token, "job");
+      run_for(3s);
+    }
+    EXPECT_NE(job->node->self().name, "job");
+    run_for(2 * kEphemeralTimeout);
+    for (const Host& host : residents())
+      EXPECT_EQ(host->node->resolve("job").value_or(Id()), job->node->self().id);
+    EXPECT_TRUE(job->node->self().is_name_approved && delivers(alice_, job));
+  }
+  kill(job);
+  run_for(2 * kEphemeralTimeout);
+  EXPECT_NE(replica->node->self().name, "job");
+}
+
 TEST_F(LifecycleTest, OnlyOfflineEphemeralNodesVanish) {
   const Host gone = launch(ephemeral_token(), "gone"), idle = launch(ephemeral_token(), "idle");
   const Host bob = launch(invite({}), "bob");

@@ -7,6 +7,7 @@
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/records/codec.h"
 #include "proto/swim/metadata/store.h"
 
 namespace ginnel::node {
@@ -34,6 +35,7 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
       .wg_clients = take("wg-clients"),
       .subscribers = take("subscribers"),
       .policy_loss = take(kPolicyLossRecord),
+      .restored = take(kRestoredRecord),
       .election_status = static_cast<RecordStatus>(Reader(rows[kElectionStatusRecord]).u8())};
   for (const auto& [name, value] : rows) {
     if (name.starts_with(swim::metadata::kRowPrefix)) out.metadata.emplace(name, value);
@@ -69,6 +71,12 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
       if (read_policy_loss(value) == PolicyLoss::kRules) restored = value;
     }
   }
+}
+
+void mark_restored(StoredRecords& rows, Wall wall) {
+  rows[kRestoredRecord] = records::encode(records::next_version(wall, 0));
+  if (rows.contains("election"))
+    rows[kElectionStatusRecord] = {static_cast<std::byte>(RecordStatus::kRestored)};
 }
 
 std::vector<std::string> remove_invalid_records(StoredRecords& rows) {

@@ -12,6 +12,7 @@
 #include "base/writer.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
+#include "io/clock.h"
 #include "io/entropy.h"
 #include "io/fd.h"
 #include "io/file.h"
@@ -103,8 +104,7 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
 
 Result<void, Error> restore_records(const store::Database& database, store::Records records) {
   if (const auto current = database.snapshot()) node::merge_into_backup(current->records, records);
-  if (records.contains("election"))
-    records[node::kElectionStatusRecord] = {static_cast<std::byte>(node::RecordStatus::kRestored)};
+  node::mark_restored(records, io::wall());
   return database.replace(records);
 }
 

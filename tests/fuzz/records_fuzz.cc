@@ -60,8 +60,8 @@ void check_records(const Samples& samples, const Id& self, const std::vector<Rec
   restarted.load(stored);
   GINNEL_ASSERT(restarted.set().digest(Audience::kHistory) ==
                 authority.set().digest(Audience::kHistory));
-  GINNEL_ASSERT(audit_log(restarted, AuditScope::kWithVoid) ==
-                audit_log(authority, AuditScope::kWithVoid));
+  GINNEL_ASSERT(audit_log(restarted, Wall{}, AuditScope::kWithVoid) ==
+                audit_log(authority, Wall{}, AuditScope::kWithVoid));
   authority.remove_expired(to_wall(kSecondsMax));
 }
 

@@ -95,8 +95,8 @@ def warns_of_keys(hub):
 def test_audit_log_is_the_same_everywhere_and_has_old_values(net):
     bob = net.start("bob", net.admin.run("invite", "--tag", "role=web"))
     wait_for("the enrollment", lambda: entry(net.admin, "bob").get("state") == "online")
-    for command in ("tag bob role=db", "rename bob db", "tag db --del role", "tag db --owner ann --until 2099-06-30"):
-        net.admin.run("nodes", *command.split())
+    for command in ("bob role=db --name db", "db --del role", "db --owner ann --until 2099-06-30"):
+        net.admin.run("nodes", "set", *command.split())
     bob.run("leave", "--forget")
     wait_for("the departure", lambda: "leave db" in net.admin.run("audit"))
     wait_for("one log", lambda: len({node.run("audit", "--json") for node in (net.admin, net.hub_a, net.hub_b)}) == 1)
@@ -128,7 +128,8 @@ def test_end_dates_and_offboarding(net):
             (admin, "invite --owner Ann", "not a valid owner"), (admin, "invite --hub --owner ann", "a hub has no"),
             (admin, "invite --until 1969-01-01", "has passed"), (admin, "invite --until 2099-02-30", "expected"),
             (admin, "nodes set laptop a=b --until 2020-01-01", "has passed"),
-            (admin, "nodes set laptop --del typo --owner ben", "no tag"), (admin, "nodes set admin --until 1d", "own end"),
+            (admin, "nodes set laptop --del typo --owner ben", "no tag"), (admin, "nodes set admin --until 1d", "would outlast"),
+            (admin, "revoke --owner ann", "ginnel admin remove laptop"),
             (admin, "revoke --owner anne", "E_UNKNOWN_PEER"), (laptop, "revoke --owner ann", "cannot revoke itself"),
             (net.hub_b, " ".join(export) + " pc --until 1d", "no admin key")):
         assert error in node.call(*command.split()).stderr, command
@@ -140,12 +141,14 @@ def test_end_dates_and_offboarding(net):
     assert "--new-identity" not in str(desktop.status()["health"])
     for pair in (("desktop", "admin"), ("admin", "desktop")):
         assert "denied: desktop's access ended" in admin.call("policy", "test", *pair, "icmp").stdout
+    assert "desktop's access ended" in admin.call("why", "desktop").stderr
     report = admin.run("revoke", "desktop")
     for text in ("still has devices: laptop, phone, tablet", "still has tokens", "ginnel revoke --owner ann"):
         assert text in report
 
+    admin.run("admin", "remove", "laptop", "--keep-all", *net.root)
     report = admin.run("revoke", "--owner", "ann")
-    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
+    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens"):
         assert text in report
     wait_for("the revocation", lambda: all(entry(hub, name).get("state") == "revoked" for hub in (net.hub_a, net.hub_b)
                                            for name in ("laptop", "phone", "tablet")))

@@ -38,6 +38,20 @@ def test_bad_input_changes_nothing(hub):
     assert "2 tests passed" in hub.run("policy", "check", "-", input=before), "bob's tag is unknown offline"
 
 
+def test_names_need_approval(hub):
+    applied = hub.run("policy", "apply", "-", "--confirm", input=POLICY)
+    assert "approved the name hub-a" in applied
+    hub.run("policy", "apply", "-", "--confirm", input=OPEN)
+    join(hub, "carol")
+    problem = "no admin has approved the name carol"
+    assert problem in hub.run("policy", "rollback", "--trial", "1h")
+    assert "unless an admin confirms it" in hub.run("status")
+    assert problem in hub.call("policy", "test", "carol", "hub-a", "tcp/22").stdout
+    hub.run("nodes", "set", "carol", "--name", "carol")
+    hub.run("policy", "test", "carol", "hub-a", "tcp/22")
+    assert problem not in hub.run("policy", "show")
+
+
 @pytest.mark.parametrize("is_attached", [True, False])
 def test_library(api, hub, is_attached):
     with pytest.raises(api.GinnelError):

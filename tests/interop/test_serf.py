@@ -211,7 +211,7 @@ def test_keys(lab):
                     lambda o=operation: serfs[0].rpc("keys", f"{o}={new}")[0] == 0)
     new_file = write_secret(os.path.join(lab.workdir, "new"), new + "\n")
     old_file = write_secret(os.path.join(lab.workdir, "old"), old + "\n")
-    wait_within("key rm", 60, lambda: remove_key(ours[0], old_file))
+    wait_within("key removal", 60, lambda: remove_key(ours[0], old_file))
     for member in ours:
         wait_within(f"{member.name} has only the new key", SPREAD_SECONDS,
                     lambda m=member: new in open(files[m]).read() and old not in open(files[m]).read())
@@ -223,7 +223,7 @@ def test_keys(lab):
     entries = wait_within("key ls covers all six members", 60, lambda: cluster_wide_keys(ours[2]))
     assert len(entries) == 1, f"key ls: {entries}"
     assert new not in json.dumps(entries), "key ls must not reveal keys"
-    wait_within("key install of an existing key", 60,
+    wait_within("installation of an existing key", 60,
                 lambda: ours[2].cli("keyring", "--install", new_file, check=False)[0] == 0)
     step("a key rotation started by serf and finished by Ginnel reaches all members")
 

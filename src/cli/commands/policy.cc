@@ -50,9 +50,17 @@ std::string render_policy(const Json& policy) {
          rules_toml(child(policy, "own"), "# ");
 }
 
+std::string approval_lines(const Json& policy, const std::string& verb) {
+  std::string out;
+  for (const Json& node : child(policy, "approved"))
+    out += verb + " the name " + string_at(node, "name") + " for " + string_at(node, "id") + "\n";
+  return out;
+}
+
 std::string render_policy_change(const Json& policy) {
   return (bool_at(policy, "changed") ? string_at(policy, "diff") : "no changes\n") +
-         network_rules_line(policy) + warning_lines(policy, "");
+         approval_lines(policy, "approved") + network_rules_line(policy) +
+         warning_lines(policy, "");
 }
 
 // Unlike print_response(), keeps the line breaks in strings.
@@ -106,7 +114,9 @@ Outcome run_policy_diff(Context& context, const Arguments& arguments) {
   const Json result = parse_document(*response);
   const Outcome printed = print_policy(context, arguments, result,
                                        [](const Json& json) { return string_at(json, "diff"); });
-  if (!arguments.json) context.err << sanitize_text(context, warning_lines(result, ""));
+  if (!arguments.json)
+    context.err << sanitize_text(
+        context, approval_lines(result, "would approve") + warning_lines(result, ""));
   return arguments.has("--exit-code") && bool_at(result, "changed") ? Outcome(1) : printed;
 }
 

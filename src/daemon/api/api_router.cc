@@ -154,7 +154,7 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   if (routed && !routed->router)
     return responder.ok(dump({{"v", 1}, {"route", routed->route}, {"drops", drops}}));
   const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
-  if (!id) return responder.fail(id.error());
+  if (!id) return responder.fail(policy_.ended_access(peer).value_or(id.error()));
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   json attempts = json::array();
   for (const Attempt& attempt : daemon_.node().status().path_attempts(io::now(), *id)) {

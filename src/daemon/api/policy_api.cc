@@ -1,5 +1,6 @@
 #include "daemon/api/policy_api.h"
 
+#include "base/peer_spec.h"
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
@@ -39,29 +40,6 @@ void add_dns_warnings(const NameTable::Sources& sources, const NamePublisher* pu
     warnings.emplace_back(kNoSplitDnsInHosts);
 }
 
-// Returns the reason for a denial if `principal` is a node whose end date has passed.
-std::optional<std::string> ended_access_reason(const node::Node& node,
-                                               const acl::Principal& principal) {
-  const auto check = [&](const std::string& name,
-                         const records::Provenance& provenance) -> std::optional<std::string> {
-    const Wall end = records::end_of(node.authority().tenure_of(provenance));
-    if (io::wall() < end) return std::nullopt;
-    return name + "'s access ended at " + rfc3339(end);
-  };
-  if (principal.id == node.self().id) return check(node.self().name, node.self().provenance);
-  // Such a node has left the directory, so its address resolves to a host without a name.
-  const auto is_at = [&](const Address& address) {
-    return principal.name.empty() && std::ranges::count(principal.addresses, address) > 0;
-  };
-  for (const records::Member& member : node.registry().members()) {
-    if (member.verdict != records::Verdict::kValid) continue;
-    if (member.id == principal.id || is_at(member.membership.grant().ipv4) ||
-        is_at(member.membership.ipv6()))
-      return check(member.name, member.membership.provenance());
-  }
-  return std::nullopt;
-}
-
 // Also accepts the selectors that stand for a single destination.
 Result<acl::Principal, Error> find_destination(node::Node& node, const std::string& text,
                                                const acl::Service& service) {
@@ -97,6 +75,30 @@ json PolicyApi::recent_denials(std::string_view peer) const {
     out.push_back({{"text", entry.text}, {"at", rfc3339(io::wall() + (entry.last - io::now()))}});
   }
   return out;
+}
+
+// Such a node has left the directory, but keeps its pins and its lease.
+std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
+  const PeerSpec spec =
+      PeerSpec::parse(peer, daemon_.engine().startup_state().identity.enrollment.network_name);
+  const auto check = [&](const std::string& name,
+                         const records::Provenance& from) -> std::optional<Error> {
+    const Wall end = records::end_of(node_.authority().tenure_of(from));
+    if (io::wall() < end) return std::nullopt;
+    return Error{Errc::kUnknownPeer, name + "'s access ended at " + rfc3339(end),
+                 "an admin can extend it: ginnel nodes set " + name + " --until DATE"};
+  };
+  const node::Pins& pins = node_.pins();
+  const auto holder = spec.address ? pins.holder_of(*spec.address) : pins.holder_of_name(spec.name);
+  if (const auto* pin = pins.find(spec.id.value_or(holder.value_or(Id()))))
+    return check(pin->name, pin->provenance);
+  for (const records::Member& member : node_.registry().members()) {
+    if (member.verdict != records::Verdict::kValid) continue;
+    if (member.id == spec.id || member.name == spec.name ||
+        member.membership.grant().ipv4 == spec.address || member.membership.ipv6() == spec.address)
+      return check(member.name, member.membership.provenance());
+  }
+  return std::nullopt;
 }
 
 // Adds how the DNS settings apply on this host.
@@ -142,8 +144,10 @@ PolicyApi::ApiResult PolicyApi::test(const json& body) const {
     return number ? json(*number) : json();
   };
   const auto denied_by = policy.denied_by(*from, *to, *service);
-  std::optional<std::string> reason = ended_access_reason(node_, *from);
-  if (!reason) reason = ended_access_reason(node_, *to);
+  std::optional<std::string> reason;
+  for (const char* end : {"to", "from"}) {
+    if (const auto ended = ended_access(string_at(body, end))) reason = ended->text;
+  }
   if (!reason && denied_by) reason = policy.explain(*denied_by, *from, *to, *service);
   return json{{"v", 1},
               {"allowed", !reason},

@@ -18,6 +18,8 @@ class PolicyApi {
                       const local_api::Responder& responder);
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
   nlohmann::json recent_denials(std::string_view peer) const;
+  // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
+  std::optional<Error> ended_access(std::string_view peer) const;
 
  private:
   using json = nlohmann::json;

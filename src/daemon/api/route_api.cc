@@ -65,7 +65,7 @@ const std::vector<AcceptRule>& assigned_routes(const node::Node& node) {
 
 bool is_assigned(const node::Node& node, const node::RouteEntry& entry) {
   return std::ranges::any_of(assigned_routes(node), [&](const AcceptRule& rule) {
-    return rule.applies_to(entry.range) && node.routes().matches_selector(rule.via, entry.router);
+    return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
   });
 }
 
@@ -84,7 +84,7 @@ json advertised_route_json(const node::Node& node, const node::RouteEntry& entry
     return route_json(entry.range.text(), router.name, "blocked", broken.at(entry.range).text);
   if (entry.is_accepted && !entry.conflict && is_router_down(node, router))
     return route_json(entry.range.text(), router.name, "blocked", "the router is down");
-  if (entry.is_accepted && !entry.conflict && node.health().is_blocked(entry.router, entry.range))
+  if (!entry.conflict && node.health().is_blocked(entry.router, entry.range))
     return route_json(entry.range.text(), router.name, "blocked", "the router does not forward it");
   const char* state = entry.conflict           ? "clash"
                       : !entry.is_accepted     ? "offered"
@@ -149,6 +149,8 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
       route["state"] = "offered";
       route["note"] = "this node also advertises it";
     }
+    if (entry.conflict && node.health().is_blocked(entry.router, entry.range))
+      route["note"] = string_at(route, "note") + "; the router does not forward it";
     if (!is_assigned(node, entry)) continue;
     const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(entry.range); };
     if (!entry.is_accepted && std::ranges::any_of(daemon_.config().routes.refuse, refuses))
@@ -158,16 +160,18 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
   for (const AcceptRule& rule : accept_rules(daemon_.engine())) {
     const bool is_matched =
         std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
-          return rule.applies_to(entry.range) &&
-                 node.routes().matches_selector(rule.via, entry.router);
+          return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
         });
     if (is_matched) continue;
     const auto id = node.resolve(rule.via);
     const std::string name = id ? lookup_peer(node, *id).name : "";
     const bool is_tag = rule.via.find('=') != std::string::npos;
-    out.push_back(route_json(
-        rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting",
-        id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name"));
+    const char* note =
+        id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name";
+    if (id && node.routes().matches_selector(rule.via, *id) && !node.routes().selects(rule, *id))
+      note = "its name is not approved; see `ginnel policy show`";
+    out.push_back(route_json(rule.range ? rule.range->text() : "any",
+                             name.empty() ? rule.via : name, "waiting", note));
   }
   return out;
 }

@@ -57,7 +57,21 @@ NameTable::NameTable(std::string_view network, Sources sources)
     names_[name] = std::move(own);
   }
   add_records();
-  add_aliases();
+  add_aliases(sources.unapproved);
+  for (const auto& [domain, resolvers] : settings_.split) {
+    // The address is for documentation (RFC 5737). Reverse zones have no addresses.
+    if (!domain.ends_with(".arpa"))
+      split_checks_["ginnel-check." + domain] = {Address::v4(192, 0, 2, 53)};
+  }
+}
+
+NameTable::Names NameTable::check_names(bool includes_split) const {
+  Names out = includes_split ? split_checks_ : Names();
+  for (const auto& [name, own] : names_) {
+    const bool is_custom = settings_.records.contains(name) || settings_.aliases.contains(name);
+    if (is_custom && !own.empty()) out[full_name(name)] = own;
+  }
+  return out;
 }
 
 // The reverse name of a public address belongs to the owner of that address.
@@ -70,8 +84,9 @@ void NameTable::add_records() {
   }
 }
 
-void NameTable::add_aliases() {
+void NameTable::add_aliases(const std::set<std::string>& unapproved) {
   for (const auto& [name, target] : settings_.aliases) {
+    if (unapproved.contains(target) && !settings_.records.contains(target)) continue;
     if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
   }
 }
@@ -126,6 +141,8 @@ std::optional<dns::Response> NameTable::lookup(const std::string& name) const {
     return dns::Response{.alias_of = is_alias ? full_name(alias->second) : "",
                          .addresses = found->second};
   }
+  if (const auto found = split_checks_.find(name); found != split_checks_.end())
+    return dns::Response{.addresses = found->second};
   if (name == domain_ || name == search_domain()) return dns::Response();
   if (is_alias || wire::is_in_domain(name, domain_)) return dns::Response{dns::Rcode::kNxDomain};
   return lookup_reverse(name);

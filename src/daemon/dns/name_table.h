@@ -22,6 +22,8 @@ class NameTable {
     std::vector<Prefix> overlay{};
     // The node needs these to connect, so the settings do not apply to them.
     std::set<std::string> underlay_names{};
+    // Members whose names no admin has signed. Aliases do not lead to them.
+    std::set<std::string> unapproved{};
   };
 
   NameTable(std::string_view network, Sources sources);
@@ -44,6 +46,9 @@ class NameTable {
   std::vector<Address> addresses(std::string_view name) const;
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
+  // The full names that show whether the host's resolver applies the settings: all records and
+  // aliases, and optionally one per split domain, which lookup() answers itself.
+  Names check_names(bool includes_split) const;
 
   // Returns nullopt if another server must answer.
   std::optional<dns::Response> lookup(const std::string& name) const;
@@ -52,7 +57,7 @@ class NameTable {
 
  private:
   void add_records();
-  void add_aliases();
+  void add_aliases(const std::set<std::string>& unapproved);
   std::string full_name(const std::string& name) const;
   std::string key_of(const std::string& name) const;
   std::optional<dns::Response> lookup_reverse(const std::string& name) const;
@@ -61,6 +66,7 @@ class NameTable {
   std::string domain_;
   wire::DnsSettings settings_;
   Names names_;
+  Names split_checks_;
   std::set<std::string> underlay_names_;
   std::set<std::string> short_names_;
   std::vector<std::string> reverse_zones_;       // of the overlay

@@ -11,14 +11,6 @@ namespace {
 // Denials beyond this many per pump() are not reported.
 constexpr std::size_t kUnreportedMax = 256;
 
-acl::Principal to_principal(const PeerRecord& record) {
-  return {.id = record.id,
-          .name = record.name,
-          .tags = record.tags,
-          .addresses = record.addresses,
-          .former_ids = record.former_ids};
-}
-
 // A WireGuard client's name covers its host addresses, but not the subnets behind it.
 acl::Principal local_client_principal(const WgClientConfig& client) {
   acl::Principal out{.name = client.name, .tags = client.tags, .uses_our_dns = true};
@@ -223,10 +215,30 @@ void AclEnforcer::report(Instant now, const Denial& denial) {
   if (!set) return;  // the rules have changed meanwhile
   const bool is_in = direction == acl::Direction::kIn;
   if (!log_denial(now, (is_in ? from : to).text(), rules.explain(*set, from, to, service))) return;
-  Session* sender = is_in ? find(from.id) : nullptr;
-  if (!sender || !sender->hello.was_ever_accepted()) return;
-  sessions_.send_control(*sender, wire::ControlType::kDenied,
-                         wire::to_bytes(acl::Denied{*set, service}));
+  if (is_in) notify(from.id, {*set, service});
+}
+
+void AclEnforcer::report_host_denial(Instant now, acl::Direction direction, const acl::Flow& flow) {
+  const auto from = find_principal(flow.source.text());
+  const auto to = find_principal(flow.destination.text());
+  if (!from || !to) return;
+  acl::Service service = acl::Service::ip(flow.protocol, flow.destination_port);
+  const bool has_ports = flow.protocol == acl::kTcp || flow.protocol == acl::kUdp;
+  if (has_ports && flow.destination_port == 0) service.last_port = UINT16_MAX;
+  const bool is_in = direction == acl::Direction::kIn;
+  const acl::Principal& peer = is_in ? *from : *to;
+  const std::string text = std::string("this host's ") + (is_in ? "INPUT" : "OUTPUT") +
+                           " firewall drops " + service.text() + " from " + from->text() + " to " +
+                           to->text();
+  // The peer has no business knowing which ports this host's programs were kept from.
+  if (log_denial(now, peer.text(), text) && (is_in || flow.destination_port == 0))
+    notify(peer.id, {acl::RuleSource::kHostFirewall, service});
+}
+
+void AclEnforcer::notify(const Id& peer, const acl::Denied& denied) {
+  Session* session = find(peer);
+  if (!session || !session->hello.was_ever_accepted()) return;
+  sessions_.send_control(*session, wire::ControlType::kDenied, wire::to_bytes(denied));
 }
 
 // Logged as info, since a denial is normal operation.
@@ -237,9 +249,15 @@ bool AclEnforcer::log_denial(Instant now, const std::string& peer, const std::st
 }
 
 void AclEnforcer::handle_denied(Instant now, const Session& session, ConstBytes body) {
-  const auto denied = acl::parse_denied(body);
+  const auto denied = out_.parsed(acl::parse_denied(body));
   if (!denied) return;
   const std::string peer = principal_of(*session.id).text();
+  if (denied->set == acl::RuleSource::kHostFirewall) {
+    log_denial(now, peer,
+               "the host firewall of " + peer + " drops " + printable(denied->service.text()) +
+                   " from or to " + self_.name);
+    return;
+  }
   const char* where =
       denied->set == acl::RuleSource::kLocal ? "in its ginnel.toml" : "in the network ACL";
   log_denial(now, peer,

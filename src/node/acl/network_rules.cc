@@ -10,6 +10,15 @@ std::string format_rule_count(const acl::Rules& rules) {
 
 }  // namespace
 
+acl::Principal to_principal(const PeerRecord& record) {
+  return {.id = record.id,
+          .name = record.name,
+          .tags = record.tags,
+          .addresses = record.addresses,
+          .former_ids = record.former_ids,
+          .is_name_approved = record.is_name_approved};
+}
+
 void NetworkRules::refresh(Instant now) {
   const records::RecordPtr confirmed = authority_.current<records::Policy>();
   const records::RecordPtr pending = authority_.current<records::PendingPolicy>();
@@ -43,10 +52,10 @@ void NetworkRules::refresh(Instant now) {
   if (denies_all()) active_ = acl::Rules(1);
   out_.forwarding_changed();
 
-  const acl::Principal self{
-      .id = self_.id, .name = self_.name, .tags = self_.tags, .former_ids = self_.former_ids};
-  const auto routes_before = std::exchange(assigned_routes_, policy_.routes_for(self));
-  if (in_effect_ != was_in_effect || active_ != rules_before || assigned_routes_ != routes_before)
+  const acl::Principal self_before = std::exchange(own_principal_, to_principal(self_));
+  assigned_routes_ = policy_.routes_for(own_principal_);
+  if (in_effect_ != was_in_effect || active_ != rules_before ||
+      (in_effect_ && own_principal_ != self_before))
     emit(PolicyChanged{});
 }
 

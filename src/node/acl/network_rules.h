@@ -4,6 +4,8 @@
 
 namespace ginnel::node {
 
+acl::Principal to_principal(const PeerRecord& record);
+
 class NetworkRules : Component {
  public:
   NetworkRules(const NodeContext& context, const records::Authority& authority,
@@ -35,6 +37,7 @@ class NetworkRules : Component {
   records::RecordPtr latest_;
   records::RecordPtr in_effect_;
   records::Policy policy_;
+  acl::Principal own_principal_;
   acl::Rules active_;
   std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;

@@ -35,6 +35,10 @@ Result<void, Error> AdminKeys::appoint(Instant now, const crypto::NetworkSecret&
   if (self_.is_ephemeral)
     return Fail(
         Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
+  if (authority_.tenure_of(self_.provenance).end != 0)
+    return Fail(Error{
+        Errc::kUsage, "an admin key would outlast this node's end date",
+        "on a node with an admin key, run `ginnel nodes set " + self_.name + " --until never`"});
   const auto active = std::ranges::count_if(authority_.admins(), [&](const auto& entry) {
     // A key of this node is about to be rotated out.
     return !entry.second.removal &&

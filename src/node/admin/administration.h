@@ -84,15 +84,19 @@ class Administration : Component {
   Result<records::Ownership, Error> plan_ownership(Instant now, const Id& id,
                                                    const TenureOptions& options) const;
   // The same for an existing peer or WireGuard client, which may have ended. Errors: kUnknownPeer,
-  // kRevoked, kUsage (also for a hub, and for an end date of this node).
+  // kRevoked, kUsage (also for a hub, and for an end date of a node with an admin key).
   Result<records::Ownership, Error> plan_ownership(Instant now, std::string_view peer,
                                                    const TenureOptions& options) const;
   Result<void, Error> set_ownership(Instant now, const records::Ownership& change);
   // Revokes the owner's tokens, nodes and WireGuard clients, including those that this node has not
-  // heard of. Errors: kUnknownPeer (no record has that owner), kUsage (it owns this node).
+  // heard of, and cancels the tokens of its former admin keys. Errors: kUnknownPeer (no record has
+  // that owner), kUsage (it owns this node), kConflict (it still has an admin key).
   Result<void, Error> offboard(Instant now, const std::string& owner);
 
   // --- The policy (policy.cc). An `id` is a record's short id.
+  // The current holders of those names in `policy` that no earlier policy has used, unless they are
+  // approved already. apply_policy() approves them.
+  std::vector<records::Naming> plan_approvals(const records::Policy& policy) const;
   // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_policy() reaches
   // it first. Does not run the policy's tests. Errors: kConfigValue, kUsage (the timeout).
   Result<void, Error> apply_policy(Instant now, records::Policy policy,
@@ -127,6 +131,10 @@ class Administration : Component {
  private:
   Result<void, Error> sign(Instant now, records::Body body,
                            const records::RecordPtr& replaced = nullptr);
+  Result<void, Error> sign_policy(Instant now, records::Policy policy,
+                                  records::Policy::Origin origin,
+                                  std::chrono::seconds confirm_timeout);
+  Result<std::set<records::Key>, Error> former_admin_keys(const std::string& owner) const;
   const KnownWgClient* find_client(std::string_view peer) const;
   std::optional<records::AdvertisedClient> find_advertised(const Id& id) const;
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;

@@ -311,6 +311,40 @@ TEST_F(AdministrationTest, RemovalWorksAfterTheThiefHasRevokedEveryone) {
   EXPECT_FALSE(reaches("bob", "alice"));
 }
 
+TEST_F(AdministrationTest, RestoredHubLearnsOfSpentAndCanceledTokensFromAPlainPeer) {
+  const std::string spent = invite(), canceled = invite(), open = invite();
+  ASSERT_TRUE(add("db", invite()));
+  wait(3s);
+  StoredRecords backup = machines_["hub"]->disk;
+  ASSERT_TRUE(add("pc", spent) && admin().cancel_invite(now(), invitation_id(canceled)));
+  wait(3s);
+  for (const char* name : {"hub-b", "hub-c", "admin", "pc"}) stop(name);
+  cut("hub", "db");
+  mark_restored(backup, wall());
+  restart("hub", backup);
+  wait(10s);
+  EXPECT_FALSE(add("thief", spent, "hub") || add("thief", canceled, "hub"));
+  cuts_.clear();
+  wait(90s);
+  EXPECT_FALSE(add("thief", spent, "hub"));
+  EXPECT_FALSE(add("thief", canceled, "hub"));
+  EXPECT_TRUE(add("new", open, "hub"));
+}
+
+TEST_F(AdministrationTest, EveryHubReportsATokenThatAPartitionHasOverused) {
+  const std::string token = invite();
+  for (const char* other : {"admin", "hub", "hub-b"}) cut("hub-c", other);
+  ASSERT_TRUE(add("first", token, "hub"));
+  stop("first");
+  ASSERT_TRUE(add("second", token, "hub-c"));
+  cuts_.clear();
+  wait(60s);
+  for (const char* hub : {"hub", "hub-b", "hub-c"})
+    EXPECT_EQ(at(hub).registry().overused_invitations(wall()).size(), 1u) << hub;
+  ASSERT_TRUE(admin().revoke(now(), "second"));
+  EXPECT_TRUE(at("admin").registry().overused_invitations(wall()).empty());
+}
+
 TEST_F(AdministrationTest, PeerRecoversTheElection) {
   wait(10s);
   EXPECT_EQ(admin().recover_election(now(), "hub-c").error().code, Errc::kUsage);

@@ -31,11 +31,20 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   std::string any_role() { return pick(std::array{"red", "blue"}); }
   std::string new_name(const char* prefix) { return prefix + std::to_string(++names_); }
 
+  // No honest node ever has a name that begins with "vacant".
+  static acl::Rules rules_for(const std::string& role) {
+    acl::Rules out = only_from("role=" + role);
+    for (const char* name : {"deputy", "vacant-0", "vacant-1", "vacant-2"})
+      out.push_back(only_from(name).front());
+    return out;
+  }
+
   void set_up_network() {
     spent_ = {invite(), invite({.role = Role::kHub})};
     ASSERT_TRUE(add("deputy", spent_[0]) && add("hub-d", spent_[1]));
     appoint("deputy");
     for (const auto& [name, machine] : machines_) model_[name] = {name, *at(name).self().ipv4()};
+    ASSERT_TRUE(admin().apply_policy(now(), {.rules = rules_for(allowed_role_)}, 0s));
     for (int i = 0; i < 3; ++i) enroll_honestly("deputy");
     for (int i = 0; i < 6; ++i) administer("deputy");
     open_token_ =
@@ -76,8 +85,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
         if (label.starts_with("node-") && commands.revoke(now(), id)) node.is_member = false;
         return;
       default:
-        if (commands.apply_policy(now(), {.rules = only_from("role=" + role)}, 0s))
-          allowed_role_ = role;
+        if (commands.apply_policy(now(), {.rules = rules_for(role)}, 0s)) allowed_role_ = role;
     }
   }
 
@@ -160,7 +168,15 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
                                : Address::v4(10, 66, 250, static_cast<std::uint8_t>(++names_));
   }
   std::string hostile_name() {
+    if (random_.chance(0.5)) return "vacant-" + std::to_string(random_.below(3));
     return random_.chance(0.5) ? model_[any_node()].name : new_name("intruder-");
+  }
+
+  void take_vacant_name() {
+    force_join(stolen_hub_, spent_[0], new_name("intruder-"), "vacant-0",
+               Address::v4(10, 66, 251, 1));
+    wait(5s);
+    EXPECT_TRUE(at("admin").access().find_principal("vacant-0"));
   }
 
   void attack_with_hub() {
@@ -223,6 +239,15 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
       ASSERT_EQ(self.enrolled_name, label);
       ASSERT_FALSE(self.name.starts_with("stolen-")) << label;
       ASSERT_EQ(std::ranges::count(self.tags, "stolen", &NodeTags::value_type::first), 0) << label;
+      // Tags come with a stolen token, but a name must grant nothing.
+      for (acl::Principal other : at(label).access().principals()) {
+        if (std::ranges::any_of(model_, [&](const auto& x) { return id_of(x.first) == other.id; }))
+          continue;
+        other.tags.clear();
+        ASSERT_TRUE(at(label).access().policy().denied_by(other, to_principal(self),
+                                                          acl::Service::messages("probe")))
+            << label << " " << other.name;
+      }
       for (const auto& [other, machine] : machines_) {
         const bool is_member = model_.contains(other) && model_[other].is_member;
         ASSERT_FALSE(is_member && at(label).authority().is_revoked(id_of(other)))
@@ -273,7 +298,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
         const ModelNode& node = model_[from];
         ASSERT_EQ(std::tuple(seen->record.name, seen->record.ipv4(), seen->record.tags),
                   std::tuple(node.name, node.ipv4, NodeTags(node.tags.begin(), node.tags.end())));
-        is_allowed = allowed_role_.empty() ||
+        is_allowed = node.name == "deputy" ||
                      (node.tags.contains("role") && node.tags.at("role") == allowed_role_);
       }
       ASSERT_EQ(was_delivered(from, call), is_allowed);
@@ -299,7 +324,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
 
  private:
   std::map<std::string, ModelNode> model_;  // by machine
-  std::string allowed_role_;                // empty while there are no rules
+  std::string allowed_role_ = "red";
   std::map<std::string, StoredRecords> backups_;
   int names_ = 0;
 
@@ -311,6 +336,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
 
 TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
   ASSERT_NO_FATAL_FAILURE(set_up_network());
+  if (loot_ == Loot::kHubAndSpentTokens) take_vacant_name();
   for (int step = 0; step < 20; ++step) {
     if (random_.chance(0.5)) administer("admin");
     if (random_.chance(0.5)) disturb();

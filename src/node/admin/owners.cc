@@ -20,8 +20,9 @@ Result<records::Ownership, Error> Administration::plan_ownership(
   if (end != 0 && records::to_wall(end) <= wall(now))
     return fail("the end date " + rfc3339(records::to_wall(end)) + " has passed",
                 "to end access now, use `ginnel revoke`");
-  if (end != 0 && id == self_.id)
-    return fail("a node cannot set its own end date", "run this on another node with an admin key");
+  if (end != 0 && authority_.admin_key_of(id))
+    return fail("the node holds an admin key, which would outlast the end date",
+                "first remove that key with `ginnel admin remove`");
   records::Ownership out{id, std::nullopt, options.end};
   if (options.owner) out.owner = authority_.current_owner(owner);
   return out;
@@ -62,6 +63,34 @@ std::optional<records::Owner> Administration::last_generation_of(const std::stri
   return std::ranges::max(found, {}, &records::Owner::generation);
 }
 
+// Only the root key can remove an admin key, or a thief could remove all the others. A key can sign
+// from any machine, so it also matters if its node is no longer a member.
+Result<std::set<records::Key>, Error> Administration::former_admin_keys(
+    const std::string& owner) const {
+  std::set<records::Key> out;
+  for (const auto& [key, admin] : authority_.admins()) {
+    if (!admin.appointment) continue;
+    const auto& appointed = admin.appointment->as<records::Appointment>();
+    records::Provenance holder{};
+    holder.id = appointed.holder;
+    if (const auto member = registry_.find(holder.id)) {
+      holder = member->membership.provenance();
+    } else if (const auto left = authority_.current<records::Departure>(holder.id)) {
+      holder = records::parse_certificate(left->as<records::Departure>().certificate)->provenance();
+    }
+    if (authority_.tenure_of(holder).owner.name != owner) continue;
+    if (!admin.removal)
+      return Fail(Error{Errc::kConflict,
+                        "cannot offboard " + owner + ", who still has the admin key " +
+                            appointed.name + "; nothing was changed",
+                        "first run `ginnel admin remove " + appointed.name +
+                            " --keep-all --root-key FILE`; until then, `ginnel revoke NODE` "
+                            "disconnects a device"});
+    out.insert(key);
+  }
+  return out;
+}
+
 // The first record takes all access away. Revoking each known device too retires its name, and
 // prevails over a concurrent change of its owner.
 Result<void, Error> Administration::offboard(Instant now, const std::string& owner) {
@@ -74,8 +103,15 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   if (authority_.tenure_of(self_.provenance).owner.name == owner)
     return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
                       "run this on another node with an admin key, or change this node's owner"});
+  const auto keys = former_admin_keys(owner);
+  if (!keys) return Fail(keys.error());
 
   std::vector<records::Body> bodies{records::Offboarding{*last}};
+  for (const records::RecordPtr& token : authority_.all<records::Invitation>()) {
+    if (keys->contains(token->signer) &&
+        registry_.state_of(*token, wall(now)) == records::InvitationState::kOpen)
+      bodies.emplace_back(records::Cancellation{token->hash});
+  }
   std::set<Id> nodes;
   for (const records::Member& member : registry_.members()) {
     if (authority_.is_revoked(member.id) ||

@@ -121,6 +121,25 @@ TEST_F(OwnersTest, OffboardingCoversWhatHappensBehindAPartition) {
   EXPECT_FALSE(add("again", token, "hub-c"));
 }
 
+TEST_F(OwnersTest, NoAdminKeyOrItsTokenOutlastsAnOffboardingOrEndDate) {
+  ASSERT_TRUE(add("pc", invite({.tenure = {"ann", in(1h)}})));
+  wait(3s);
+  EXPECT_FALSE(at("pc").admin_keys().appoint(now(), *identity_.root_key, {}, "pc"));
+  ASSERT_TRUE(change("pc", {.end = 0}));
+  wait(1s);
+  appoint("pc");
+  const std::string token = at("pc").admin().invite(now(), {}).value();
+  wait(1s);
+  EXPECT_FALSE(change("pc", {.end = in(1h)}));
+  ASSERT_TRUE(admin().revoke(now(), "pc"));
+  EXPECT_EQ(admin().offboard(now(), "ann").error().code, Errc::kConflict);
+  remove_admin("admin", "pc", {.keep_all = true});
+  wait(3s);
+  ASSERT_TRUE(admin().offboard(now(), "ann"));
+  wait(1s);
+  EXPECT_FALSE(add("backdoor", token));
+}
+
 TEST_F(OwnersTest, ReplacementCannotShedTheOwner) {
   ASSERT_TRUE(add("pc", invite()));
   wait(3s);
@@ -164,11 +183,11 @@ TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
 TEST_F(OwnersTest, GatewayCannotChangeTheAuditLog) {
   add_client("phone", "hub");
   ASSERT_TRUE(change("phone", {"ann"}));
-  const auto before = records::audit_log(at("admin").authority());
+  const auto before = records::audit_log(at("admin").authority(), wall());
   ASSERT_TRUE(at("hub").wg_registry().revoke(now(), "phone"));
   wait(5s);
   ASSERT_EQ(paths_to("phone"), 0);
-  EXPECT_EQ(records::audit_log(at("admin").authority()), before);
+  EXPECT_EQ(records::audit_log(at("admin").authority(), wall()), before);
 }
 
 // After random changes, partitions and restarts, exactly the nodes that a model predicts have
@@ -217,7 +236,7 @@ TEST_F(OwnersTest, RandomChangesMatchAModel) {
   EXPECT_EQ(outcomes.size(), 2u);
 
   const auto log_at = [&](const char* name) {
-    std::vector<records::AuditEntry> log = records::audit_log(at(name).authority());
+    std::vector<records::AuditEntry> log = records::audit_log(at(name).authority(), wall());
     for (records::AuditEntry& entry : log) entry.record = nullptr;  // each node has its own copy
     return log;
   };

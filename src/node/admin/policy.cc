@@ -2,8 +2,44 @@
 
 namespace ginnel::node {
 
+// A name that was reserved may have been given away by a stale or stolen hub, so its holder is
+// never approved as a side effect.
+std::vector<records::Naming> Administration::plan_approvals(const records::Policy& policy) const {
+  std::set<std::string> reserved;
+  for (const records::RecordPtr& record : authority_.all<records::Policy>())
+    reserved.merge(record->as<records::Policy>().names());
+  for (const records::RecordPtr& record : authority_.all<records::PendingPolicy>())
+    reserved.merge(record->as<records::PendingPolicy>().policy.names());
+  for (const records::RecordPtr& record : authority_.all<records::Invitation>())
+    reserved.insert(record->as<records::Invitation>().name);
+
+  std::map<std::string, std::map<Id, records::Provenance>> claimants;
+  for (const records::Member& member : registry_.members()) {
+    if (member.verdict == records::Verdict::kValid && !member.membership.terms().is_ephemeral)
+      claimants[member.name][member.id] = member.membership.provenance();
+  }
+  std::vector<records::Naming> out;
+  for (const std::string& name : policy.names()) {
+    auto& holders = claimants[name];
+    const Pins::Entry* pin = trust_.pins().find(trust_.pins().holder_of_name(name).value_or(Id()));
+    if (pin && pin->is_verified) holders[pin->provenance.id] = pin->provenance;
+    if (reserved.contains(name) || holders.size() != 1) continue;
+    const auto& [id, from] = *holders.begin();
+    if (!authority_.is_name_approved(from) && authority_.check(from) == records::Verdict::kValid &&
+        !registry_.is_retired(name, id))
+      out.push_back({id, name});
+  }
+  return out;
+}
+
 Result<void, Error> Administration::apply_policy(Instant now, records::Policy policy,
                                                  std::chrono::seconds confirm_timeout) {
+  return sign_policy(now, std::move(policy), records::Policy::Origin::kApply, confirm_timeout);
+}
+
+Result<void, Error> Administration::sign_policy(Instant now, records::Policy policy,
+                                                records::Policy::Origin origin,
+                                                std::chrono::seconds confirm_timeout) {
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
   if (const std::string problem = policy.problem(); !problem.empty())
     return Fail(Error{Errc::kConfigValue, "the policy is invalid: " + problem,
@@ -14,6 +50,10 @@ Result<void, Error> Administration::apply_policy(Instant now, records::Policy po
   if (rules_.denies_all() && confirm_timeout > 0s)
     return Fail(Error{Errc::kUsage, "the previous policy was lost, so there can be no rollback",
                       "ginnel policy apply FILE --confirm"});
+  for (const records::Naming& approval : plan_approvals(policy)) {
+    if (auto done = sign(now, approval); !done) return done;
+  }
+  policy.origin = origin;
   // An equal policy is signed too, in order to supersede a version that this node has not seen.
   if (confirm_timeout == 0s) return sign(now, std::move(policy), rules_.latest());
   return sign(now,
@@ -41,7 +81,7 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
                    : "the pending policy is not " + std::string(id),
         "review it with `ginnel policy show`, then run `ginnel policy confirm " + pending + "`"});
   }
-  return apply_policy(now, rules_.policy(), 0s);
+  return sign_policy(now, rules_.policy(), records::Policy::Origin::kConfirm, 0s);
 }
 
 Result<void, Error> Administration::rollback_policy(Instant now, std::string_view id,
@@ -64,7 +104,8 @@ Result<void, Error> Administration::rollback_policy(Instant now, std::string_vie
                       : records::short_id(record->hash) != id;
   });
   if (const records::RecordPtr target = records::Authority::newest(candidates))
-    return apply_policy(now, target->as<records::Policy>(), confirm_timeout);
+    return sign_policy(now, target->as<records::Policy>(), records::Policy::Origin::kRollback,
+                       confirm_timeout);
   if (!id.empty())
     return Fail(
         Error{Errc::kUsage, "no confirmed policy has the id " + std::string(id), "ginnel audit"});

@@ -2,6 +2,7 @@
 #include "node/routes/route_policy.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
+#include "proto/records/audit.h"
 
 namespace ginnel::node {
 namespace {
@@ -29,6 +30,21 @@ class PolicyTest : public AdministeredNetwork {
       EXPECT_EQ(rules.assigned_routes(), policy.routes_for({})) << name;
       EXPECT_EQ(machine->node->dns(), policy.dns) << name;
     }
+    // The changes in each hub's audit log add up to the policy in effect.
+    const std::vector<std::string> expected = acl::policy_lines(policy);
+    for (const char* hub : {"hub", "hub-b", "hub-c"}) {
+      std::set<std::string> lines;
+      for (const records::AuditEntry& entry : records::audit_log(at(hub).authority(), wall())) {
+        for (const auto& [field, before, after] : entry.changes) {
+          if (field == "policy" && before) lines.erase(*before);
+          if (field == "policy" && after) lines.insert(*after);
+        }
+      }
+      EXPECT_EQ(lines, std::set(expected.begin(), expected.end())) << hub;
+    }
+  }
+  std::string last_logged() {
+    return records::audit_log(at("admin").authority(), wall()).back().what;
   }
 };
 
@@ -74,6 +90,56 @@ TEST_F(PolicyTest, AllSectionsFollowRandomChangesTogether) {
   expect_everywhere(numbered(previous));
 }
 
+TEST_F(PolicyTest, AuditLogNamesEachCommandAndOutcome) {
+  const auto in_effect = [&] {
+    return records::short_id(at("admin").access().network().in_effect()->hash);
+  };
+  apply(numbered(1));
+  const std::string first = in_effect();
+  apply(numbered(2), 5s);
+  std::string trial = in_effect();
+  ASSERT_TRUE(admin().confirm_policy(now()));
+  EXPECT_EQ(last_logged(), "policy confirm " + trial);
+  ASSERT_TRUE(admin().rollback_policy(now()));
+  EXPECT_EQ(last_logged(), "policy rollback to " + first);
+  apply(numbered(2));
+  EXPECT_EQ(last_logged(), "policy apply");
+  apply(numbered(3), 5s);
+  trial = in_effect();
+  wait(5s);
+  EXPECT_EQ(last_logged(), "policy " + trial + " reverted: not confirmed in time");
+}
+
+TEST_F(PolicyTest, NameFromAStaleHubGrantsNothingUntilApproved) {
+  const std::string token = invite();
+  for (const char* other : {"admin", "hub", "hub-b"}) cut("hub-c", other);
+  const Prefix lan = *Prefix::parse("192.168.7.0/24");
+  const records::Policy policy{.rules = only_from("group:g"),
+                               .groups = {{"g", selectors("nas")}},
+                               .routes = {{selectors("nas"), {kAllIpv4}, selectors("hub")},
+                                          {selectors("admin"), {lan}, selectors("nas")}}};
+  apply(policy);
+  ASSERT_TRUE(add("nas", token, "hub-c"));
+  cuts_.clear();
+  wait(30s);
+  at("nas").routes().set_policy(now(), {.advertised = {lan}});
+  at("admin").routes().set_policy(
+      now(),
+      {.accept = merge_accept_rules({}, at("admin").access().network().assigned_routes(), {})});
+  const auto grants = [&] {
+    wait(5s);
+    return reaches("nas", "admin") + !at("nas").access().network().assigned_routes().empty() +
+           at("admin").routes().has_route(lan.address);
+  };
+  EXPECT_EQ(grants(), 0);
+  apply(numbered(1));
+  ASSERT_TRUE(admin().rollback_policy(now()));
+  apply(policy);
+  EXPECT_EQ(grants(), 0);
+  ASSERT_TRUE(admin().rename(now(), "nas", "nas"));
+  EXPECT_EQ(grants(), 3);
+}
+
 TEST_F(PolicyTest, AnotherAdminsChangeIsNotConfirmedByAccident) {
   appoint("hub-b");
   apply(numbered(1), 60s);
@@ -111,7 +177,7 @@ TEST_F(PolicyTest, TrialCanBeCanceledOnceEvenAfterARestart) {
   expect_everywhere(numbered(1));
 }
 
-TEST_F(PolicyTest, ForgottenEphemeralNodeCannotReturnToAReservedName) {
+TEST_F(PolicyTest, ForgottenEphemeralNodeGainsNothingFromAReservedName) {
   ASSERT_TRUE(add("grafana", invite({.is_ephemeral = true}), "", "early"));
   ASSERT_TRUE(reaches("early", "admin"));
   stop("early");
@@ -126,7 +192,6 @@ TEST_F(PolicyTest, ForgottenEphemeralNodeCannotReturnToAReservedName) {
   EXPECT_FALSE(reaches("early", "admin"));
   wait(120s);
   EXPECT_FALSE(reaches("early", "admin"));
-  EXPECT_TRUE(at("early").self().name.starts_with("grafana-"));
   EXPECT_TRUE(at("hub").hub().is_registered(id_of("early")));
 }
 
@@ -146,7 +211,8 @@ TEST_F(PolicyTest, RoutesFollowTagsAndSkipTheirRouters) {
   for (const char* name : {"admin", "hub"})
     ASSERT_TRUE(admin().tag(now(), name, {{"role", "ops"}}, {}));
   wait(1s);
-  EXPECT_EQ(rules.assigned_routes(), std::vector{*AcceptRule::parse("0.0.0.0/0 via hub")});
+  EXPECT_EQ(rules.assigned_routes(),
+            (std::vector{AcceptRule{.range = kAllIpv4, .via = "hub", .needs_approval = true}}));
   EXPECT_TRUE(at("hub").access().network().assigned_routes().empty());
 }
 

@@ -14,6 +14,8 @@ constexpr Nanoseconds kRotationTimeout = 10s;
 constexpr Nanoseconds kReallocationInterval = 2s;
 // How long after its enrollment a node accepts that it has lost a conflict.
 constexpr Nanoseconds kConflictMemory = 14 * 24h;
+// How long after its enrollment an ephemeral node lets its hub remove a suffix.
+constexpr Nanoseconds kSuffixRemovalWindow = 10min;
 
 }  // namespace
 
@@ -90,25 +92,30 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
   if (config_.hub || !session.is_to_hub() || !admission_->consume_signature_budget(now, session))
     return;
   const std::vector<records::RecordPtr> list = records::parse_records(body);
-  const auto offer = records::Membership::from(list);
+  const auto offer = out_.parsed(records::Membership::from(list));
   if (!offer || offer->provenance().enrollment != self_.provenance.enrollment ||
       !is_acceptable(now, *offer) || !trust_.authority().verify_signatures(*offer))
     return;
 
-  // The policy may have reserved the name while this node was away. A rejected node cannot read it.
-  const bool yields_name = self_.is_ephemeral && offer->terms().name.empty() &&
-                           offer->grant().has_suffix && offer->grant().ipv4 == self_.ipv4();
+  // A crashed predecessor may have held the name.
+  const bool regains_name = self_.is_ephemeral && !offer->grant().has_suffix &&
+                            offer->grant().ipv4 == self_.ipv4() &&
+                            offer->provenance().issuer == self_.provenance.issuer &&
+                            wall(now) < records::to_wall(self_.enrolled_at) + kSuffixRemovalWindow;
   if (offer->enrolled_name() == self_.enrolled_name && offer->grant().ipv4 == self_.ipv4()) {
     const bool is_improvement = !is_acceptable(now, current()) ||
                                 offer->not_after() > wall(now) + offer->lifetime() * 3 / 4;
     if (renewal_time(now) <= wall(now) && is_improvement) reissue(now, *offer);
-  } else if (yields_name || proves_conflict(now, *offer,
-                                            records::Membership::from(
-                                                std::span(list).subspan(offer->list().size())))) {
+  } else if (regains_name) {
+    reissue(now, *offer);
+    out_.notice(Notice::Level::kInfo, "", "this node is now " + self_.name);
+  } else if (proves_conflict(
+                 now, *offer,
+                 records::Membership::from(std::span(list).subspan(offer->list().size())))) {
     reissue(now, *offer);
     out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kNameClash)),
-                "this node's name or address is taken or reserved; it is now " + self_.name +
-                    " at " + self_.ipv4()->text());
+                "this node's name or address is taken; it is now " + self_.name + " at " +
+                    self_.ipv4()->text());
   }
 }
 

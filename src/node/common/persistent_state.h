@@ -32,6 +32,9 @@ inline PolicyLoss read_policy_loss(ConstBytes stored) {
 // Holds the RecordStatus of "election". The driver clears it when that record is stored again.
 inline constexpr const char* kElectionStatusRecord = "election-status";
 
+// When the state was restored from a backup, as a record version. See EnrollmentServer.
+inline constexpr const char* kRestoredRecord = "restored";
+
 // Whether a stored record can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
 
@@ -58,6 +61,7 @@ struct PersistentState {
   StoredRecords metadata{};    // hubs: swim::metadata::Rows
   ByteVector subscribers{};    // hubs: the Ids that ChannelDiscovery waits for
   ByteVector policy_loss{};    // PolicyLoss
+  ByteVector restored{};
   RecordStatus election_status = RecordStatus::kIntact;
 };
 
@@ -68,5 +72,7 @@ bool withdraws_access(std::string_view name);
 // Adds what survives of the `current` state to a backup that is about to replace it, so that a
 // restore does not undo later revocations, tag changes, rules or recoveries.
 void merge_into_backup(const StoredRecords& current, StoredRecords& backup);
+// Marks `rows` as possibly outdated.
+void mark_restored(StoredRecords& rows, Wall wall);
 
 }  // namespace ginnel::node

@@ -20,6 +20,7 @@ constexpr std::uint64_t kResyncGraceSeconds = 3600;
 void EnrollmentServer::start(Instant now, const PersistentState& stored) {
   if (!leases_.is_enabled() || (stored.records.empty() && !records_.has_lost_records())) return;
   resync_until_ = now + kResyncDuration;
+  restored_at_ = records::decode<std::uint64_t>(stored.restored).value_or(0);
   for (const records::RecordPtr& record : stored.records) {
     const auto* lease = record->get_if<records::Lease>();
     if (lease && record->signer == self_.identity_key)
@@ -32,7 +33,7 @@ void EnrollmentServer::start(Instant now, const PersistentState& stored) {
 Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant now,
                                                                       ConstBytes body) {
   if (!leases_.is_enabled()) return Fail(Rejection{RejectCode::kNotAHub, "this node is not a hub"});
-  const auto join = wire::parse_join(body);
+  const auto join = out_.parsed(wire::parse_join(body));
   if (!join)
     return Fail(Rejection{RejectCode::kVersion, "the hub runs a different version of ginnel"});
   const std::vector<records::RecordPtr> token = records::parse_records(join->records);
@@ -55,6 +56,10 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
   if (resync_until_ > now || !authority.is_hub(self_.id) ||
       (records_.is_new() && !self_.provenance.is_direct))
     return Fail(Rejection{RejectCode::kBusy, "the hub is starting; try again in a few seconds"});
+  if (token[1]->version < restored_at_)
+    return Fail(Rejection{RejectCode::kBusy,
+                          "the hub was restored and may not know that this token is spent; start "
+                          "an existing node, or use a new token"});
   return *enrollment;
 }
 
@@ -139,6 +144,13 @@ void EnrollmentServer::handle_store_failed(std::uint64_t ticket) {
 // --- Resync
 
 void EnrollmentServer::handle_session_up(Instant now, Session& session) {
+  const Peer* peer = directory_.find(*session.id);
+  if (peer && peer->record.enrolled_at * 1'000'000 < restored_at_) {
+    restored_at_ = 0;
+    out_.store(kRestoredRecord, ByteVector());
+    resync_until_ = now + kResyncDuration;
+    queried_.clear();
+  }
   if (resync_until_ <= now || session.id->is_hub() || queried_.size() >= kResyncQueriesMax ||
       !queried_.insert(*session.id).second)
     return;
@@ -149,23 +161,27 @@ void EnrollmentServer::handle_session_up(Instant now, Session& session) {
 
 // Sends the newest certificates first, since a backup is most likely to lack those.
 void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstBytes body) {
-  const auto since = records::decode<std::uint64_t>(body);
-  if (!since || !kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until)) return;
+  const auto since = out_.parsed(records::decode<std::uint64_t>(body));
+  if (!since) return;
+  if (!kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until))
+    return out_.count_drop(DropReason::kRequestLimit);
   std::vector<const PeerRecord*> recent;
   for (const auto& [id, peer] : directory_.peers()) {
     if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
   }
   std::ranges::sort(recent, std::ranges::greater{}, &PeerRecord::enrolled_at);
   for (const PeerRecord* record : recent) {
-    if (SessionTable::control_outstanding(hub) > wire::kControlMessageBytesMax) return;
+    if (SessionTable::control_outstanding(hub) > wire::kControlMessageBytesMax)
+      return out_.count_drop(DropReason::kControlBacklog);
     sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
   }
 }
 
 void EnrollmentServer::handle_resync_response(Instant now, const Session& session,
                                               ConstBytes body) {
-  if (resync_until_ <= now || !queried_.contains(*session.id)) return;
-  if (const auto certificate = records::parse_certificate(body))
+  if (resync_until_ <= now || !queried_.contains(*session.id))
+    return out_.count_drop(DropReason::kUnauthorized);
+  if (const auto certificate = out_.parsed(records::parse_certificate(body)))
     records_.merge(certificate->list());
 }
 

@@ -2,7 +2,8 @@
 //
 // A restarted hub may have been restored from a backup, and could then honor a spent token or
 // assign a name twice. For kResyncDuration it therefore enrolls nobody, and collects certificates
-// from the nodes that reconnect.
+// from the nodes that reconnect. If it knows of the restore, it also refuses earlier tokens until
+// an earlier node has reconnected.
 #pragma once
 #include "node/hub_server/lease_issuer.h"
 
@@ -50,6 +51,7 @@ class EnrollmentServer : Component {
   std::map<Id, PendingJoin> pending_;
   std::optional<Instant> resync_until_;
   std::uint64_t last_enrollment_ = 0;  // that this hub knew of at startup
+  std::uint64_t restored_at_ = 0;      // Unix microseconds; 0 once an earlier node is back
   std::set<Id> queried_;
   Instant next_warning_;
 };

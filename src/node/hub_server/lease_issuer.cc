@@ -71,16 +71,11 @@ bool LeaseIssuer::is_name_free(Instant now, const std::string& name, const Id& i
          (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
-// The holder of a token chooses the name, and would gain what the policy grants to it.
+// Only keeps the name free for the intended node. The policy ignores a name that is not approved.
 bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const Id& id,
                                     const records::Invitation& terms) const {
   return terms.name != name && authority_.assigned_name(id) != name &&
          trust_.pins().holder_of_name(name) != id && registry_.is_reserved(name, wall(now));
-}
-
-bool LeaseIssuer::has_lost_name(Instant now, const Membership& membership) const {
-  return membership.terms().is_ephemeral && needs_bound_token(now, authority_.name_of(membership),
-                                                              membership.id(), membership.terms());
 }
 
 // Whether the enrollment may have its name as soon as the holder has stopped.
@@ -220,7 +215,7 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
         RejectCode::kNotAllowed,
         "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes set`"});
   if (is_member && !has_other_terms) {
-    if (auto extended = extend_or_rename(now, known->membership)) return *extended;
+    if (auto extended = extend(now, known->membership)) return *extended;
     return Fail(full);
   }
   if ((!known || known->membership.invitation != invitation) &&
@@ -276,15 +271,17 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
   return sign(now, lease);
 }
 
-std::optional<Membership> LeaseIssuer::extend_or_rename(Instant now, const Membership& base) {
-  if (!has_lost_name(now, base)) return extend(now, base);
-  if (base.grant().has_suffix) return std::nullopt;
-  auto own = extend(now, own_lease(base).value_or(base));
-  if (!own || own->lease->signer != self_.identity_key) return std::nullopt;
-  if (own->grant().has_suffix) return own;
-  records::Lease lease = own->grant();
-  lease.has_suffix = true;
-  return sign(now, lease);
+bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& presented) {
+  const std::string& name = presented.grant().enrollment.name;
+  auto offer = own_lease(presented);
+  if (!offer || !presented.grant().has_suffix ||
+      !is_name_free(now, name, presented.id(), presented.terms()) ||
+      needs_bound_token(now, name, presented.id(), presented.terms()))
+    return false;
+  records::Lease lease = offer->grant();
+  if (std::exchange(lease.has_suffix, false)) offer = sign(now, lease);
+  if (offer) records_.send_frame(session, wire::FrameType::kLease, offer->list());
+  return offer.has_value();
 }
 
 void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
@@ -310,10 +307,9 @@ void LeaseIssuer::renew(Instant now, Session& session, const Membership& present
   const auto same = std::ranges::find_if(
       leases, [&](const Membership& lease) { return assigns_the_same(lease, presented); });
   const Membership& base = same == leases.end() ? leases.front() : *same;
-  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(base));
-      conflict && !has_lost_name(now, base))
+  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(base)))
     return resolve_conflict(now, session, base, conflict->holder);
-  if (const auto renewed = extend_or_rename(now, base))
+  if (const auto renewed = extend(now, base))
     records_.send_frame(session, wire::FrameType::kLease, renewed->list());
 }
 
@@ -333,8 +329,6 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
              records::InvitationState::kOpen &&
          registry_.uses_of(invitation.hash) <= member.membership.terms().uses &&
          has_quota_for(invitation.hash) &&
-         (member.membership.terms().name == member.name || authority_.assigned_name(member.id) ||
-          !registry_.is_reserved(member.name, wall(now))) &&
          (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
 }
 

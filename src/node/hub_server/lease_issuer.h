@@ -28,9 +28,9 @@ class LeaseIssuer : Component {
   // Redeems an invitation that is in the record set. The enrollment's signatures must be valid.
   // Repeating it returns the same lease.
   Result<records::Membership, Rejection> enroll(Instant now, const records::Enrollment& enrollment);
-  // Whether an ephemeral node that is not pinned here has a name that the policy has reserved since
-  // it enrolled. Also works on a peer.
-  bool has_lost_name(Instant now, const records::Membership& membership) const;
+  // Sends an ephemeral node a LEASE without its suffix. Returns false if it has none, or may not
+  // have the name.
+  bool offer_name(Instant now, Session& session, const records::Membership& presented);
   // Counts a new enrollment once it is stored.
   void count_use(Instant now, const records::Membership& membership);
   // Sends a LEASE to the holder of a genuine certificate, if it is entitled to one.
@@ -47,7 +47,6 @@ class LeaseIssuer : Component {
   std::optional<records::Membership> own_lease(const records::Membership& membership) const;
   std::optional<records::Membership> sign(Instant now, records::Lease lease);
   std::optional<records::Membership> extend(Instant now, const records::Membership& base);
-  std::optional<records::Membership> extend_or_rename(Instant now, const records::Membership& base);
   Id sponsor_for(const records::Membership& base) const;
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;

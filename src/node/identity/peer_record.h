@@ -19,8 +19,9 @@ struct PeerRecord {
   records::Provenance provenance;
   SharedBytes chain;  // the encoded certificate
   bool is_ephemeral = false;
-  bool is_verified = true;     // see AdmissionPolicy::admit_listed()
-  std::vector<Id> former_ids;  // of the nodes that it replaced
+  bool is_name_approved = false;  // see Authority::is_name_approved()
+  bool is_verified = true;        // see AdmissionPolicy::admit_listed()
+  std::vector<Id> former_ids;     // of the nodes that it replaced
 
   // Whether configuration that refers to `configured` applies to this node.
   bool has_id(const Id& configured) const {

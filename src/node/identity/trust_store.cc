@@ -69,6 +69,7 @@ PeerRecord TrustStore::describe(const records::Membership& membership) const {
   out.id = out.provenance.id;
   out.enrolled_name = membership.enrolled_name();
   out.name = authority_.assigned_name(out.id).value_or(out.enrolled_name);
+  out.is_name_approved = authority_.is_name_approved(out.provenance);
   out.identity_key = membership.grant().enrollment.identity;
   out.addresses = {membership.grant().ipv4, membership.ipv6()};
   out.tags = authority_.tags_of(membership);

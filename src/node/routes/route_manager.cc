@@ -63,11 +63,12 @@ std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const
   return conflict ? std::optional(*conflict) : std::nullopt;
 }
 
-bool RouteManager::matches_selector(std::string_view selector, const Id& node) const {
+bool RouteManager::selects(const AcceptRule& rule, const Id& node) const {
   const Peer* peer = directory_.find(node);
-  const auto id = Id::parse(selector);
-  return peer && ((id && peer->record.has_id(*id)) ||
-                  ginnel::matches_selector(selector, peer->record.name, peer->record.tags));
+  const auto id = Id::parse(rule.via);
+  return peer &&
+         ((id && peer->record.has_id(*id)) ||
+          rule.selects(peer->record.name, peer->record.is_name_approved, peer->record.tags));
 }
 
 // --- Lookup
@@ -228,10 +229,9 @@ bool RouteManager::reconcile_clients(Instant now) {
   }
   WgClientList list;
   for (const KnownWgClient& client : candidates) {
-    // Rules ignore a name that no admin has approved, but an alias would resolve to it. A client
-    // that has ended keeps its name.
+    // A client that has ended keeps its name.
     if (!client.is_approved && !grants.contains(claim_of(client)) &&
-        (registry.is_alias_target(client.name, wall(now)) || ended_names.contains(client.name)))
+        ended_names.contains(client.name))
       continue;
     if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
                     : grants.contains(claim_of(client)))
@@ -260,6 +260,7 @@ RoutePolicy RouteManager::effective_policy() const {
     const Peer* router = directory_.find_successor(*id);
     if (!router) router = directory_.find(*id);
     if (router) rule.via = router->record.name;
+    rule.needs_approval = false;
   }
   for (const Prefix& range : local_endpoints_.overlay())
     out.local.push_back({range, "for the overlay"});
@@ -277,7 +278,9 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy)
     if (!peer || !admission_->is_allowed(id)) continue;
     for (const Prefix& range : advertisement_in(record).routes) {
       const LocalRange* conflict = policy.find_conflict(range);
-      out.push_back({range, id, policy.accepts(range, peer->record.name, peer->record.tags),
+      out.push_back({range, id,
+                     policy.accepts(range, peer->record.name, peer->record.tags,
+                                    peer->record.is_name_approved),
                      conflict ? std::optional(*conflict) : std::nullopt});
     }
   }

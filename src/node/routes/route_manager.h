@@ -55,7 +55,10 @@ class RouteManager : Component {
   // Includes local clients once a hub has granted them.
   const WgClientList& wg_clients() const { return wg_clients_; }
   // Matches the node's Id, name or ACL tags.
-  bool matches_selector(std::string_view selector, const Id& node) const;
+  bool matches_selector(std::string_view selector, const Id& node) const {
+    return selects({std::nullopt, std::string(selector)}, node);
+  }
+  bool selects(const AcceptRule& rule, const Id& node) const;
 
   // --- Longest-prefix lookup. Certified addresses and local WireGuard clients take precedence.
   const std::map<Prefix, Routers>& ranges() const { return ranges_; }

@@ -17,7 +17,7 @@ constexpr TokenBucket kEagerVerificationLimit{32, 10s};
 }  // namespace
 
 Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes chain,
-                                                      const Session* sender, bool is_listed) {
+                                                      const Session* sender) {
   auto certificate = trust_.parse(chain);
   const Peer* known = certificate ? directory_.find(certificate->id()) : nullptr;
   if (!known || !known->record.is_verified || known->record.chain != chain)
@@ -31,7 +31,7 @@ Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes ch
   if (known && known->record.chain != chain) verify(record.id);
   for (auto conflict = trust_.pins().find_conflict(record); conflict && !verify(conflict->holder);)
     conflict = trust_.pins().find_conflict(record);
-  return accept(now, *certificate, std::move(record), sender, is_listed);
+  return accept(now, *certificate, std::move(record), sender);
 }
 
 bool AdmissionControl::is_uncontested(const PeerRecord& record) const {
@@ -47,9 +47,9 @@ Result<PeerRecord, Rejection> AdmissionControl::admit_listed(Instant now, ConstB
     PeerRecord record = trust_.describe(*certificate, SharedBytes(chain));
     record.is_verified = false;
     if (is_uncontested(record) && !kEagerVerificationLimit.try_consume(now, eager_bucket_))
-      return accept(now, *certificate, std::move(record), nullptr, /*is_listed=*/true);
+      return accept(now, *certificate, std::move(record), nullptr);
   }
-  auto record = admit(now, chain, nullptr, /*is_listed=*/true);
+  auto record = admit(now, chain, nullptr);
   has_seen_forgery_ |= !record && !trust_.authenticate(chain);
   return record;
 }
@@ -75,8 +75,7 @@ bool AdmissionControl::verify(const Id& id) {
 
 Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
                                                        const records::Certificate& certificate,
-                                                       PeerRecord record, const Session* sender,
-                                                       bool is_listed) {
+                                                       PeerRecord record, const Session* sender) {
   if (auto rejection = trust_.check_standing(record.provenance, wall(now))) return Fail(*rejection);
   if (auto rejection = check_dates(certificate, wall(now))) return Fail(*rejection);
   // Otherwise a hub could capture the traffic to any address, by leasing it to itself.
@@ -96,9 +95,6 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
       return known->record;
   }
   if (const auto conflict = check_wg_client_conflict(record)) return Fail(*conflict);
-  // A new peer has no pins, so it relies on the hubs to know who has held a name all along.
-  if ((config_.hub || !is_listed) && leases_.has_lost_name(now, certificate))
-    return Fail(Rejection{RejectCode::kNameTaken, record.name + " is reserved by the policy"});
   reclaimer_->reclaim_for(now, record);
   const auto pinned = trust_.pins().claim(record);
   if (!pinned)

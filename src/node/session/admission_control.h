@@ -25,9 +25,8 @@ class AdmissionControl final : Component, public AdmissionPolicy {
         hub_client_(hub_client) {}
 
   // `sender` is the session that delivered the chain, if its peer has proved possession of the
-  // session key. `is_listed` means that the chain is from a hub's peer table.
-  Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain, const Session* sender,
-                                      bool is_listed = false);
+  // session key.
+  Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain, const Session* sender);
   Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain) override {
     return admit(now, chain, nullptr);
   }
@@ -64,7 +63,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
 
  private:
   Result<PeerRecord, Rejection> accept(Instant now, const records::Certificate& certificate,
-                                       PeerRecord record, const Session* sender, bool is_listed);
+                                       PeerRecord record, const Session* sender);
   bool is_uncontested(const PeerRecord& record) const;
   bool is_on_allowlist(const PeerRecord& record) const;
   bool is_foreign_key(const PeerRecord& record, const Session* sender) const;

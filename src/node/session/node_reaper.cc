@@ -79,6 +79,35 @@ void NodeReaper::release_ephemeral(Instant now, const Id& id, const std::string&
   released_.insert(id);
 }
 
+// The last node that this hub gave a suffix because of `crashed`. One that ran alongside it is a
+// replica, and keeps its name.
+std::optional<Id> NodeReaper::find_heir(const Id& crashed) const {
+  const Pins::Entry* holder = pins_.find(crashed);
+  if (!config_.hub || !holder || has_stopped(crashed)) return std::nullopt;
+  const auto seen = hub_.sightings().find(crashed);
+  std::uint64_t latest = seen == hub_.sightings().end() ? 0 : seen->second.last_seen;
+  std::optional<Id> out;
+  for (const Id& id : pins_.ephemeral()) {
+    const Pins::Entry& pin = *pins_.find(id);
+    if (pin.provenance.issuer != self_.id || pin.enrolled_at < latest || !hub_.is_registered(id) ||
+        pin.name != records::with_suffix(holder->name, id))
+      continue;
+    latest = pin.enrolled_at;
+    out = id;
+  }
+  return out;
+}
+
+// LEASE is unreliable, so it is repeated until the node has taken the name.
+void NodeReaper::offer_names(Instant now) {
+  std::erase_if(heirs_, [&](const auto& heir) {
+    Session* session = find(heir.first);
+    const Peer* peer = directory_.find(heir.first);
+    return heir.second <= now || !session || !peer ||
+           !leases_.offer_name(now, *session, *records::parse_certificate(peer->record.chain));
+  });
+}
+
 void NodeReaper::sweep(Instant now) {
   next_sweep_ = now + kSweepInterval;
   std::erase_if(tracked_, [&](const auto& entry) {  // enrolled again, permanently
@@ -88,8 +117,11 @@ void NodeReaper::sweep(Instant now) {
     tracked_.try_emplace(id, Tracked{"", now}).first->second.name = pins_.name_of(id);
   for (auto& [id, node] : tracked_) {
     if (is_present(now, id)) node.last_present = now;
-    if (now - node.last_present >= kEphemeralTimeout) release_ephemeral(now, id, node.name);
+    if (now - node.last_present < kEphemeralTimeout) continue;
+    if (const auto heir = find_heir(id)) heirs_[*heir] = now + kEphemeralTimeout;
+    release_ephemeral(now, id, node.name);
   }
+  offer_names(now);
 }
 
 void NodeReaper::forget(Instant now, const Id& id) {

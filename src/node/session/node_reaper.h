@@ -8,6 +8,7 @@
 
 #include "node/gossip/cluster.h"
 #include "node/hub_client/hub_client.h"
+#include "node/hub_server/lease_issuer.h"
 #include "node/hub_server/registrar.h"
 #include "node/identity/handshake_history.h"
 
@@ -19,7 +20,8 @@ inline constexpr Nanoseconds kEphemeralTimeout = 60s;
 class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
-             Registrar& hub, const HubClient& hub_client, GossipCluster& cluster)
+             Registrar& hub, LeaseIssuer& leases, const HubClient& hub_client,
+             GossipCluster& cluster)
       : Component(context),
         session_control_(context.services.session_control),
         observer_(context.services.observer),
@@ -27,6 +29,7 @@ class NodeReaper final : Component, public PinReclaimer {
         nodes_(nodes),
         handshakes_(handshakes),
         hub_(hub),
+        leases_(leases),
         hub_client_(hub_client),
         cluster_(cluster) {}
 
@@ -49,6 +52,8 @@ class NodeReaper final : Component, public PinReclaimer {
   bool has_stopped(const Id& id) const;
   bool outranks(const Id& holder, const PeerRecord& claimant) const;
   bool yields_to(const Id& holder, const PeerRecord& claimant) const;
+  std::optional<Id> find_heir(const Id& crashed) const;
+  void offer_names(Instant now);
   void sweep(Instant now);
   void release_ephemeral(Instant now, const Id& id, const std::string& name);
   void forget(Instant now, const Id& id);
@@ -59,12 +64,14 @@ class NodeReaper final : Component, public PinReclaimer {
   Directory& nodes_;
   HandshakeHistory& handshakes_;
   Registrar& hub_;
+  LeaseIssuer& leases_;
   const HubClient& hub_client_;
   GossipCluster& cluster_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
   std::set<Id> released_;          // unpinned; forgotten at the next timeout
   std::set<Id> contested_;         // ephemeral nodes that kept their pins because they were listed
   std::set<Id> awaited_;  // ephemeral nodes that outranked a claimant, until they are forgotten
+  std::map<Id, Instant> heirs_;  // until when each is offered the name of a crashed node
   Instant next_sweep_;
 };
 

@@ -152,6 +152,7 @@ Selectors NetworkPolicy::expand(const Selectors& list) const {
       out.push_back(selector);
     }
   }
+  for (PrincipalSelector& selector : out) selector.needs_approval = true;
   return out;
 }
 
@@ -179,7 +180,7 @@ std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
     if (!any_matches(expand(route.nodes), node) || any_matches(routers, node)) continue;
     for (const Prefix& range : route.ranges) {
       for (const PrincipalSelector& router : routers) {
-        const AcceptRule rule{range, router.text};
+        const AcceptRule rule{.range = range, .via = router.text, .needs_approval = true};
         if (std::ranges::count(out, rule) == 0) out.push_back(rule);
       }
     }
@@ -187,25 +188,24 @@ std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
   return out;
 }
 
-bool NetworkPolicy::relies_on(std::string_view name) const {
-  return has_alias_for(name) ||
-         std::ranges::any_of(selectors(), [&](const PrincipalSelector& selector) {
-           return selector.kind == SelectorKind::kName && selector.text == name;
-         });
-}
-
-bool NetworkPolicy::has_alias_for(std::string_view member) const {
-  return !dns.records.contains(member) && std::ranges::any_of(dns.aliases, [&](const auto& alias) {
-    return alias.second == member;
-  });
+std::set<std::string> NetworkPolicy::names() const {
+  std::set<std::string> out;
+  for (const PrincipalSelector& selector : selectors()) {
+    if (selector.kind == SelectorKind::kName) out.insert(selector.text);
+  }
+  for (const auto& [alias, target] : dns.aliases) {
+    if (!dns.records.contains(target)) out.insert(target);
+  }
+  return out;
 }
 
 Result<NetworkPolicy, wire::Drop> parse_network_policy(ConstBytes body) {
   if (body.size() > NetworkPolicy::kBytesMax) return Fail(wire::Drop::kTooLong);
   Reader r(body);
   NetworkPolicy out;
+  out.origin = static_cast<NetworkPolicy::Origin>(r.u8());
   read_value(r, out);
-  if (!r.ok()) return Fail(wire::Drop::kBadField);
+  if (!r.ok() || out.origin > NetworkPolicy::Origin::kRollback) return Fail(wire::Drop::kBadField);
   auto dns = wire::parse_dns_settings(r.take(r.remaining()));
   if (!dns) return Fail(dns.error());
   out.dns = *std::move(dns);
@@ -214,6 +214,7 @@ Result<NetworkPolicy, wire::Drop> parse_network_policy(ConstBytes body) {
 }
 
 void encode(const NetworkPolicy& policy, Writer& w) {
+  w.u8(static_cast<std::uint8_t>(policy.origin));
   write_value(w, policy);
   wire::encode(policy.dns, w);
 }

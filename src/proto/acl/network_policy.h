@@ -1,7 +1,7 @@
 // The contents of the policy file, as an admin key signs them. The text itself is not distributed,
 // so what an administrator is shown cannot differ from what the nodes enforce.
 //
-//   policy   rules, groups, routes, tests, DNS settings (see dns_settings.h)
+//   policy   origin u8, rules, groups, routes, tests, DNS settings (see dns_settings.h)
 //   rule     from, to, what
 //   group    name text8, members
 //   route    nodes, ranges, via
@@ -10,6 +10,8 @@
 // Each list has a count u16le. Selectors, services, ranges and test subjects are text8.
 #pragma once
 #include <functional>
+#include <set>
+#include <tuple>
 
 #include "base/route_rule.h"
 #include "proto/acl/rule.h"
@@ -61,28 +63,34 @@ struct AccessTest {
 
 struct NetworkPolicy {
   static constexpr std::size_t kBytesMax = std::size_t{80} << 10;
+  enum class Origin : std::uint8_t { kApply, kConfirm, kRollback };
 
   Rules rules{};
   std::vector<Group> groups{};
   std::vector<RouteAssignment> routes{};
   std::vector<AccessTest> tests{};
   wire::DnsSettings dns{};
+  Origin origin = Origin::kApply;  // the command, for the audit log; not compared
 
   // Describes the first violated constraint. Empty if the policy is valid. Does not run the tests.
   std::string problem() const;
   // Returns null unless `selector` refers to a group that exists.
   const Group* find_group(const PrincipalSelector& selector) const;
-  // These replace each group by its members.
+  // These replace each group by its members. A name in the result matches only if it is approved,
+  // because a token's holder can choose any name, and a hub can grant it.
   Selectors expand(const Selectors& selectors) const;
   Rules expanded_rules() const;
   // All selectors in rules, groups and routes.
   Selectors selectors() const;
   // The routes that `node` is to use. A router gets none of those that it is to serve.
   std::vector<AcceptRule> routes_for(const Principal& node) const;
-  // Whether a member with this name would gain access, traffic or a DNS alias.
-  bool relies_on(std::string_view name) const;
-  bool has_alias_for(std::string_view member) const;
-  friend bool operator==(const NetworkPolicy&, const NetworkPolicy&) = default;
+  // The names with which a member gains access, traffic or a DNS alias.
+  std::set<std::string> names() const;
+  bool relies_on(std::string_view name) const { return names().contains(std::string(name)); }
+  friend bool operator==(const NetworkPolicy& a, const NetworkPolicy& b) {
+    return std::tie(a.rules, a.groups, a.routes, a.tests, a.dns) ==
+           std::tie(b.rules, b.groups, b.routes, b.tests, b.dns);
+  }
 };
 // Errors: kTooLong, kBadField (a selector that is invalid or not canonical, or any problem()).
 Result<NetworkPolicy, wire::Drop> parse_network_policy(ConstBytes body);

@@ -39,7 +39,22 @@ std::string closest_rule(const Rules& rules, const Principal& from, const Princi
   return "";
 }
 
+// Returns the end of a denied connection that lacks only the approval of its name, or null.
+const Principal* find_unapproved(const Rules& rules, const Principal& from, const Principal& to,
+                                 const Service& service) {
+  Principal source = from, destination = to;
+  source.is_name_approved = destination.is_name_approved = true;
+  if (find_allowing_rule(rules, source, to, service)) return &from;
+  return find_allowing_rule(rules, source, destination, service) ? &to : nullptr;
+}
+
 }  // namespace
+
+std::string unapproved_name_text(const Principal& node) {
+  return "no admin has approved the name " + node.name +
+         " for the node that has it; if you recognize that node, run `ginnel nodes set " +
+         node.id.text() + " --name " + node.name + "`";
+}
 
 std::optional<std::size_t> find_allowing_rule(const Rules& rules, const Principal& from,
                                               const Principal& to, const Service& service) {
@@ -65,6 +80,8 @@ std::string Policy::explain(RuleSource set, const Principal& from, const Princip
   // Channel names are untrusted.
   const std::string text =
       "no rule " + where + " allows " + service.text() + " from " + from.text();
+  if (const Principal* node = find_unapproved(rules(set), from, to, service))
+    return printable(text + ": " + unapproved_name_text(*node));
   if (service.is_network_wide()) return printable(text + " to *");
   return printable(text + " to " + to.text() + closest_rule(rules(set), from, to, service));
 }

@@ -4,11 +4,18 @@
 
 namespace ginnel::acl {
 
-enum class RuleSource : std::uint8_t { kNetwork = 1, kLocal = 2 };
+enum class RuleSource : std::uint8_t {
+  kNetwork = 1,
+  kLocal = 2,
+  kHostFirewall = 3,  // only in a DENIED message
+};
 
 // Returns the 1-based index of the first matching rule.
 std::optional<std::size_t> find_allowing_rule(const Rules& rules, const Principal& from,
                                               const Principal& to, const Service& service);
+
+// Explains why the policy's name does not select `node`, and how to change that.
+std::string unapproved_name_text(const Principal& node);
 
 struct Policy {
   Rules network;  // signed by an admin key

@@ -113,7 +113,8 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
 bool PrincipalSelector::matches(const Principal& principal) const {
   if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
-  if (kind == Kind::kName) return principal.name == text;
+  if (kind == Kind::kName)
+    return principal.name == text && (principal.is_name_approved || !needs_approval);
   if (kind == Kind::kId) {
     return (!principal.id.is_nil() && principal.id == id) ||
            std::ranges::count(principal.former_ids, id) > 0;

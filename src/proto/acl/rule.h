@@ -36,6 +36,7 @@ struct Principal {
   std::vector<Address> gateway_addresses{};
   bool is_internet = false;      // see HostRanges::is_internet()
   std::vector<Id> former_ids{};  // of the nodes that it replaced
+  bool is_name_approved = true;  // false for a node whose name no admin has signed
 
   // A sample (RFC 5737) that both "internet" and 0.0.0.0/0 match.
   static Principal internet_host() {
@@ -54,13 +55,16 @@ struct PrincipalSelector {
   std::string text;  // original spelling
   Id id{};
   Prefix range{};
+  bool needs_approval = false;  // of a name; set by NetworkPolicy::expand()
 
   static std::optional<PrincipalSelector> parse(std::string_view spec);
   bool matches(const Principal& principal) const;
   bool is_for_members() const {
     return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId;
   }
-  friend bool operator==(const PrincipalSelector&, const PrincipalSelector&) = default;
+  friend bool operator==(const PrincipalSelector& a, const PrincipalSelector& b) {
+    return a.text == b.text;
+  }
 };
 
 // An entry of `what`: "*", "tcp/5432", "udp/6000-6100", "tcp/*", "icmp", "ip/47", "channel/jobs",

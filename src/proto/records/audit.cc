@@ -12,7 +12,11 @@ AuditValue date_value(std::uint64_t seconds) {
   return seconds == 0 ? AuditValue() : rfc3339(to_wall(seconds));
 }
 
-// A record, or an enrollment.
+constexpr std::uint64_t kVersionsPerSecond = 1'000'000;
+// Not a kind of record: the end of the trial of a PendingPolicy.
+constexpr std::size_t kRevertKind = std::variant_size_v<Body>;
+
+// A record, an enrollment or a revert.
 struct AuditEvent {
   std::uint64_t version = 0;
   std::size_t kind = 0;
@@ -22,13 +26,15 @@ struct AuditEvent {
 };
 
 // Each enrollment with its earliest lease. A departure outlives the leases of its node.
-std::map<Hash, Membership> collect_enrollments(const Authority& authority) {
+std::map<Hash, Membership> collect_enrollments(const Authority& authority, Wall wall) {
   std::map<Hash, Membership> out;
   const auto rank = [](const Membership& x) {
     return std::pair(x.grant().enrolled_at, !x.grant().has_suffix);
   };
   for (const RecordPtr& lease : authority.all<Lease>()) {
     const Membership next = *authority.membership_of(lease);
+    // Hubs discard such leases at different times.
+    if (next.terms().is_ephemeral && next.not_after() <= wall) continue;
     Membership& kept = out.emplace(next.provenance().enrollment, next).first->second;
     if (rank(next) < rank(kept)) kept = next;
   }
@@ -39,10 +45,43 @@ std::map<Hash, Membership> collect_enrollments(const Authority& authority) {
   return out;
 }
 
+// A trial reverts unless another policy record follows in time. Versions are the signers' clocks,
+// so a confirmation counts even if it seems late.
+void add_reverts(const Authority& authority, Wall wall, std::vector<AuditEvent>& out) {
+  std::vector<RecordPtr> changes = authority.all<PendingPolicy>();
+  std::ranges::copy(authority.all<Policy>(), std::back_inserter(changes));
+  std::ranges::stable_sort(changes, {}, &Record::version);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const RecordPtr& record = changes[i];
+    const auto* trial = record->get_if<PendingPolicy>();
+    if (!trial || trial->rollback_seconds == 0) continue;
+    const std::uint64_t end =
+        record->version + std::min<std::uint64_t>(trial->rollback_seconds * kVersionsPerSecond,
+                                                  UINT64_MAX - record->version);
+    const Record* next = i + 1 < changes.size() ? changes[i + 1].get() : nullptr;
+    const Policy* policy = next ? next->get_if<Policy>() : nullptr;
+    if (policy && policy->origin == Policy::Origin::kConfirm && *policy == trial->policy) continue;
+    if (next ? end < next->version : to_wall(record->time + trial->rollback_seconds) < wall)
+      out.push_back({end, kRevertKind, hash_of(bytes_of(record->hash)), record});
+  }
+}
+
+// Every hub counts each ephemeral enrollment that it sees, so the highest count is the total.
+void add_use_counts(const Authority& authority, std::vector<AuditEvent>& out) {
+  for (const RecordPtr& token : authority.all<Invitation>()) {
+    const std::vector<RecordPtr> counts = authority.all<UseCount>(token->hash);
+    if (counts.empty() || !token->as<Invitation>().is_ephemeral) continue;
+    const RecordPtr highest = std::ranges::max(counts, {}, [](const RecordPtr& record) {
+      return std::pair(record->as<UseCount>().count, ~record->version);
+    });
+    out.push_back({std::max(highest->version, token->version), kind_of<UseCount>(),
+                   hash_of(bytes_of(token->hash)), highest});
+  }
+}
+
 // Enrollments and departures have no version, and only whole seconds of another node's clock. They
 // are placed so that causes precede their effects.
-std::vector<AuditEvent> collect_events(const Authority& authority, AuditScope scope) {
-  constexpr std::uint64_t kSecond = 1'000'000;
+std::vector<AuditEvent> collect_events(const Authority& authority, Wall wall, AuditScope scope) {
   std::vector<AuditEvent> out;
   std::map<Subject, std::set<std::uint64_t>> versions;
   for (const auto& [hash, entry] : authority.set().entries()) {
@@ -53,10 +92,10 @@ std::vector<AuditEvent> collect_events(const Authority& authority, AuditScope sc
     if (stands || scope == AuditScope::kWithVoid)
       out.push_back({record.version, record.body.index(), hash, entry.record});
   }
-  for (const auto& [hash, membership] : collect_enrollments(authority)) {
+  for (const auto& [hash, membership] : collect_enrollments(authority, wall)) {
     const std::uint64_t invited = membership.invitation->version;
     std::set<std::uint64_t>& others = versions[membership.id()];
-    std::uint64_t version = std::max(membership.grant().enrolled_at * kSecond, invited);
+    std::uint64_t version = std::max(membership.grant().enrolled_at * kVersionsPerSecond, invited);
     if (const auto next = others.upper_bound(invited); next != others.end())
       version = std::min(version, *next - 1);
     others.insert(version);
@@ -64,9 +103,11 @@ std::vector<AuditEvent> collect_events(const Authority& authority, AuditScope sc
   }
   for (const RecordPtr& record : authority.all<Departure>()) {
     const std::uint64_t last = *versions.at(authority.set().find(record->hash)->subject).rbegin();
-    out.push_back(
-        {std::max(record->time * kSecond, last), kind_of<Departure>(), record->hash, record});
+    out.push_back({std::max(record->time * kVersionsPerSecond, last), kind_of<Departure>(),
+                   record->hash, record});
   }
+  add_reverts(authority, wall, out);
+  add_use_counts(authority, out);
   std::ranges::sort(out, {}, [](const AuditEvent& x) { return std::tie(x.version, x.kind, x.id); });
   return out;
 }
@@ -92,11 +133,14 @@ class AuditReplay {
   AuditEntry apply(const AuditEvent& event) {
     entry_ = {.id = event.id, .record = event.record, .who = "(node)"};
     if (event.enrollment) {
+      entry_.kind = "enrollment";
       entry_.time = event.enrollment->grant().enrolled_at;
       entry_.what = describe(*event.enrollment);
       return entry_;
     }
     const Record& record = *event.record;
+    if (event.kind == kRevertKind) return revert(record);
+    entry_.kind = record.kind_name();
     entry_.time = record.time;
     entry_.is_void = !authority_.stands(record);
     if (record.is_administrative()) entry_.who = signer_name(authority_, record.signer);
@@ -106,6 +150,19 @@ class AuditReplay {
   }
 
  private:
+  AuditEntry revert(const Record& trial) {
+    entry_ = {.id = entry_.id,
+              .kind = "revert",
+              .time = trial.time + trial.as<PendingPolicy>().rollback_seconds,
+              .who = "(timer)",
+              .what = "policy " + short_id(trial.hash) + " reverted: not confirmed in time"};
+    set_policy(confirmed_policy());
+    trial_ = nullptr;
+    return entry_;
+  }
+  Policy confirmed_policy() const {
+    return confirmed_.empty() ? Policy() : confirmed_.back()->as<Policy>();
+  }
   void set(const Subject& subject, const std::string& field, const AuditValue& value) {
     AuditValue& current = values_[subject][field];
     if (current != value) entry_.changes.push_back({field, current, value});
@@ -118,7 +175,7 @@ class AuditReplay {
     set(subject, "owner", unless_empty(tenure.owner.name));
     set(subject, "end", date_value(tenure.end));
   }
-  void compare_policy(const Policy& next) {
+  void set_policy(const Policy& next) {
     const std::vector<std::string> before = acl::policy_lines(policy_),
                                    after = acl::policy_lines(next);
     const std::set had(before.begin(), before.end()), has(after.begin(), after.end());
@@ -128,6 +185,18 @@ class AuditReplay {
     for (const std::string& line : after) {
       if (!had.contains(line)) entry_.changes.push_back({"policy", {}, line});
     }
+    if (!entry_.is_void) policy_ = next;
+  }
+  // The origin is only the signer's word, so it counts only if the contents bear it out.
+  std::string policy_command(const Policy& x) const {
+    if (x.origin == Policy::Origin::kConfirm && trial_ && x == policy_)
+      return "policy confirm " + short_id(trial_->hash);
+    std::string out = "policy apply";
+    for (const RecordPtr& earlier : confirmed_) {
+      if (x.origin == Policy::Origin::kRollback && earlier->as<Policy>() == x)
+        out = "policy rollback to " + short_id(earlier->hash);
+    }
+    return out + (trial_ ? " in place of the unconfirmed " + short_id(trial_->hash) : "");
   }
   std::string name_of(const Id& id) {
     return values_[id]["name"].value_or(unless_empty(first_names_[id]).value_or(id.text()));
@@ -155,7 +224,8 @@ class AuditReplay {
     }
     entry_.changes = {{"id", {}, id.text()}};
     if (!terms.predecessors.empty()) entry_.changes[0].before = terms.predecessors.back().text();
-    return "join " + name_of(id) + " with " + short_id(x.invitation->hash);
+    return "join " + name_of(id) + " with " + short_id(x.invitation->hash) +
+           (terms.is_ephemeral ? " (ephemeral)" : "");
   }
   std::string describe(const Departure& x) {
     const Id id = parse_certificate(x.certificate)->id();
@@ -213,7 +283,8 @@ class AuditReplay {
   std::string describe(const Naming& x) {
     const AuditValue former = values_[x.id]["name"];
     set(x.id, "name", x.name);
-    return former ? "rename " + *former : "approve " + x.name;
+    if (former == x.name) entry_.changes.push_back({"id", {}, x.id.text()});
+    return former && former != x.name ? "rename " + *former : "approve " + x.name;
   }
   std::string describe(const Ownership& x) {
     if (x.owner) set(x.id, "owner", unless_empty(x.owner->name));
@@ -222,14 +293,25 @@ class AuditReplay {
   }
   std::string describe(const Offboarding& x) { return "revoke --owner " + x.owner.name; }
   std::string describe(const Policy& x) {
-    compare_policy(x);
-    if (!entry_.is_void) policy_ = x;
-    return "policy apply";
+    std::string out = policy_command(x);
+    set_policy(x);
+    if (entry_.is_void) return out;
+    confirmed_.push_back(entry_.record);
+    trial_ = nullptr;
+    return out;
   }
   std::string describe(const PendingPolicy& x) {
-    if (x.rollback_seconds == 0) return "policy rollback of the unconfirmed change";
-    compare_policy(x.policy);
-    return "policy apply for " + std::to_string(x.rollback_seconds) + " s, unless confirmed";
+    const bool cancels = x.rollback_seconds == 0;
+    std::string out = cancels ? "policy rollback of the unconfirmed " +
+                                    (trial_ ? short_id(trial_->hash) : "change")
+                              : policy_command(x.policy) + " for " +
+                                    std::to_string(x.rollback_seconds) + " s, unless confirmed";
+    set_policy(cancels ? confirmed_policy() : x.policy);
+    if (!entry_.is_void) trial_ = cancels ? nullptr : entry_.record;
+    return out;
+  }
+  std::string describe(const UseCount& x) {
+    return "ephemeral joins with " + short_id(x.invitation) + " so far: " + std::to_string(x.count);
   }
   std::string describe(const Vote& x) {
     set(x.id, "voter", x.participates ? "yes" : "no");
@@ -248,7 +330,9 @@ class AuditReplay {
   std::map<Id, std::string> first_names_;
   std::map<Hash, Id> enrolled_;
   std::map<Subject, std::map<std::string, AuditValue>> values_;
-  Policy policy_;     // the confirmed one
+  Policy policy_;  // the one in effect
+  std::vector<RecordPtr> confirmed_;
+  RecordPtr trial_;   // null unless policy_ is unconfirmed
   AuditEntry entry_;  // the one being described
 };
 
@@ -264,14 +348,18 @@ void mark_forks(std::vector<AuditEntry>& log) {
 
 }  // namespace
 
-std::vector<AuditEntry> audit_log(const Authority& authority, AuditScope scope) {
-  const std::vector<AuditEvent> events = collect_events(authority, scope);
+std::vector<AuditEntry> audit_log(const Authority& authority, Wall wall, AuditScope scope) {
+  const std::vector<AuditEvent> events = collect_events(authority, wall, scope);
   AuditReplay replay(authority, events);
+  std::map<Hash, std::size_t> remaining;  // enrollments, by invitation
+  for (const AuditEvent& event : events) {
+    if (event.enrollment) ++remaining[event.enrollment->invitation->hash];
+  }
   std::vector<AuditEntry> out;
   for (const AuditEvent& event : events) {
     AuditEntry entry = replay.apply(event);
-    // Ephemeral nodes would flood the log, and vanish from it with their leases.
-    if (!event.enrollment || !event.enrollment->terms().is_ephemeral)
+    if (!event.enrollment || !event.enrollment->terms().is_ephemeral ||
+        --remaining[event.enrollment->invitation->hash] < kAuditedEphemeralsMax)
       out.push_back(std::move(entry));
   }
   mark_forks(out);

@@ -13,11 +13,12 @@ struct AuditEntry {
     friend bool operator==(const Change&, const Change&) = default;
   };
 
-  Hash id{};               ///< Of the record or the enrollment.
-  RecordPtr record{};      ///< Null for an enrollment, which every hub signs again.
-  std::uint64_t time = 0;  ///< Unix seconds, by the signer's clock.
-  std::string who{};       ///< An admin key, "(root)", or "(node)" if a node joined or left.
-  std::string what{};      ///< In the words of the command, with the names at that time.
+  Hash id{};                ///< Of the record or the enrollment, or derived from one.
+  RecordPtr record{};       ///< Null for an enrollment or a revert.
+  std::string_view kind{};  ///< The record's, "enrollment" or "revert".
+  std::uint64_t time = 0;   ///< Unix seconds, by the signer's clock.
+  std::string who{};        ///< An admin key, "(root)", "(node)" or "(timer)".
+  std::string what{};       ///< In the words of the command, with the names at that time.
   std::vector<Change> changes{};
   bool is_void = false;
   bool is_fork = false;  ///< Another record of its key has the same predecessor.
@@ -29,8 +30,13 @@ enum class AuditScope : std::uint8_t {
   kWithVoid,  ///< Void records are not replicated, so these differ between nodes.
 };
 
-/// Oldest first. Void records have no effect on the old values of later entries.
-std::vector<AuditEntry> audit_log(const Authority& authority,
+/// The newest ephemeral enrollments of each token that are listed, while their leases last. One
+/// more entry has their total.
+inline constexpr std::size_t kAuditedEphemeralsMax = 100;
+
+/// Oldest first. `wall` decides whether the last trial and ephemeral leases have ended.
+/// Void records have no effect on the old values of later entries.
+std::vector<AuditEntry> audit_log(const Authority& authority, Wall wall,
                                   AuditScope scope = AuditScope::kStanding);
 
 /// The name of an admin key, its fingerprint if it has none, or "(root)".

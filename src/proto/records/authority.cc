@@ -94,13 +94,16 @@ void Authority::rebuild_hubs(const std::vector<Membership>& candidates) {
 
 // --- Keys and members
 
+const Appointment* Authority::admin_key_of(const Id& node) const {
+  for (const auto& [key, admin] : admins_) {
+    if (!admin.removal && admin.appointment->as<Appointment>().holder == node)
+      return &admin.appointment->as<Appointment>();
+  }
+  return nullptr;
+}
+
 Audience Authority::scope_of(const Id& node) const {
-  const auto is_held = [&](const auto& entry) {
-    return is_admin(entry.first) &&
-           entry.second.appointment->template as<Appointment>().holder == node;
-  };
-  const bool has_history =
-      !uses_shared_secret_ && (node.is_hub() || std::ranges::any_of(admins_, is_held));
+  const bool has_history = !uses_shared_secret_ && (node.is_hub() || admin_key_of(node));
   return has_history ? Audience::kHistory : Audience::kViaHubs;
 }
 
@@ -265,9 +268,7 @@ std::vector<RecordPtr> Authority::counted_records() const {
   std::vector<RecordPtr> out;
   for (const auto& list : {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(),
                            all<Naming>(), all<Ownership>(), all<Offboarding>()}) {
-    std::ranges::copy_if(list, std::back_inserter(out), [&](const RecordPtr& record) {
-      return audience_of(*record) == Audience::kEveryone;
-    });
+    out.insert(out.end(), list.begin(), list.end());
   }
   return out;
 }

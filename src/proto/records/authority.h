@@ -83,6 +83,8 @@ class Authority {
   // --- Keys and members
   const std::map<Key, Admin>& admins() const { return admins_; }
   bool is_admin(const Key& key) const;
+  // The appointment of an admin key that `node` holds and that has not been removed, or null.
+  const Appointment* admin_key_of(const Id& node) const;
   // The hubs in good standing, each with a membership that proves it.
   const std::map<Id, Membership>& hubs() const { return hubs_; }
   bool is_hub(const Id& id) const { return hubs_.contains(id); }
@@ -102,6 +104,10 @@ class Authority {
   // The name that an admin has given to a node or WireGuard client.
   std::optional<std::string> assigned_name(const Id& id) const;
   std::string name_of(const Membership& membership) const;
+  // Whether an admin has signed the node's name. The policy selects no other node by name.
+  bool is_name_approved(const Provenance& from) const {
+    return from.is_name_bound || assigned_name(from.id);
+  }
   // Applies the admins' changes for `id` to `tags`.
   NodeTags retag(const Id& id, const NodeTags& tags) const;
   NodeTags tags_of(const Membership& membership) const;

@@ -66,7 +66,7 @@ class RecordsTest : public ::testing::Test {
         case 5: sign(admin, Tagging{member.id(), {{"n", std::to_string(i)}}}); break;
         case 6: sign(admin, Naming{member.id(), "n" + std::to_string(i)}); break;
         case 7: sign(admin, Cancellation{member.invitation->hash, rng_.chance(0.3)}); break;
-        case 8: sign(admin, Policy{}); break;
+        case 8: sign(admin, i % 2 == 0 ? Body(Policy{}) : Body(PendingPolicy{{}, 1})); break;
         case 9:
         case 10:
           if (!member.id().is_hub())
@@ -112,13 +112,13 @@ class RecordsTest : public ::testing::Test {
   std::map<Key, RecordPtr> appointments_;
 };
 
-TEST(AuditLog, ComparesAPolicyWithTheLastConfirmedOne) {
+TEST(AuditLog, ComparesAPolicyWithTheOneInEffect) {
   const testing::Samples samples;
   Authority authority = samples.authority_of(samples.hub_id);
   std::uint64_t version = samples.all.back()->version;
   const auto changes_of = [&](Body body) {
     authority.insert(sign_record(samples.admin, samples.network, {++version}, std::move(body)));
-    return audit_log(authority).back().changes;
+    return audit_log(authority, Wall{}).back().changes;
   };
   const Policy ssh{{acl::testing::rule("*", "db", "tcp/22")}},
       web{{acl::testing::rule("*", "db", "tcp/80")}};
@@ -127,7 +127,6 @@ TEST(AuditLog, ComparesAPolicyWithTheLastConfirmedOne) {
   ASSERT_EQ(trial.size(), 2u);
   EXPECT_NE(trial[0].before.value().find("tcp/22"), std::string::npos);
   EXPECT_NE(trial[1].after.value().find("tcp/80"), std::string::npos);
-  EXPECT_EQ(changes_of(web), trial);
   EXPECT_TRUE(changes_of(web).empty());
 
   Policy grouped = web;
@@ -135,6 +134,32 @@ TEST(AuditLog, ComparesAPolicyWithTheLastConfirmedOne) {
   const auto added = changes_of(grouped);
   ASSERT_EQ(added.size(), 1u);
   EXPECT_EQ(added[0].after.value(), "group ops = ann");
+}
+
+TEST_F(RecordsTest, AuditLogBoundsEphemeralJoinsWheneverLeasesAreDiscarded) {
+  const SigningKey admin = new_key(), hub = new_key(), token = new_key();
+  appoint(admin);
+  enroll(admin, hub, hub, Role::kHub);
+  const RecordPtr invitation =
+      sign(admin,
+           Invitation{.key = public_key(token), .is_ephemeral = true, .uses = 999, .expiry = 2000});
+  for (int i = 0; i < 120; ++i)
+    sign(hub, Lease{.enrollment = sign_enrollment(*invitation, token, new_key(), "job"),
+                    .ipv4 = Address::v4(10, 0, 0, 2),
+                    .expiry = 9000});
+  sign(hub, UseCount{invitation->hash, 120});
+  Authority authority(network_, hub_);
+  authority.load(signed_);
+  const auto count = [](const std::vector<AuditEntry>& log, const char* ending) {
+    return std::ranges::count_if(log,
+                                 [&](const AuditEntry& x) { return x.what.ends_with(ending); });
+  };
+  EXPECT_EQ(count(audit_log(authority, to_wall(2000)), "(ephemeral)"), 100);
+  const Wall later = to_wall(200'000);
+  const std::vector<AuditEntry> log = audit_log(authority, later);
+  EXPECT_EQ(count(log, "so far: 120"), 1);
+  authority.remove_expired(later);
+  EXPECT_EQ(audit_log(authority, later), log);
 }
 
 TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
@@ -149,8 +174,8 @@ TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
     Authority loaded(network_, hub_);
     loaded.load(signed_);
     ASSERT_EQ(view(first), view(loaded)) << run;
-    ASSERT_EQ(audit_log(first), audit_log(loaded)) << run;
-    ASSERT_EQ(audit_log(first), audit_log(receive_in_random_order(hub_))) << run;
+    ASSERT_EQ(audit_log(first, Wall{}), audit_log(loaded, Wall{})) << run;
+    ASSERT_EQ(audit_log(first, Wall{}), audit_log(receive_in_random_order(hub_), Wall{})) << run;
 
     Authority newcomer(network_, peer_);
     Replicator sender(first, hub_), receiver(newcomer, peer_);

@@ -133,7 +133,7 @@ struct Tagging {
   static auto fields(auto& x) { return std::tie(x.id, x.set, x.removed); }
 };
 
-// Renames a node, or lets access rules select a WireGuard client by this name.
+// Sets the name of a node, and lets the policy select it, or a WireGuard client, by that name.
 struct Naming {
   Id id;
   std::string name;

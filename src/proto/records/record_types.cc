@@ -200,8 +200,6 @@ Audience Authority::audience_of(const Record& record) const {
     return everyone_if(concerns_everyone(*invitation));
   if (const auto* lease = record.get_if<Lease>())
     return audience_of(*set_.get(lease->enrollment.invitation));
-  if (const auto* cancellation = record.get_if<Cancellation>())
-    return everyone_if(cancellation->revokes_nodes);
   if (is_setting(record)) {
     const RecordPtr latest = current_setting(record.body.index());
     return everyone_if(!latest || std::tie(latest->version, latest->hash) <=

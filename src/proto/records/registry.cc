@@ -120,26 +120,13 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
 }
 
 // A trial goes on at other nodes after this one has restarted, so its end is judged by the clock.
-std::vector<const Policy*> Registry::policies_at(Wall wall) const {
-  std::vector<const Policy*> out;
+bool Registry::is_reserved(std::string_view name, Wall wall) const {
   const RecordPtr confirmed = authority_.current<Policy>();
   const RecordPtr pending = authority_.current<PendingPolicy>();
-  if (confirmed) out.push_back(&confirmed->as<Policy>());
-  if (pending && (!confirmed || confirmed->version < pending->version)) {
-    const auto& [policy, rollback_seconds] = pending->as<PendingPolicy>();
-    if (wall < to_wall(pending->time + rollback_seconds) + kClockGrace) out.push_back(&policy);
-  }
-  return out;
-}
-
-bool Registry::is_reserved(std::string_view name, Wall wall) const {
-  return std::ranges::any_of(policies_at(wall),
-                             [&](const Policy* policy) { return policy->relies_on(name); });
-}
-
-bool Registry::is_alias_target(std::string_view name, Wall wall) const {
-  return std::ranges::any_of(policies_at(wall),
-                             [&](const Policy* policy) { return policy->has_alias_for(name); });
+  if (confirmed && confirmed->as<Policy>().relies_on(name)) return true;
+  if (!pending || (confirmed && confirmed->version >= pending->version)) return false;
+  const auto& [policy, rollback_seconds] = pending->as<PendingPolicy>();
+  return wall < to_wall(pending->time + rollback_seconds) + kClockGrace && policy.relies_on(name);
 }
 
 // Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
@@ -173,6 +160,19 @@ InvitationState Registry::state_of(const Record& invitation, Wall wall,
   if (to_wall(terms.expiry) <= wall) return InvitationState::kExpired;
   return uses_of(invitation.hash, hub) < terms.uses ? InvitationState::kOpen
                                                     : InvitationState::kUsed;
+}
+
+std::set<Hash> Registry::overused_invitations(Wall wall) const {
+  std::map<Hash, std::size_t> counts;
+  std::set<Hash> out;
+  for (const Member& member : members()) {
+    if (member.verdict != Verdict::kValid || member.not_after <= wall) continue;
+    const Hash& invitation = member.membership.invitation->hash;
+    if (++counts[invitation] > member.membership.terms().uses &&
+        !authority_.current<Cancellation>(invitation))
+      out.insert(invitation);
+  }
+  return out;
 }
 
 }  // namespace ginnel::records

@@ -47,17 +47,15 @@ class Registry {
   bool is_retired(std::string_view name, const Id& except = {}) const;
   // Whether a policy that may be in effect relies on the name, so that only an admin can assign it.
   bool is_reserved(std::string_view name, Wall wall) const;
-  // The same, but only for DNS aliases.
-  bool is_alias_target(std::string_view name, Wall wall) const;
 
   // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
   std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;
   InvitationState state_of(const Record& invitation, Wall wall,
                            const std::optional<Key>& hub = std::nullopt) const;
+  // The invitations that are not canceled, and whose current members exceed their uses.
+  std::set<Hash> overused_invitations(Wall wall) const;
 
  private:
-  std::vector<const Policy*> policies_at(Wall wall) const;
-
   const Authority& authority_;
   Key preferred_hub_;
 };

@@ -1,4 +1,5 @@
 #include "base/rfc3339.h"
+#include "io/clock.h"
 #include "runtime/admin/calls.h"
 
 namespace ginnel::admin {
@@ -18,7 +19,7 @@ json audit_json(const records::AuditEntry& entry) {
           {"fingerprint", record && record->is_administrative()
                               ? json(node::AdminKeys::fingerprint(record->signer))
                               : json()},
-          {"kind", record ? record->kind_name() : "enrollment"},
+          {"kind", entry.kind},
           {"what", entry.what},
           {"changes", std::move(changes)},
           {"void", entry.is_void},
@@ -28,7 +29,7 @@ json audit_json(const records::AuditEntry& entry) {
 Response list_audit(node::Node& node, records::AuditScope scope) {
   if (auto allowed = check_history(node, "the audit log"); !allowed) return Fail(allowed.error());
   json rows = json::array();
-  for (const records::AuditEntry& entry : records::audit_log(node.authority(), scope)) {
+  for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall(), scope)) {
     rows.push_back(audit_json(entry));
     if (scope == records::AuditScope::kWithVoid)
       rows.back()["head"] = node.admin_signer().head() == entry.id;

@@ -15,7 +15,7 @@ Result<node::TenureOptions, Error> tenure_at(const json& body);
 
 // --- The policy (policy.cc). The last three are Commands.
 json show_policy(const node::Node& node);
-Response diff_policy(const node::Node& node, const json& body);
+Response diff_policy(node::Node& node, const json& body);
 Response apply_policy(node::Node& node, const json& body);
 Response confirm_policy(node::Node& node, const json& body);
 Response rollback_policy(node::Node& node, const json& body);

@@ -80,10 +80,11 @@ json keys_of_former_members(const node::Node& node) {
   return out;
 }
 
-std::set<std::string> open_tokens_of(const node::Node& node, const std::string& owner) {
+std::set<std::string> open_tokens(const node::Node& node,
+                                  const std::optional<std::string>& owner = {}) {
   std::set<std::string> tokens;
   for (const records::RecordPtr& record : node.authority().all<records::Invitation>()) {
-    if (record->as<records::Invitation>().tenure.owner.name == owner &&
+    if ((!owner || record->as<records::Invitation>().tenure.owner.name == *owner) &&
         node.registry().state_of(*record, io::wall()) == records::InvitationState::kOpen)
       tokens.insert(records::short_id(record->hash));
   }
@@ -104,7 +105,7 @@ json still_owned_json(const node::Node& node, const Id& revoked) {
     if (!entry.is_revoked) devices[entry.tenure.owner.name].insert(entry.client.name);
   }
   if (owner.empty()) return {};
-  const std::set<std::string> tokens = open_tokens_of(node, owner);
+  const std::set<std::string> tokens = open_tokens(node, owner);
   if (devices[owner].empty() && tokens.empty()) return {};
   return {{"owner", owner}, {"devices", devices[owner]}, {"tokens", tokens}};
 }
@@ -149,10 +150,11 @@ Response offboard(node::Node& node, const json& body) {
   for (const records::AdvertisedClient& entry : registry.wg_clients()) {
     if (!entry.is_revoked) clients.insert(entry.id);
   }
-  const std::set<std::string> tokens = open_tokens_of(node, owner);
+  std::set<std::string> tokens = open_tokens(node);
   std::set<std::string> other_tokens;
   if (auto done = node.admin().offboard(io::now(), owner); !done) return Fail(done.error());
 
+  for (const std::string& id : open_tokens(node)) tokens.erase(id);
   for (const records::Member& member : members) {
     if (node.authority().tenure_of(member.membership.provenance()).owner.name != owner) continue;
     if (const json token = open_token_json(registry, member.id); !token.is_null())

@@ -165,7 +165,7 @@ Response remove_key(node::Node& node, const json& body) {
       {"lose_access", lost_members(node.registry().members(), {after, node.self().identity_key})},
       {"synced", knows_all_records(node, string_at(body, "name"))}};
   const std::set voided(plan->voided.begin(), plan->voided.end());
-  for (const records::AuditEntry& entry : records::audit_log(node.authority())) {
+  for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall())) {
     if (voided.contains(entry.record)) out["voided"].push_back(audit_json(entry));
   }
   out["done"] = bool_at(body, "yes") || (out["voided"].empty() && bool_at(out, "synced"));

@@ -27,13 +27,25 @@ json rules_json(const acl::Rules& rules) {
   return out;
 }
 
+// Includes offline nodes, if this node has the history.
+std::vector<acl::Principal> known_principals(const node::Node& node) {
+  std::vector<acl::Principal> out = node.access().principals();
+  for (const records::Member& member : node.registry().members()) {
+    if (member.verdict != records::Verdict::kValid) continue;
+    // An ephemeral node that has gone no longer holds its name.
+    out.push_back(
+        {.id = member.id,
+         .name = member.name,
+         .tags = node.authority().tags_of(member.membership),
+         .is_name_approved = member.membership.terms().is_ephemeral ||
+                             node.authority().is_name_approved(member.membership.provenance())});
+  }
+  return out;
+}
+
 // Selectors that match no node are usually typos.
 json selector_warnings(const node::Node& node, const acl::Selectors& selectors) {
-  std::vector<acl::Principal> principals = node.access().principals();
-  for (const records::Member& member : node.registry().members()) {
-    if (member.verdict == records::Verdict::kValid)
-      principals.push_back({member.id, member.name, node.authority().tags_of(member.membership)});
-  }
+  const std::vector<acl::Principal> principals = known_principals(node);
   std::set<std::string> out;
   for (const acl::PrincipalSelector& selector : selectors) {
     const auto matches = [&](const acl::Principal& member) { return selector.matches(member); };
@@ -43,11 +55,30 @@ json selector_warnings(const node::Node& node, const acl::Selectors& selectors) 
   return out;
 }
 
-void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& policy,
-                           json& warnings) {
+json approvals_json(const std::vector<records::Naming>& approvals) {
+  json out = json::array();
+  for (const auto& [id, name] : approvals) out.push_back({{"id", id.text()}, {"name", name}});
+  return out;
+}
+
+void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& policy, json& warnings,
+                           const std::vector<records::Naming>& planned = {}) {
+  const std::set<std::string> names = policy.names();
+  std::set<Id> handled;
+  for (const records::Naming& approval : planned) handled.insert(approval.id);
+  for (const acl::Principal& member : known_principals(node)) {
+    if (!member.is_name_approved && names.contains(member.name) && handled.insert(member.id).second)
+      warnings.push_back(acl::unapproved_name_text(member));
+  }
+  for (const auto& [name, client] : node.clients().all()) {
+    if (!client.is_approved && names.contains(name))
+      warnings.push_back(name +
+                         " is a WireGuard client that no admin has approved, so only its gateway "
+                         "matches the name");
+  }
   for (const Id& id : node.pins().ephemeral()) {
     const auto& pin = *node.pins().find(id);
-    if (pin.provenance.is_name_bound || !policy.relies_on(pin.name)) continue;
+    if (pin.provenance.is_name_bound || !names.contains(pin.name)) continue;
     warnings.push_back(pin.name +
                        " is ephemeral and will lose its name when it restarts; use `ginnel invite "
                        "--ephemeral --name " +
@@ -58,7 +89,9 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
 Result<acl::NetworkPolicy, Error> requested_policy(const node::Node& node, const json& body) {
   if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
   const auto lookup = [&](const std::string& text) {
-    const auto found = node.access().find_principal(text);
+    auto found = node.access().find_principal(text);
+    // A node that has taken a name must not be able to make the tests fail.
+    if (found) found->is_name_approved = true;
     // find_principal() also takes abbreviations, and the addresses of other hosts.
     const bool is_member = found && !found->name.empty() &&
                            (found->name.starts_with(text + " via ") ||
@@ -111,12 +144,14 @@ json show_policy(const node::Node& node) {
       {"warnings", warnings}};
 }
 
-Response diff_policy(const node::Node& node, const json& body) {
+Response diff_policy(node::Node& node, const json& body) {
   const auto policy = requested_policy(node, body);
   if (!policy) return Fail(policy.error());
   json out = diff_json(node.access().network().policy(), *policy);
   out["warnings"] = selector_warnings(node, policy->selectors());
-  warn_of_unbound_names(node, *policy, out["warnings"]);
+  const auto approvals = node.admin().plan_approvals(*policy);
+  out["approved"] = approvals_json(approvals);
+  warn_of_unbound_names(node, *policy, out["warnings"], approvals);
   if (node.access().network().rollback_at())
     out["warnings"].push_back("compared with a policy that is pending confirmation");
   if (const auto closed = node.replication().incompleteness())
@@ -130,7 +165,11 @@ Response apply_policy(node::Node& node, const json& body) {
   const auto policy = requested_policy(node, body);
   if (!policy) return Fail(policy.error());
   const auto trial = requested_trial(body, kDefaultRollbackTimeout);
-  return change_policy(node, [&] { return node.admin().apply_policy(io::now(), *policy, trial); });
+  const auto approvals = node.admin().plan_approvals(*policy);
+  Response out =
+      change_policy(node, [&] { return node.admin().apply_policy(io::now(), *policy, trial); });
+  if (out) (*out)["approved"] = approvals_json(approvals);
+  return out;
 }
 
 Response confirm_policy(node::Node& node, const json& body) {

@@ -68,8 +68,9 @@ std::optional<Error> lost_name_problem(const node::Node& node) {
   // Hubs receive only the text, so it includes the fix.
   return Error{Errc::kNameClash,
                "the name " + name + " was taken, so the policy for it does not apply to " +
-                   self.name + "; restart this node once the other has been offline for a minute",
-               "ginnel down, then ginnel up with a token for that name; for replicas, use a tag in "
+                   self.name +
+                   "; if the other node has crashed, this one gets the name within three minutes",
+               "otherwise stop the other node and restart this one; for replicas, use a tag in "
                "the policy"};
 }
 
@@ -78,6 +79,37 @@ std::optional<Error> end_date_problem(const node::Node& node) {
   if (io::wall() < end) return std::nullopt;
   return Error{Errc::kRevoked, "this node's access ended at " + rfc3339(end),
                "ask an admin to extend it: ginnel nodes set " + node.self().name + " --until DATE"};
+}
+
+// No command can prevent these, because they result from concurrent changes or from a theft.
+void add_authority_problems(const node::Node& node, std::vector<Error>& out) {
+  if (!node.has_history()) return;
+  const records::Authority& authority = node.authority();
+  for (const auto& [key, admin] : authority.admins()) {
+    if (admin.removal) continue;
+    const auto& appointed = admin.appointment->as<records::Appointment>();
+    const auto holder = node.registry().find(appointed.holder);
+    const bool outlasts = holder ? holder->verdict > records::Verdict::kUnconfirmed ||
+                                       authority.tenure_of(holder->membership.provenance()).end != 0
+                                 : authority.is_revoked(appointed.holder);
+    if (outlasts)
+      out.push_back({Errc::kConflict,
+                     "the admin key " + appointed.name + " outlasts the access of its node",
+                     "ginnel admin remove " + appointed.name});
+  }
+  for (const records::Hash& invitation : node.registry().overused_invitations(io::wall())) {
+    const std::string id = records::short_id(invitation);
+    out.push_back({Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
+                   "find them with `ginnel audit`; revoke the excess, or keep all with `ginnel "
+                   "invite --cancel " +
+                       id + "`"});
+  }
+}
+
+json pending_policy_json(const node::NetworkRules& rules) {
+  if (!rules.rollback_at()) return {};
+  return {{"id", records::short_id(rules.in_effect()->hash)},
+          {"trial_left", std::chrono::duration<double>(*rules.rollback_at() - io::now()).count()}};
 }
 
 }  // namespace
@@ -102,6 +134,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   add_expiry_warnings(engine.node(), out.warnings);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
+  add_authority_problems(engine.node(), out.conflicts);
   out.full_disks = DiskFullTag::problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
@@ -113,6 +146,7 @@ json status_response(const node::Node& node, const DaemonInfo& info) {
   json out = status_json(node.status().snapshot(io::now()), info);
   out["routes"] = json::array();
   out["exit"] = nullptr;
+  out["pending_policy"] = pending_policy_json(node.access().network());
   if (const auto& server = node.relay_server(); !info.hub && server.capacity() > 0) {
     out["self"]["relay"] = {
         {"clients", server.slots_in_use()},
