@@ -16,6 +16,10 @@ export function subscribe(state, onChange) {
   }
 
   function onDisconnect() {
+    // The browser closes the source after an HTTP error, but does not reveal the status.
+    if (source.readyState === EventSource.CLOSED) {
+      fetch(".", { method: "HEAD" }).then(({ status }) => (state.isExpired = status === 403), () => {});
+    }
     source.close();
     state.disconnectedAt ??= new Date();
     schedule(RETRY_MS, connect);

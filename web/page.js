@@ -26,7 +26,8 @@ function redraw() {
 function draw() {
   frame = 0;
   const disconnected = state.disconnectedAt &&
-    `Disconnected since ${state.disconnectedAt.toLocaleTimeString()}; reconnecting`;
+    (state.isExpired ? "This URL has expired; run “ginnel status --ui”"
+      : `Disconnected since ${state.disconnectedAt.toLocaleTimeString()}; reconnecting`);
   const error = disconnected ?? state.status?.error?.text;
   document.body.classList.toggle("stale", Boolean(error));
   patch(byId("live"), error ?? "live");

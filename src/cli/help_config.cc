@@ -184,10 +184,10 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{
         "http.listen",
         "Address of the web UI and /metrics: ADDR:PORT, a port on 127.0.0.1, off, or auto (first "
-        "free port from 7780). Non-loopback addresses have no authentication."},
-    KeyDescription{"http.users",
-                   "Local users allowed to view the web UI and /metrics on loopback, in addition "
-                   "to the daemon's user and root. * allows all."},
+        "free port from 7780)."},
+    KeyDescription{"http.public",
+                   "Let anyone who reaches http.listen read the web UI and /metrics. The policy "
+                   "and the audit log still need the URL from `ginnel status --ui`."},
     KeyDescription{
         "http.names",
         "Hostnames allowed in the web UI's URL, in addition to localhost and the node's own."},

@@ -1,18 +1,12 @@
 #include "daemon/node_web_ui.h"
 
-#include <grp.h>
-#include <pwd.h>
 #include <spdlog/spdlog.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <charconv>
-
-#include "apps/port_forward/connect_status.h"
 #include "base/rfc3339.h"
 #include "daemon/web_ui/metrics.h"
 #include "daemon/web_ui/tap.h"
 #include "io/clock.h"
+#include "io/entropy.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/health.h"
 
@@ -27,32 +21,12 @@ constexpr Nanoseconds kListenRetryInterval = 3s;
 // The ID of liveness pings. It cannot collide with `ginnel ping` IDs, which count up from 1.
 constexpr std::uint64_t kLivenessPingId = std::uint64_t{1} << 62;
 
-std::optional<uid_t> lookup_user(const std::string& name) {
-  uid_t number = 0;
-  const char* const end = name.data() + name.size();
-  const auto read = std::from_chars(name.data(), end, number);
-  if (read.ec == std::errc() && read.ptr == end) return number;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up users
-  if (const passwd* entry = getpwnam(name.c_str())) return entry->pw_uid;
-  spdlog::warn("http.users: unknown user {} [E_CONFIG_VALUE]", name);
-  return std::nullopt;
-}
-
-std::set<uid_t> local_admins(const std::string& admin_group) {
-  std::set<uid_t> out{0, geteuid()};
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up groups
-  const group* entry = admin_group.empty() ? nullptr : getgrnam(admin_group.c_str());
-  for (std::size_t i = 0; entry && entry->gr_mem[i]; ++i) {
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): likewise
-    if (const passwd* user = getpwnam(entry->gr_mem[i])) out.insert(user->pw_uid);
-  }
-  return out;
-}
-
-web_ui::Counters collect_counters(const node::Node& node, DropCounts drops) {
+web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
+  const node::Node& node = engine.node();
   web_ui::Counters out{.drops = std::move(drops),
                        .handshakes = node.status().counters().handshakes,
                        .handshakes_failed = node.status().counters().handshakes_failed};
+  out.relayed_bytes = engine.forwarding()->counters().relayed_bytes;
   if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
@@ -105,10 +79,6 @@ NodeWebUi::NodeWebUi(runtime::Engine& engine, ControlSocket& control, const Traf
 NodeWebUi::~NodeWebUi() { engine_.loop().remove(retry_alarm_); }
 
 void NodeWebUi::configure() {
-  for (const auto& [port, target] : engine_.config().ports.serve) {
-    if (target.address.is_loopback() || target.address.is_unspecified())
-      served_ports_.insert(target.port);
-  }
   const config::Config::Http& http = engine_.config().http;
   web_ui::AccessPolicy policy = configured_policy();
   const auto current_endpoint =
@@ -126,24 +96,19 @@ void NodeWebUi::configure() {
 
 web_ui::AccessPolicy NodeWebUi::configured_policy() const {
   const config::Config::Http& http = engine_.config().http;
-  web_ui::AccessPolicy out{.names = http.names,
-                           .admins = local_admins(engine_.config().control.admin_group)};
+  web_ui::AccessPolicy out{http.is_public, http.names, policy_.token};
   if (http.listen && !http.listen->address.is_loopback()) {
-    // The proxy and the userspace stack connect to such an address on behalf of others.
-    out.admins.erase(geteuid());
     const std::string& name = engine_.node().self().name;
     const std::string& network = engine_.startup_state().identity.enrollment.network_name;
     out.names.insert(out.names.end(), {name, name + "." + network + ".ginnel.internal"});
-  } else if (std::ranges::count(http.users, std::string("*")) == 0) {
-    out.users = out.admins;
-    for (const std::string& name : http.users) {
-      if (const auto user = lookup_user(name)) out.users->insert(*user);
-    }
   }
   return out;
 }
 
 void NodeWebUi::listen() {
+  // Another user may have taken over the previous port, and received the token from a browser.
+  const auto entropy = io::entropy();
+  policy_.token = entropy ? to_hex(Rng(*entropy).array<16>()) : "";
   if (!configured_endpoint_) return listen_on_free_port();
   const auto done = listen_at(*configured_endpoint_);
   if (done) return listen_error_.reset();
@@ -171,6 +136,15 @@ Result<void, Error> NodeWebUi::listen_at(const Endpoint& endpoint) {
   return {};
 }
 
+Result<std::string, Error> NodeWebUi::admin_url() const {
+  if (!endpoint_)
+    return Fail(listen_error_.value_or(
+        Error{Errc::kUsage, "the web UI is off", "ginnel help http.listen"}));
+  Endpoint at = *endpoint_;
+  if (at.address.is_unspecified()) at.address = Address::v4(127, 0, 0, 1);
+  return web_ui_url(at).append(web_ui::kTokenPrefix) + policy_.token + "/";
+}
+
 void NodeWebUi::describe(DaemonInfo& info) const {
   if (endpoint_) info.web_ui_url = web_ui_url(*endpoint_);
   if (listen_error_) info.conflicts.push_back(*listen_error_);
@@ -182,27 +156,12 @@ void NodeWebUi::handle_request(const local_api::Request& request,
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
   if (request.target == "/v1/nodes")
     return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
-  if (web_ui::is_admin_path(request.target) && is_served_to_peers()) {
-    return responder.respond(
-        403, "This port is served to other nodes; use `ginnel policy` or `ginnel audit`.\n",
-        "text/plain; charset=utf-8");
-  }
-  if (web_ui::is_admin_path(request.target))  // AccessPolicy has checked the user
+  if (web_ui::is_admin_path(request.target))  // AccessPolicy has checked the token
     return control_.handle_request(request, responder, ApiRole::kAdmin);
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
                                          fetch_document("/v1/members"),
-                                         collect_counters(engine_.node(), drops_())));
-}
-
-// The connections of peers then belong to the daemon's user, or to the user of `ginnel serve`.
-bool NodeWebUi::is_served_to_peers() {
-  if (!endpoint_ || served_ports_.contains(endpoint_->port)) return true;
-  const auto out = std::make_shared<std::string>();
-  control_.handle_request(
-      {"POST", "/v1/served", dump({{"channel", apps::forward_channel(endpoint_->port)}})},
-      web_ui::tap([out](std::string text) { *out = std::move(text); }), ApiRole::kAdmin);
-  return bool_at(nlohmann::json::parse(*out, nullptr, false), "served");
+                                         collect_counters(engine_, drops_())));
 }
 
 // Only for endpoints that respond synchronously.

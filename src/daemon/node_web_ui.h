@@ -20,6 +20,8 @@ class NodeWebUi {
   void configure();
   // Adds the URL, or the listen error, to `info`.
   void describe(DaemonInfo& info) const;
+  // Contains the token, so it is for admins only. Errors: kUsage, or the listen error.
+  Result<std::string, Error> admin_url() const;
 
  private:
   web_ui::AccessPolicy configured_policy() const;
@@ -27,7 +29,6 @@ class NodeWebUi {
   void listen_on_free_port();
   Result<void, Error> listen_at(const Endpoint& endpoint);
   void handle_request(const local_api::Request& request, const local_api::Responder& responder);
-  bool is_served_to_peers();
   std::string fetch_document(const std::string& path);
   std::string probe_liveness();
 
@@ -39,8 +40,6 @@ class NodeWebUi {
   web_ui::AccessPolicy policy_;
   std::optional<Endpoint> endpoint_;  // unset if not listening
   std::optional<Error> listen_error_;
-  // The local targets of ports.serve. Never shrinks, since their connections outlive a reload.
-  std::set<std::uint16_t> served_ports_;
   io::Alarm retry_alarm_;
   web_ui::LivenessProbe liveness_probe_;
   web_ui::WebServer server_;

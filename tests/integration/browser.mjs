@@ -12,7 +12,8 @@ const lab = JSON.parse(process.argv[2]);
 const { chromium } = createRequire(`${lab.outputDir}/`)("playwright-core");
 const ginnel = (name, ...args) => execFileSync(lab.ginnel, ["--dir", lab.nodes[name].dir, ...args], { stdio: "pipe" });
 const query = (...args) => JSON.parse(ginnel("alice", "--json", ...args));
-const url = query("status").self.page;
+const adminUrl = () => query("status", "--ui").url.slice(0, -1);
+let url = adminUrl();
 
 const browser = await chromium.launch({ executablePath: execSync("command -v chromium").toString().trim() });
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
@@ -73,7 +74,7 @@ async function replay(frames) {
   await page.goto(`http://127.0.0.1:${server.address().port}`);
 }
 
-await page.goto(url);
+await page.goto(`${url}/`);
 
 await check("the headline summarizes the peers", () => eventually(async () => {
   deepEqual(await texts("h1"), ["8 peers reachable, 1 relayed, 2 offline"]);
@@ -217,6 +218,7 @@ await check("HTML in tags and events is escaped", async () => {
 await check("a hub shows other nodes' problems, but no policy or audit log to a remote viewer", async () => {
   const address = `${query("status", "hub-a").peer.addresses[0]}:7780`;
   ginnel("hub-a", "config", "set", "http.listen", address);
+  ginnel("hub-a", "config", "set", "http.public", "true");
   ginnel("hub-a", "config", "reload");
   const setPolicy = (policy) => execSync(`nsenter -n -t ${lab.nodes.db.pid} iptables -P FORWARD ${policy}`);
   const hubPage = await browser.newPage({ viewport: page.viewportSize() });
@@ -274,12 +276,14 @@ await check("no external requests, CSP violations or script errors", async () =>
   return `${requests.length} requests`;
 });
 
-await check("the UI reports a lost connection and reconnects", async () => {
-  for (const [listen, text] of [["off", /Disconnected/], ["auto", /^live$/]]) {
-    ginnel("alice", "config", "set", "http.listen", listen);
+await check("the UI reports a lost connection and an expired token, and reconnects", async () => {
+  for (const [key, value, text] of [["listen", "off", /Disconnected/], ["listen", "auto", /expired/], ["public", "true", /^live$/]]) {
+    ginnel("alice", "config", "set", `http.${key}`, value);
     ginnel("alice", "config", "reload");
     await eventually(async () => match((await texts("#live"))[0], text));
   }
+  url = adminUrl();
+  await page.goto(`${url}/`);
   errors.length = 0;
 });
 

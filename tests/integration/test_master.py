@@ -58,6 +58,7 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub.stop()
     hub.run("hub", "restore", backup)
     hub.run("config", "set", "http.listen", web_ui)
+    hub.run("config", "set", "http.public", "true")
     hub.up()
     assert wait_until(lambda: "restored" in outage(hub))
     assert hub.call("status", "--check").returncode != 0

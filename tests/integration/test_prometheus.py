@@ -104,6 +104,9 @@ def test_scraping_and_alerting(ginnel, workdir, private_network):
         nodes[name] = join(first, name)
         nodes[name].up()
     nodes["alice"].run("ping", "bob", "-c", "3")
+    for node in nodes.values():
+        node.run("config", "set", "http.public", "true")
+        node.run("config", "reload")
     urls = {name: node.status()["self"]["page"] for name, node in nodes.items()}
     for name in ("hub-a", "alice"):
         promtool(f"the metrics of {name}", "check", "metrics", text=get(urls[name] + "/metrics").read().decode())

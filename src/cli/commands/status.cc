@@ -78,6 +78,10 @@ Outcome status_once(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_status(Context& context, const Arguments& arguments) {
+  if (arguments.has("--ui")) {
+    return show(context, arguments, {"POST", "/v1/ui", "{}"},
+                [](const Json& json) { return string_at(json, "url") + "\n"; });
+  }
   return run_or_watch(context, arguments, [&] { return status_once(context, arguments); });
 }
 
@@ -160,7 +164,10 @@ std::vector<Command> status_commands() {
        "[PEER]",
        "Show the status of this node, its hubs and its peers",
        {"ginnel status", "ginnel status bob", "ginnel status --check && echo fine"},
-       {{"Output", {{"--check", "", "exit with 8 if there are health problems"}}}, kWatch},
+       {{"Output",
+         {{"--check", "", "exit with 8 if there are health problems"},
+          {"--ui", "", "print the secret URL that opens the web UI"}}},
+        kWatch},
        {1, 3, 4, 5, 8, 130},
        0,
        1,
@@ -168,7 +175,7 @@ std::vector<Command> status_commands() {
        {},
        {},
        {},
-       {{"--check", "--watch"}}},
+       {{"--check", "--watch"}, {"--ui", "--check"}, {"--ui", "--watch"}}},
       {"peers",
        "",
        "List peers with their Ids, addresses and paths",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/host_port.h"
+#include "crypto/keys.h"
 
 namespace ginnel::web_ui {
 namespace {
@@ -25,37 +26,33 @@ bool is_allowed_host(const std::string& header, const std::vector<std::string>& 
   return host->address() || name == "localhost" || std::ranges::count(names, name, canonical) > 0;
 }
 
-std::string config_hint(const std::string& key, const std::string& value) {
-  return "The node's administrator can add it to " + key + ":\n\n  ginnel config set " + key +
-         " '[\"" + value + "\"]'\n  ginnel config reload\n";
-}
-
-std::string forbidden_text(uid_t user) {
-  if (user == local_api::kUnknownUser) {
-    return "Access denied: cannot determine your user ID. The value \"*\" allows all users.\n" +
-           config_hint("http.users", "*");
-  }
-  const std::string uid = std::to_string(user);
-  return "Access denied for user ID " + uid + ".\n" + config_hint("http.users", uid);
+// Removes the token from `path` and returns it.
+std::string take_token(std::string& path) {
+  const std::size_t end = path.find('/', kTokenPrefix.size());
+  if (!path.starts_with(kTokenPrefix) || end == path.npos) return "";
+  std::string token = path.substr(kTokenPrefix.size(), end - kTokenPrefix.size());
+  path.erase(0, end);
+  return token;
 }
 
 }  // namespace
 
 bool is_admin_path(std::string_view path) { return path == "/v1/policy" || path == "/v1/audit"; }
 
-std::optional<Rejection> AccessPolicy::check(const local_api::Request& request) const {
-  if (!is_allowed_host(request.host, names)) {
-    return Rejection{421, "This hostname is not allowed. An IP address always works.\n" +
-                              config_hint("http.names", "NAME")};
-  }
-  if (users && !users->contains(request.uid)) return Rejection{403, forbidden_text(request.uid)};
+Result<std::string, Rejection> AccessPolicy::check(const local_api::Request& request) const {
+  if (!is_allowed_host(request.host, names))
+    return Fail(Rejection{421, "Use an IP address, or add this hostname to http.names.\n"});
   if (request.method != "GET" && request.method != "HEAD")
-    return Rejection{405, "Only GET and HEAD are allowed here.\n"};
-  // A name in Host suggests a reverse proxy, whose user says nothing about its clients.
-  const bool is_admin = admins.contains(request.uid) && is_allowed_host(request.host, {});
-  if (!is_admin && is_admin_path(request.target.substr(0, request.target.find('?'))))
-    return Rejection{403, "Only local admins may read this; see control.admin_group.\n"};
-  return std::nullopt;
+    return Fail(Rejection{405, "Only GET and HEAD are allowed here.\n"});
+  std::string path = request.target.substr(0, request.target.find('?'));
+  const std::string given = take_token(path);
+  const bool is_admin =
+      !token.empty() && crypto::equal_constant_time(bytes_of(given), bytes_of(token));
+  if (is_admin || (is_public && !is_admin_path(path))) return path;
+  return Fail(
+      Rejection{403,
+                "Open the URL that `sudo ginnel status --ui` prints.\n"
+                "To show the status and metrics to everyone, see `ginnel help http.public`.\n"});
 }
 
 }  // namespace ginnel::web_ui

@@ -1,7 +1,9 @@
-// Access control for the web UI.
+// Access control for the web UI. Whoever owns a TCP connection may be forwarding it for anyone, so
+// admins present a token that they got from the control socket. It is a prefix of the path, because
+// browsers would send a cookie to every other port of the host as well.
 #pragma once
-#include <optional>
-#include <set>
+#include <ginnel/result.h>
+
 #include <string>
 #include <vector>
 
@@ -17,13 +19,15 @@ struct Rejection {
 // Returns true for the documents that only local admins may read.
 bool is_admin_path(std::string_view path);
 
-struct AccessPolicy {
-  std::optional<std::set<uid_t>> users;  // unset allows all users
-  std::vector<std::string> names;        // allowed Host values, besides IPs and localhost
-  std::set<uid_t> admins{};
+inline constexpr std::string_view kTokenPrefix = "/t/";  // followed by the token and the path
 
-  // Returns nullopt if the request is allowed.
-  std::optional<Rejection> check(const local_api::Request& request) const;
+struct AccessPolicy {
+  bool is_public = false;            // only the admins' documents need the token
+  std::vector<std::string> names{};  // allowed Host values, besides IPs and localhost
+  std::string token{};               // if empty, nobody is an admin
+
+  // Returns the path of an allowed request, without token and query.
+  Result<std::string, Rejection> check(const local_api::Request& request) const;
   friend bool operator==(const AccessPolicy&, const AccessPolicy&) = default;
 };
 

@@ -5,14 +5,14 @@
 namespace ginnel::web_ui {
 namespace {
 
-int status_for(const AccessPolicy& policy, std::string host, uid_t user = 0,
+int status_for(const AccessPolicy& policy, std::string host, std::string target = "/",
                std::string method = "GET") {
-  const auto rejection = policy.check({.method = method, .target = "/", .uid = user, .host = host});
-  return rejection ? rejection->status : 200;
+  const auto path = policy.check({.method = method, .target = target, .host = host});
+  return path ? 200 : path.error().status;
 }
 
 TEST(WebAccessPolicy, AllowsOnlyAddressesAndKnownHosts) {
-  const AccessPolicy policy{.names = {"Page.example"}};
+  const AccessPolicy policy{.is_public = true, .names = {"Page.example"}};
   for (const char* host :
        {"127.0.0.1:9", "[::1]:7780", "10.66.0.2", "LOCALHOST:1", "page.example."}) {
     EXPECT_EQ(status_for(policy, host), 200) << host;
@@ -23,12 +23,17 @@ TEST(WebAccessPolicy, AllowsOnlyAddressesAndKnownHosts) {
   }
 }
 
-TEST(WebAccessPolicy, AllowsOnlyReadsByListedUsers) {
-  const AccessPolicy policy{.users = std::set<uid_t>{1000}};
-  EXPECT_EQ(status_for(policy, "localhost", 1000), 200);
-  EXPECT_EQ(status_for(policy, "localhost", 1001), 403);
-  EXPECT_EQ(status_for(policy, "localhost", local_api::kUnknownUser), 403);
-  EXPECT_EQ(status_for(policy, "localhost", 1000, "POST"), 405);
+TEST(WebAccessPolicy, OnlyTheExactTokenMakesAnAdmin) {
+  for (const bool is_public : {false, true}) {
+    const AccessPolicy policy{.is_public = is_public, .token = "abc"};
+    for (const std::string prefix : {"", "/t/", "/t/ab", "/t/abd", "/t/abcd"}) {
+      EXPECT_EQ(status_for(policy, "localhost", prefix + "/v1/audit?x"), 403) << prefix;
+      EXPECT_EQ(status_for(policy, "localhost", prefix + "/metrics"), is_public ? 200 : 403);
+    }
+    EXPECT_EQ(status_for(policy, "localhost", "/t/abc/v1/audit"), 200);
+    EXPECT_EQ(status_for(policy, "localhost", "/t/abc/", "POST"), 405);
+  }
+  EXPECT_EQ(status_for({}, "localhost", "/t//v1/audit"), 403);
 }
 
 }  // namespace

@@ -180,6 +180,8 @@ void add_losses(MetricsText& out, const EntriesByName& peers) {
 void add_counters(MetricsText& out, const Counters& counters) {
   out.family("dropped_packets_total", "Packets that this node dropped, by reason.");
   for (const auto& [reason, count] : counters.drops) out.add(count, {{"reason", reason}});
+  out.family("relayed_bytes_total", "Bytes that this node relayed for others.");
+  out.add(counters.relayed_bytes);
   out.family("handshakes_total", "WireGuard handshakes, by result.");
   out.add(counters.handshakes, {{"result", "completed"}});
   out.add(counters.handshakes_failed, {{"result", "failed"}});

@@ -25,6 +25,7 @@ struct Counters {
   // These get no series of their own, since each start of one would add more.
   std::set<std::string> ephemeral_ids{};
   std::map<std::string, ProblemCounts> health{};  // on a hub, by node
+  std::uint64_t relayed_bytes = 0;
 };
 
 std::string metrics_text(std::string_view status, std::string_view members,

@@ -60,12 +60,11 @@ Result<void, Error> WebServer::listen(const Endpoint& endpoint, const AccessPoli
   close();
   const auto handle = [this, policy](const local_api::Request& request,
                                      const local_api::Responder& client) {
-    if (const auto rejection = policy.check(request))
-      return client.respond(rejection->status, rejection->text, kPlainText);
-    std::string path = request.target.substr(0, request.target.find('?'));
-    if (request.method == "HEAD" && path == kLive)
+    auto path = policy.check(request);
+    if (!path) return client.respond(path.error().status, path.error().text, kPlainText);
+    if (request.method == "HEAD" && *path == kLive)
       return client.respond(200, "", "text/event-stream");
-    route(std::move(path), client);
+    route(*std::move(path), client);
   };
   auto server = local_api::Server::listen_http(endpoint, handle, server_options());
   if (!server) return Fail(server.error());

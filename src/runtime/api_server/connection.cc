@@ -10,7 +10,6 @@
 #include <cstdio>
 
 #include "runtime/api_server/body_values.h"
-#include "runtime/api_server/tcp_user.h"
 #include "runtime/local_api/client.h"
 #include "runtime/local_api/error_document.h"
 
@@ -25,7 +24,6 @@ constexpr std::size_t kWatchBytes = 512;
 constexpr std::chrono::milliseconds kDrainTimeout{1000};
 
 ucred peer_credentials(int fd) {
-  if (const auto user = tcp_peer_uid(fd)) return {.pid = 0, .uid = *user};
   ucred credentials{};
   socklen_t size = sizeof credentials;
   if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) == 0) return credentials;

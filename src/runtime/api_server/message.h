@@ -23,7 +23,7 @@ struct Request {
   std::string method;  // "GET", "POST"
   std::string target;  // "/v1/why/bob"
   std::string body;    // JSON, or empty
-  uid_t uid = 0;       // kUnknownUser for remote clients
+  uid_t uid = 0;       // kUnknownUser over TCP
   // Set for large requests. Released when the last copy is destroyed.
   std::shared_ptr<void> permit = {};
   std::string host = {};           // Host header

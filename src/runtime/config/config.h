@@ -158,7 +158,7 @@ struct Config {
   struct Http {
     bool enable = true;
     std::optional<Endpoint> listen;  // default: first free port of a range, on loopback
-    std::vector<std::string> users;  // local users allowed besides the owner and root
+    bool is_public = false;          // status and metrics need no token
     std::vector<std::string> names;  // additional allowed host names
   } http;
   struct Log {

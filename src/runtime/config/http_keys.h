@@ -15,11 +15,8 @@ inline std::optional<std::string> set_http_listen(Config& c, const Value& v) {
   return "must be \"auto\", \"off\", a port or \"ADDR:PORT\", such as \"10.66.0.2:7780\"";
 }
 
-inline std::optional<std::string> set_http_users(Config& c, const Value& v) {
-  for (const Value& item : v.items) {
-    if (item.text.empty()) return "must contain user names, UIDs or \"*\"";
-    c.http.users.push_back(item.text);
-  }
+inline std::optional<std::string> set_http_public(Config& c, const Value& v) {
+  c.http.is_public = v.boolean;
   return std::nullopt;
 }
 

@@ -415,7 +415,7 @@ constexpr std::array kKeys = {
         set_control_group<&Config::Control::admin_group>},
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
-    Key{"http.users", KeyType::kStringList, "[]", set_http_users},
+    Key{"http.public", KeyType::kBoolean, "false", set_http_public},
     Key{"http.names", KeyType::kStringList, "[]", set_http_names},
     Key{"log.level", KeyType::kString, "\"info\"", set_log_level},
     Key{"log.format", KeyType::kString, "\"auto\"", set_log_format},
