@@ -14,5 +14,6 @@ foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-ki
   ]] code @ONLY)
   install(CODE "${code}" COMPONENT program)
 endforeach()
+install(FILES ginnel-hosts.socket ginnel-hosts@.service DESTINATION lib/systemd/system COMPONENT program)
 install(FILES ginnel.sysusers DESTINATION lib/sysusers.d RENAME ginnel.conf COMPONENT program)
 install(FILES 60-ginnel.rules DESTINATION ${CMAKE_INSTALL_DATADIR}/polkit-1/rules.d COMPONENT program)

@@ -2,7 +2,9 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -114,6 +116,13 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
 bool HostsFile::is_intact() const {
   return written_.empty() ||
          read_hosts_text(path_).find(hosts_block(id_, process_, written_)) != std::string::npos;
+}
+
+void HostsFile::request_access() const {
+  if (::access(path_.c_str(), W_OK) == 0 || errno != EACCES) return;
+  const sockaddr_un helper{AF_UNIX, "/run/ginnel-hosts.sock"};
+  const io::Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  (void)::connect(fd.get(), reinterpret_cast<const sockaddr*>(&helper), sizeof helper);
 }
 
 HostsFile::~HostsFile() { (void)write(""); }

@@ -34,6 +34,9 @@ class HostsFile {
   const std::set<std::string>& conflicting_names() const { return conflicts_; }
   // Returns true if the file still contains the block as written.
   bool is_intact() const;
+  // A replaced file lacks the service user's ACL entry. If it is not writable, asks
+  // ginnel-hosts.socket to restore that entry, without waiting. Does nothing without that unit.
+  void request_access() const;
 
  private:
   Result<void, Error> replace(const std::string& lines);
