@@ -18,12 +18,23 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"congestion", "the path to the peer is saturated"},
     {"relay", "the relay header is invalid, or its destination is offline"},
     {"relay_rate", "the sender exceeded hub.relay_rate or relay.rate"},
-    {"tcp_limit", "a TCP path is saturated, or an unauthenticated sender exceeded its rate"},
+    {"tcp_limit",
+     "a TCP path is saturated, or an unauthenticated connection was invalid or over a limit"},
     {"dns_limit", "too many DNS queries were pending"},
     {"dns_client", "the sender may not use this node's DNS server"},
+    {"dns_malformed", "it was not a DNS query"},
+    {"dns_refused", "the client may not use the resolver for this name, or no route leads to it"},
     {"gossip", "a gossip message was invalid, unroutable or over a limit"},
     {"unauthorized", "the sender's role does not permit this message"},
     {"request_limit", "a peer sent expensive control messages too fast"},
+    {"malformed", "a peer's message was invalid or out of sequence"},
+    {"control_backlog", "too many control messages or replies were queued for a peer"},
+    {"table_limit",
+     "a limit on registered nodes, relay clients, proxy streams or records was reached"},
+    {"fragment", "its fragments were incomplete or too many"},
+    {"stream_packet", "its stream was reset or unknown, or had no space in its window"},
+    {"stun", "the STUN request was invalid, or its source sent too many"},
+    {"path_probe", "the path probe was invalid or over a limit, or hole punching is disabled"},
     {"socket_full", "the UDP send buffer was full"},
     {"receive_buffer_full", "the UDP receive buffer was full"},
     {"device_full", "the TUN device did not accept it"},
@@ -46,6 +57,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"gateway_queue_full", "the userspace stack did not keep up"},
     {"gateway_restart", "the userspace stack failed and reset its connections"},
     {"gateway_quarantined", "its sender recently made the userspace stack fail"},
+    {"proxy_request", "a client of the proxy sent an invalid or unsupported request"},
     {"not_ip", "it is neither IPv4 nor IPv6"},
     {"bad_length", "the IP packet is truncated"},
     {"bad_offload", "its offload header is inconsistent"},
@@ -90,6 +102,16 @@ std::string_view drop_reason(node::DropReason drop) {
     case kSessionQueue: return "session_queue";
     case kCongestion: return "congestion";
     case kReplyQueueFull: return "reply_queue_full";
+    case kMalformed: return "malformed";
+    case kUnknownType: return "unknown_type";
+    case kUnknownSession: return "unknown_receiver";
+    case kControlBacklog: return "control_backlog";
+    case kTableFull: return "table_limit";
+    case kFragment: return "fragment";
+    case kStreamPacket: return "stream_packet";
+    case kStun: return "stun";
+    case kPathProbe: return "path_probe";
+    case kTooBig: return "too_big";
     case kCount: break;
   }
   return "";
@@ -153,7 +175,8 @@ void add_drops(DropCounts& out, std::span<const std::uint64_t> counts) {
 DropCounts engine_drops(runtime::Engine& engine) {
   const node::StatusView& status = engine.node().status();
   const forwarding::ForwardingCounters threads = engine.forwarding()->counters();
-  DropCounts out{{"socket_full", threads.send_drops},
+  DropCounts out{{"socket_full", threads.send_drops + engine.send_drops()},
+                 {"control_backlog", engine.node().sessions().dropped_frames()},
                  {"device_full", threads.tun_write_drops},
                  {"control_queue_full", threads.items_dropped},
                  {"receive_buffer_full", engine.socket_drops()},

@@ -114,6 +114,8 @@ bool ProxyStreams::handle_incoming(const node::StreamIncoming& incoming) {
   const node::Peer* const peer = daemon_.node().directory().find(id.peer);
   Entry entry{{}, id.peer, to->address, peer ? address_like(to->address, peer->record) : Address()};
   if (!owns_addresses(entry) || !quota_.has_capacity(id.peer)) {
+    daemon_.node().count_drop(owns_addresses(entry) ? node::DropReason::kTableFull
+                                                    : node::DropReason::kNoRoute);
     streams_.reject(id, wire::StreamReset::Code::kRejected);
   } else if (streams_.accept(id)) {
     quota_.add(id.peer);

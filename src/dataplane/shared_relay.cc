@@ -25,7 +25,14 @@ SharedRelay::Verdict SharedRelay::forward(Instant now, Bytes packet) {
   if (!table_) return {Fail(relay::Drop::kUnknownSource), std::nullopt};
   const std::lock_guard lock(mutex_);
   latest_ = std::max(latest_, now);
-  return {table_->forward(latest_, packet), table_->poll_rate_update()};
+  Verdict out{table_->forward(latest_, packet), table_->poll_rate_update()};
+  if (out.transmit) forwarded_bytes_ += packet.size();
+  return out;
+}
+
+std::uint64_t SharedRelay::forwarded_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return forwarded_bytes_;
 }
 
 }  // namespace ginnel::dataplane

@@ -31,10 +31,13 @@ class SharedRelay {
   void apply(const RelayChange& change);
   // Rewrites the packet in place.
   Verdict forward(Instant now, Bytes packet);
+  // The size of all forwarded packets, with their relay headers.
+  std::uint64_t forwarded_bytes() const;
 
  private:
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::optional<relay::RelayTable> table_;
+  std::uint64_t forwarded_bytes_ = 0;
   Instant latest_;  // threads read the clock before locking, so their times arrive out of order
 };
 

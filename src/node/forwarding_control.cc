@@ -11,9 +11,10 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
     case Kind::kUnknownIndex:
       // Either the key pair is gone or the packet arrived before the table update. In the latter
       // case, reinject the packet after the next publish.
-      if (node_.has_receiver_index(report.index) && early_.size() < kEarlyPacketsMax) {
-        early_.push_back({report, to_vector(report.bytes)});
-      }
+      if (!node_.has_receiver_index(report.index))
+        return node_.count_drop(DropReason::kUnknownSession);
+      if (early_.size() >= kEarlyPacketsMax) return node_.count_drop(DropReason::kSessionQueue);
+      early_.push_back({report, to_vector(report.bytes)});
       return;
     case Kind::kFrames:
       return node_.handle_decrypted(now, report.received_at, report.index, report.from,

@@ -51,7 +51,7 @@ class ForwardingControl {
     }
     for (EarlyPacket& early : std::exchange(early_, {})) {
       early.report.bytes = early.bytes;
-      plane.inject(early.report);  // dropped if the queue is full
+      if (!plane.inject(early.report)) node_.count_drop(DropReason::kSessionQueue);
     }
   }
 

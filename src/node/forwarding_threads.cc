@@ -26,7 +26,7 @@ dataplane::TableContents Node::forwarding_table() const {
 void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
                             const wireguard::Route& from, const Address& local, Bytes plaintext) {
   Session* session = state_.sessions.find(index);
-  if (!session) return;
+  if (!session) return state_.out.count_drop(DropReason::kUnknownSession);
   if (state_.device.is_quarantined(index))
     return duplicates_.handle_quarantined(now, *session, from, plaintext);
   state_.sessions.wake(*session);

@@ -4,6 +4,7 @@
 // Set GINNEL_HOSTILE_SECONDS to keep trying seeds for that long, starting at GINNEL_HOSTILE_SEED.
 #include <cstdlib>
 #include <iostream>
+#include <numeric>
 
 #include "node/testing/message_fuzzer.h"
 #include "node/testing/network.h"
@@ -19,6 +20,47 @@ TEST(MessageFuzzer, CoversAllMessageTypes) {
   for (const auto& generator : MessageFuzzer::generators()) sent.insert(generator.name);
   for (const auto& entry : frame_rules()) EXPECT_TRUE(sent.contains(entry.name)) << entry.name;
   for (const auto& entry : control_rules()) EXPECT_TRUE(sent.contains(entry.name)) << entry.name;
+}
+
+class DropCountTest : public NodeTest {
+ protected:
+  // Sends every type, assigned or not, with a body that is valid for none.
+  void expect_counted(Impostor& sender, const Node& target) {
+    const auto total = [&] {
+      wire_.run(1s, [] { return false; });
+      const auto drops = target.status().drops();
+      return std::accumulate(drops.begin(), drops.end(), target.cluster().dropped());
+    };
+    const auto is_counted = [&](auto type) {
+      const std::uint64_t before = total();
+      sender.send(type, ByteVector(1, std::byte{0xff}));
+      return total() > before;
+    };
+    const std::set<std::string_view> without_body{"LINKS_REQUEST", "SNAPSHOT_REQUEST", "RENEW"};
+    for (std::uint8_t number = 1; number < 0x40; ++number) {
+      const wire::FrameType frame{number};
+      const wire::ControlType control{number};
+      EXPECT_TRUE(is_counted(frame)) << name_of(frame);
+      EXPECT_TRUE(without_body.contains(name_of(control)) || is_counted(control))
+          << name_of(control);
+    }
+    const std::uint64_t before = total();
+    sender.send(wire::Ping{1, 1, 0, {}});
+    EXPECT_EQ(total(), before) << "the session must still accept valid frames";
+  }
+};
+
+TEST_F(DropCountTest, EveryMalformedOrUnauthorizedMessageIsCounted) {
+  const auto alice = join_and_start("alice");
+  for (const Role role : {Role::kPeer, Role::kHub}) {
+    const LocalIdentity sender = enroll(role == Role::kHub ? "evil" : "mallory", role).second;
+    for (const auto& target : {hub_, alice}) {
+      SCOPED_TRACE(sender.id().text() + " to " + target->node->self().name);
+      const auto impostor = start_impostor(sender, *target, next_endpoint());
+      impostor->send_hello(sender.chain, 7);
+      expect_counted(*impostor, *target->node);
+    }
+  }
 }
 
 class HostileMember : public NodeTest {

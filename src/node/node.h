@@ -101,6 +101,8 @@ class Node final : ChangeObserver,
   CertificateManager& certificate() { return certificate_; }
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
+  // For what a driver discards on behalf of the node.
+  void count_drop(DropReason reason) { state_.out.count_drop(reason); }
   const IdleTracker& idle() const { return state_.idle; }
   HealthReports& health() { return health_; }
   const HealthReports& health() const { return health_; }

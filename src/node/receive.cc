@@ -37,13 +37,14 @@ bool requires_own_packet(FrameType type) {
 
 void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                            const Address& local) {
-  if (bytes.size() < 4) return;
+  if (bytes.size() < 4) return state_.out.count_drop(DropReason::kUnknownType);
   const std::uint32_t first = Reader(bytes).u32le();
   if (first >= 1 && first <= 4) return handle_wireguard(now, path, from, bytes, local);
   if (relay::is_relay(bytes))
     return handle_relayed(now, is_relay_path(path) ? kRelaysMax : 0, bytes);
   const auto accept = state_.config.hub ? stun::Accept::kLegacyRequests : stun::Accept::kWithCookie;
-  if (stun::is_stun(bytes, accept)) handle_stun(now, path, from, bytes, local);
+  if (stun::is_stun(bytes, accept)) return handle_stun(now, path, from, bytes, local);
+  state_.out.count_drop(DropReason::kUnknownType);
 }
 
 // Relay headers are nested when the destination's hub is only reachable through another hub.
@@ -79,6 +80,8 @@ bool Node::unwrap_relayed(Instant now, const Session& via, std::size_t relays, B
     handle_relayed(now, relays + 1, opened->payload);
   } else if (type >= 1 && type <= 4) {
     handle_wireguard(now, route.path, route.endpoint, opened->payload, {});
+  } else {
+    state_.out.count_drop(DropReason::kRelay);
   }
   return true;
 }
@@ -147,10 +150,11 @@ void Node::handle_plaintext(Instant now, Session& session, const wireguard::Rout
       return state_.out.count_drop(DropReason::kNotReady);
     case wire::InnerKind::kFrames:
       // Safe to drop: KCP retransmits unacknowledged data.
-      if (session.wg_client || connector_.is_stopped(session)) return;
+      if (session.wg_client || connector_.is_stopped(session))
+        return state_.out.count_drop(DropReason::kNotReady);
       return handle_frames(now, session, from, plaintext);
-    case wire::InnerKind::kKeepalive:
-    case wire::InnerKind::kUnknown: return;
+    case wire::InnerKind::kKeepalive: return;
+    case wire::InnerKind::kUnknown: return state_.out.count_drop(DropReason::kMalformed);
   }
 }
 
@@ -166,8 +170,14 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
     if (!live) return;
     if (!authorize_frame(now, *live, *frame)) continue;
     const FrameType type = frame->type;
-    if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) continue;
-    if (type == FrameType::kAck && std::exchange(has_ack, true)) continue;  // too costly to repeat
+    if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) {
+      state_.out.count_drop(DropReason::kMalformed);
+      continue;
+    }
+    if (type == FrameType::kAck && std::exchange(has_ack, true)) {
+      state_.out.count_drop(DropReason::kRequestLimit);  // too costly to repeat
+      continue;
+    }
     // The sender discards acknowledged data, so a packet whose data was dropped must count as lost.
     if (type == FrameType::kNumbered && !std::exchange(may_acknowledge, false)) continue;
     kinds.add(type);
@@ -177,6 +187,7 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
       handle_frame(now, *live, from, *frame);
     }
   }
+  if (frames.drop()) state_.out.count_drop(DropReason::kMalformed);
   if (Session* live = find(handle)) cluster_.classify_packet(now, *live, kinds);
 }
 
@@ -248,7 +259,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       discovery_.handle_goodbye(now, session, body);
       return hello_.handle_goodbye(now, session, body);
     case FrameType::kPing:
-      if (const auto ping = wire::parse_ping(body)) {
+      if (const auto ping = state_.out.parsed(wire::parse_ping(body))) {
         // Strip an MTU probe's padding so that the reply always fits.
         wire::Pong pong{*ping};
         if (ping->id == kMtuProbeId) pong.ping.padding = {};
@@ -256,7 +267,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       }
       return;
     case FrameType::kPong:
-      if (const auto pong = wire::parse_pong(body)) {
+      if (const auto pong = state_.out.parsed(wire::parse_pong(body))) {
         if (pong->ping.id == kMtuProbeId)
           return paths_.handle_mtu_probe_reply(now, session, pong->ping);
         pings().handle_pong(now, session, pong->ping);
@@ -279,18 +290,19 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       }
       return;
     case FrameType::kRegistered:
-      if (const auto message = wire::parse_registered(body)) {
+      if (const auto message = state_.out.parsed(wire::parse_registered(body))) {
         hub_client_.handle_registered(now, session, *message);
       }
       return;
     case FrameType::kHeartbeat: return hub_.handle_heartbeat(now, session, from, body);
     case FrameType::kHeartbeatAck:
-      if (const auto ack = wire::parse_heartbeat_ack(body)) {
+      if (const auto ack = state_.out.parsed(wire::parse_heartbeat_ack(body))) {
         hub_client_.handle_heartbeat_ack(now, session, *ack);
       }
       return;
     case FrameType::kRelayRate:
-      if (!session.is_to_hub() && !session.relay_slot()) return;
+      if (!session.is_to_hub() && !session.relay_slot())
+        return state_.out.count_drop(DropReason::kUnauthorized);
       paths_.handle_rate_advice(now, session, body);
       return relay_shaper_.handle_frame(now, session, body);
     case FrameType::kRelayBind: return peer_relays_.handle_bind(now, session, body);
@@ -329,15 +341,18 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
 
 void Node::handle_fragment(Instant now, Session& session, const wireguard::Route& from,
                            ConstBytes body) {
-  const auto fragment = wire::parse_fragment(body);
+  const auto fragment = state_.out.parsed(wire::parse_fragment(body));
   if (!fragment) return;
+  const std::uint64_t lost_before = session.reassembler.lost();
   auto reassembled = session.reassembler.add(now, *fragment);
+  state_.out.count_drop(DropReason::kFragment, session.reassembler.lost() - lost_before);
   if (!reassembled) return;
   // Fragments must not nest.
   if (wire::inner_kind(*reassembled) == wire::InnerKind::kFrames) {
     wire::FrameReader frames(*reassembled);
     while (const auto frame = frames.next()) {
-      if (frame->type == FrameType::kFragment || is_path_probe(frame->type)) return;
+      if (frame->type == FrameType::kFragment || is_path_probe(frame->type))
+        return state_.out.count_drop(DropReason::kMalformed);
     }
   }
   handle_plaintext(now, session, from, *reassembled);

@@ -53,6 +53,7 @@ void SocketOutbox::close_group() {
   if (const auto socket = may_be_punched ? punched_->find(group_.message.to) : nullptr) {
     punched_batch_.add(group_.message);
     socket->send(punched_batch_);
+    dropped_ += punched_batch_.pending().size();
     punched_batch_.clear();  // one peer's full socket must not hold up the others
   } else if (group_.queue) {
     group_.queue->batch.add(group_.message);

@@ -28,6 +28,8 @@ class SocketOutbox {
   void commit(const Transmit& transmit);
   // Returns false if a socket is full. Call again once it is writable.
   bool flush();
+  // Messages that a full punched socket did not take.
+  std::uint64_t dropped() const { return dropped_; }
 
  private:
   struct SocketQueue {
@@ -54,6 +56,7 @@ class SocketOutbox {
   tcp_transport::TcpConnectionPool* tcp_;
   const io::PunchedSockets* punched_;
   io::SendBatch punched_batch_{1};
+  std::uint64_t dropped_ = 0;
 };
 
 }  // namespace ginnel::runtime

@@ -15,6 +15,7 @@ enum class Drop : std::uint8_t {
   kQueueFull,     ///< A packet for which there is no buffer space.
   kStackRestart,  ///< All of lwIP's connections, after a failed assertion.
   kQuarantined,   ///< A packet of a peer that has caused a restart.
+  kProxyRequest,  ///< An invalid or unsupported request to the proxy.
 };
 
 class DropCounters {
@@ -29,9 +30,9 @@ class DropCounters {
   }
 
  private:
-  static constexpr std::array kNames{"gateway_unsupported", "gateway_bad_segment",
-                                     "gateway_limit",       "gateway_queue_full",
-                                     "gateway_restart",     "gateway_quarantined"};
+  static constexpr std::array kNames{
+      "gateway_unsupported", "gateway_bad_segment", "gateway_limit", "gateway_queue_full",
+      "gateway_restart",     "gateway_quarantined", "proxy_request"};
   std::array<std::atomic<std::uint64_t>, kNames.size()> counts_{};
 };
 

@@ -33,6 +33,9 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // kUnknownPeer.
   Result<acl::Principal, Error> find_principal(std::string_view text) const;
   const DenialLog& denials() const { return log_; }
+  // Logs that the host's own firewall has dropped a packet of `flow`, and notifies the peer. A
+  // destination port of 0 stands for any.
+  void report_host_denial(Instant now, acl::Direction direction, const acl::Flow& flow);
 
   // --- Enforcement
 
@@ -73,6 +76,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   void record_denial(Denial denial);
   void record_denial(acl::Direction direction, const acl::Flow& flow);
   void report(Instant now, const Denial& denial);
+  void notify(const Id& peer, const acl::Denied& denied);
   bool log_denial(Instant now, const std::string& peer, const std::string& text);
 
   Service<NameResolver> names_;

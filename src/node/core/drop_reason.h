@@ -16,6 +16,16 @@ enum class DropReason : std::uint8_t {
   kSessionQueue,    // too many packets await a handshake or path
   kCongestion,      // AQM or overflow in a managed path's queue
   kReplyQueueFull,  // see Outputs::send()
+  kMalformed,       // see Outputs::parsed()
+  kUnknownType,     // of a datagram
+  kUnknownSession,
+  kControlBacklog,  // too much control traffic is queued for a peer
+  kTableFull,
+  kFragment,      // reassembly timed out or exceeded a limit
+  kStreamPacket,  // see Channels::Drop
+  kStun,          // see stun::Drop
+  kPathProbe,     // see path::Drop
+  kTooBig,
   kCount,
 };
 

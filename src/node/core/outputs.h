@@ -55,6 +55,12 @@ class Outputs {
   void count_drop(DropReason reason, std::uint64_t packets = 1) {
     drops_[static_cast<std::size_t>(reason)] += packets;
   }
+  // Passes on the result of parsing a peer's message, and counts a failure.
+  template <class Parsed>
+  Parsed parsed(Parsed message) {
+    if (!message) count_drop(DropReason::kMalformed);
+    return message;
+  }
   std::span<const std::uint64_t> drops() const { return drops_; }
 
   std::optional<Event> poll_event() {
@@ -78,7 +84,10 @@ class Outputs {
       const Datagram datagram = std::move(datagrams_.front());
       datagrams_.pop_front();
       quota_.remove(datagram.sender);
-      if (datagram.bytes.size() > slot.size()) continue;
+      if (datagram.bytes.size() > slot.size()) {
+        count_drop(DropReason::kTooBig);
+        continue;
+      }
       std::ranges::copy(datagram.bytes, slot.begin());
       return datagram.transmit;
     }

@@ -87,7 +87,7 @@ void ChannelDiscovery::send_to_hub(Session& session) {
 }
 
 void ChannelDiscovery::handle_list(Instant now, const Session& session, ConstBytes body) {
-  const auto list = wire::parse_channel_list(body);
+  const auto list = out_.parsed(wire::parse_channel_list(body));
   if (!list || list->owner == self_.id) return;
   const bool is_own_list = config_.hub && list->owner == session.id;
   if (is_own_list || session.id->is_hub()) apply(now, *session.id, *list);
@@ -106,11 +106,12 @@ void ChannelDiscovery::apply(Instant now, const Id& source, const wire::ChannelL
 }
 
 void ChannelDiscovery::handle_sync(const Session& session, ConstBytes body) {
-  if (const auto sync = wire::parse_channel_sync(body)) log_.handle_sync(session, *sync);
+  if (const auto sync = out_.parsed(wire::parse_channel_sync(body)))
+    log_.handle_sync(session, *sync);
 }
 
 void ChannelDiscovery::handle_synced(Instant now, const Session& session, ConstBytes body) {
-  const auto synced = wire::parse_channel_synced(body);
+  const auto synced = out_.parsed(wire::parse_channel_synced(body));
   HubSync& hub = hubs_[*session.id];
   if (!synced || hub.sequence != synced->sequence) return;
   hub.current_at = synced->is_partial ? now + kOtherHubsTimeout : now;

@@ -44,7 +44,9 @@ class GossipCluster final : Component {
   // Returns null if gossip is disabled. Its output is sent with the next poll_transmit(), and its
   // events are emitted as GossipEvent.
   swim::Agent* agent() { return gossip_ ? &gossip_->agent() : nullptr; }
-  std::uint64_t dropped() const { return gossip_ ? gossip_->dropped() : 0; }
+  std::uint64_t dropped() const {
+    return gossip_ ? gossip_->dropped() + gossip_->dropped_by_agent() : 0;
+  }
   // Sorted by name.
   std::vector<MemberInfo> members() const;
   // The member that `event` is about, if any.

@@ -66,7 +66,10 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       now_(now) {
   agent_.set_topology(this);
   agent_.set_clock(now, options.wall);
-  if (options.saved) agent_.restore(now, *options.saved);
+  using swim::metadata::Persistence;
+  if (options.saved)
+    agent_.restore(now, *options.saved,
+                   self_.is_hub() ? Persistence::kReplica : Persistence::kJournal);
   agent_.start(now);
 }
 
@@ -187,6 +190,7 @@ bool Gossip::handle_kcp(Instant now, const Id& from, const wire::Gossip& frame) 
   GossipLink* link = wake(from);
   if (!link) return frame.kind != Kind::kKcp;
   const bool is_accepted = link->handle_kcp(now, frame);
+  if (!is_accepted) ++dropped_;
   while (const auto message = link->poll_message()) handle_message(from, *message);
   return is_accepted;
 }
@@ -199,6 +203,17 @@ void Gossip::handle_datagram(Instant now, const Address& from, ConstBytes datagr
   }
   ByteVector bytes = to_vector(datagram);
   agent_.handle_datagram(now, kSocket, source, bytes);
+}
+
+std::uint64_t Gossip::dropped_by_agent() const {
+  std::uint64_t out = agent_.serf_layer().dropped() + agent_.swim().events_dropped();
+  for (int i = 0; i < static_cast<int>(swim::Drop::kCount); ++i) {
+    const auto reason = static_cast<swim::Drop>(i);
+    // Late responses and news of departed members are part of the protocol.
+    if (reason != swim::Drop::kUnmatched && reason != swim::Drop::kUnknownMember)
+      out += agent_.swim().dropped(reason);
+  }
+  return out;
 }
 
 bool Gossip::may_forward(const Id& from, std::size_t bytes) {
@@ -215,7 +230,7 @@ void Gossip::forward(const Id& from, const wire::Gossip& frame) {
     ++dropped_;
     return;
   }
-  links_[*target].push({Kind::kForwarded, endpoint_of(from).address, frame.data});
+  if (!links_[*target].push({Kind::kForwarded, endpoint_of(from).address, frame.data})) ++dropped_;
   pending_peers_.insert(*target);
 }
 
@@ -228,7 +243,7 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
   // In a star, a session with another peer may be dormant, and its path long gone.
   const bool is_spoke = agent_.swim().star() && !self_.is_hub();
   if (is_spoke && directory_.find(*id)->is_online() ? is_target(*id) : has_direct_path(*id)) {
-    links_[*id].push({Kind::kDatagram, {}, datagram});
+    if (!links_[*id].push({Kind::kDatagram, {}, datagram})) ++dropped_;
     pending_peers_.insert(*id);
     return;
   }
@@ -241,7 +256,7 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
     ++dropped_;
     return;
   }
-  links_[*hub].push({Kind::kForward, to.address, datagram});
+  if (!links_[*hub].push({Kind::kForward, to.address, datagram})) ++dropped_;
   pending_peers_.insert(*hub);
 }
 

@@ -52,7 +52,7 @@ class Gossip final : private swim::Topology {
     Wall wall{};
     SharedStateAcl* acl = nullptr;                // must outlive the Gossip; ignored by rename()
     const TrustStore* trust = nullptr;            // likewise
-    const swim::metadata::Rows* saved = nullptr;  // null if this node does not save its replica
+    const swim::metadata::Rows* saved = nullptr;  // a hub's replica or a peer's journal
     GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
@@ -108,6 +108,7 @@ class Gossip final : private swim::Topology {
   }
 
   std::uint64_t dropped() const { return dropped_; }  // invalid frames and unroutable datagrams
+  std::uint64_t dropped_by_agent() const;
 
  private:
   // `number` is chosen by the side that opened the stream.

@@ -12,12 +12,14 @@ constexpr std::string_view kChannel = "gossip";
 
 }  // namespace
 
-void GossipLink::push(const wire::Gossip& frame) {
+bool GossipLink::push(const wire::Gossip& frame) {
   ByteVector bytes(wire::kGossipOverheadBytes + frame.data.size());
   bytes.resize(wire::write_frame(frame, bytes));
-  if (bytes.empty()) return;
-  if (frames_.size() == kGossipFramesMax) frames_.pop_front();
+  if (bytes.empty()) return false;
+  const bool is_full = frames_.size() == kGossipFramesMax;
+  if (is_full) frames_.pop_front();
   frames_.push_back(std::move(bytes));
+  return !is_full;
 }
 
 void GossipLink::open(const Channels::Options& epochs, MemoryBudget& budget) {

@@ -24,7 +24,8 @@ inline constexpr std::size_t kGossipBacklogBytesMax = std::size_t{8} << 20;
 
 class GossipLink {
  public:
-  void push(const wire::Gossip& frame);
+  // Returns false if this or an older frame was dropped.
+  bool push(const wire::Gossip& frame);
   // `budget` must outlive the link. Discards messages from earlier epochs.
   void open(const Channels::Options& epochs, MemoryBudget& budget);
   bool is_open() const { return channels_ != nullptr; }

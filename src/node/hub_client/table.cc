@@ -11,13 +11,13 @@ PeerTableReplica& table_of(const Session& hub) { return hub.hub.link->table(); }
 }  // namespace
 
 void HubClient::handle_table(Instant now, Session& hub, wire::ControlType type, ConstBytes body) {
-  hub.hub.link->handle_table(now, type, body);
+  out_.parsed(hub.hub.link->handle_table(now, type, body));
   apply_table_changes(now);
 }
 
 // A certificate completes the entries of all hubs, whichever one sent it.
 void HubClient::handle_table_certificates(Instant now, ConstBytes body) {
-  const auto message = wire::parse_certificates(body);
+  const auto message = out_.parsed(wire::parse_certificates(body));
   if (!message) return;
   for (const ConstBytes bytes : message->chains) {
     const SharedBytes chain(bytes);

@@ -114,14 +114,15 @@ void PeerTable::restart(const Id& follower) {
   if (it != followers_.end()) it->second.stage = Follower::Stage::kBegin;
 }
 
-void PeerTable::handle_certificate_request(const Id& follower, ConstBytes body) {
+bool PeerTable::handle_certificate_request(const Id& follower, ConstBytes body) {
   const auto request = wire::parse_certificate_request(body);
   const auto it = followers_.find(follower);
-  if (!request || it == followers_.end()) return;
+  if (!request || it == followers_.end()) return request.has_value();
   FlatSet<Id>& requested = it->second.requested;
   for (const Id& id : request->nodes) {
     if (requested.size() < entries_.size() && entries_.contains(id)) requested.insert(id);
   }
+  return true;
 }
 
 bool PeerTable::has_sent(const Id& follower, const RegisteredNode& entry) const {

@@ -90,7 +90,8 @@ class PeerTable {
   void restart(const Id& follower);
   // Queues the certificates for next_for(). Unregistered nodes are skipped, since the follower will
   // receive their removal.
-  void handle_certificate_request(const Id& follower, ConstBytes body);
+  // Returns false if the request is malformed.
+  bool handle_certificate_request(const Id& follower, ConstBytes body);
   // Timer for snapshots deferred by the rate limit.
   std::optional<Instant> snapshot_due() const { return waiting_.next(); }
   std::optional<Id> take_snapshot_due(Instant now) { return waiting_.take_expired(now); }

@@ -119,22 +119,23 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   if (!config_.hub || !session.id) return;
   // The node's UDP endpoint is not observable through a relay or over TCP.
   const Endpoint observed = from.path == kSocket ? from.endpoint : Endpoint{};
-  const auto message = wire::parse_register(body);
+  const auto message = out_.parsed(wire::parse_register(body));
   const Peer* peer = directory_.find(*session.id);
   if (!message || !peer) return;
   const RegisteredNode* before = peer_table_.find(*session.id);
   const bool is_known = before && std::ranges::equal(before->network_info, message->network_info);
-  const auto info = wire::parse_network_info(message->network_info);
+  const auto info = out_.parsed(wire::parse_network_info(message->network_info));
   const auto& identity_key = peer->record.identity_key;
-  if (!is_known && !(info && admission_->consume_signature_budget(now, session) &&
-                     wire::verify_network_info(*info, identity_key, own_.network))) {
-    return;
+  if (!is_known) {
+    if (!info || !admission_->consume_signature_budget(now, session)) return;
+    if (!wire::verify_network_info(*info, identity_key, own_.network))
+      return out_.count_drop(DropReason::kMalformed);
   }
   const bool changed = !is_known || before->chain != peer->record.chain;
   if (changed && !update_limiter_.try_consume(now, *session.id))
     return out_.count_drop(DropReason::kRequestLimit);  // the node will retry
   const RelaySlot* slot = relay_.acquire(*session.id, from);
-  if (!slot) return;
+  if (!slot) return out_.count_drop(DropReason::kTableFull);
   const auto& [index, key] = *slot;
   const bool is_new = before == nullptr;
   const bool has_moved = !is_new && before->endpoint != observed;
@@ -142,7 +143,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   session_control_->set_route(now, session, from);
   const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
                                         index.value(), message->table);
-  if (!added) return;
+  if (!added) return out_.count_drop(DropReason::kTableFull);
   relay_.cancel_release(*session.id);
   peer_table_.set_links(*session.id, message->links);
   wire::Registered response{.sequence = message->sequence,
@@ -165,7 +166,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
 
 void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
                                  ConstBytes body) {
-  const auto heartbeat = wire::parse_heartbeat(body);
+  const auto heartbeat = out_.parsed(wire::parse_heartbeat(body));
   if (!heartbeat || !config_.hub || !session.id) return;
   if (!peer_table_.find(*session.id)) {
     return void(sessions_.push_frame(
@@ -191,7 +192,7 @@ void Registrar::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
   const auto port = path == kProbeSocket ? stun::ServerPort::kProbe : stun::ServerPort::kMain;
   std::array<std::byte, 1500> out{};
   const auto response = stun_server_->handle_request(now, from, port, bytes, out);
-  if (!response) return;
+  if (!response) return out_.count_drop(DropReason::kStun);
   const PathId udp = response->from == stun::ServerPort::kProbe ? kProbeSocket : kSocket;
   const PathId via = path == kTcp ? kTcp : udp;
   out_.send({.path = via, .to = from, .source = reply_source, .size = response->size},

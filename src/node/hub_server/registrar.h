@@ -57,7 +57,7 @@ class Registrar final : Component, public RegisteredPeers {
                         ConstBytes body);
   void handle_snapshot_request(const Session& session) { peer_table_.restart(*session.id); }
   void handle_certificate_request(const Session& session, ConstBytes body) {
-    peer_table_.handle_certificate_request(*session.id, body);
+    out_.parsed(peer_table_.handle_certificate_request(*session.id, body));
   }
   void handle_goodbye(Instant now, const Id& id);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,

@@ -18,12 +18,13 @@ KvService::KvService(const NodeContext& context, const LocalIdentity& own,
 }
 
 void KvService::handle_request(Instant now, const Session& session, ConstBytes body) {
-  auto request = kv::parse_request(body);
+  auto request = out_.parsed(kv::parse_request(body));
   if (request && server_) server_->handle_request(now, *session.id, *std::move(request));
 }
 
 void KvService::handle_response(Instant now, const Session& session, ConstBytes body) {
-  if (auto reply = kv::parse_reply(body)) client_.handle_reply(now, *session.id, *std::move(reply));
+  if (auto reply = out_.parsed(kv::parse_reply(body)))
+    client_.handle_reply(now, *session.id, *std::move(reply));
 }
 
 void KvService::handle_session_reset(Instant now, const Id& peer) {

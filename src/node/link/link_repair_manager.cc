@@ -107,14 +107,15 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
                                      std::optional<Nanoseconds> rtt,
                                      const PeerLink::Deliver& deliver) {
   if (frame.type == FrameType::kLossReport) {
-    const auto losses = wire::parse_loss_report(frame.body);
+    const auto losses = out_.parsed(wire::parse_loss_report(frame.body));
     if (losses) handle_loss_report(now, session, *losses, rtt);
     return;
   }
-  if (frame.type == FrameType::kAck && !session.link()) return;
+  if (frame.type == FrameType::kAck && !session.link())
+    return out_.count_drop(DropReason::kNotReady);
   PeerLink& link = use_link(now, session, rtt);
   session.repair->received += frame.type != FrameType::kAck;
-  link.handle_frame(now, frame, deliver);
+  out_.parsed(link.handle_frame(now, frame, deliver));
   grant_capacity(now, link, PeerLink::Direction::kIn);
 }
 

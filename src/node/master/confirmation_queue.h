@@ -13,8 +13,10 @@ class ConfirmationQueue {
   // Further responses are dropped, and their clients retry.
   static constexpr std::size_t kResponsesMax = 2 * kLockRequestsMax;
 
-  void push(Instant now, LockTable::Outgoing response) {
-    if (queue_.size() < kResponsesMax) queue_.emplace_back(now, std::move(response));
+  bool push(Instant now, LockTable::Outgoing response) {
+    if (queue_.size() >= kResponsesMax) return false;
+    queue_.emplace_back(now, std::move(response));
+    return true;
   }
   // Returns the next response that is covered by a confirmation requested at `sent_at`.
   std::optional<LockTable::Outgoing> pop(Instant sent_at) {

@@ -161,7 +161,7 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
 // --- Messages
 
 void ElectionManager::handle_election(Instant now, Session& session, ConstBytes body) {
-  const auto message = raft::parse_message(body);
+  const auto message = out_.parsed(raft::parse_message(body));
   if (!message || !raft_ ||
       (message->certificate && !is_authorized(message->certificate->generation)))
     return;
@@ -185,7 +185,7 @@ void ElectionManager::handle_revoked(Instant now, const Session& hub) {
 }
 
 void ElectionManager::handle_master(Instant now, Session& session, ConstBytes body) {
-  const auto announcement = raft::parse_announcement(body);
+  const auto announcement = out_.parsed(raft::parse_announcement(body));
   if (!announcement) return;
   const Id& from = *session.id;
   if (from.is_hub()) hubs_[from] = announcement->outage;

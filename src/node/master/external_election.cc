@@ -87,7 +87,7 @@ void ElectionManager::announce_external(Session& session) {
 }
 
 void ElectionManager::handle_external_leader(Instant now, Session& session, ConstBytes body) {
-  const auto leader = raft::parse_external_leader(body);
+  const auto leader = out_.parsed(raft::parse_external_leader(body));
   if (!leader || !session.id->is_hub()) return;
   if (config_.hub) {
     if (config_.hub->external_master) return;

@@ -109,7 +109,9 @@ void LockService::send_request(Instant now, const Id& hub, const wire::LockReque
   if (hub.is_nil()) return;
   if (hub == self_.id) return process_request(now, self_.id, request, nullptr);
   Session* session = opener_->ensure_session(now, hub);
-  if (!session || SessionTable::control_outstanding(*session) > kControlBacklogMax) return;
+  if (!session) return;
+  if (SessionTable::control_outstanding(*session) > kControlBacklogMax)
+    return out_.count_drop(DropReason::kControlBacklog);
   sessions_.send_control(*session, ControlType::kLockRequest, wire::to_bytes(request));
 }
 
@@ -123,7 +125,7 @@ void LockService::send_response(Instant now, const LockTable::Outgoing& out) {
 // --- Server side
 
 void LockService::handle_request(Instant now, Session& session, ConstBytes body) {
-  const auto request = wire::parse_lock_request(body);
+  const auto request = out_.parsed(wire::parse_lock_request(body));
   if (!request || !table_) return;
   process_request(now, *session.id, *request, &session);
   pump(now);
@@ -154,7 +156,7 @@ void LockService::update_leadership(Instant now) {
 void LockService::flush_table(Instant now) {
   while (auto out = table_->poll()) {
     if (is_external() && std::holds_alternative<wire::LockHeld>(out->response.body)) {
-      unconfirmed_.push(now, *std::move(out));
+      if (!unconfirmed_.push(now, *std::move(out))) out_.count_drop(DropReason::kControlBacklog);
     } else {
       send_response(now, *out);
     }
@@ -186,6 +188,8 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
     table_->handle_release(now, from, *release);
   } else if (!session || SessionTable::control_outstanding(*session) < kControlBacklogMax) {
     table_->handle_list(from, std::get<wire::LockList>(request.body));
+  } else {
+    out_.count_drop(DropReason::kControlBacklog);
   }
   flush_table(now);
 }
@@ -226,7 +230,7 @@ bool LockService::verify_proof(const Id& from, const wire::LockAcquire& request,
 // --- Client side
 
 void LockService::handle_response(Instant now, const Session& session, ConstBytes body) {
-  const auto response = wire::parse_lock_response(body);
+  const auto response = out_.parsed(wire::parse_lock_response(body));
   if (!response) return;
   process_response(now, *session.id, *response);
   pump(now);

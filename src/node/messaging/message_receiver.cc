@@ -52,10 +52,11 @@ void MessageReceiver::put_back(Instant now, IncomingRecord record) {
 }
 
 void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
-  const auto datagram = wire::parse_datagram(body);
+  const auto datagram = out_.parsed(wire::parse_datagram(body));
   if (!datagram) return;
   const KcpStreamKey key{KcpStreamKind::kMessages, std::string(datagram->channel)};
-  if (acl_->check_stream(*session.id, self_.id, key)) return;
+  if (acl_->check_stream(*session.id, self_.id, key))
+    return out_.count_drop(DropReason::kAclDenied);
   emit(DatagramReceived{*session.id, key.channel, to_vector(datagram->data)});
 }
 
@@ -100,7 +101,7 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   while (auto message = channels.take(flow.key)) {
     wake(*session);
     const auto buffer = std::make_shared<const ByteVector>(std::move(message->data));
-    const auto record = wire::parse_record(*buffer);
+    const auto record = out_.parsed(wire::parse_record(*buffer));
     if (!record || message->id == 0) continue;
     const wire::RecordHeader& header = record->header;
     IncomingRecord out{.flow = flow,

@@ -197,8 +197,11 @@ void MessageSender::queue_reply(Instant now, Record& record) {
   if (peer == self_.id) handle_reply(now, peer, record.reply_to, *record.payload);
   const Session* session = find(peer);
   const auto* queued = table_.find_peer(peer);
-  if (!session || !session->has_streams() || (queued && queued->replies >= kQueuedRepliesMax))
+  if (!session || !session->has_streams()) return erase(record);
+  if (queued && queued->replies >= kQueuedRepliesMax) {
+    out_.count_drop(DropReason::kControlBacklog);
     return erase(record);
+  }
   opener_->ensure_session(now, peer);
   enqueue(now, record, peer);
 }

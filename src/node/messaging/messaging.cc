@@ -75,7 +75,10 @@ bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType typ
                               ConstBytes body) {
   if (!session.has_streams()) return type != wire::FrameType::kKcp;
   const auto handled = session.messages.channels->handle_kcp(now, type, body);
-  if (!handled) ++sessions_.losses_of(session).kcp_packets;
+  if (!handled) {
+    ++sessions_.losses_of(session).kcp_packets;
+    out_.count_drop(DropReason::kStreamPacket);
+  }
   // Data of a reset stream is acknowledged, or aborting a transfer would look like congestion.
   return handled || type != wire::FrameType::kKcp ||
          handled.error() == Channels::Drop::kStreamReset;
@@ -148,8 +151,9 @@ void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKe
 
 void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body) {
   if (type == wire::ControlType::kMessageAck) {
-    if (const auto ack = wire::parse_message_ack(body)) sender_.handle_ack(from, ack->message_id);
-  } else if (const auto nack = wire::parse_message_nack(body)) {
+    if (const auto ack = out_.parsed(wire::parse_message_ack(body)))
+      sender_.handle_ack(from, ack->message_id);
+  } else if (const auto nack = out_.parsed(wire::parse_message_nack(body))) {
     sender_.handle_nack(now, from, *nack);
   }
 }
@@ -162,23 +166,23 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
     case ControlType::kMessageAck:
     case ControlType::kMessageNack: return handle_ack(now, *session.id, type, body);
     case ControlType::kGoAway:
-      if (const auto go_away = wire::parse_go_away(body)) {
+      if (const auto go_away = out_.parsed(wire::parse_go_away(body))) {
         sender_.handle_go_away(now, session, go_away->last_message_id);
       }
       return;
     case ControlType::kCancel:
-      if (const auto cancel = wire::parse_cancel(body)) {
+      if (const auto cancel = out_.parsed(wire::parse_cancel(body))) {
         receiver_.handle_cancel(*session.id, cancel->message_id);
         session.messages.channels->cancel(cancel->message_id);
       }
       return;
     case ControlType::kKcpStreamReset:
-      if (const auto reset = wire::parse_kcp_stream_reset(body)) {
+      if (const auto reset = out_.parsed(wire::parse_kcp_stream_reset(body))) {
         session.messages.channels->handle_reset(reset->kcp_stream);
       }
       return;
     case ControlType::kStreamReset:
-      if (const auto reset = wire::parse_stream_reset(body)) {
+      if (const auto reset = out_.parsed(wire::parse_stream_reset(body))) {
         streams_.handle_reset(session, *reset);
       }
       return;

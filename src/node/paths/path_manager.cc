@@ -134,31 +134,37 @@ void PathManager::process_events(Instant now, Session& session) {
 
 void PathManager::handle_frame(Instant now, Session& session, const wireguard::Route& from,
                                const wire::Frame& frame, const Address& reply_source) {
-  if (!session.path.agent || from.path == kTcp) return;
+  if (!session.path.agent || from.path == kTcp) return out_.count_drop(DropReason::kNotReady);
+  Result<void, path::Drop> handled;
   switch (frame.type) {
     case wire::FrameType::kCallMeMaybe:
-      (void)session.path.agent->handle_call_me_maybe(now, frame.body);
+      handled = session.path.agent->handle_call_me_maybe(now, frame.body);
       break;
     case wire::FrameType::kProbe:
-      (void)session.path.agent->handle_probe(
+      handled = session.path.agent->handle_probe(
           now, from.path, from.endpoint, frame.body,
           frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes,
           reply_source);
       break;
     case wire::FrameType::kProbeResponse:
-      (void)session.path.agent->handle_probe_response(now, from.path, from.endpoint, frame.body);
+      handled =
+          session.path.agent->handle_probe_response(now, from.path, from.endpoint, frame.body);
       break;
     case wire::FrameType::kMeasure:
       report_traffic(now, session);
-      (void)session.path.agent->handle_measure(now, from.path, from.endpoint, frame.body,
-                                               reply_source);
+      handled = session.path.agent->handle_measure(now, from.path, from.endpoint, frame.body,
+                                                   reply_source);
       break;
     case wire::FrameType::kMeasureAck:
       report_traffic(now, session);
-      (void)session.path.agent->handle_measure_ack(now, from.path, from.endpoint, frame.body);
+      handled = session.path.agent->handle_measure_ack(now, from.path, from.endpoint, frame.body);
       break;
     default: return;
   }
+  // Late and repeated responses are part of probing.
+  if (!handled && handled.error() != path::Drop::kUnknownTransaction &&
+      handled.error() != path::Drop::kReplayed)
+    out_.count_drop(DropReason::kPathProbe);
   process_events(now, session);
 }
 

@@ -7,13 +7,13 @@ namespace ginnel::node {
 // --- The relay's side
 
 void PeerRelays::handle_bind(Instant now, Session& client, ConstBytes body) {
-  const auto bind = wire::parse_relay_bind(body);
+  const auto bind = out_.parsed(wire::parse_relay_bind(body));
   if (!bind || !config_.is_peer_relay() || !client.route) return;
   client.for_gossip = false;
   paths_.handle_sent(now, now, client);  // maintains the direct path
   if (!client.is_direct()) return;
   const RelaySlot* slot = server_.acquire(*client.id, *client.route);
-  if (!slot) return;
+  if (!slot) return out_.count_drop(DropReason::kTableFull);
   server_.release_at(*client.id, now + kLifetime);
   const RelaySlot* other = server_.find_slot(bind->peer);
   (void)sessions_.push_frame(client, wire::RelayBound{bind->peer, other ? other->index.value() : 0,
@@ -73,7 +73,7 @@ void PeerRelays::request_bindings(Instant now, Session& session) {
 }
 
 void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
-  const auto bound = wire::parse_relay_bound(body);
+  const auto bound = out_.parsed(wire::parse_relay_bound(body));
   Session* session = bound ? find(bound->peer) : nullptr;
   if (!session) return;
   const auto binding = std::ranges::find(session->relay.bindings, *relay.id, &RelayBinding::via);

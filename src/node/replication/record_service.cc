@@ -199,6 +199,10 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
   const bool was_delivered = is_delivered();
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
     undelivered_.erase(hash);
+  const records::Replicator::Drops drops = replicator_.take_drops();
+  out_.count_drop(DropReason::kMalformed, drops.invalid);
+  out_.count_drop(DropReason::kRequestLimit, drops.rate_limited);
+  out_.count_drop(DropReason::kTableFull, drops.over_quota);
   commit(peer);
   // Replayed leases that have expired must not fill this hub's quota.
   if (authority_.set().usage(self_.identity_key).count > records::kHubQuota.count / 2)
@@ -277,9 +281,9 @@ std::vector<RecordPtr> RecordService::proof() const {
 }
 
 void RecordService::send_proof(Instant now, Session& session) {
-  if (!kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until) ||
-      !admission_->consume_signature_budget(now, session))
-    return;
+  if (!kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until))
+    return out_.count_drop(DropReason::kRequestLimit);
+  if (!admission_->consume_signature_budget(now, session)) return;
   std::vector<std::vector<RecordPtr>> frames;
   std::size_t size = kFrameRecordsBytes;
   for (const RecordPtr& record : proof()) {
@@ -301,6 +305,7 @@ void RecordService::send_proof(Instant now, Session& session) {
 void RecordService::handle_proof(Instant now, Session& session, ConstBytes body) {
   if (!admission_->consume_signature_budget(now, session)) return;
   std::vector<RecordPtr> list = records::parse_records(body);
+  if (list.empty()) return out_.count_drop(DropReason::kMalformed);
   // Anyone can send a proof, so it must not be a way around the replicator's limits on updates.
   std::erase_if(list, [&](const RecordPtr& record) {
     const auto* lease = record->get_if<records::Lease>();

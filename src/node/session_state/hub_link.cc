@@ -142,9 +142,10 @@ bool HubLink::poll_lost(Instant now) {
 
 // Applies a table update and restarts the lag timer, because requesting a snapshot would only delay
 // a table that is making progress.
-void HubLink::handle_table(Instant now, wire::ControlType type, ConstBytes body) {
-  (void)table_.handle(type, body);
+bool HubLink::handle_table(Instant now, wire::ControlType type, ConstBytes body) {
+  const bool is_valid = table_.handle(type, body);
   if (behind_since_) behind_since_ = is_behind() ? now : std::optional<Instant>();
+  return is_valid;
 }
 
 bool HubLink::is_behind() const {

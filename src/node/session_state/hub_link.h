@@ -76,7 +76,8 @@ class HubLink {
 
   PeerTableReplica& table() { return table_; }
   const PeerTableReplica& table() const { return table_; }
-  void handle_table(Instant now, wire::ControlType type, ConstBytes body);
+  // Returns false if the message is malformed or out of sequence.
+  bool handle_table(Instant now, wire::ControlType type, ConstBytes body);
   // Returns true if the replica has a gap, or has lagged for a full interval without progress.
   bool poll_snapshot_request(Instant now);
 

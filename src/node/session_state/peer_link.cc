@@ -183,20 +183,21 @@ void PeerLink::shrink() {
 
 // --- receiving
 
-void PeerLink::handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver) {
+bool PeerLink::handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver) {
   last_active_ = now;
   if (frame.type == FrameType::kRepaired) return handle_repaired(now, frame.body, deliver);
   if (frame.type == FrameType::kNumbered) {
     Reader r(frame.body);
     const std::uint32_t number = r.u32le();
     if (r.finished()) path_.on_packet_received(now, number);
-    return;
+    return r.finished();
   }
-  if (!path_.handle_ack(now, frame.body)) return;
+  if (!path_.handle_ack(now, frame.body)) return false;
   while (const auto feedback = path_.poll_feedback()) {
     if (sender_) sender_->handle_feedback(*feedback);
   }
   share_estimates(now);
+  return true;
 }
 
 // A large jump in packet numbers means that the peer restarted, so reset the flow state.
@@ -207,9 +208,9 @@ void PeerLink::ensure_receiver(std::uint32_t number) {
     receiver_ = std::make_unique<tunnel_arq::Receiver>(capacity(Direction::kIn));
 }
 
-void PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deliver) {
+bool PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deliver) {
   const auto frame = tunnel_arq::Frame::parse(body);
-  if (!frame) return;
+  if (!frame) return false;
   ensure_receiver(frame->number);
   last_arrival_ = now;
   if (const auto received = receiver_->receive(now, *frame)) {
@@ -218,6 +219,7 @@ void PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deli
     if (!received->packet.empty()) deliver(received->packet);
   }
   deliver_buffered(deliver);
+  return true;
 }
 
 void PeerLink::deliver_buffered(const Deliver& deliver) {

@@ -82,7 +82,8 @@ class PeerLink {
   void shrink();
 
   // Handles REPAIRED, NUMBERED and ACK frames.
-  void handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver);
+  // Returns false if the frame is invalid.
+  bool handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver);
   std::optional<Instant> next_timeout() const;
   void handle_timeout(Instant now, const Deliver& deliver);
   // Call when the session's route changes. Unless `is_validated`, pending IP packets are discarded.
@@ -103,7 +104,7 @@ class PeerLink {
 
  private:
   void ensure_receiver(std::uint32_t number);
-  void handle_repaired(Instant now, ConstBytes body, const Deliver& deliver);
+  bool handle_repaired(Instant now, ConstBytes body, const Deliver& deliver);
   void deliver_buffered(const Deliver& deliver);
   void share_estimates(Instant now);
   void on_packet_sent(Instant now, std::size_t bytes);

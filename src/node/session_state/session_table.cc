@@ -108,7 +108,11 @@ void SessionTable::set_deadline(const Session& session, std::optional<Instant> a
 }
 
 bool SessionTable::send_control(Session& session, wire::ControlType type, ConstBytes body) {
-  if (!session.has_streams() || !session.messages.channels->send_control(type, body)) return false;
+  if (!session.has_streams()) return false;
+  if (!session.messages.channels->send_control(type, body)) {
+    drop_frame(session);
+    return false;
+  }
   wake(session);
   return true;
 }
@@ -119,7 +123,7 @@ std::size_t SessionTable::control_outstanding(const Session& session) {
 
 bool SessionTable::push_frame(Session& session, ByteVector frame) {
   if (frame.empty() || session.frames.size() >= kSessionFramesMax) {
-    ++losses_of(session).frames;
+    drop_frame(session);
     return false;
   }
   wake(session);
@@ -132,14 +136,14 @@ void SessionTable::push_long_frame(Session& session, ConstBytes frame) {
   // The longest frames would need too many fragments of the safe size.
   const std::size_t needed =
       wire::kFrameHeaderBytes + wire::kFragmentHeaderBytes + frame.size() / wire::kFragmentsMax + 1;
-  if (session.outgoing_fragments.size() < kSessionFramesMax)
-    push_fragments(session, frame, std::max(kSafePlaintextBytes, needed));
+  if (session.outgoing_fragments.size() >= kSessionFramesMax) return drop_frame(session);
+  push_fragments(session, frame, std::max(kSafePlaintextBytes, needed));
   wake(session);
 }
 
 void SessionTable::push_fragments(Session& session, ConstBytes plaintext, std::size_t max_bytes) {
   const auto fragments = wire::split(plaintext, session.next_fragment++, max_bytes);
-  if (!fragments) ++losses_of(session).frames;
+  if (!fragments) drop_frame(session);
   for (const wire::Fragment& fragment : fragments.value_or(wire::Fragments())) {
     ByteVector bytes(max_bytes);
     bytes.resize(wire::write_frame(fragment, bytes));

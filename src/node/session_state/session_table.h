@@ -103,8 +103,15 @@ class SessionTable {
   Losses& losses_of(const Session& session) { return losses_[session.id.value_or(Id())]; }
   Losses& losses_of(const Id& id) { return losses_[id]; }
   Losses losses(const Id& id) const;
+  // The frames that could not be queued, for all peers.
+  std::uint64_t dropped_frames() const { return dropped_frames_; }
 
  private:
+  void drop_frame(const Session& session) {
+    ++losses_of(session).frames;
+    ++dropped_frames_;
+  }
+
   std::uint64_t own_epoch_;
   std::uint64_t forgotten_ = 0;  // calls of forget()
   OwnedMap all_;
@@ -117,6 +124,7 @@ class SessionTable {
   wireguard::PeerHandle last_served_;  // round-robin cursor
   DeadlineQueue<wireguard::PeerHandle> deadlines_;
   std::map<Id, Losses> losses_;
+  std::uint64_t dropped_frames_ = 0;
 };
 
 }  // namespace ginnel::node

@@ -31,9 +31,8 @@ void LinkMap::handle_request(Instant now, Session& session) {
 }
 
 void LinkMap::handle_response(const Session& session, ConstBytes body) {
-  if (pending_hub_ != session.id) return;
-  auto links = wire::parse_links(body);
-  if (!links) return;
+  auto links = out_.parsed(wire::parse_links(body));
+  if (!links || pending_hub_ != session.id) return;
   pending_hub_.reset();
   emit(LinksReceived{*std::move(links)});
 }

@@ -34,13 +34,13 @@ void TransportManager::handle_frame(Instant now, Session& session, const wiregua
   if (opens_session) {
     follow(now, session, from);
   } else if (frame.type == FrameType::kCheck) {
-    const auto check = tcp_fallback::parse_check(frame.body);
+    const auto check = out_.parsed(tcp_fallback::parse_check(frame.body));
     if (check) handle_check(now, session, from, *check);
   } else if (frame.type == FrameType::kCheckAck) {
-    const auto checked = tcp_fallback::parse_check_ack(frame.body);
+    const auto checked = out_.parsed(tcp_fallback::parse_check_ack(frame.body));
     if (checked) handle_checked(now, session, from, *checked);
   } else if (frame.type == FrameType::kDialMe) {
-    if (const auto dial = tcp_fallback::parse_dial_me(frame.body))
+    if (const auto dial = out_.parsed(tcp_fallback::parse_dial_me(frame.body)))
       handle_dial_me(now, session, *dial);
   } else if (frame.type == FrameType::kAck) {
     const Session& hop = sessions_.first_hop(session);
@@ -137,7 +137,7 @@ void TransportManager::handle_dial_me(Instant now, Session& session,
                                       const tcp_fallback::DialMe& dial) {
   if (!config_.tcp || !config_.punch || !PathManager::has_agent(session)) return;
   Link& link = ensure_link(now, session);
-  if (now < link.next_dial) return;
+  if (now < link.next_dial) return out_.count_drop(DropReason::kRequestLimit);
   link.next_dial = now + kDialInterval;
   if (!is_leader(session)) {
     if (link.tcp) drop_connection(now, session, link);  // the leader abandoned it
@@ -146,7 +146,10 @@ void TransportManager::handle_dial_me(Instant now, Session& session,
   link.dialed.clear();
   for (const Endpoint& at : dial.endpoints) {
     if (at.port < kFirstPeerPort || !PathManager::is_acceptable(session, at)) continue;
-    if (!dial_budget_.allow(now, at.address)) continue;
+    if (!dial_budget_.allow(now, at.address)) {
+      out_.count_drop(DropReason::kRequestLimit);
+      continue;
+    }
     link.dialed.push_back(at);
     commands_.push_back({Command::Kind::kDialPeer, at});
   }

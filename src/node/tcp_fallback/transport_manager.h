@@ -132,7 +132,7 @@ class TransportManager : Component {
   template <class Frame>
   void send(const Session& session, const wireguard::Route& route, const Frame& frame) {
     std::list<PendingFrame>& queue = pending_[session.handle];
-    if (queue.size() >= kPendingFramesMax) return;
+    if (queue.size() >= kPendingFramesMax) return out_.count_drop(DropReason::kControlBacklog);
     std::array<std::byte, 2 * tcp_fallback::Check::kPaddingMax> bytes;
     queue.push_back({route, to_vector(Bytes(bytes).first(wire::write_frame(frame, bytes)))});
     wake(session);

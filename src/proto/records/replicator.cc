@@ -69,8 +69,9 @@ void Replicator::announce(const Record& record, const Id& source) {
 
 std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstBytes bytes) {
   const auto found = links_.find(peer);
-  const auto received = found == links_.end() ? std::nullopt : decode<message::Message>(bytes);
-  if (!received) return {};
+  const auto received = decode<message::Message>(bytes);
+  if (!received) ++drops_.invalid;
+  if (!received || found == links_.end()) return {};
   Link& link = found->second;
   ready_.insert(peer);
   if (const auto* request = std::get_if<message::Sync>(&*received)) {
@@ -108,16 +109,22 @@ void Replicator::handle_transfer(Instant now, const Id& peer, Link& link,
   std::list<std::pair<RecordPtr, std::optional<Instant>>> waiting;
   for (const auto& [bytes, age_ms] : transfer.items) {
     RecordPtr record = waiting.size() < kHashesPerMessage ? parse_record(bytes) : nullptr;
+    if (!record) ++drops_.invalid;
     if (record)
       waiting.emplace_back(record, age_ms ? std::optional(now + -(*age_ms * 1ms)) : std::nullopt);
   }
   bool has_progressed = true;
   const auto try_insert = [&](const auto& item) {
     const auto& [record, signed_at] = item;
-    if (!kCostlyRecordLimit.allows(now, link.records_bucket)) return link.needs_sync = true;
+    if (!kCostlyRecordLimit.allows(now, link.records_bucket)) {
+      ++drops_.rate_limited;
+      return link.needs_sync = true;
+    }
     const Insertion result = authority_.insert(record, signed_at);
     if (result == Insertion::kForged || (result == Insertion::kReplaced && !peer.is_hub()))
       kCostlyRecordLimit.try_consume(now, link.records_bucket);
+    if (result == Insertion::kForged) ++drops_.invalid;
+    if (result == Insertion::kOverQuota) ++drops_.over_quota;
     if (is_new(result)) link.has_gained = has_progressed = true;
     if (self_.is_hub() && !peer.is_hub() && record->is_administrative() &&
         authority_.set().find(record->hash))

@@ -79,6 +79,13 @@ class Replicator {
   // The links that may have something to send, since the last call.
   std::set<Id> take_ready(Instant now);
   std::optional<Instant> next_timeout() const;
+  // The messages and records that were discarded since the last call.
+  struct Drops {
+    std::uint64_t invalid = 0;
+    std::uint64_t rate_limited = 0;
+    std::uint64_t over_quota = 0;
+  };
+  Drops take_drops() { return std::exchange(drops_, Drops()); }
 
  private:
   // Hashes to send. An empty list does not allocate, which matters on a hub.
@@ -114,6 +121,7 @@ class Replicator {
   Authority& authority_;
   Id self_;
   std::map<Id, Link> links_;
+  Drops drops_;
   std::set<Id> ready_;
   std::set<Id> deferred_;  // until retry_at_
   Instant retry_at_;

@@ -98,9 +98,11 @@ class Engine {
   const node::Node& node() const { return *node_; }
   // Null unless the node is a hub that can serve the key-value store.
   kv::Driver* kv_driver() { return kv_driver_.get(); }
+  // Calls `done` once the metadata writes so far are saved. An ephemeral node saves nothing.
+  void flush_metadata(store::MetadataFile::Done done);
   // Returns the last write error while any state is not persisted.
   const std::optional<Error>& disk_error() const { return writer_.last_error(); }
-  // Likewise for the metadata store, on which no command depends.
+  // Likewise for the metadata store.
   std::optional<Error> metadata_error() const {
     return metadata_file_ ? metadata_file_->last_error() : std::nullopt;
   }
@@ -108,6 +110,7 @@ class Engine {
   // Datagrams dropped by the UDP sockets' receive buffers, and by the TCP transport.
   std::uint32_t socket_drops() const { return main_->drops() + punched_->drops(); }
   std::uint64_t tcp_drops() const { return tcp_transport_ ? tcp_transport_->pool().drops() : 0; }
+  std::uint64_t send_drops() const { return outbox_->dropped(); }
   const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
@@ -208,7 +211,7 @@ class Engine {
   std::optional<HubResolver> wg_client_resolver_;
   std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
-  std::optional<store::MetadataFile> metadata_file_;  // hubs only
+  std::optional<store::MetadataFile> metadata_file_;  // unless ephemeral
   StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
   io::Alarm write_alarm_;
   std::int64_t wall_offset_ns_ = 0;  // wall minus monotonic time, as last given to the core

@@ -128,6 +128,7 @@ ForwardingCounters ForwardingThreads::counters() const {
   }
   for (const auto& worker : transmitters_) add_drops(*worker.loop, out);
   for (const ControlQueue& queue : to_control_) out.items_dropped += queue.dropped();
+  out.relayed_bytes = relay_.forwarded_bytes();
   return out;
 }
 

@@ -38,6 +38,7 @@ struct ForwardingCounters {
   std::uint64_t send_drops = 0;       // messages; socket full
   std::uint64_t tun_write_drops = 0;  // packets
   std::uint64_t items_dropped = 0;    // control queue full
+  std::uint64_t relayed_bytes = 0;
 };
 
 // The default number of queues: one on up to two cores, and otherwise one per two cores, rounded

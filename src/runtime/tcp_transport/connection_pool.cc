@@ -62,7 +62,7 @@ void TcpConnectionPool::push(Instant now, Group& group, const io::Outgoing& mess
   const bool use_express = segment <= tcp_fallback::kSmallBytes && now < group.congested_until &&
                            group.connections[kExpress];
   Slot& slot = group.connections[use_express ? kExpress : kMain];
-  if (!slot || size == 0 || size > tcp_fallback::kRecordBytesMax) return;
+  if (!slot || size == 0 || size > tcp_fallback::kRecordBytesMax) return count_drop();
   const std::size_t limit = queued_ > kQueuedMax ? kPressureQueueBytes : kQueueBytes;
   slot->connection.queue().push(now, message.bytes, segment, limit);
   count_bulk_bytes(group, size);

@@ -51,6 +51,8 @@ class TcpConnectionPool {
   std::set<std::pair<Endpoint, Event>> take_events();
   // Datagrams dropped by send queues or by the limit for unauthenticated endpoints. Thread-safe.
   std::uint64_t drops() const { return drops_; }
+  // Adds a connection that was rejected or evicted before it could carry anything.
+  void count_drop() { ++drops_; }
 
  private:
   // Connections serviced per receive().

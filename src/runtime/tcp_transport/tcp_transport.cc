@@ -128,6 +128,7 @@ void TcpTransport::evict_unauthenticated() {
   const Candidate victim = std::ranges::min(candidates, {}, [&](const Candidate& entry) {
     return std::pair(-counts[source_network(entry.from.address)], entry.since);
   });
+  pool_->count_drop();
   victim.fd >= 0 ? void(take_pending(victim.fd)) : close(victim.from);
 }
 
@@ -176,7 +177,8 @@ bool TcpTransport::start_dial(const Endpoint& to, const DialRoute& route,
 // the preface.
 void TcpTransport::handle_failed(const Pending& done) {
   std::optional<DialRoute> route = done.handshake.route();
-  if (!route || done.handshake.preface().role != ConnectionRole::kMain) return;
+  if (!route) return pool_->count_drop();
+  if (done.handshake.preface().role != ConnectionRole::kMain) return;
   const path::Reason reason = done.handshake.failure();
   const bool may_need_tls = reason == path::Reason::kTcpForeign && !route->is_to_peer();
   const bool retrying = may_need_tls && !std::exchange(route->with_tls, true) &&
