@@ -46,6 +46,7 @@ target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
 ginnel_module(daemon_host COLD
   SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
     dns/name_publisher.cc dns/query_resolver.cc dns/resolver_probe.cc dns/short_names.cc
+    dns/split_monitor.cc
     dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc

@@ -259,6 +259,7 @@ void Daemon::open_names() {
   options.id = node().self().id;
   options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
+  options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
   names_changed();
@@ -318,6 +319,7 @@ void Daemon::sample_traffic() {
   route_coverage_.check(engine_, now - started_, !is_userspace());
   if (now >= next_health_report_) {
     sample_drops();
+    if (has_dns_server()) overlay_dns_.check_split_resolvers();
     next_health_report_ = report_health(engine_, status_info());
   }
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
@@ -330,6 +332,8 @@ const DropLog& Daemon::sample_drops() {
   const auto add_dns = [&](const DnsServer& server) {
     counts["dns_limit"] += server.drops().over_limit;
     counts["dns_client"] += server.drops().not_a_client;
+    counts["dns_malformed"] += server.drops().malformed;
+    counts["dns_refused"] += server.drops().refused;
   };
   for (const auto& server : overlay_dns_.servers()) add_dns(*server);
   if (names_ && names_->server()) add_dns(*names_->server());
@@ -460,8 +464,7 @@ void Daemon::publish_names() {
 }
 
 std::vector<Error> Daemon::split_dns_problems() const {
-  const bool has_server = overlay_dns_.server() || (names_ && !names_->uses_hosts_file());
-  return has_server ? overlay_dns_.split_problems() : std::vector<Error>();
+  return has_dns_server() ? overlay_dns_.split_problems() : std::vector<Error>();
 }
 
 void Daemon::log(const node::Notice& notice) {
@@ -507,6 +510,7 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (names_) out.names_error = names_->resolution_error();
+  if (!out.names_error && has_dns_server()) out.names_error = overlay_dns_.resolver_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();

@@ -70,6 +70,7 @@ class Daemon {
   gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
+  const NodeWebUi& web_ui() const { return *web_ui_; }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
   // Null if names are not published on this host.
   const NamePublisher* name_publisher() const { return names_.get(); }
@@ -119,6 +120,7 @@ class Daemon {
   void log_start() const;
   void report_drift(const DriftNotice& notice);
   void open_names();
+  bool has_dns_server() const { return overlay_dns_.server() || (names_ && names_->server()); }
   void open_routes();
   Result<void, Error> activate_tun();
   void names_changed();

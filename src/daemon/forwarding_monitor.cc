@@ -1,9 +1,11 @@
 #include "daemon/forwarding_monitor.h"
 
+#include "base/reader.h"
 #include "base/writer.h"
 #include "daemon/host_network/firewall_fix.h"
 #include "dataplane/checksum.h"
 #include "io/clock.h"
+#include "proto/acl/rule.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -47,7 +49,36 @@ ByteVector forwarding_probe(const Address& source, const Address& destination) {
   return out;
 }
 
+acl::Flow flow_of_key(ConstBytes key, std::size_t address_bytes) {
+  constexpr std::uint8_t kIcmpV6 = 58;
+  Reader reader(key);
+  acl::Flow out;
+  out.source = Address::from_wire(reader.take(address_bytes));
+  out.destination = Address::from_wire(reader.take(address_bytes));
+  out.protocol = Reader(reader.take(4)).u8();
+  if (out.protocol == kIcmpV6) out.protocol = acl::kIcmp;
+  out.destination_port = reader.u16be();
+  return out;
+}
+
 }  // namespace
+
+std::vector<acl::Flow> flows_dropped_by_host(const std::string& table) {
+  constexpr std::size_t kFlowsMax = 32;  // a port scan yields many more
+  std::vector<acl::Flow> out;
+  for (const bool v4 : {true, false}) {
+    const std::string set = v4 ? "flows4" : "flows6";
+    std::set<ByteVector> keys = read_set(table, set + "_before");
+    // A dump can skip entries while the set changes, so a second one must agree.
+    for (int i = 0; i < 2 && !keys.empty(); ++i) {
+      for (const ByteVector& passed : read_set(table, set + "_after")) keys.erase(passed);
+    }
+    for (const ByteVector& key : keys) {
+      if (out.size() < kFlowsMax) out.push_back(flow_of_key(key, v4 ? 4 : 16));
+    }
+  }
+  return out;
+}
 
 // Tries the first host address in the upper half of the range, then in ever smaller parts.
 std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded) {

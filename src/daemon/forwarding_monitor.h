@@ -6,11 +6,16 @@
 #include "daemon/host_network/firewall.h"
 #include "io/linux/netlink.h"
 #include "io/linux/tun.h"
+#include "proto/acl/flow.h"
 
 namespace ginnel::daemon {
 
 // Returns an address in `range` that is not in `excluded`, if one of a few candidates qualifies.
 std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded);
+
+// Returns some of the flows between the tunnel and this host that the host's own firewall dropped
+// in the last three seconds. `table` must contain Firewall::main_table().
+std::vector<acl::Flow> flows_dropped_by_host(const std::string& table);
 
 class ForwardingMonitor {
  public:

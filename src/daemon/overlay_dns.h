@@ -2,6 +2,7 @@
 // WireGuard clients or guests (containers and VMs), or is an exit node. Event loop thread only.
 #pragma once
 #include "daemon/dns/dns_server.h"
+#include "daemon/dns/split_monitor.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
@@ -27,6 +28,14 @@ class OverlayDns {
   bool may_forward(const Address& client, const Endpoint& resolver) const;
   // One error for each split domain whose resolvers this node cannot use.
   std::vector<Error> split_problems() const;
+  // Call every few seconds while this node forwards queries.
+  void check_split_resolvers();
+  // See DnsServerOptions::on_no_response.
+  void handle_no_response(const std::string& name) {
+    if (monitor_) monitor_->suspect(name);
+  }
+  // Set while the resolvers of a split domain have a route, but do not respond.
+  std::optional<Error> resolver_error() const;
 
   bool is_needed() const;
   // Call when clients or routes change. `addresses` are the TUN device's addresses.
@@ -48,6 +57,7 @@ class OverlayDns {
   runtime::Engine& engine_;
   const std::unique_ptr<RouteManager>& routes_;
   mutable std::optional<NameTable> names_;
+  std::optional<SplitMonitor> monitor_;              // needs the engine to be open
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;
 };

@@ -4,7 +4,7 @@
 #include "base/internet.h"
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
-#include "io/port_owner.h"
+#include "io/linux/port_owner.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {

@@ -129,6 +129,32 @@ def test_systemd_resolved(lab):
     expect(host, "www.corp.example", [CAFE_ANSWER])
 
 
+@pytest.mark.slow
+@pytest.mark.requires("dbus-daemon", "busctl")
+def test_settings_without_effect_are_reported(lab):
+    def problem():
+        return "".join(entry["text"] for entry in laptop.status()["health"] if entry["code"] == "E_NAMES")
+
+    laptop = lab.laptop
+    lab.hub.cli("policy", "apply", "-", "--confirm",
+                text=f'{OPEN}dns.split."corp.example" = "{PRINTER[0]}"\ndns.records."git.example.com" = "10.1.0.8"')
+    lab.start_dnsmasq(lab.cafe, CAFE_ANSWER)
+    host = Resolved(lab.stack, laptop.ns, CAFE[0])
+    laptop.stop()
+    laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
+    laptop.up()
+    lab.route(OFFICE[0])
+    for name in ("ginnel-check.corp.example", "git.example.com"):
+        host.run("sh", "-c", f"echo 192.0.2.1 {name} > /etc/hosts")
+        wait_for(f"{name} is reported", lambda: f"wrong address 192.0.2.1 for {name}" in problem(), 60)
+    host.run("sh", "-c", ": > /etc/hosts")
+    lab.printer.run("nft", "table inet down { chain in { type filter hook input priority 0; udp dport 53 reject; }; }")
+    dig(host, "www.corp.example")
+    wait_for("the resolver is reported", lambda: problem() == "no resolver of corp.example responds")
+    lab.printer.run("nft", "delete table inet down")
+    wait_for("the problem ends", lambda: not problem())
+
+
 @pytest.mark.requires("wg", "wireguard-go")
 def test_wireguard_client(lab):
     lab.start_hub_resolver()

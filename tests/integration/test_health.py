@@ -1,4 +1,6 @@
 """Health reflects what works on a host, reaches the hubs, and moves routes to a standby router."""
+import re
+import socket
 import time
 from pathlib import Path
 
@@ -9,9 +11,9 @@ from support.lab import World
 from support.mesh import Mesh
 from support.netns import Namespace, call
 from support.polling import wait_for
-from support.probes import can_ping, route_states
+from support.probes import can_ping, family_of, route_states
 
-pytestmark = [pytest.mark.netns, pytest.mark.requires("iptables")]
+pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "iptables")]
 
 SUBNET, PRINTER = "10.1.0.0/24", "10.1.0.9"
 # The commands that break and repair a router.
@@ -35,6 +37,11 @@ def wait_for_codes(hub, node, *codes):
     wait_for(f"the hub lists {codes} for {node.name}", matches)
 
 
+def relayed_bytes(node):
+    metrics = node.ns.run("curl", "-s", "--noproxy", "*", node.json("status", "--ui")["url"] + "metrics")
+    return float(re.search(r"(?m)^ginnel_relayed_bytes_total (.*)", metrics)[1])
+
+
 def connect_office(world, routers, stack):
     switch = Namespace(f"{world.prefix}office")
     call("ip", "netns", "add", switch.name)
@@ -54,6 +61,8 @@ def test_standby_takes_over_from_a_router_that_does_not_forward(ginnel, exit_sta
     hub, (client, *routers) = mesh.hubs[0], mesh.peers
     switch = connect_office(world, routers, exit_stack)
     client.cli("route", "accept", SUBNET, "--via", routers[0].name, "--via", routers[1].name)
+    client.cli("ping", routers[0].name, "-c", "1")
+    assert relayed_bytes(hub) > 0, "the first packets between two nodes are relayed"
     for fault, (damage, repair) in FAULTS.items():
         wait_for("both routers work", lambda: sorted(route_states(client, SUBNET).values()) == ["active", "standby"])
         assert_reaches(client.ns, PRINTER)
@@ -66,6 +75,7 @@ def test_standby_takes_over_from_a_router_that_does_not_forward(ginnel, exit_sta
         print(f"{fault}: the standby took over after {time.monotonic() - start:.1f} s")
         assert route_states(client, SUBNET) == {active.name: "blocked", standby.name: "active"}
         wait_for_codes(hub, active, "E_FORWARDING")
+        assert route_states(hub, SUBNET)[active.name] == "blocked"
         assert f"! {active.name}: " in hub.cli("nodes")
         if repair:
             active.ns.run(*repair.format(**names).split())
@@ -148,6 +158,31 @@ def test_why_counts_drops(lab):
         assert not can_ping(lab.laptop.ns, lab.hub.addresses[0])
     wait_for("denied packets are counted", lambda: count(lab.hub, lab.laptop, "refused") == 5)
     wait_for("one line is logged", lambda: Path(lab.hub.log).read_text().count("allows icmp from") == 1)
+
+
+def test_why_explains_the_hosts_own_firewall(lab):
+    hub, laptop = lab.hub, lab.laptop
+
+    def denials(node, peer):
+        return {entry["text"] for entry in node.json("why", peer.name)["refused"]}
+
+    hub.ns.run("nft", "-f", "-", text="""table inet host {
+      chain in { type filter hook input priority 0; iifname ginnel0 meta l4proto { tcp, udp } th dport != 22 drop; }
+    }""")
+    hub.ns.run("iptables", "-A", "OUTPUT", "-o", "ginnel0", "-p", "icmp", "-j", "DROP")
+    for address, kind, port in ((hub.addresses[0], socket.SOCK_STREAM, 22), (hub.addresses[0], socket.SOCK_STREAM, 80),
+                                (hub.addresses[1], socket.SOCK_DGRAM, 22), (hub.addresses[1], socket.SOCK_DGRAM, 81)):
+        with laptop.ns.socket(family_of(address), kind) as client:
+            client.setblocking(False)
+            client.connect_ex((address, port))
+            if kind == socket.SOCK_DGRAM:
+                client.send(b"x")
+    wait_for("the sender learns of it", lambda: not can_ping(laptop.ns, hub.addresses[0]) and denials(laptop, hub) == {
+        f"the host firewall of hub drops {what} from or to {laptop.name}" for what in ("tcp/80", "udp/81", "icmp")})
+    assert denials(hub, laptop) == {f"this host's INPUT firewall drops tcp/80 from {laptop.name} to hub",
+                                    f"this host's INPUT firewall drops udp/81 from {laptop.name} to hub",
+                                    f"this host's OUTPUT firewall drops icmp from hub to {laptop.name}"}
+    assert not hub.status()["health"], "a deliberate firewall raises no alarm"
 
 
 def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):

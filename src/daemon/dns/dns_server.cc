@@ -72,15 +72,21 @@ DnsServer::~DnsServer() {
 }
 
 // A name in a split domain never goes to the host's resolvers, which would leak it.
-DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& query) const {
+DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& query) {
   if (query.error != dns::Rcode::kNoError) return {};
   const NameTable& names = options_.names();
   if (auto response = names.lookup(query.name)) return {*std::move(response)};
-  if (options_.may_recurse && !options_.may_recurse(client)) return {{dns::Rcode::kRefused}, {}};
+  if (options_.may_recurse && !options_.may_recurse(client)) return refuse();
   std::vector<Endpoint> resolvers = names.split_resolvers(query.name);
   if (resolvers.empty()) return {{dns::Rcode::kRefused}, options_.host_resolvers()};
   std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });
+  if (resolvers.empty()) return refuse();
   return {{dns::Rcode::kRefused}, std::move(resolvers)};
+}
+
+DnsServer::Decision DnsServer::refuse() {
+  ++drops_.refused;
+  return {{dns::Rcode::kRefused}, {}};
 }
 
 bool DnsServer::admit(const Address& source) {
@@ -92,7 +98,10 @@ bool DnsServer::admit(const Address& source) {
 void DnsServer::handle_datagram(const io::Received& received) {
   if (!admit(received.from.address)) return;
   const auto query = dns::parse_query(received.bytes);
-  if (!query) return;
+  if (!query) {
+    ++drops_.malformed;
+    return;
+  }
   Decision decision = decide(received.from.address, *query);
   if (decision.resolvers.empty()) {
     send(received.from, dns::write_response(*query, decision.response, dns::Transport::kUdp));
@@ -123,7 +132,10 @@ void DnsServer::handle_connection(Exchange& exchange) {
   if (!request && request.error() == DnsSocket::Pending::kClosed) return close_exchange(exchange);
   if (!request) return loop_.set_interest(connection.fd(), connection.interest());
   const auto query = dns::parse_query(*request);
-  if (!query) return close_exchange(exchange);
+  if (!query) {
+    ++drops_.malformed;
+    return close_exchange(exchange);
+  }
   exchange.deadline = io::now() + kIdleTimeout;
   Decision decision = decide(exchange.client.address, *query);
   if (decision.resolvers.empty())
@@ -138,6 +150,7 @@ void DnsServer::forward(Exchange& exchange, const dns::Query& query, ConstBytes 
   const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
   const auto done = [this, &exchange, query, transport](ConstBytes response) {
     if (!response.empty()) return respond(exchange, response);
+    if (options_.on_no_response) options_.on_no_response(query.name);
     respond(exchange, dns::write_response(query, {dns::Rcode::kServerFailure}, transport));
   };
   exchange.upstream = std::make_unique<UpstreamQuery>(loop_, health_, std::move(resolvers),

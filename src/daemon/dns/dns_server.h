@@ -22,6 +22,8 @@ struct DnsServerOptions {
   std::function<std::vector<Endpoint>()> host_resolvers;
   // If set, the clients that it rejects get answers only from `names`.
   std::function<bool(const Address&)> may_recurse{};
+  // If set, called with the name of each forwarded query to which no resolver responded.
+  std::function<void(const std::string&)> on_no_response{};
 };
 
 // Reads the servers from a file in the format of resolv.conf(5).
@@ -36,6 +38,8 @@ class DnsServer {
   struct Drops {
     std::uint64_t over_limit = 0;
     std::uint64_t not_a_client = 0;
+    std::uint64_t malformed = 0;
+    std::uint64_t refused = 0;
   };
 
   // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
@@ -62,7 +66,8 @@ class DnsServer {
 
   DnsServer(io::EventLoop& loop, DnsServerOptions options);
   Result<void, Error> bind();
-  Decision decide(const Address& client, const dns::Query& query) const;
+  Decision decide(const Address& client, const dns::Query& query);
+  Decision refuse();
   void handle_datagram(const io::Received& received);
   void accept();
   bool admit(const Address& source);

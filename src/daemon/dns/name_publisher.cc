@@ -40,9 +40,12 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       reconciler_("peer names"),
       short_names_(loop, [this] { publish(); }),
       table_(options.network, {}),
-      probe_(loop, options.name + "." + table_.domain(), options.addresses, [this] {
-        if (!resolved_was_down_) schedule_reconcile();
-      }) {
+      probe_(loop,
+             [this] {
+               if (!resolved_was_down_) schedule_reconcile();
+             }),
+      settings_probe_(loop, [] {}) {
+  probe_.set_names({{options.name + "." + table_.domain(), options.addresses}});
   alarm_ = loop_.add_alarm([this] { reconcile(); });
   open_resolved();
   if (!resolved_) open_hosts();
@@ -62,12 +65,13 @@ void NamePublisher::open_resolved() {
   if (!resolved) return;
   // The port is ephemeral, because other programs may bind port 53 on all addresses.
   const Address own = options_.addresses.front();
-  auto server = DnsServer::open(
-      loop_, {.bind = {own, 0},
-              .names = [this]() -> const NameTable& { return table_; },
-              .is_client = [own](const Address& source) { return source == own; },
-              .may_forward = options_.may_forward,
-              .host_resolvers = [] { return read_resolv_conf(kUplinkResolvConf); }});
+  auto server =
+      DnsServer::open(loop_, {.bind = {own, 0},
+                              .names = [this]() -> const NameTable& { return table_; },
+                              .is_client = [own](const Address& source) { return source == own; },
+                              .may_forward = options_.may_forward,
+                              .host_resolvers = [] { return read_resolv_conf(kUplinkResolvConf); },
+                              .on_no_response = options_.on_no_response});
   if (!server) return warn(server.error());
   if (const auto done = set_link(*resolved, **server); !done) return warn(done.error());
   resolved_ = std::move(resolved);
@@ -121,6 +125,7 @@ void NamePublisher::publish() {
     short_names.erase(taken);
   table_.set_short_names(short_names);
   if (hosts_) write_hosts(short_names);
+  settings_probe_.set_names(table_.check_names(resolved_ != nullptr));
 }
 
 // A reverse lookup returns the first line with the address.
@@ -152,35 +157,40 @@ std::optional<Error> NamePublisher::conflict_error() const {
 }
 
 std::optional<Error> NamePublisher::resolution_error() const {
-  if (probe_.failure().empty()) return std::nullopt;
+  const std::string& failure = (probe_.failure().empty() ? settings_probe_ : probe_).failure();
+  if (failure.empty()) return std::nullopt;
   const char* hint =
       "check that the hosts line of /etc/nsswitch.conf starts with `files`, and that /etc/hosts "
       "has no other entry for this name";
-  if (!hosts_) {
+  if (!hosts_ && probe_.failure().empty()) {
+    hint =
+        "check that /etc/hosts, /etc/nsswitch.conf and `resolvectl domain` send this name nowhere "
+        "else";
+  } else if (!hosts_) {
     hint =
         "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
         "loopback traffic, or restart the node";
   } else if (!written_ || !problem().empty()) {
-    hint =
-        "make /etc/hosts writable for the daemon (under systemd, restart the unit), or set "
-        "dns.names = \"off\"";
+    hint = "make /etc/hosts writable for the daemon, or set dns.names = \"off\"";
   }
-  return Error{Errc::kUnreachable, probe_.failure(), hint};
+  return Error{Errc::kUnreachable, failure, hint};
 }
 
 // Warns about a failed write only if an earlier write succeeded; `ginnel doctor` reports a file
-// that was never writable. Such a failure usually means that the file was replaced, which ends the
-// systemd unit's write access to it.
+// that was never writable.
 void NamePublisher::handle_write_result(const Result<void, Error>& done) {
   const std::string before = std::exchange(write_error_, "");
   written_ = written_ || done;
   if (done || !written_) return;
-  write_error_ = done.error().text + "; under systemd, restart the unit to fix this";
+  write_error_ = done.error().text;
+  loop_.set_if_earlier(alarm_, io::now() + Reconciler::kRetryInterval);
   if (write_error_ != before) warn(done.error());
 }
 
 void NamePublisher::schedule_reconcile() {
-  if (!std::exchange(reconcile_pending_, true)) loop_.set(alarm_, io::now() + kDebounceDelay);
+  if (std::exchange(reconcile_pending_, true)) return;
+  if (written_) hosts_->request_access();
+  loop_.set(alarm_, io::now() + kDebounceDelay);
 }
 
 bool NamePublisher::is_intact() { return hosts_ ? hosts_->is_intact() : resolved_->is_set(); }
@@ -211,8 +221,9 @@ void NamePublisher::reconcile() {
     reconciler_.handle_restore(now, restore());
   }
   while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
-  publish();  // other hosts entries may have changed
   loop_.set(alarm_, earlier(now + kReconcileInterval, reconciler_.next_timeout()));
+  publish();                               // other hosts entries may have changed
+  if (written_) hosts_->request_access();  // for the next attempt
 }
 
 }  // namespace ginnel::daemon

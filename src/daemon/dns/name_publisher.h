@@ -28,6 +28,7 @@ struct NamePublisherOptions {
   Id id;
   std::string name;  // of this node
   ResolverFilter may_forward;
+  std::function<void(const std::string&)> on_no_response;  // see DnsServerOptions
 };
 
 class NamePublisher {
@@ -45,7 +46,8 @@ class NamePublisher {
   bool is_published(std::string_view name);
   // Reports short names that are claimed by another network on this host.
   std::optional<Error> conflict_error() const;
-  // Set while this node's own name does not resolve through the system resolver.
+  // Set while this node's own name, or one from the policy, does not resolve through the system
+  // resolver.
   std::optional<Error> resolution_error() const;
   // Null when using /etc/hosts.
   const DnsServer* server() const { return server_.get(); }
@@ -72,7 +74,8 @@ class NamePublisher {
   Reconciler reconciler_;
   ShortNames short_names_;
   NameTable table_;
-  ResolverProbe probe_;
+  ResolverProbe probe_;  // for this node's name
+  ResolverProbe settings_probe_;
   NameTable::Names names_;  // the candidates for short names
   bool has_split_domains_ = false;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_

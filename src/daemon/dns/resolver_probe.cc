@@ -20,18 +20,29 @@ constexpr int kLookupFailuresMax = 3;
 
 }  // namespace
 
-ResolverProbe::ResolverProbe(io::EventLoop& loop, std::string name, std::vector<Address> addresses,
-                             std::function<void()> on_failure)
+ResolverProbe::ResolverProbe(io::EventLoop& loop, std::function<void()> on_failure)
     : loop_(loop),
-      name_(std::move(name)),
-      addresses_(std::move(addresses)),
       on_failure_(std::move(on_failure)),
-      alarm_(loop.add_alarm([this] { lookup_.valid() ? check_lookup() : start_lookup(); })) {
+      alarm_(loop.add_alarm([this] { lookup_.valid() ? check_lookup() : start_lookup(); })) {}
+
+void ResolverProbe::set_names(NameTable::Names names) {
+  if (names == names_) return;
+  names_ = std::move(names);
+  if (!names_.contains(name_)) {
+    lookup_ = {};
+    failures_ = 0;
+    failure_.clear();
+  }
   loop_.set(alarm_, io::now() + kLookupTimeout);
 }
 
 // The thread is detached, because a lookup cannot be canceled and must not delay a shutdown.
 void ResolverProbe::start_lookup() {
+  if (names_.empty()) return;
+  if (failures_ == 0) {
+    const auto next = names_.upper_bound(name_);
+    name_ = (next == names_.end() ? names_.begin() : next)->first;
+  }
   std::packaged_task<std::vector<Endpoint>()> task([name = name_] { return io::resolve(name, 0); });
   lookup_ = task.get_future();
   try {
@@ -49,7 +60,8 @@ void ResolverProbe::check_lookup() {
   if (!failure.empty()) on_failure_();
   failures_ = failure.empty() ? 0 : std::min(failures_ + 1, kLookupFailuresMax);
   const bool is_certain = failures_ == 0 || failures_ == kLookupFailuresMax;
-  loop_.set(alarm_, io::now() + (is_done && is_certain ? kLookupInterval : kLookupTimeout));
+  const Nanoseconds pause = kLookupInterval / (failures_ == 0 ? std::ssize(names_) : 1);
+  loop_.set(alarm_, io::now() + (is_done && is_certain ? pause : kLookupTimeout));
   if (!is_certain || std::exchange(failure_, failure) == failure) return;
   if (failure.empty()) return spdlog::info("names: {} resolves again", name_);
   spdlog::warn("names: {} [E_NAMES]", failure);
@@ -58,7 +70,7 @@ void ResolverProbe::check_lookup() {
 std::string ResolverProbe::evaluate(const std::vector<Endpoint>& found) const {
   if (found.empty()) return "the system resolver does not find " + name_;
   for (const Endpoint& at : found) {
-    if (std::ranges::count(addresses_, at.address) == 0)
+    if (std::ranges::count(names_.at(name_), at.address) == 0)
       return "the system resolver returns the wrong address " + at.address.text() + " for " + name_;
   }
   return "";

@@ -1,24 +1,25 @@
-// Checks periodically that a name resolves the way applications resolve it, with getaddrinfo(3).
+// Checks periodically that names resolve the way applications resolve them, with getaddrinfo(3).
 // Each lookup has its own thread, because it may query this process's DNS server.
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once
 #include <future>
 
-#include "base/address.h"
+#include "daemon/dns/name_table.h"
 #include "io/event_loop.h"
 
 namespace ginnel::daemon {
 
 class ResolverProbe {
  public:
-  // `name` must resolve to some of `addresses`, and to nothing else. `on_failure` is called after
-  // each failed check.
-  ResolverProbe(io::EventLoop& loop, std::string name, std::vector<Address> addresses,
-                std::function<void()> on_failure);
+  // `on_failure` is called after each failed check.
+  ResolverProbe(io::EventLoop& loop, std::function<void()> on_failure);
   ~ResolverProbe() { loop_.remove(alarm_); }
   ResolverProbe(const ResolverProbe&) = delete;
 
+  // Each name must resolve to some of its addresses, and to nothing else. They are checked in turn,
+  // and one that fails is checked until it works.
+  void set_names(NameTable::Names names);
   // Empty unless consecutive checks have failed.
   const std::string& failure() const { return failure_; }
 
@@ -28,8 +29,8 @@ class ResolverProbe {
   std::string evaluate(const std::vector<Endpoint>& found) const;
 
   io::EventLoop& loop_;
-  const std::string name_;
-  const std::vector<Address> addresses_;
+  NameTable::Names names_;
+  std::string name_;  // of the last lookup
   std::function<void()> on_failure_;
   io::Alarm alarm_;
   std::future<std::vector<Endpoint>> lookup_;  // valid while one is pending

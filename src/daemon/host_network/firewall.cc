@@ -125,6 +125,7 @@ class TableWriter {
   void from_tunnel();
   void check_reverse_path();
   void track_allowed_flows(int priority);
+  void record_flows(const std::string& side);
   void from_guest();
   void egress_with_exit(Lifetime lifetime);
   void only_accepted_tcp();
