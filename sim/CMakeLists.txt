@@ -37,13 +37,9 @@ target_link_libraries(sim_throughput PRIVATE ginnel_sim_world)
 
 add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
 target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
-add_executable(ginnel-sim-scale scale/ginnel_sim_scale.cc crypto_memo.cc)
-target_link_libraries(ginnel-sim-scale PRIVATE ginnel_sim_nodes)
 # For bench/scale/fleet.py.
 add_executable(fleet_worker EXCLUDE_FROM_ALL ../bench/scale/fleet_worker.cc)
 target_link_libraries(fleet_worker PRIVATE ginnel_backends)
-add_executable(ginnel-sim-stalls ginnel_sim_stalls.cc)
-target_link_libraries(ginnel-sim-stalls PRIVATE ginnel_sim_nodes)
 
 # Large gossip clusters, and the experiments from the Lifeguard paper.
 ginnel_module(sim_gossip
@@ -89,7 +85,6 @@ foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
                  crypto_sign_ed25519_verify_detached)
   target_link_options(ginnel-sim PRIVATE -Wl,--wrap=${function})
   target_link_options(ginnel-sim-election PRIVATE -Wl,--wrap=${function})
-  target_link_options(ginnel-sim-scale PRIVATE -Wl,--wrap=${function})
 endforeach()
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)
 set_tests_properties(chaos PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)

@@ -72,7 +72,7 @@ struct SlowUplink {
     return static_cast<double>(recorder.bytes(channel)) * 8e-6 /
            std::chrono::duration<double>(kLoadDuration).count();
   }
-  // Exports results for docs/benchmarks.md via --gtest_output=json.
+  // Exports results via --gtest_output=json.
   void record(double loss) {
     const std::string at = " at " + std::to_string(static_cast<int>(loss * 100)) + " % loss";
     for (const std::size_t percent : {50u, 90u, 99u}) {

@@ -2,8 +2,6 @@
 // constant rate; the stall is the longest gap between deliveries.
 //
 //   const Stall stall = measure_stall({.fault = StallFault::kSenderRoams, .seed = 1});
-//
-// `ginnel-sim-stalls` prints the results for docs/benchmarks.md.
 #pragma once
 #include <array>
 #include <string_view>

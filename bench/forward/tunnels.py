@@ -1,11 +1,10 @@
 """The tunnels under comparison, which all run between the same two namespaces.
 
-A tunnel is a context manager with a `name`, a `version`, its default `mtu`, the overlay `address`
-of the far end, and the `pids` of its processes at both ends.
+A tunnel is a context manager with a `name`, the overlay `address` of the far end, and the `pids` of
+its processes at both ends.
 """
 import json
 import os
-import re
 import subprocess
 import sys
 import time
@@ -58,7 +57,7 @@ class Link:
 
 
 class Tunnel:
-    def __init__(self, link, binary=None):
+    def __init__(self, link, binary):
         self.link, self.binary = link, binary
         self.processes = []
 
@@ -85,27 +84,11 @@ class Tunnel:
         raise RuntimeError(f"{self.name}: no connectivity after {READY_SECONDS} s\n"
                            f"{self.link.logs()}")
 
-    @property
-    def mtu(self):
-        route = json.loads(self.link.near.run("ip", "-json", "route", "get", self.address))[0]
-        return json.loads(self.link.near.run("ip", "-json", "link", "show", route["dev"]))[0]["mtu"]
-
-
-class Plain(Tunnel):
-    """The baseline without a tunnel."""
-    name, version, address = "plain veth", "", FAR
-
-    def __enter__(self):
-        self.version = os.uname().release
-        self.wait_until_usable()
-        return self
-
 
 class WireguardGo(Tunnel):
     name, address = "wireguard-go", "10.98.1.2"
 
     def __enter__(self):
-        self.version = version_of(self.binary)
         # Device names must be unique because all namespaces share the control socket directory.
         ends = [(self.link.near, f"gw{os.getpid()}a", "10.98.1.1", FAR),
                 (self.link.far, f"gw{os.getpid()}b", "10.98.1.2", NEAR)]
@@ -134,8 +117,10 @@ NEBULA_CONFIG = """
 pki: {{ca: {workdir}/ca.crt, cert: {workdir}/{name}.crt, key: {workdir}/{name}.key}}
 static_host_map: {{"10.98.2.1": ["{near}:4242"], "10.98.2.2": ["{far}:4242"]}}
 lighthouse: {{am_lighthouse: false}}
-listen: {{host: 0.0.0.0, port: 4242}}
-tun: {{dev: nebula1}}
+listen: {{host: 0.0.0.0, port: 4242, batch: 64, read_buffer: 10485760, write_buffer: 10485760}}
+tun: {{dev: nebula1, mtu: 1420, tx_queue: 500}}
+cipher: aes
+routines: 1
 logging: {{level: warning}}
 firewall: {{outbound: [{{port: any, proto: any, host: any}}],
   inbound: [{{port: any, proto: any, host: any}}]}}
@@ -143,11 +128,10 @@ firewall: {{outbound: [{{port: any, proto: any, host: any}}],
 
 
 class Nebula(Tunnel):
-    """Nebula with its defaults: AES-256-GCM and one routine."""
-    name, address = "nebula", "10.98.2.2"
+    """The socket buffers are those of Nebula's example configuration. One flow uses only one routine."""
+    name, address = "Nebula", "10.98.2.2"
 
     def __enter__(self):
-        self.version = version_of(self.binary)
         workdir = self.link.workdir
         nebula_cert = os.path.join(os.path.dirname(self.binary), "nebula-cert")
         call(nebula_cert, "ca", "-name", "bench", "-out-crt", f"{workdir}/ca.crt", "-out-key",
@@ -168,18 +152,16 @@ class Nebula(Tunnel):
 
 class Ginnel(Tunnel):
     """A hub at the far end and a peer at the near end."""
-    name, port, cidr = "ginnel", 7700, "10.96.0.0/16"
+    name, network, port, cidr = "Ginnel", "ginnel", 7700, "10.96.0.0/16"
 
     def __enter__(self):
-        document = json.loads(call(self.binary, "--json", "version"))
-        self.version = f"{document['version']} {document['commit'][:10]}"
-        hub = Node(self.binary, self.link.far, self.link.workdir, f"{self.name}-hub")
-        peer = Node(self.binary, self.link.near, self.link.workdir, f"{self.name}-peer")
-        hub.cli("init", "--hub", "--network", self.name, "--cidr", self.cidr, "--name", "hub",
+        hub = Node(self.binary, self.link.far, self.link.workdir, f"{self.network}-hub")
+        peer = Node(self.binary, self.link.near, self.link.workdir, f"{self.network}-peer")
+        hub.cli("init", "--hub", "--network", self.network, "--cidr", self.cidr, "--name", "hub",
                 "--listen", f"[::]:{self.port}", "--public", f"{FAR}:{self.port}")
         hub.up()
         self.processes.append(hub.process)
-        token = os.path.join(self.link.workdir, f"{self.name}.token")
+        token = os.path.join(self.link.workdir, f"{self.network}.token")
         with open(os.open(token, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
             file.write(hub.cli("invite"))
         peer.cli("join", "--token-file", token, "--name", "peer")
@@ -190,15 +172,19 @@ class Ginnel(Tunnel):
         return self
 
 
+class ShortQueue(Ginnel):
+    name, network, port, cidr = "Ginnel, `txqueuelen 32`", "short", 7720, "10.95.0.0/16"
+
+    def __enter__(self):
+        super().__enter__()
+        route, = json.loads(self.link.near.run("ip", "-json", "route", "get", self.address))
+        self.link.near.ip([f"link set {route['dev']} txqueuelen 32"])
+        return self
+
+
 class Baseline(Ginnel):
     """Another build of Ginnel, in a network of its own."""
-    name, port, cidr = "baseline", 7710, "10.97.0.0/16"
-
-
-def version_of(binary):
-    """Returns the version that a program reports."""
-    found = re.search(r"\d+\.\d\S*", call(binary, "--version"))
-    return found[0] if found else "unknown"
+    name, network, port, cidr = "Baseline", "baseline", 7710, "10.97.0.0/16"
 
 
 def wait_for_file(path):

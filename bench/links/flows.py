@@ -139,37 +139,6 @@ class Download(Connection):
             self.count += received
 
 
-class Datagrams:
-    """Sends UDP at a fixed rate in Mbit/s, regardless of loss. There is no receiver."""
-    size = 1472  # fills a 1500-byte packet
-
-    def __init__(self, ns, host, rate):
-        self.socket = ns.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        self.sent, self.stopped = 0, False
-        self.thread = threading.Thread(target=self._send, args=(host, rate * 1e6 / 8), daemon=True)
-        self.thread.start()
-
-    def _send(self, host, rate):
-        credit, last = 0, time.monotonic()
-        while not self.stopped:
-            time.sleep(0.001)
-            now = time.monotonic()
-            credit += rate * min(now - last, 0.004)  # limits the burst after a scheduling delay
-            last = now
-            while credit >= self.size:
-                self.socket.sendto(CHUNK[:self.size], (host, PORT))
-                credit -= self.size
-                self.sent += self.size
-
-    def received(self):
-        return self.sent
-
-    def close(self):
-        self.stopped = True
-        self.thread.join()
-        self.socket.close()
-
-
 class Pings(Connection):
     """Sends a message every 33 ms without waiting for the previous reply."""
     kind = b"p"

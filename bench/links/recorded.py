@@ -1,14 +1,10 @@
 #!/usr/bin/env python3
-"""Compares transports on recorded links, and updates the table in docs/benchmarks.md.
+"""Compares transports on recorded links.
 
-    ./dev bench recorded DIRECTORY --real-time
-
-DIRECTORY has mahimahi rate files named NAME.down or NAME.rate, with optional NAME.up and NAME.delay
+--traces has mahimahi rate files named NAME.down or NAME.rate, with optional NAME.up and NAME.delay
 (see sim/link_trace.h). Every transport downloads from the hub over the same section of a trace. The
 section starts in the middle, because the first half is the simulator's tuning set.
 """
-import argparse
-import concurrent.futures
 import itertools
 import os
 import pathlib
@@ -16,16 +12,14 @@ import re
 import subprocess
 import sys
 
-from run import percentile
-from testbed import LinkProfile, add_options, record, testbed
-from transports import Plain, Stream, Tun
+from testbed import LinkProfile, map_links, testbed
+from transports import Plain, Tun
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from reporting import environment, table, write_section  # noqa: E402
+from reporting import ROOT, argument_parser, parse_options, percentile, save, table  # noqa: E402
 
 LOSS_PERCENTAGES = (0, 1)
-TRANSPORTS = {"TCP bbr": lambda mesh: Plain("bbr"), "TCP cubic": lambda mesh: Plain("cubic"),
-              "ginnel TUN": Tun, "ginnel stream": Stream}
+TRANSPORTS = {"Ginnel": Tun, "TCP BBR": lambda mesh: Plain("bbr"), "TCP CUBIC": lambda mesh: Plain("cubic")}
 
 
 def replay(link, trace, loss):
@@ -40,7 +34,7 @@ def replay(link, trace, loss):
 def measure(case, options):
     trace, loss, name = case
     with testbed(LinkProfile("50/100/0"), options) as (link, mesh, sink), TRANSPORTS[name](mesh) as transport:
-        target = (transport if isinstance(transport, Plain) else Tun(mesh)).address[0]
+        target = transport.address[0]
         replay(link, trace, loss)
         download = transport.start(link, sink, is_download=True)
         ping = subprocess.run(link.near.command("ping", "-n", "-i", "0.033", "-w", str(options.seconds), target),
@@ -48,27 +42,25 @@ def measure(case, options):
         received = download.received()
         download.close()
     rtts = sorted(map(float, re.findall(r"time=([\d.]+)", ping.stdout)))
-    result = {"mbit": received * 8e-6 / options.seconds, "p95": percentile(rtts, 0.95) or float("inf")}
-    record(options, "recorded", f"{trace.stem} {loss} {name}", result)
-    return f"**{result['mbit']:.1f}**, {result['p95']:.0f}"
+    return received * 8e-6 / options.seconds, percentile(rtts or [float("inf")], 0.95)
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    add_options(parser)
-    parser.add_argument("directory", type=pathlib.Path)
-    parser.add_argument("--seconds", type=int, default=40)
-    options = parser.parse_args()
-    traces = sorted(file for file in options.directory.resolve().iterdir() if file.suffix in (".down", ".rate"))
+    parser = argument_parser(__doc__)
+    parser.add_argument("--traces", type=pathlib.Path, default=ROOT / "build/traces", help="a directory")
+    parser.add_argument("--seconds", type=int, default=30)
+    options = parse_options(parser, seconds=2)
+    traces = sorted(file for file in options.traces.resolve().glob("*") if file.suffix in (".down", ".rate"))
     if not traces:
-        parser.error(f"no .down or .rate files in {options.directory}")
-    with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:
-        cells = pool.map(measure, itertools.product(traces, LOSS_PERCENTAGES, TRANSPORTS), itertools.repeat(options))
-        rows = [[trace.stem, f"{loss}%", *itertools.islice(cells, len(TRANSPORTS))]
-                for trace, loss in itertools.product(traces, LOSS_PERCENTAGES)]
-    text = table(["Recording", "Added loss", *TRANSPORTS], rows)
-    print(text)
-    write_section("recorded", f"Measured on {environment()}, in one run of {options.seconds} s per cell.", text)
+        save(options, "Not measured, because there were no recordings.")
+        return
+    results = iter(map_links(measure, itertools.product(traces, LOSS_PERCENTAGES, TRANSPORTS), options))
+    rows = []
+    for trace, loss in itertools.product(traces, LOSS_PERCENTAGES):
+        cells = list(itertools.islice(results, len(TRANSPORTS)))
+        ours, *others = (mbit for mbit, _ in cells)
+        rows.append([trace.stem, f"{loss}%", *(f"{mbit:.1f} ({rtt:.0f})" for mbit, rtt in cells), f"{ours / max(others):.2f}"])
+    save(options, table([f"One run of {options.seconds} s", "Added loss", *TRANSPORTS, "Ratio to best rival"], rows))
 
 
 if __name__ == "__main__":

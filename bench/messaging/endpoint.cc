@@ -19,7 +19,6 @@ using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 
 constexpr std::chrono::milliseconds kTimeout = 30s;
-constexpr auto kSlowHandlerTime = 2us;
 constexpr std::size_t kSmallBytes = 64;
 // Durable sends that may wait for their commit at one time.
 constexpr std::size_t kDurablePipeline = 2048;
@@ -50,7 +49,6 @@ class System {
   virtual void connect(std::size_t servers) = 0;
   virtual void send(std::string_view data) = 0;  // to server 0
   virtual void publish(std::string_view data) = 0;
-  virtual void send_to_slow_handler(std::string_view) { require(false, "slow handler"); }
   virtual void send_durable(std::string_view) { require(false, "durable send"); }
   virtual void flush_durable() {}
   virtual std::string request(std::size_t server, std::string_view data) = 0;
@@ -68,12 +66,8 @@ class Ginnel final : public System {
         node_(open(mode, dir).value()) {}
 
   void serve(std::size_t) override {
-    const auto fast = node_.on_message(mode_, [this](const ginnel::Message&) { counter_.add(); });
-    const auto slow = node_.on_message("slow", [this](const ginnel::Message&) {
-      for (const auto end = Clock::now() + kSlowHandlerTime; Clock::now() < end;) {
-      }
-      counter_.add();
-    });
+    const auto messages =
+        node_.on_message(mode_, [this](const ginnel::Message&) { counter_.add(); });
     const auto count = node_.on_request(
         "count", [this](const ginnel::Request& r) { r.reply(counter_.reply()).value(); });
     std::cout << "ready" << std::endl;
@@ -95,9 +89,6 @@ class Ginnel final : public System {
     node_.send(first_server_, mode_, data, kTimeout).value();
   }
   void publish(std::string_view data) override { node_.publish(mode_, data, kTimeout).value(); }
-  void send_to_slow_handler(std::string_view data) override {
-    node_.send(first_server_, "slow", data, kTimeout).value();
-  }
   void send_durable(std::string_view data) override {
     commits_.push_back(outbox_->send(first_server_, mode_, data));
     if (commits_.size() == kDurablePipeline) wait_for_commit();
@@ -273,16 +264,14 @@ class Client {
 
   double run(const std::string& command, const std::string& data, double limit) {
     if (command == "request") return median_rtt(data, Seconds(limit)).count();
-    const bool is_slow = command == "slow";
     const bool to_all = command == "publish";
     const bool is_durable = command == "durable";
-    const auto send = is_slow      ? &System::send_to_slow_handler
-                      : is_durable ? &System::send_durable
-                      : to_all     ? &System::publish
-                                   : &System::send;
+    const auto send = is_durable ? &System::send_durable
+                      : to_all   ? &System::publish
+                                 : &System::send;
     const auto start = Clock::now();
     std::uint64_t count = 0;
-    while ((is_slow ? static_cast<double>(count) : Seconds(Clock::now() - start).count()) < limit) {
+    while (Seconds(Clock::now() - start).count() < limit) {
       for (int i = 0; i < 100; ++i, ++count) (system_.*send)(data);
     }
     if (is_durable) system_.flush_durable();

@@ -7,11 +7,9 @@ A client then reads lines of `COMMAND BYTES LIMIT` and answers each with a numbe
   send, publish  deliveries per second over LIMIT seconds, timed until every message was received
   request        the median round trip in seconds, over LIMIT seconds
   durable        like send, through an outbox under /var/tmp, timed until that is empty again
-  slow           like send, for LIMIT messages to a slow handler
 
 The systems take turns within each round, so that a change in the machine's load affects them all.
 """
-import argparse
 import collections
 import contextlib
 import os
@@ -20,7 +18,6 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -41,21 +38,19 @@ TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "request": Test("Median request, µs", "request", 64, 1e6),
          "fanout": Test("64 B to 8 peers, k deliveries/s", "publish", 64, 1e-3, FANOUT_SYSTEMS),
          "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached"))}
-DURABLE_TARGET = 20  # k msg/s
-# (system, baseline): the minimum ratio for each test, or the maximum for requests.
+# (system, rival): the minimum ratio for each test, or the maximum for requests.
 TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.5},
            ("embedded", "nats"): {"request": 1},
            ("attached", "zeromq"): {"64": 0.4, "1k": 0.4, "64k": 0.4},
            ("attached", "nats"): {"request": 2},
            ("python", "pyzmq"): {"64": 0.5, "1k": 0.5, "64k": 0.5, "request": 2}}
-
-
-def has_output(process, seconds):
-    return bool(select.select([process.stdout], [], [], seconds)[0])
+SHORT_NAMES = {"embedded": "Embedded", "attached": "Client", "python": "Python", "zeromq": "ZeroMQ", "pyzmq": "pyzmq",
+               "nats": "NATS"}
+PLOTTED = {"embedded": "Ginnel", "zeromq": "ZeroMQ\n(CURVE)", "nats": "NATS\n(unencrypted)"}
 
 
 def read_line(process):
-    if not has_output(process, STEP_SECONDS) or not (line := process.stdout.readline()):
+    if not select.select([process.stdout], [], [], STEP_SECONDS)[0] or not (line := process.stdout.readline()):
         sys.exit(f"no response from {' '.join(process.args)}")
     return line
 
@@ -80,13 +75,14 @@ class Testbed:
         self.token = call(*self._ginnel("hub", "invite", "--uses", "100"))
 
     def start(self, system, count):
-        """Returns the client and the first of `count` servers."""
+        """Starts `count` servers, and returns their client."""
         if system == "nats":
             config = self.workdir / "nats.conf"
             config.write_text("max_pending: 1GB\n")  # the server disconnects subscribers that exceed it
-            self._spawn(self.servers, "/usr/sbin/nats-server", "-c", config, stderr=subprocess.DEVNULL)
-        servers = [self._endpoint(self.servers, system, "server", index) for index in range(count)]
-        return self._endpoint(self.clients, system, "client", count), servers[0]
+            self._spawn(self.servers, "nats-server", "-c", config, stderr=subprocess.DEVNULL)
+        for index in range(count):
+            self._endpoint(self.servers, system, "server", index)
+        return self._endpoint(self.clients, system, "client", count)
 
     def _ginnel(self, name, *arguments):
         return str(self.build / "ginnel"), "--dir", str(self.workdir / name), *arguments
@@ -109,83 +105,59 @@ class Testbed:
             self._start_daemon(ns, name)
         program = [self.build / "bench/messaging_bench"]
         if system in ("python", "pyzmq"):
-            program = ["env", f"PYTHONPATH={reporting.ROOT}/python", f"GINNEL_LIBRARY={self.build}/lib/libginnel.so.2",
+            program = ["env", f"PYTHONPATH={reporting.ROOT}/python", f"GINNEL_LIBRARY={self.build}/lib/libginnel.so",
                        sys.executable, HERE / "endpoint.py"]
         process = self._spawn(ns, *program, system, target, role, number, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         read_line(process)
         return process
 
 
-def resident_mib(process):
-    return int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
+def measure(clients, options):
+    """Returns one value per round for each (system, test)."""
+    samples = {}
+    for turn in range(options.rounds):
+        for name in options.tests:
+            test = TESTS[name]
+            for system in reporting.rotated(options.systems, turn):
+                if system in test.systems:
+                    print(test.command, test.size, options.seconds, file=clients[system].stdin, flush=True)
+                    samples.setdefault((system, name), []).append(float(read_line(clients[system])) * test.scale)
+    return samples
 
 
-def slow_consumer(client, server, messages):
-    print("slow", 64, messages, file=client.stdin, flush=True)
-    samples, deadline = [], time.monotonic() + STEP_SECONDS
-    while not samples or not has_output(client, 0.1) and time.monotonic() < deadline:
-        samples.append((resident_mib(client), resident_mib(server)))
-    rate = float(read_line(client))
-    sender, receiver = (f"{max(series[:len(series) // 4 + 1]):.1f} and {max(series):.1f} MiB" for series in zip(*samples))
-    return (f"A slow handler consumed {messages:,} messages at {rate:,.0f} per second. Peak resident memory in the first\n"
-            f"quarter and in the whole run was {sender} for the sender, and {receiver} for the receiver.")
+def ratio_cell(samples, system, rival, test):
+    if (system, test) not in samples or (rival, test) not in samples:
+        return ""
+    ratio = reporting.ratio(samples[system, test], samples[rival, test])
+    target = TARGETS[system, rival].get(test, ratio)
+    is_met = ratio <= target if test == "request" else ratio >= target
+    return f"{ratio:.2f}" if is_met else f"{ratio:.2f} (**target {target}**)"
 
 
-def measure(clients, tests, rounds, seconds):
-    """Returns the median for each (system, test)."""
-    samples = collections.defaultdict(list)
-    for name in tests * rounds:
-        test = TESTS[name]
-        for system, client in clients.items():
-            if system in test.systems:
-                print(test.command, test.size, seconds, file=client.stdin, flush=True)
-                samples[system, name].append(float(read_line(client)) * test.scale)
-                print(f"{system}: {test.title}: {samples[system, name][-1]:,.0f}", file=sys.stderr)
-    return {key: statistics.median(values) for key, values in samples.items()}
-
-
-def target_rows(results):
-    for (system, baseline), targets in TARGETS.items():
-        for test, target in targets.items():
-            if (system, test) in results and (baseline, test) in results:
-                ratio = results[system, test] / results[baseline, test]
-                sign, met = ("≤", ratio <= target) if test == "request" else ("≥", ratio >= target)
-                yield [f"{system} / {baseline}", test, f"{ratio:.2f}", f"{sign} {target}", "yes" if met else "no"]
-    for (system, test), rate in results.items():
-        if test == "durable":
-            yield [f"{system} / {DURABLE_TARGET} k msg/s", test, f"{rate / DURABLE_TARGET:.2f}", "≥ 1",
-                   "yes" if rate >= DURABLE_TARGET else "no"]
-
-
-def parse_arguments():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--build", type=Path, default=reporting.ROOT / "build/bench")
-    parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
-    parser.add_argument("--tests", nargs="+", choices=[*TESTS, "memory"], default=[*TESTS, "memory"])
-    parser.add_argument("--quick", action="store_true", help="one short round, and 10^5 messages instead of 10^7")
-    parser.add_argument("--write", action="store_true", help="update docs/benchmarks.md")
-    return parser.parse_args()
-
-
-def main(options):
-    rounds, seconds, messages = (1, 0.3, 10**5) if options.quick else (3, 1, 10**7)
-    tests, memory = [test for test in options.tests if test in TESTS], []
-    with contextlib.ExitStack() as stack:
-        testbed = Testbed(options.build.resolve(), stack)
-        pairs = {system: testbed.start(system, FANOUT if "fanout" in tests and system in FANOUT_SYSTEMS else 1)
-                 for system in options.systems}
-        # This comes first, because memory that other tests have freed could hide growth.
-        if "memory" in options.tests and "embedded" in pairs:
-            memory.append(slow_consumer(*pairs["embedded"], messages))
-        results = measure({system: client for system, (client, _) in pairs.items()}, tests, rounds, seconds)
-    rows = [[SYSTEMS[system], *(f"{results[system, test]:,.0f}" if (system, test) in results else "" for test in tests)]
+def report(samples, options):
+    medians = {key: statistics.median(values) for key, values in samples.items()}
+    tests = options.tests
+    rows = [[SYSTEMS[system], *(f"{medians[system, test]:,.0f}" if (system, test) in medians else "" for test in tests)]
             for system in options.systems]
-    report = [f"Median of {rounds} × {seconds} s ({reporting.environment()}).",
-              reporting.table(["Library", *(TESTS[test].title for test in tests)], rows), *memory]
-    print(*report, reporting.table(["Systems", "Test", "Ratio", "Target", "Met"], target_rows(results)), sep="\n\n")
-    if options.write:
-        reporting.write_section("messaging", *report)
+    rows += [[f"{SHORT_NAMES[system]}/{SHORT_NAMES[rival]}", *(ratio_cell(samples, system, rival, test) for test in tests)]
+             for system, rival in TARGETS]
+    header = [f"{options.rounds} rounds of {options.seconds} s", *(TESTS[test].title for test in tests)]
+    plotted = {test: {label: medians.get((system, test)) for system, label in PLOTTED.items()} for test in tests}
+    reporting.save(options, reporting.table(header, rows), plotted=plotted)
+
+
+def main():
+    parser = reporting.argument_parser(__doc__)
+    parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
+    parser.add_argument("--tests", nargs="+", choices=TESTS, default=list(TESTS))
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=1)
+    options = reporting.parse_options(parser, rounds=1, seconds=0.05)
+    with contextlib.ExitStack() as stack:
+        testbed = Testbed(options.build, stack)
+        clients = {system: testbed.start(system, FANOUT if system in FANOUT_SYSTEMS else 1) for system in options.systems}
+        report(measure(clients, options), options)
 
 
 if __name__ == "__main__":
-    main(parse_arguments())
+    main()

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Measures three hub daemons with many embedded nodes on loopback, and updates docs/benchmarks.md.
+"""Measures three hub daemons with many embedded nodes on loopback.
 
 Run it in a new network namespace: unshare -n bench/scale/fleet.py
 """
-import argparse
 import contextlib
 import json
 import os
@@ -17,15 +16,33 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))
-from processes import Node  # noqa: E402
-from reporting import environment, table, write_section  # noqa: E402
+from reporting import argument_parser, parse_options, save, table  # noqa: E402
 
 HUBS = 3
 JOIN_BATCH = 10
-IDLE_AFTER_SECONDS = 65
-SAMPLE_SECONDS = 30
-SETTLE_SECONDS = 10
-TIMEOUT_SECONDS = 300
+TIMEOUT_SECONDS = 120
+COLUMNS = ["All enrolled", "All see every member", "Peak hub memory", "Master killed: all reach a new peer",
+           "Hub restarted: all registered"]
+
+
+class Node:
+    def __init__(self, ginnel, directory, name):
+        self.ginnel, self.name, self.dir = ginnel, name, os.path.join(directory, name)
+        self.process = None
+
+    def run(self, *args):
+        return subprocess.run([self.ginnel, "--dir", self.dir, *args], capture_output=True,
+                              text=True, check=True).stdout
+
+    def start(self):
+        with open(self.dir + ".log", "a", encoding="utf-8") as log:
+            self.process = subprocess.Popen([self.ginnel, "--dir", self.dir, "up", "--foreground"],
+                                            stdout=log, stderr=log)
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
 
 
 def start_hubs(ginnel, directory, stack, count=HUBS):
@@ -56,97 +73,67 @@ def start_workers(build, count, nodes, directory, token, stack):
         yield worker
 
 
-def execute(workers, text):
+def execute(workers, text, deadline=None):
     """Runs a command on all workers, and returns their replies."""
+    deadline = deadline or time.monotonic() + TIMEOUT_SECONDS
     for worker in workers:
         print(text, file=worker.stdin, flush=True)
     replies = []
     for worker in workers:
-        if not select.select([worker.stdout], [], [], TIMEOUT_SECONDS)[0] or not (reply := worker.stdout.readline()):
-            sys.exit(f"{text}: a worker failed or timed out")
+        if not select.select([worker.stdout], [], [], max(deadline - time.monotonic(), 0))[0]:
+            raise TimeoutError(text)
+        if not (reply := worker.stdout.readline()):
+            sys.exit(f"{text}: a worker failed")
         replies.append(reply)
     return replies
 
 
-def command(workers, text, since):
-    """Like execute(), but returns the time from `since` to the completion."""
-    execute(workers, text)
-    return f"{time.monotonic() - since:.1f} s"
-
-
-def count_node_traffic():
-    """Starts new nftables counters for the packets to and from the nodes."""
-    rules = ("add table ip fleet; flush table ip fleet; "
-             "table ip fleet { chain output { type filter hook output priority 0; "
-             "ip saddr 127.1.0.0/16 counter; ip daddr 127.1.0.0/16 counter; }; }")
-    subprocess.run(["nft", rules], check=True)
-
-
-def node_bytes():
-    listing = subprocess.check_output(["nft", "list", "table", "ip", "fleet"], text=True)
-    return sum(map(int, re.findall(r"bytes (\d+)", listing)))
-
-
-def memory(hubs, field):
+def peak_memory(hubs):
     statuses = (Path(f"/proc/{hub.process.pid}/status").read_text(encoding="ascii") for hub in hubs)
-    kib = max(int(re.search(field + r":\s+(\d+)", status).group(1)) for status in statuses)
+    kib = max(int(re.search(r"VmHWM:\s+(\d+)", status).group(1)) for status in statuses)
     return f"{kib * 1024 / 1e6:.0f} MB"
 
 
-def sample_load(hubs, nodes, label):
-    cpu, traffic, start = [hub.cpu_seconds() for hub in hubs], node_bytes(), time.monotonic()
-    time.sleep(SAMPLE_SECONDS)
-    seconds = time.monotonic() - start
-    busiest = max(hub.cpu_seconds() - before for hub, before in zip(hubs, cpu))
-    yield f"CPU of the busiest hub, {label}", f"{100 * busiest / seconds:.1f}% of a core"
-    yield f"Traffic per node, {label}", f"{(node_bytes() - traffic) / seconds / nodes * 86400 / 1e6:.1f} MB/day"
+def measure(hubs, workers, nodes, limit):
+    """Yields the values of COLUMNS, up to the first phase that exceeds `limit` seconds."""
+    has_timed_out = False
 
+    def time_until(since, *commands):
+        nonlocal has_timed_out
+        try:
+            for text in commands:
+                if not has_timed_out:
+                    execute(workers, text, since + limit)
+        except TimeoutError:
+            has_timed_out = True
+        return f"**over {limit} s**" if has_timed_out else f"{time.monotonic() - since:.1f} s"
 
-def cpu_seconds(processes):
-    stats = (Path(f"/proc/{process.pid}/stat").read_text(encoding="ascii").split() for process in processes)
-    return sum(int(stat[13]) + int(stat[14]) for stat in stats) / os.sysconf("SC_CLK_TCK")
-
-
-def measure(hubs, workers, nodes, samples_load):
     start = time.monotonic()
-    yield "All enrolled", command(workers, f"join {JOIN_BATCH}", start)
-    yield "All registered with every hub", command(workers, f"hubs {HUBS}", start)
-    idle_at = time.monotonic() + IDLE_AFTER_SECONDS
-    yield "All see every member", command(workers, f"members {nodes + HUBS}", start)
-    yield "CPU time until then, all hubs", f"{cpu_seconds(hub.process for hub in hubs):.1f} s"
-    yield "CPU time until then, all nodes", f"{cpu_seconds(workers):.1f} s"
-    yield "Traffic until then, per node", f"{node_bytes() / nodes / 1e6:.2f} MB"
-    if samples_load:
-        yield from sample_load(hubs, nodes, "just after joining")
-        time.sleep(max(idle_at - time.monotonic(), 0))
-        yield from sample_load(hubs, nodes, "idle")
-        yield "Resident memory of the largest hub, idle", memory(hubs, "VmRSS")
-    yield "Resident memory of the largest hub, peak", memory(hubs, "VmHWM")
+    yield time_until(start, f"join {JOIN_BATCH}")
+    yield time_until(start, f"hubs {HUBS}", f"members {nodes + HUBS}")
+    yield ("at least " if has_timed_out else "") + peak_memory(hubs)
+    if has_timed_out:
+        return
     name = json.loads(hubs[0].run("master", "--json"))["name"]
     master = next(hub for hub in hubs if hub.name == name)
     master.kill()
-    start = time.monotonic()
-    yield "Master killed: all complete a request to a new peer", command(workers, f"request {nodes}", start)
-    yield "Master killed: all report it offline", command(workers, f"hubs {HUBS - 1}", start)
-    start, traffic = time.monotonic(), node_bytes()
+    yield time_until(time.monotonic(), f"request {nodes}")
+    if has_timed_out:
+        return
+    execute(workers, f"hubs {HUBS - 1}")
     master.start()
-    yield "Hub restarted: all registered again", command(workers, f"hubs {HUBS}", start)
-    time.sleep(SETTLE_SECONDS)
-    yield "Hub restarted: traffic per node", f"{(node_bytes() - traffic) / nodes / 1e6:.2f} MB"
-    yield "Hub restarted: its peak resident memory", memory([master], "VmHWM")
+    yield time_until(time.monotonic(), f"hubs {HUBS}")
 
 
 def run_fleet(options, nodes):
-    count_node_traffic()
     with contextlib.ExitStack() as stack:
         # In memory, since the nodes would otherwise wait for each other's writes to one disk.
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-fleet-", dir="/dev/shm"))
         hubs = start_hubs(f"{options.build}/ginnel", directory, stack)
         token = hubs[0].run("invite", "--uses", str(nodes)).strip()
         workers = list(start_workers(options.build, options.workers, nodes, directory, token, stack))
-        for label, value in measure(hubs, workers, nodes, options.load):
-            print(f"{nodes} nodes: {label}: {value}", flush=True)
-            yield label, value
+        cells = list(measure(hubs, workers, nodes, options.limit))
+    return [f"{nodes:,}", *cells, *["-"] * (len(COLUMNS) - len(cells))]
 
 
 def prepare_host():
@@ -157,19 +144,13 @@ def prepare_host():
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build/bench", help="directory of ginnel and fleet_worker")
+    parser = argument_parser(__doc__)
     parser.add_argument("--nodes", type=int, nargs="+", default=[250, 500, 1000])
     parser.add_argument("--workers", type=int, default=4, help="processes that share the nodes")
-    parser.add_argument("--load", action="store_true", help="also measure the load until the nodes are idle")
-    parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
-    options = parser.parse_args()
+    parser.add_argument("--limit", type=int, default=100, help="seconds after which a phase is abandoned")
+    options = parse_options(parser, nodes=[12])
     prepare_host()
-    heading = f"Measured on {environment()}, with an initial load average of {os.getloadavg()[0]:.1f}."
-    runs = [dict(run_fleet(options, nodes)) for nodes in options.nodes]
-    if not options.print:
-        rows = [(label, *(run[label] for run in runs)) for label in runs[0]]
-        write_section("fleet", heading, table(["Nodes", *map(str, options.nodes)], rows))
+    save(options, table(["Nodes", *COLUMNS], [run_fleet(options, nodes) for nodes in options.nodes]))
 
 
 if __name__ == "__main__":

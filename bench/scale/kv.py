@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
-"""Measures the key-value store's commits against etcd's, and its watch latency. Updates docs/benchmarks.md.
+"""Measures the key-value store's commits against etcd's, and its watch latency.
 
 Run it in a new network namespace: unshare -n bench/scale/kv.py
 """
-import argparse
 import contextlib
 import http.client
 import json
-import os
 import statistics
 import struct
 import subprocess
@@ -18,7 +16,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))
 from fleet import JOIN_BATCH, execute, prepare_host, start_hubs, start_workers  # noqa: E402
-from reporting import environment, table, write_section  # noqa: E402
+from reporting import argument_parser, parse_options, ratio, save, spread, table, verdict  # noqa: E402
 
 VALUE_BYTES = 100  # as in fleet_worker.cc
 UPDATES = 20
@@ -48,8 +46,8 @@ class Etcd:
         self.request.write(struct.pack(">BI", 0, len(message)) + message)
         for _ in range(300):
             with contextlib.suppress(OSError, KeyError):
-                self.version = self.status()["version"]
-                return
+                if self.status()["leader"]:
+                    return
             time.sleep(0.1)
         sys.exit("etcd did not start")
 
@@ -68,17 +66,14 @@ class Etcd:
         return int(self.status()["header"]["revision"]) - before or sys.exit("etcd committed nothing")
 
 
-def spread(values):
-    return f"{statistics.median(values):,.0f} [{min(values):,.0f}-{max(values):,.0f}]"
-
-
 def measure_writes(options):
     with contextlib.ExitStack() as stack:
         workers, etcd = start_network(options, options.clients, 1, stack), Etcd(options.dir, stack)
         rounds = [(int(execute(workers, f"write {options.seconds}")[0]), etcd.write(options.clients, options.seconds))
                   for _ in range(options.rounds)]
-    for name, counts in zip(("Ginnel on SQLite", f"etcd {etcd.version}"), zip(*rounds)):
-        yield f"Commits per second with {options.clients} clients, {name}", spread([n / options.seconds for n in counts])
+    ours, theirs = ([count / options.seconds for count in counts] for counts in zip(*rounds))
+    return [f"Commits/s, {options.clients} clients, {options.rounds} rounds of {options.seconds} s", spread(ours),
+            spread(theirs), f"{ratio(ours, theirs):.2f}", f"as many as etcd: {verdict(ratio(ours, theirs) >= 1)}"]
 
 
 def measure_watches(options):
@@ -90,26 +85,21 @@ def measure_watches(options):
             execute(workers[:1], f"put {number}")
             execute(workers, f"seen {number}")
             delays.append(1000 * (time.monotonic() - start))
-    yield f"Milliseconds from a put until all {options.watchers} watchers have it", spread(delays)
+    return [f"Update reaches {options.watchers} watchers, ms", spread(delays), "", "",
+            f"1 s: {verdict(statistics.median(delays) <= 1000)}"]
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default="build/bench", help="directory of ginnel and fleet_worker")
+    parser = argument_parser(__doc__)
     parser.add_argument("--dir", default="/var/tmp", help="a directory on the disk that both stores use")
     parser.add_argument("--clients", type=int, default=32)
     parser.add_argument("--watchers", type=int, default=500)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=3)
-    parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
-    options = parser.parse_args()
+    options = parse_options(parser, clients=4, watchers=8, rounds=1, seconds=1)
     prepare_host()
-    heading = (f"Measured on {environment()}, with an initial load average of {os.getloadavg()[0]:.1f}, in "
-               f"{options.rounds} interleaved rounds of {options.seconds} s and with {UPDATES} updates.")
-    results = table(["Measurement", "Median [range]"], [*measure_writes(options), *measure_watches(options)])
-    print(heading, results, sep="\n")
-    if not options.print:
-        write_section("kv", heading, results)
+    save(options, table(["Measurement", "Ginnel", "etcd", "Ratio", "Target"],
+                        [measure_writes(options), measure_watches(options)]))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,7 @@
-"""Measures the pause after a silent uplink failure, beside kernel MPTCP, and the cost of a standby uplink."""
-import argparse
+"""Measures the pause after a silent uplink failure, beside kernel MPTCP."""
 import contextlib
-import os
 import random
 import socket
-import statistics
 import sys
 import time
 from pathlib import Path
@@ -17,6 +14,7 @@ from support.uplink_lab import uplink_lab  # noqa: E402
 
 IPPROTO_MPTCP = 262
 RATE_MBIT = 20
+TARGET_RATIO = 2
 
 
 def connect_mptcp(lab):
@@ -37,9 +35,9 @@ def connect_mptcp(lab):
         return near, listener.accept()[0], listener.dup()  # further subflows need the listener
 
 
-def measure_pauses(ginnel, far, is_upload):
+def measure_pauses(ginnel, is_upload):
     """Returns the longest gap in seconds of a tunneled TCP connection and of MPTCP, during the same failure."""
-    with uplink_lab(ginnel, far=far) as lab, contextlib.ExitStack() as stack:
+    with uplink_lab(ginnel, far="open") as lab, contextlib.ExitStack() as stack:
         for site in lab.sites.values():
             lab.world.rate(site, RATE_MBIT)
         flows = []
@@ -54,38 +52,18 @@ def measure_pauses(ginnel, far, is_upload):
         return pauses
 
 
-def measure_standby(ginnel, seconds):
-    """Returns the megabytes per day on the standby uplink of an idle and of a busy node."""
-    with uplink_lab(ginnel) as idle, uplink_lab(ginnel) as busy:
-        flow = Flow(*connect(busy.alice, busy.bob))
-        time.sleep(70)  # until the first node is idle
-        for lab in (idle, busy):
-            lab.take_bytes("eth1")
-        time.sleep(seconds)
-        costs = [lab.take_bytes("eth1") / seconds * 86_400 / 1e6 for lab in (idle, busy)]
-        flow.finish(busy.ns)
-        return costs
-
-
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--ginnel", required=True, type=os.path.abspath)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--standby-seconds", type=int, default=240)
-    options = parser.parse_args()
+    parser = reporting.argument_parser(__doc__)
+    parser.add_argument("--rounds", type=int, default=3)
+    options = reporting.parse_options(parser, rounds=1)
     rows = []
-    for peer, far in (("public", "open"), ("behind a NAT", "portrestricted")):
-        for direction in ("upload", "download"):
-            runs = [measure_pauses(options.ginnel, far, direction == "upload") for _ in range(options.rounds)]
-            rows.append([peer, direction, *(f"{statistics.median(pauses):.2f} ({min(pauses):.2f}-{max(pauses):.2f})"
-                                            for pauses in zip(*runs))])
-            print(rows[-1], flush=True)
-    idle, busy = measure_standby(options.ginnel, options.standby_seconds)
-    standby = (f"The standby uplink carries {idle:.2f} MB per day on an idle node and {busy:.2f} MB on a busy one "
-               f"(IP bytes in both\ndirections, extrapolated from {options.standby_seconds} s).")
-    print(standby)
-    reporting.write_section("uplinks", reporting.table(["Peer", "Direction", "Ginnel (s)", "MPTCP (s)"], rows),
-                            f"Median and range of {options.rounds} failures; {reporting.environment()}.", standby)
+    for direction in ("Upload", "Download"):
+        ours, theirs = zip(*(measure_pauses(options.ginnel, direction == "Upload") for _ in range(options.rounds)))
+        ratio = reporting.ratio(ours, theirs)
+        rows.append([direction, reporting.spread(ours, 2), reporting.spread(theirs, 2), f"{ratio:.2f}",
+                     reporting.verdict(ratio <= TARGET_RATIO)])
+    header = [f"{options.rounds} failures", "Ginnel, s", "MPTCP, s", "Ratio", f"Target: at most {TARGET_RATIO}"]
+    reporting.save(options, reporting.table(header, rows))
 
 
 if __name__ == "__main__":

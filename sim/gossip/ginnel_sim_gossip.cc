@@ -1,5 +1,4 @@
 // ginnel-sim-gossip: runs deterministic gossip experiments and prints one CSV row per run.
-// bench/gossip/run.py turns them into tables and plots.
 #include <algorithm>
 #include <charconv>
 #include <cstdio>

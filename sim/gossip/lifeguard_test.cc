@@ -16,7 +16,7 @@ LifeguardOptions small_cluster(LifeguardPart part) {
           .duration = 90s};
 }
 
-// Lifeguard paper section V-C, scaled down. bench/gossip runs it at full size.
+// Lifeguard paper section V-C, scaled down. ginnel-sim-gossip runs it at full size.
 TEST(Lifeguard, ReducesFalsePositivesUnderBothRuleSets) {
   const IntervalResult swim = run_interval(small_cluster(LifeguardPart::kNone));
   EXPECT_GE(swim.false_positives, 1000u);

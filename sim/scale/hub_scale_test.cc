@@ -1,4 +1,4 @@
-// Scaled down; `./dev bench scale` uses 1000 peers.
+// Many peers on one hub. `./dev bench fleet` measures larger networks.
 #include <gtest/gtest.h>
 
 #include "sim/scale/hub_scale.h"

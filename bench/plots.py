@@ -1,0 +1,34 @@
+"""Draws the plot of the main results."""
+from matplotlib import rc_context
+from matplotlib.figure import Figure
+
+OURS, OTHERS = "#1565c0", "#a3abb3"
+# (benchmark, key of its plotted values, title, unit, decimal places)
+PANELS = [
+    ("forward", "gbit", "VPN throughput", "Gbit/s, higher is better", 2),
+    ("forward", "loaded_rtt", "VPN RTT at that throughput", "ms, lower is better", 1),
+    ("links", "100/20/5", "5% loss, 100 ms RTT", "Mbit/s of 20, higher is better", 1),
+    ("messaging", "64", "64-byte messages", "thousands per second, higher is better", 0),
+    ("messaging", "64k", "64 KiB messages", "MB/s, higher is better", 0),
+    ("messaging", "request", "Request and reply", "µs, lower is better", 0),
+]
+
+
+def draw_summary(results, caption, path):
+    figure = Figure(figsize=(11, 4.6), layout="constrained")
+    figure.get_layout_engine().set(hspace=0.12, w_pad=0.12, h_pad=0.06)
+    for axes, (benchmark, key, title, unit, digits) in zip(figure.subplots(2, 3).flat, PANELS):
+        values = results[benchmark]["plotted"][key]
+        bars = axes.barh(list(values), list(values.values()), height=0.65,
+                         color=[OURS if name.startswith("Ginnel") else OTHERS for name in values])
+        axes.bar_label(bars, [f"{value:,.{digits}f}" for value in values.values()], padding=3)
+        axes.set_title(title, loc="left", fontsize=10, fontweight="bold")
+        axes.set_xlabel(unit, loc="left", fontsize=9, color="dimgray")
+        axes.set(xticks=[], xlim=(0, 1.25 * max(values.values())))
+        axes.tick_params(length=0)
+        axes.invert_yaxis()
+        axes.spines[["top", "right", "bottom"]].set_visible(False)
+    figure.supxlabel(caption, fontsize=9, color="dimgray")
+    # A fixed salt and no date make the file reproducible.
+    with rc_context({"svg.hashsalt": "ginnel"}):
+        figure.savefig(path, metadata={"Date": None})
