@@ -108,7 +108,7 @@ web_ui::AccessPolicy NodeWebUi::configured_policy() const {
 void NodeWebUi::listen() {
   // Another user may have taken over the previous port, and received the token from a browser.
   const auto entropy = io::entropy();
-  policy_.token = entropy ? to_hex(Rng(*entropy).array<16>()) : "";
+  policy_.token = entropy ? to_hex(bytes_of(*entropy).first(16)) : "";
   if (!configured_endpoint_) return listen_on_free_port();
   const auto done = listen_at(*configured_endpoint_);
   if (done) return listen_error_.reset();
