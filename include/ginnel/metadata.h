@@ -12,8 +12,9 @@
 /// Reads may be stale. Of two writes to a key, the later one by its writer's clock wins, so a
 /// read-modify-write can lose updates even under a lock.
 ///
-/// Hubs, and standalone members that have a directory, save their replica in the background. A
-/// successful write is not yet on any disk. Once replicated, an entry outlives its writer.
+/// A write returns once it is on this member's disk, so it survives a crash. Ephemeral nodes and
+/// standalone members without a directory save nothing. Once replicated, an entry outlives its
+/// writer.
 ///
 /// Read errors: kUsage (gossip disabled), kWrongApp (a Memberlist whose app is not "ginnel"),
 /// kClosed and, for a daemon client, those of Node::attach().
@@ -21,8 +22,8 @@
 /// Write errors: kUsage (empty key), kDenied (access rules), kClock (this clock is over 5 minutes
 /// from the other members'), kTooLarge (key over 512 bytes or value over 1 MiB), kLimit (keys or
 /// tombstones fill the store or this writer's quota; the text says which), and the read errors. A
-/// failed write has no effect. In a member's first 5 s, a write waits for the first sync, which
-/// checks the clock.
+/// failed write has no effect, except with kFile (in effect, but not yet saved) or kClosed. In a
+/// member's first 5 s, a write waits for the first sync, which checks the clock.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>

@@ -27,6 +27,8 @@ class Driver {
   virtual bool with_core(const Work& work) = 0;
   // The default is for simulated nodes, which have no files. It can revoke, tag and rename.
   virtual AdminResult administer(const AdminRequest& request);
+  // Waits until the metadata writes so far are on disk.
+  virtual Result<void, Error> save_metadata() { return {}; }
   // Leaves the network and shuts the executor down; no events follow. Call once, after start().
   virtual void close() = 0;
 

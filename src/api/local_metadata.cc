@@ -38,7 +38,8 @@ Result<void, Error> LocalMetadata::write(const swim::metadata::Key& key,
     (void)wait_synced(delay);
     ran = with_store(apply);
   }
-  return ran ? out : ran;
+  if (!ran) return ran;
+  return out ? save() : out;
 }
 
 Result<void, Error> LocalMetadata::put(const MetadataKey& key, ConstBytes data) {

@@ -24,6 +24,9 @@ class LocalMetadata : public MetadataBackend {
   // `condition` may call with_store().
   virtual void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) = 0;
 
+  // Waits until the writes so far are on disk, if this member saves them.
+  virtual Result<void, Error> save() = 0;
+
   // Deletes the key if there is no value.
   Result<void, Error> write(const swim::metadata::Key& key, std::optional<ConstBytes> value);
 };

@@ -49,6 +49,7 @@ class NodeImpl final : public Backend, private LocalMetadata {
 
   Result<void, Error> with_store(const AgentWork& work) override;
   void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
+  Result<void, Error> save() override { return driver().save_metadata(); }
   Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
     return watch_metadata(prefix, std::move(handler));
   }

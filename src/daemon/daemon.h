@@ -49,6 +49,7 @@ class Daemon {
   void run() { engine_.run(); }
 
   // For local API handlers, on the event loop thread:
+  runtime::Engine& engine() { return engine_; }
   const runtime::Engine& engine() const { return engine_; }
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }

@@ -1,18 +1,21 @@
 // Adapts the node's gossip cluster to ClusterApi. Event loop thread only.
 #pragma once
 #include "daemon/cluster/cluster_api.h"
-#include "node/node.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
 class NodeCluster final : public gossip::ClusterHost {
  public:
-  NodeCluster(node::Node& node, io::EventLoop& loop, local_api::LineRing events)
-      : node_(node), loop_(loop), log_(std::move(events)) {}
+  NodeCluster(runtime::Engine& engine, local_api::LineRing events)
+      : engine_(engine), node_(engine.node()), log_(std::move(events)) {}
 
   swim::Agent& agent() override { return *node_.cluster().agent(); }
   gossip::EventLog& events() override { return log_; }
-  io::EventLoop& loop() override { return loop_; }
+  io::EventLoop& loop() override { return engine_.loop(); }
+  void flush_metadata(store::MetadataFile::Done done) override {
+    engine_.flush_metadata(std::move(done));
+  }
   Result<void, Error> change_tags(const swim::serf::Tags& set,
                                   const std::vector<std::string>& del) override;
 
@@ -20,8 +23,8 @@ class NodeCluster final : public gossip::ClusterHost {
   void log_event(const swim::AgentEvent& event);
 
  private:
+  runtime::Engine& engine_;
   node::Node& node_;
-  io::EventLoop& loop_;
   gossip::EventLog log_;
 };
 

@@ -114,6 +114,19 @@ def test_watch_reports_matching_keys(members):
     assert watch.wait(20) == 0
 
 
+def test_command_answers_a_memberlists_query(api, members):
+    a = members[0]
+    command = [a.program, "reply", "--dir", a.dir, "--query", "greet*", "--", "sh", "-c", 'echo "$(cat) $GINNEL_FROM_NAME"']
+    with subprocess.Popen(command) as responder, api.Memberlist("asker", ANY_PORT) as asker:
+        try:
+            asker.join(a.address)
+            asker.on_query("greeting", lambda query: query.data)
+            wait_for("both responses", lambda: asker.query("greeting", "hi", 2, max_responses=2).responses ==
+                     {"a": b"hi asker\n", "asker": b"hi"})
+        finally:
+            responder.terminate()
+
+
 def test_metadata_requires_the_ginnel_app(start_member):
     other = start_member("plain", "--app", "none")
     other.fails("E_WRONG_APP", 1, "metadata", "put", "k", "v")

@@ -2,6 +2,7 @@
 
 #include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
+#include "api/embedded/platform.h"
 #include "io/clock.h"
 
 namespace ginnel::api {
@@ -19,7 +20,10 @@ Result<std::unique_ptr<EmbeddedDriver>, Error> EmbeddedDriver::open(runtime::Sta
 }
 
 Result<void, Error> EmbeddedDriver::open_control_socket(const std::filesystem::path& path) {
-  return status_.emplace(*engine_).listen(path);
+  auto served = serve_status(*engine_, path);
+  if (!served) return Fail(served.error());
+  status_ = *std::move(served);
+  return {};
 }
 
 void EmbeddedDriver::open_log(LogHandler handler) {
@@ -34,7 +38,7 @@ void EmbeddedDriver::open_log(LogHandler handler) {
 void EmbeddedDriver::start(EventHandler handler) {
   engine_->on_event([this, handler = std::move(handler)](const node::Event& event) {
     admin_->handle(event);
-    if (status_) status_->handle(event);
+    if (status_) status_(event);
     if (log_ && !executor_->is_muted()) log_->handle(engine_->node(), io::now(), event);
     handler(engine_->node(), io::now(), event);
   });
@@ -64,11 +68,25 @@ AdminResult EmbeddedDriver::administer(const AdminRequest& request) {
   return is_done() ? result.get() : Fail(node_closed_error());
 }
 
+Result<void, Error> EmbeddedDriver::save_metadata() {
+  const auto promise = std::make_shared<std::promise<Result<void, Error>>>();
+  auto result = promise->get_future();
+  const auto done = [this, promise](const Result<void, Error>& saved) {
+    promise->set_value(saved);
+    executor_->notify();
+  };
+  const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
+  if (executor_->call([&] { engine_->flush_metadata(done); }))
+    executor_->wait_until(is_done, kWaitMax, Executor::Handlers::kHold);
+  if (!is_done()) return Fail(node_closed_error());
+  return result.get();
+}
+
 void EmbeddedDriver::close() {
   executor_->post([this] { engine_->leave(); });
   executor_->shutdown();
   admin_.reset();
-  status_.reset();
+  status_ = nullptr;
   engine_.reset();  // releases the port and the state directory
 }
 

@@ -7,7 +7,6 @@
 #include "api/embedded/node_log.h"
 #include "runtime/admin/admin_api.h"
 #include "runtime/engine/engine.h"
-#include "runtime/status/status_socket.h"
 
 namespace ginnel::api {
 
@@ -17,13 +16,14 @@ class EmbeddedDriver final : public api::Driver {
   static Result<std::unique_ptr<EmbeddedDriver>, Error> open(runtime::StartupState prepared,
                                                              Loop loop);
 
-  // Both must precede start(). Errors: see StatusSocket::listen.
+  // Both must precede start(). Errors: see serve_status().
   Result<void, Error> open_control_socket(const std::filesystem::path& path);
   void open_log(LogHandler handler);
 
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
   AdminResult administer(const AdminRequest& request) override;
+  Result<void, Error> save_metadata() override;
   void close() override;
   std::shared_ptr<Executor> executor() override { return executor_; }
 
@@ -31,8 +31,8 @@ class EmbeddedDriver final : public api::Driver {
   std::unique_ptr<runtime::Engine> engine_;  // null once closed
   std::shared_ptr<Executor> executor_;
   std::optional<admin::AdminApi> admin_;
-  std::optional<StatusSocket> status_;
-  std::shared_ptr<NodeLog> log_;  // shared with the executor
+  runtime::Engine::EventHandler status_;  // owns the control socket, if any
+  std::shared_ptr<NodeLog> log_;          // shared with the executor
 };
 
 }  // namespace ginnel::api

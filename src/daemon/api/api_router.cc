@@ -18,7 +18,7 @@ namespace ginnel::daemon {
 
 ApiRouter::ApiRouter(Daemon& daemon)
     : daemon_(daemon),
-      members_(daemon.node(), daemon.loop(), daemon.event_lines()),
+      members_(daemon.engine(), daemon.event_lines()),
       cluster_(members_),
       broker_(daemon.node()),
       attach_(daemon.loop(), broker_),

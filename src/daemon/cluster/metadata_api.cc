@@ -77,8 +77,11 @@ class MetadataApi::Body {
   const swim::Agent& agent_;
 };
 
-MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop)
-    : agent_(agent), loop_(loop), alarm_(loop.add_alarm([this] { resume(); })) {}
+MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save)
+    : agent_(agent),
+      loop_(loop),
+      save_(std::move(save)),
+      alarm_(loop.add_alarm([this] { resume(); })) {}
 
 bool MetadataApi::handle_request(const local_api::Request& request, const Responder& responder) {
   constexpr std::string_view kPath = "/v1/metadata/";
@@ -135,13 +138,20 @@ void MetadataApi::get(const Body& body, const Responder& responder) const {
 void MetadataApi::put(const Body& body, const Responder& responder) {
   const auto done = agent_.put(io::now(), body.key(), *body.data());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
-  responder.ok(dump(entry_json(body.key(), *done)));
+  respond_when_saved(dump(entry_json(body.key(), *done)), responder);
 }
 
 void MetadataApi::del(const Body& body, const Responder& responder) {
   const auto done = agent_.erase(io::now(), body.key());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
-  responder.ok(dump(entry_json(body.key(), *done)));
+  respond_when_saved(dump(entry_json(body.key(), *done)), responder);
+}
+
+void MetadataApi::respond_when_saved(std::string document, const Responder& responder) {
+  save_([document = std::move(document), responder](const Result<void, Error>& saved) {
+    if (!saved) return responder.fail(saved.error());
+    responder.ok(document);
+  });
 }
 
 void MetadataApi::list(const Body& body, const Responder& responder) const {

@@ -7,6 +7,7 @@
 #include "proto/swim/agent.h"
 #include "proto/swim/metadata/watch.h"
 #include "runtime/api_server/message.h"
+#include "runtime/store/metadata_file.h"
 
 namespace ginnel::gossip {
 
@@ -17,7 +18,10 @@ class MetadataApi {
   // Requests that wait for the first sync. Further ones do not wait.
   static constexpr std::size_t kHeldMax = 64;
 
-  MetadataApi(swim::Agent& agent, io::EventLoop& loop);
+  // Calls its argument once the writes so far are on disk.
+  using Save = std::function<void(store::MetadataFile::Done)>;
+
+  MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save);
   ~MetadataApi() { loop_.remove(alarm_); }
   MetadataApi(const MetadataApi&) = delete;
   MetadataApi& operator=(const MetadataApi&) = delete;
@@ -43,6 +47,7 @@ class MetadataApi {
   void get(const Body& body, const local_api::Responder& responder) const;
   void put(const Body& body, const local_api::Responder& responder);
   void del(const Body& body, const local_api::Responder& responder);
+  void respond_when_saved(std::string document, const local_api::Responder& responder);
   void list(const Body& body, const local_api::Responder& responder) const;
   void watch(const Body& body, const local_api::Responder& responder);
   bool flush(Watcher& watcher) const;
@@ -50,6 +55,7 @@ class MetadataApi {
 
   swim::Agent& agent_;
   io::EventLoop& loop_;
+  Save save_;
   io::Alarm alarm_;  // calls resume()
   std::vector<Watcher> watchers_;
   std::vector<HeldRequest> held_;

@@ -58,6 +58,9 @@ class Member final : public ClusterHost {
   swim::Agent& agent() override { return engine_.agent(); }
   EventLog& events() override { return *events_; }
   io::EventLoop& loop() override { return engine_.loop(); }
+  void flush_metadata(store::MetadataFile::Done done) override {
+    engine_.flush_metadata(std::move(done));
+  }
   Result<void, Error> change_tags(const swim::serf::Tags& set,
                                   const std::vector<std::string>& del) override;
   void leave();

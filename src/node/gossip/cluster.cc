@@ -47,17 +47,16 @@ struct MemberOfEvent {
 void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
   const auto check = [this](Instant, const Id& id) { return admission_->verify(id); };
-  gossip_ =
-      std::make_unique<Gossip>(Gossip::Options{.self = self_,
-                                               .identity = identity_,
-                                               .config = *config_.gossip,
-                                               .stored_tags = stored.tags,
-                                               .wall = wall(now),
-                                               .acl = acl_,
-                                               .trust = &trust_,
-                                               .saved = config_.hub ? &stored.metadata : nullptr,
-                                               .check_certificate = check},
-                               directory_, trust_.pins(), std::move(rng), now);
+  gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
+                                                     .identity = identity_,
+                                                     .config = *config_.gossip,
+                                                     .stored_tags = stored.tags,
+                                                     .wall = wall(now),
+                                                     .acl = acl_,
+                                                     .trust = &trust_,
+                                                     .saved = &stored.metadata,
+                                                     .check_certificate = check},
+                                     directory_, trust_.pins(), std::move(rng), now);
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.

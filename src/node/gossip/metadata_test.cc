@@ -120,6 +120,43 @@ TEST_F(MeshMetadata, LongAbsentHubDoesNotResurrectDeletedKey) {
   for (const char* name : {"hub", "reader", "hub-b"}) expect_converges(name);
 }
 
+TEST_F(MeshMetadata, NewHubRemembersDeletionsFromBeforeItsTime) {
+  add_synced("hub-b", {.role = Role::kHub});
+  put("writer", "kept");
+  put("writer", "deleted");
+  expect_converges("hub-b");
+  stop("hub-b");
+  erase("writer", "deleted");
+  expect_converges("hub");
+  for (const char* name : {"writer", "reader"}) stop(name);
+  skip_ahead(swim::metadata::kEntryTtl + 1h);
+  wait(60s);
+  add_synced("hub-c", {.role = Role::kHub});
+  stop("hub");
+  for (const char* name : {"hub-c", "hub-b"}) restart(name);
+  wait(120s);
+  for (const char* name : {"hub-c", "hub-b"}) expect_converges(name);
+}
+
+TEST_F(MeshMetadata, PeerKeepsItsWritesOnDiskUntilHubHasThem) {
+  put("writer", "deleted");
+  expect_converges("hub");
+  for (const char* name : {"hub", "reader"}) stop(name);
+  put("writer", "k");
+  erase("writer", "deleted");
+  for (int i = 0; i < 2; ++i) {
+    wait(1min);
+    skip_ahead(swim::metadata::kEntryTtl + 1h);
+    wait(1min);
+    restart("writer");
+  }
+  restart("hub");
+  expect_converges("hub");
+  wait(10min);
+  restart("writer");
+  EXPECT_TRUE(contents("writer").empty());
+}
+
 TEST_F(MeshMetadata, SlowPeerReportsItsClockAndHubIsUnaffected) {
   put("writer", "k");
   expect_converges("hub");
@@ -134,25 +171,13 @@ TEST_F(MeshMetadata, SlowPeerReportsItsClockAndHubIsUnaffected) {
 
 class RandomMetadata : public MeshMetadata, public ::testing::WithParamInterface<int> {};
 
-// Whatever crashes or is cut off, the last write to each key ends up on every member, provided that
-// its writer stays up until one hub has it.
+// Whatever crashes or is cut off, the last write to each key ends up on every member.
 TEST_P(RandomMetadata, ConvergesToLastWrites) {
   add_synced("hub-b", {.role = Role::kHub});
   add_synced("writer-b", {.tags = {{"job", "write"}}});
   const std::vector<std::string> names{"writer", "writer-b", "hub", "hub-b", "reader"};
   Rng random = Rng::from_seed(static_cast<std::uint64_t>(GetParam()));
   const auto is_down = [&](const std::string& name) { return machines_.at(name)->host->down; };
-  const auto can_crash = [&](const std::string& name) {
-    bool is_saved = true;
-    agent(name).shared().store().for_each([&](const swim::metadata::Entry& entry) {
-      const auto has = [&](const char* hub) {
-        const auto* found = agent(hub).shared().store().find(entry.key);
-        return found && found->version >= entry.version;
-      };
-      is_saved &= entry.version.writer != name || has("hub") || has("hub-b");
-    });
-    return is_saved;
-  };
   for (int step = 0; step < 120; ++step) {
     const std::string& writer = names[random.below(2)];
     const std::string& victim = names[random.below(names.size())];
@@ -162,7 +187,7 @@ TEST_P(RandomMetadata, ConvergesToLastWrites) {
       put(writer, key, std::to_string(step) + std::string(action == 0 ? 3000 : 0, '.'));
     } else if (action < 6 && !is_down(writer)) {
       erase(writer, key);
-    } else if (action < 10 && can_crash(victim)) {
+    } else if (action < 10) {
       action == 9 ? stop(victim) : restart(victim);
     } else if (action == 10) {
       cut(victim, names[random.below(names.size())]);

@@ -7,7 +7,6 @@
 #include "base/writer.h"
 #include "crypto/dh.h"
 #include "io/clock.h"
-#include "io/cores.h"
 #include "io/entropy.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
@@ -42,9 +41,10 @@ std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::strin
 
 }  // namespace
 
-Engine::Engine(StartupState startup_state, Threads threads)
+Engine::Engine(StartupState startup_state, Threads threads, std::size_t default_queues)
     : startup_state_(std::move(startup_state)),
       forwarding_threads_(threads == Threads::kForwarding),
+      default_queues_(default_queues),
       resolver_mode_(threads == Threads::kNone ? HubResolver::Mode::kInline
                                                : HubResolver::Mode::kThread) {}
 
@@ -77,8 +77,7 @@ Result<void, Error> Engine::open_main_socket() {
                          .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
                          .egress = &egress_};
   if (forwarding_threads_) {
-    options.queues =
-        config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
+    options.queues = config().tun.queues.value_or(default_queues_);
   }
   auto socket = io::UdpSocket::open(options);
   if (!socket && persist_port && bind.port != 0) {
@@ -236,7 +235,6 @@ Result<node::PersistentState, Error> Engine::load_stored() {
 }
 
 Result<store::Records, Error> Engine::load_metadata() {
-  if (!config().hub) return store::Records();
   using Mode = store::MetadataFile::Mode;
   const Mode mode = resolver_mode_ == HubResolver::Mode::kInline ? Mode::kInline : Mode::kThread;
   metadata_file_.emplace(
@@ -271,11 +269,8 @@ Result<void, Error> Engine::open_core() {
   return {};
 }
 
-Result<void, Error> Engine::start_forwarding(const io::Tun* tun, dataplane::Families families,
-                                             forwarding::PacketDiverter* diverter) {
-  auto plane = ForwardingPlane::start(*node_, *main_, *punched_, tcp(), tun, families, diverter);
-  if (!plane) return Fail(plane.error());
-  plane_ = *std::move(plane);
+Result<void, Error> Engine::start_forwarding(std::unique_ptr<Forwarder> forwarder) {
+  plane_ = std::move(forwarder);
   return loop_->watch(plane_->fd(), {.read = true}, [this](io::Ready) { plane_->receive(); });
 }
 
@@ -396,7 +391,7 @@ Result<void, Error> Engine::write_state(store::Records records) {
 
 void Engine::store(node::StoreRequest request) {
   if (metadata_file_ && request.name.starts_with(swim::metadata::kRowPrefix))
-    return metadata_file_->stage(request.name, std::move(request.bytes));  // nothing waits for it
+    return metadata_file_->stage(request.name, std::move(request.bytes));
   if (request.name == "certificate" && renewed_handler_) renewed_handler_();
   writer_.stage(std::move(request));
 }
@@ -425,6 +420,13 @@ Result<void, Error> Engine::flush_state() {
   return Fail(Error{Errc::kFile, "the change is not saved: cannot " + disk_error()->text,
                     "fix the problem without restarting the node, which has applied the change in "
                     "memory and keeps trying to save it"});
+}
+
+void Engine::flush_metadata(store::MetadataFile::Done done) {
+  if (!metadata_file_) return done({});
+  node_->cluster().pump(io::now());
+  while (auto request = node_->poll_store_request()) store(std::move(*request));
+  metadata_file_->flush(std::move(done));
 }
 
 void Engine::post_disk_notice(node::Notice::Level level, std::string text) {

@@ -19,7 +19,7 @@
 #include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/beacon_socket.h"
 #include "runtime/engine/forwarded_port.h"
-#include "runtime/engine/forwarding_plane.h"
+#include "runtime/engine/forwarder.h"
 #include "runtime/engine/hub_resolver.h"
 #include "runtime/engine/network_watch.h"
 #include "runtime/engine/search_sockets.h"
@@ -49,7 +49,9 @@ class Engine {
  public:
   using EventHandler = std::function<void(const node::Event&)>;
 
-  explicit Engine(StartupState startup_state, Threads threads = Threads::kResolver);
+  // `default_queues` applies with Threads::kForwarding, unless tun.queues is set.
+  explicit Engine(StartupState startup_state, Threads threads = Threads::kResolver,
+                  std::size_t default_queues = 1);
   ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
@@ -57,13 +59,12 @@ class Engine {
   // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
   // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
   Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
-  // Both pointers must outlive the engine. Without `tun`, host traffic is not forwarded.
-  Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families,
-                                       forwarding::PacketDiverter* diverter = nullptr);
+  EngineSockets sockets() { return {*main_, *punched_, tcp()}; }
+  Result<void, Error> start_forwarding(std::unique_ptr<Forwarder> forwarder);
   // The number of UDP sockets, which the TUN device's queues should match.
   std::size_t queues() const { return main_->queues(); }
   // Returns null before start_forwarding().
-  ForwardingPlane* forwarding() { return plane_.get(); }
+  Forwarder* forwarding() { return plane_.get(); }
   // Receives all node events except StoreRequest and dataplane events. The handler may call the
   // core.
   void on_event(EventHandler handler) { handler_ = std::move(handler); }
@@ -199,8 +200,9 @@ class Engine {
   std::optional<BeaconSocket> beacons_;
   std::unique_ptr<kv::Driver> kv_driver_;
   bool forwarding_threads_;
+  std::size_t default_queues_;
   HubResolver::Mode resolver_mode_;
-  std::unique_ptr<ForwardingPlane> plane_;
+  std::unique_ptr<Forwarder> plane_;
   io::Alarm alarm_;
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;

@@ -46,6 +46,16 @@ Result<void, Error> MemberDriver::open_metadata(const std::filesystem::path& dir
   return {};
 }
 
+void MemberDriver::stage_metadata() {
+  for (auto& [name, bytes] : agent_->take_unsaved()) metadata_file_->stage(name, std::move(bytes));
+}
+
+void MemberDriver::flush_metadata(store::MetadataFile::Done done) {
+  if (!metadata_file_) return done({});
+  stage_metadata();
+  metadata_file_->flush(std::move(done));
+}
+
 Result<void, Error> MemberDriver::start() {
   if (auto started = start_transport(); !started) return started;
   agent_->set_clock(io::now(), io::wall());
@@ -68,10 +78,7 @@ void MemberDriver::pump() {
     if (loop_->is_forked()) return;  // a handler called fork(), and this is the child process
   }
   flush_datagrams();
-  if (metadata_file_) {
-    for (auto& [name, bytes] : agent_->take_unsaved())
-      metadata_file_->stage(name, std::move(bytes));
-  }
+  if (metadata_file_) stage_metadata();
   loop_->set(alarm_, next);
   pumping_ = false;
 }

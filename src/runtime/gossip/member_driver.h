@@ -40,6 +40,12 @@ class MemberDriver {
   /// start(). Errors: those of MetadataFile::load().
   Result<void, Error> open_metadata(const std::filesystem::path& directory,
                                     store::MetadataFile::ErrorHandler on_error);
+  /// Calls `done` once the writes so far are saved, or immediately without open_metadata().
+  void flush_metadata(store::MetadataFile::Done done);
+  /// See MetadataFile::wait().
+  void wait_for_flushes() {
+    if (metadata_file_) metadata_file_->wait();
+  }
   /// Waits until the metadata store is saved, and stops saving it. The destructor does so too.
   void close_metadata() { metadata_file_.reset(); }
   /// Starts the transport and the protocol.
@@ -70,6 +76,7 @@ class MemberDriver {
   virtual void write_stream(swim::StreamId id, const ByteVector& bytes) = 0;
   virtual void close_stream(swim::StreamId id) = 0;
 
+  void stage_metadata();
   void dispatch(const swim::AgentEvent& event);
 
   EventHandler handler_;

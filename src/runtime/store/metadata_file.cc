@@ -1,9 +1,22 @@
 #include "runtime/store/metadata_file.h"
 
 #include "io/clock.h"
+#include "io/file.h"
 #include "io/signals_blocked.h"
 
 namespace ginnel::store {
+namespace {
+
+void complete_flushes(std::vector<MetadataFile::Done>& waiters, Result<void, Error> result) {
+  if (!result) {
+    result = Fail(Error{Errc::kFile,
+                        "the write is in effect, but not saved: cannot " + result.error().text,
+                        "fix the problem without restarting this member, which keeps trying"});
+  }
+  for (const auto& done : std::exchange(waiters, {})) done(result);
+}
+
+}  // namespace
 
 MetadataFile::MetadataFile(const std::filesystem::path& directory, io::EventLoop& loop, Mode mode,
                            ErrorHandler on_error)
@@ -24,8 +37,7 @@ Result<Records, Error> MetadataFile::load() {
   if (!snapshot) return Fail(snapshot.error());
   const std::string path = database_.path().string();
   if (snapshot->is_malformed) {
-    std::error_code error;
-    std::filesystem::rename(path, path + ".damaged", error);
+    const int error = io::rename_file(path, path + ".damaged");
     on_error_(path + " is corrupt and was " +
               (error ? "ignored" : "renamed to " + path + ".damaged"));
   } else if (!snapshot->corrupt.empty()) {
@@ -40,16 +52,31 @@ void MetadataFile::stage(const std::string& name, ByteVector value) {
   schedule(kBatchDelay);
 }
 
+void MetadataFile::flush(Done done) {
+  waiters_.push_back(std::move(done));
+  handle_alarm();
+  if (mode_ == Mode::kInline) wait();
+}
+
+void MetadataFile::wait() {
+  while (has_waiters()) {
+    if (worker_.joinable()) worker_.join();
+    handle_alarm();
+  }
+}
+
 void MetadataFile::schedule(Nanoseconds delay) {
   if (!std::exchange(is_scheduled_, true)) loop_.set(alarm_, io::now() + delay);
 }
 
 void MetadataFile::handle_alarm() {
   is_scheduled_ = false;
-  if (is_committing_) return schedule(kBatchDelay);
+  if (is_committing_) return schedule(has_waiters() ? kFlushPollInterval : kBatchDelay);
   if (!batch_.empty()) {
     finish_commit();
+    complete_flushes(batch_waiters_, result_);
     if (!result_) {
+      complete_flushes(waiters_, result_);
       schedule(kRetryInterval);
       if (!std::exchange(last_error_, result_.error()))
         on_error_("metadata is not saved: cannot " + last_error_->text);
@@ -57,16 +84,18 @@ void MetadataFile::handle_alarm() {
     }
     last_error_.reset();
   }
-  if (pending_.empty()) return;
+  if (pending_.empty()) return complete_flushes(waiters_, {});
   start_commit();
-  schedule(kBatchDelay);
+  schedule(has_waiters() ? kFlushPollInterval : kBatchDelay);
 }
 
 void MetadataFile::start_commit() {
   batch_ = std::exchange(pending_, {});
+  batch_waiters_ = std::exchange(waiters_, {});
   is_committing_ = true;
-  const auto commit = [this] {
-    result_ = database_.commit(batch_, mode_ == Mode::kThread ? Database::kBusyTimeoutMs : 0);
+  const bool may_wait = mode_ == Mode::kThread && !last_error_;
+  const auto commit = [this, may_wait] {
+    result_ = database_.commit(batch_, may_wait ? Database::kBusyTimeoutMs : 0);
     is_committing_ = false;
   };
   if (mode_ == Mode::kInline) return commit();

@@ -9,6 +9,10 @@ constexpr Nanoseconds kCatchUpRetry = 1s;
 constexpr Nanoseconds kCatchUpRetryMax = 4s;
 // A member that stops offering entries from the future is given up after this time.
 constexpr Nanoseconds kFutureEntriesGrace = 15s;
+// Much longer than a sync, or than a hub takes to save an entry.
+constexpr Nanoseconds kJournalRetention = 2min;
+// Several members are asked, because some may be new themselves.
+constexpr std::size_t kArchiveSourcesMax = 4;
 
 // Returns true if the sender has a shared entry that this replica still lacks.
 bool leaves_gap(const Change& change, MergeResult merge) {
@@ -116,6 +120,13 @@ void Metadata::catch_up(Instant now) {
   if (peer) send(now, *peer, encode_root(now, true));
 }
 
+// Otherwise a deletion would be forgotten once all members that saw it have been replaced.
+void Metadata::request_archive(Instant now, const Endpoint& from, std::string_view name) {
+  if (!store_.saves_replica() || archive_sources_.size() == kArchiveSourcesMax) return;
+  if (!is_trusted(from) || archive_sources_.contains(std::string(name))) return;
+  if (send(now, name, encode(Want{{}, local_name()}))) archive_sources_.emplace(name);
+}
+
 bool Metadata::send(Instant now, std::string_view to, const ByteVector& message) {
   return to != local_name() && swim_.send_reliable(now, to, message);
 }
@@ -136,7 +147,10 @@ void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
             : encode(Branches{store_.branches(), local_name(), store_.clock().wall(now)}));
 }
 
-void Metadata::handle(Instant, const Endpoint&, const InSync& message) {
+void Metadata::handle(Instant now, const Endpoint& from, const InSync& message) {
+  // Unless it ends an exchange of digests, this means that the sender's replica equals ours.
+  if (is_trusted(from) && last_mismatch_ < now - kJournalRetention)
+    store_.trim_journal(now, kJournalRetention);
   if (message.synced) {
     future_time_ = 0;
     become_synced();
@@ -145,6 +159,7 @@ void Metadata::handle(Instant, const Endpoint&, const InSync& message) {
 }
 
 void Metadata::handle(Instant now, const Endpoint&, const Branches& message) {
+  last_mismatch_ = now;
   timers_.stop(Timer::kCatchUp);
   if (!is_synced()) timers_.set(Timer::kCatchUp, now + kCatchUpRetryMax);
   Leaves leaves{.branches = {}, .entries = {}, .from = local_name()};
@@ -183,11 +198,14 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
     if (!store_.clock().is_ahead(now, leaf->time)) want.keys.push_back(key);
   }
   if (newer_local.empty()) send(now, message.from, encode_in_sync(now));
-  send_entries(now, message.from, newer_local, is_synced());
+  send_entries(now, message.from, newer_local,
+               is_synced() ? Batch::kCompletesSync : Batch::kPartial);
   if (!want.keys.empty()) send(now, message.from, encode(want));
 }
 
-void Metadata::handle(Instant now, const Endpoint&, const Want& message) {
+void Metadata::handle(Instant now, const Endpoint& from, const Want& message) {
+  if (message.keys.empty() && is_trusted(from))
+    return send_entries(now, message.from, store_.archived(), Batch::kArchive);
   std::vector<const Entry*> entries;
   for (const std::uint64_t key : message.keys) {
     if (const Entry* entry = store_.find(key)) entries.push_back(entry);
@@ -198,9 +216,11 @@ void Metadata::handle(Instant now, const Endpoint&, const Want& message) {
 // Sends up to kResponseBytesMax in messages of kMessageBytesMax, and sets `more` if entries remain.
 // Messages may be reordered, so only a response that fits in one can be marked `complete`.
 void Metadata::send_entries(Instant now, std::string_view to,
-                            const std::vector<const Entry*>& entries, bool completes_sync) {
+                            const std::vector<const Entry*>& entries, Batch batch) {
+  const bool completes_sync = batch == Batch::kCompletesSync;
   std::size_t total = 0;
-  const bool sign = authenticator() != nullptr;
+  // Only hubs exchange archives, and they need no signatures from each other.
+  const bool sign = authenticator() != nullptr && batch != Batch::kArchive;
   const std::size_t limit = sign ? kSignedEntriesMax : kEntriesMax;
   for (std::size_t index = 0; index < entries.size() && total < kResponseBytesMax;) {
     if (!response_bytes_quota_.within_owner_limit(to)) return;
@@ -247,8 +267,7 @@ void Metadata::handle(Instant now, const Endpoint& from, const Entries& message)
     extend_grace(now);
     timers_.set(Timer::kCatchUp, now + kCatchUpRetry);
   }
-  const bool is_trusted = authenticator() == nullptr || authenticator()->is_trusted(from);
-  if (future_time != 0 && is_trusted && !(is_synced() && is_clock_confirmed(now)))
+  if (future_time != 0 && is_trusted(from) && !(is_synced() && is_clock_confirmed(now)))
     become_unsynced(now, future_time);
   send_entries(now, message.from, missed_deletions(store_, message));
   // Sync again only if something was applied. Otherwise rejected entries would cause an endless

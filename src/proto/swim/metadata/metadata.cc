@@ -22,8 +22,10 @@ void Metadata::start(Instant now) {
   timers_.set(Timer::kSync, now + rng_.between(0s, kSyncInterval));
 }
 
-void Metadata::restore(Instant now, const Rows& rows) {
-  store_.restore(now, rows);
+void Metadata::restore(Instant now, const Rows& rows, Persistence persistence) {
+  store_.restore(now, rows, persistence);
+  if (persistence == Persistence::kJournal)
+    store_.for_each([&](const Entry& entry) { unchecked_writes_.insert(key_hash(entry.key)); });
   for (Item& item : list({Keyspace::kMember, local_name(), ""}))
     owned_.emplace(item.key.wire(), std::move(item.value));
 }
@@ -47,6 +49,7 @@ bool Metadata::handle(Instant now, const swim::Event& event) {
       [&](const auto& m) {
         if constexpr (requires { m.from; }) {
           if (!verify_sender(now, user->from, m.from)) return;
+          request_archive(now, user->from, m.from);
         }
         if constexpr (requires { m.clock; }) skew_.add(now, m.from, m.clock);
         handle(now, user->from, m);
@@ -148,6 +151,7 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
     return Fail(store_.is_blocked_by_tombstones(change) ? WriteError::kTombstones
                                                         : WriteError::kFull);
   if (merge != MergeResult::kApplied) return Fail(WriteError::kClockSkew);
+  if (key.space != Keyspace::kMember) store_.add_to_journal(key_hash(wire));
   if (!is_clock_confirmed(now)) unchecked_writes_.insert(key_hash(wire));
   if (++writes_ % kWritesPerSync == 0 && !timers_.is_set(Timer::kCatchUp))
     timers_.set(Timer::kCatchUp, now + kWriteSyncDelay);
@@ -228,6 +232,7 @@ MergeResult Metadata::admit(Instant now, const Endpoint& from, Change& change) {
 
 MergeResult Metadata::apply_remote(Instant now, const Endpoint& from, Change change) {
   MergeResult merge = store_.validate(now, change);
+  if (merge == MergeResult::kExpired && is_trusted(from)) store_.import_archived(change);
   if (merge == MergeResult::kApplied) merge = admit(now, from, change);
   if (merge == MergeResult::kApplied) merge = store_.apply(now, change);
   if (merge == MergeResult::kApplied) {

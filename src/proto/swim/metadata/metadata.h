@@ -77,7 +77,7 @@ class Metadata {
     return is_synced() ? 0ns : std::max(0ns, delay_writes_until_ - now);
   }
   // See Store. Call restore() between set_clock() and start().
-  void restore(Instant now, const Rows& rows);
+  void restore(Instant now, const Rows& rows, Persistence persistence);
   Rows take_unsaved() { return store_.take_unsaved(); }
   // Call before leaving. Passes on the local writes that gossip has not sent yet.
   void hand_over(Instant now);
@@ -111,11 +111,15 @@ class Metadata {
  private:
   // kCatchUp starts or retries a sync over streams.
   enum class Timer { kSync, kCatchUp, kGrace, kCount };
+  enum class Batch { kPartial, kCompletesSync, kArchive };
   enum class SyncState { kStandalone, kWaiting, kSynced };
 
   // metadata.cc
   const std::string& local_name() const;
   Authenticator* authenticator() const { return swim_.config().authenticator; }
+  bool is_trusted(const Endpoint& from) const {
+    return authenticator() == nullptr || authenticator()->is_trusted(from);
+  }
   bool verify_sender(Instant now, const Endpoint& from, std::string_view name) const;
   Result<Version, WriteError> write(Instant now, const Key& key, bool deleted, ConstBytes value);
   void emit_changed(const Change& change);
@@ -134,6 +138,7 @@ class Metadata {
   // anti_entropy.cc
   void on_joined(Instant now, const Endpoint& via);
   void catch_up(Instant now);
+  void request_archive(Instant now, const Endpoint& from, std::string_view name);
   void extend_grace(Instant now);
   void become_synced();
   void become_unsynced(Instant now, std::uint64_t future_time);
@@ -142,7 +147,7 @@ class Metadata {
   ByteVector encode_in_sync(Instant now) const;
   bool send(Instant now, std::string_view to, const ByteVector& message);
   void send_entries(Instant now, std::string_view to, const std::vector<const Entry*>& entries,
-                    bool completes_sync = false);
+                    Batch batch = Batch::kPartial);
   void handle(Instant now, const Endpoint& from, const Root& message);
   void handle(Instant now, const Endpoint& from, const InSync& message);
   void handle(Instant now, const Endpoint& from, const Branches& message);
@@ -162,6 +167,8 @@ class Metadata {
   bool resynced_ = false;
   Instant delay_writes_until_;
   std::uint64_t writes_ = 0;
+  std::optional<Instant> last_mismatch_;  // when Branches last arrived
+  std::set<std::string> archive_sources_;
   SkewDetector skew_;
   std::uint64_t future_time_ = 0;  // of the latest entry that the last sync rejected, or 0
   std::set<std::uint64_t> unchecked_writes_;  // key hashes; written while the clock was unconfirmed

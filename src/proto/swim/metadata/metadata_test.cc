@@ -185,6 +185,7 @@ TEST(Metadata, RejectsAndCountsFutureVersion) {
 class TrustingAuthenticator final : public Authenticator {
  public:
   bool allow_state_pull(Instant, const Endpoint&) override { return true; }
+  bool allow_delivery(Instant, const Access&) override { return true; }
   bool allow_local_write(Instant, const Key&) override { return true; }
   bool allow_remote_write(Instant, const Key&, std::string_view, const Endpoint&) override {
     return true;

@@ -214,8 +214,10 @@ void Store::expire(Instant now) {
   while (!expiring_.empty() && clock_.is_older(now, expiring_.begin()->first, kEntryTtl)) {
     const std::uint64_t hash = expiring_.begin()->second;
     Entry entry = entries_.at(hash);
+    const bool is_in_journal = journal_ && journal_->contains(hash);
     remove(hash);
     if (!is_member_key(entry.key)) archive(hash, std::move(entry));
+    if (is_in_journal) add_to_journal(hash);
   }
 }
 
@@ -223,6 +225,21 @@ void Store::archive(std::uint64_t hash, Entry tombstone) {
   archive_order_.emplace(tombstone.version.time, hash);
   archive_.emplace(hash, std::move(tombstone));
   if (archive_.size() > kArchivedTombstonesMax) unarchive(archive_order_.begin()->second);
+}
+
+std::vector<const Entry*> Store::archived() const {
+  std::vector<const Entry*> out;
+  for (const auto& [hash, tombstone] : archive_) out.push_back(&tombstone);
+  return out;
+}
+
+void Store::import_archived(const Change& tombstone) {
+  const std::uint64_t hash = key_hash(tombstone.key);
+  if (!tombstone.deleted || is_member_key(tombstone.key) || entries_.contains(hash)) return;
+  if (archive_.contains(hash) && archive_.at(hash).version.time >= tombstone.time) return;
+  replace(hash, tombstone, "");
+  archive(hash, entries_.at(hash));
+  remove(hash);
 }
 
 void Store::unarchive(std::uint64_t hash) {
@@ -233,16 +250,34 @@ void Store::unarchive(std::uint64_t hash) {
 }
 
 void Store::mark_unsaved(std::uint64_t hash) {
+  if (journal_ && journal_->erase(hash) == 0) return;
   if (unsaved_) unsaved_->insert(hash);
 }
 
-void Store::restore(Instant now, const Rows& rows) {
+void Store::add_to_journal(std::uint64_t hash) {
+  if (!journal_) return;
+  journal_->insert(hash);
+  unsaved_->insert(hash);
+}
+
+void Store::trim_journal(Instant now, Nanoseconds age) {
+  if (!journal_) return;
+  for (auto it = journal_->begin(); it != journal_->end();) {
+    const std::uint64_t hash = *it++;
+    const Entry* entry = find(hash);
+    if (entry == nullptr || clock_.is_older(now, entry->version.time, age)) mark_unsaved(hash);
+  }
+}
+
+void Store::restore(Instant now, const Rows& rows, Persistence persistence) {
+  std::set<std::uint64_t> restored;
   for (const auto& [name, bytes] : rows) {
     const auto row = parse_row(bytes);
     if (!row) continue;
     const Change& change = row->change;
     const std::uint64_t hash = key_hash(change.key);
     replace(hash, change, std::string(row->quota_owner));
+    restored.insert(hash);
     if (row->is_archived) {
       archive(hash, entries_.at(hash));
       remove(hash);
@@ -250,6 +285,7 @@ void Store::restore(Instant now, const Rows& rows) {
     if (!clock_.is_ahead(now, change.time)) clock_.witness(change.time);
   }
   unsaved_.emplace();
+  if (persistence == Persistence::kJournal) journal_ = std::move(restored);
 }
 
 Rows Store::take_unsaved() {
@@ -257,6 +293,7 @@ Rows Store::take_unsaved() {
   if (!unsaved_) return out;
   for (const std::uint64_t hash : std::exchange(*unsaved_, {})) {
     ByteVector& bytes = out[std::string(kRowPrefix) + std::to_string(hash)];
+    if (journal_ && !journal_->contains(hash)) continue;
     const bool is_archived = archive_.contains(hash);
     const Entry* entry = is_archived ? &archive_.at(hash) : find(hash);
     if (entry != nullptr && !entry->transient)

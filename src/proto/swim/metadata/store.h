@@ -62,6 +62,9 @@ enum class MergeResult : std::uint8_t {
 using Rows = std::map<std::string, ByteVector>;
 inline constexpr std::string_view kRowPrefix = "metadata/";
 
+// What a member saves. Its journal holds its own writes until a hub has them.
+enum class Persistence : std::uint8_t { kReplica, kJournal };
+
 class Store {
  public:
   // The key hash space is split evenly into branches.
@@ -78,6 +81,9 @@ class Store {
   const Entry* find(std::uint64_t hash) const;
   // Returns an expired tombstone. These are outside the hash tree and the quotas.
   const Entry* find_archived(std::string_view wire_key) const;
+  std::vector<const Entry*> archived() const;
+  // Archives an expired tombstone of another replica, unless a later version is known.
+  void import_archived(const Change& tombstone);
   MergeResult apply(Instant now, const Change& change);
   // Runs the checks of apply(), except for capacity. Returns kApplied if they pass.
   MergeResult validate(Instant now, const Change& change) const;
@@ -95,7 +101,12 @@ class Store {
 
   // Loads the rows of an earlier run into an empty store, and starts to track changes. The clock
   // may be wrong at boot, so it rejects nothing.
-  void restore(Instant now, const Rows& rows);
+  void restore(Instant now, const Rows& rows, Persistence persistence = Persistence::kReplica);
+  bool saves_replica() const { return unsaved_ && !journal_; }
+  // Keeps an entry in the journal, if there is one, until it is replaced or trimmed.
+  void add_to_journal(std::uint64_t hash);
+  // Drops the entries that are older than `age` from the journal.
+  void trim_journal(Instant now, Nanoseconds age);
   // Returns the rows that have changed since restore() or the last call.
   Rows take_unsaved();
 
@@ -139,6 +150,7 @@ class Store {
   std::map<std::uint64_t, Entry> archive_;                           // disjoint from entries_
   std::set<std::pair<std::uint64_t, std::uint64_t>> archive_order_;  // (time, key hash)
   std::optional<std::set<std::uint64_t>> unsaved_;                   // key hashes; set by restore()
+  std::optional<std::set<std::uint64_t>> journal_;                   // if set, only these are saved
   // XOR of the entry hashes, so that insertion and removal are the same operation.
   std::array<std::uint64_t, kBranches> branches_{};
   std::uint64_t root_ = 0;

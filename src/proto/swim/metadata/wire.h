@@ -72,7 +72,7 @@ struct Leaves {
   std::string_view from;
 };
 struct Want {
-  std::vector<std::uint64_t> keys;  // key hashes
+  std::vector<std::uint64_t> keys;  // key hashes; none requests the archived tombstones
   std::string_view from;
 };
 struct Entries {
