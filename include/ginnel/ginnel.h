@@ -22,6 +22,7 @@
 /// - lock.h: distributed locks and the Master
 /// - kv.h: linearizable, durable key-value store
 /// - metadata.h: eventually consistent data on every node
+/// - query.h: gossip queries to many members
 /// - types.h: status snapshots of peers, hubs and paths
 /// - error.h, result.h: error handling
 /// - id.h: node identifiers
@@ -36,6 +37,7 @@
 #include <ginnel/metadata.h>
 #include <ginnel/node.h>
 #include <ginnel/outbox.h>
+#include <ginnel/query.h>
 #include <ginnel/result.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>

@@ -841,6 +841,33 @@ typedef void (*ginnel_attempt_fn)(void* user, const ginnel_attempt* attempt);
 GINNEL_EXPORT int ginnel_why(ginnel_node* node, const char* peer, ginnel_attempt_fn callback,
                              void* user, ginnel_error* error);
 
+/** Callback for ginnel_endpoints(). `address` is "ADDR:PORT". */
+typedef void (*ginnel_endpoint_fn)(void* user, const char* address, int is_lan);
+/** Asks `peer` for its public and LAN endpoints, waits, and lists them. See
+ * ginnel::Node::endpoints(). */
+GINNEL_EXPORT int ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms,
+                                   ginnel_endpoint_fn callback, void* user, ginnel_error* error);
+
+/** Selects the members that get a gossip query, and when it ends. See query.h. */
+typedef struct ginnel_query_options {
+  size_t size;                /**< Size of this struct. */
+  int64_t timeout_ms;         /**< 0 selects 5 s. */
+  const char* const* members; /**< NULL-terminated names, or NULL for all. */
+  const char* const* tags;    /**< NULL-terminated pairs of a tag and an RE2 pattern, or NULL. */
+  uint32_t max_responses;     /**< Ends the query after this many, unless 0. */
+} ginnel_query_options;
+/** Receives a member's response or, if `is_ack`, only its acknowledgment. */
+typedef void (*ginnel_response_fn)(void* user, const char* from, int is_ack, const void* data,
+                                   size_t size);
+/** Sends a query, waits until it ends, and lists its results. `options` may be NULL. */
+GINNEL_EXPORT int ginnel_query(ginnel_node* node, const char* name, const void* data, size_t size,
+                               const ginnel_query_options* options, ginnel_response_fn callback,
+                               void* user, ginnel_error* error);
+/** Like ginnel_on_request(), for queries with this name or prefix. */
+GINNEL_EXPORT ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name,
+                                                   ginnel_request_fn handler, void* user,
+                                                   ginnel_error* error);
+
 /** The status of a hub. */
 typedef struct ginnel_hub {
   size_t size;          /**< Size of this struct. */
@@ -900,7 +927,7 @@ GINNEL_EXPORT int ginnel_in_callback(const ginnel_node* node);
 
 /** Returns a descriptor that becomes readable when ginnel_poll has work to do, including expired
  * timers. Poll it, but do not read from it. Returns -1 unless the node uses GINNEL_LOOP_EXTERNAL.
- */
+ * On Windows it is a SOCKET, for select() or WSAPoll(). */
 GINNEL_EXPORT int ginnel_fd(const ginnel_node* node);
 /** Returns the milliseconds until ginnel_poll must next be called, or -1 if there is no deadline.
  * For applications that do not poll ginnel_fd. */

@@ -19,7 +19,9 @@
 #include <ginnel/export.h>
 #include <ginnel/log.h>
 #include <ginnel/memberlist_tuning.h>
+#include <ginnel/message.h>
 #include <ginnel/metadata.h>
+#include <ginnel/query.h>
 
 #include <chrono>
 #include <cstddef>
@@ -227,6 +229,15 @@ class GINNEL_EXPORT Memberlist {
   ///
   /// Errors: kUnknownPeer, kUnreachable, kClosed, kUsage (called from a handler).
   Result<Nanoseconds, Error> ping(std::string_view name);
+  /// Sends a query (see query.h) and blocks until it ends.
+  ///
+  /// Errors: kWrongApp (app "none"), kTooLarge, kWouldBlock (256 pending), kClosed, kUsage (invalid
+  /// name, timeout or pattern, or called from a handler).
+  Result<QueryResult, Error> query(std::string_view name, std::span<const std::byte> data = {},
+                                   const QueryOptions& options = {});
+  /// Subscribes to queries with this name, or with a prefix followed by `*`. Request::from() is
+  /// nil, and the sender's name is not authenticated.
+  Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
 
   /// Adds a key to the local keyring only. The first key becomes primary. To rotate keys, add the
   /// new key on every member, then use it on every member, then remove the old one.

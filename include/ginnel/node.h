@@ -43,6 +43,7 @@
 #include <ginnel/message.h>
 #include <ginnel/metadata.h>
 #include <ginnel/outbox.h>
+#include <ginnel/query.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
 #include <ginnel/types.h>
@@ -93,9 +94,10 @@ struct CloseReport {
 
 /// Options for Node::create(), Node::join() and Node::open().
 struct Options {
-  std::string token = {};            ///< From `ginnel invite`; only needed to enroll.
-  std::string name = {};             ///< Default: the host name.
-  std::string dir = {};              ///< State directory. Default: $XDG_STATE_HOME/ginnel/NAME.
+  std::string token = {};  ///< From `ginnel invite`; only needed to enroll.
+  std::string name = {};   ///< Default: the host name.
+  /// State directory. Default: ginnel/NAME in XDG_STATE_HOME or, on Windows, in LOCALAPPDATA.
+  std::string dir = {};
   std::string listen = {};           ///< "ADDR:PORT". Default: the port saved in `dir`.
   std::chrono::seconds timeout{15};  ///< Timeout for Node::join().
   Loop loop = Loop::kManaged;        ///< Which thread runs the event loop.
@@ -107,7 +109,7 @@ struct Options {
   std::string public_address = {};
   std::string network = {};  ///< The name of a new network. Default: derived from its key.
   /// Serves `ginnel --dir DIR status`, `peers` and `hubs` on a read-only socket in `dir`. This
-  /// starts a thread, even with Loop::kExternal.
+  /// starts a thread, even with Loop::kExternal. Linux only.
   bool control_socket = false;
   /// Receives the log on the handler thread. Without it, or once the node is closed, only
   /// exceptions from handlers and lost messages are reported, on standard error.
@@ -174,7 +176,8 @@ class GINNEL_EXPORT Node {
   /// is back. If several programs subscribe to a channel, one that is 32 MiB behind the fastest
   /// misses messages (see Subscription::missed()).
   ///
-  /// Errors: kNotRunning, kPermission (another user's daemon), kTimeout, kLimit.
+  /// Errors: kNotRunning (always on Windows), kPermission (another user's daemon), kTimeout,
+  /// kLimit.
   static Result<Node, Error> attach(std::string_view dir = {}, Loop loop = Loop::kManaged,
                                     std::chrono::nanoseconds linger = kDefaultLinger);
 
@@ -355,6 +358,14 @@ class GINNEL_EXPORT Node {
                std::chrono::nanoseconds timeout, std::function<void(Result<Message, Error>)> done,
                IfUnserved unserved = IfUnserved::kFail);
 
+  /// Sends a gossip query (see query.h) and collects the responses. `name` is 1 to 64 bytes.
+  ///
+  /// Errors: kUsage (invalid name, timeout or pattern), kTooLarge, kWouldBlock (256 pending),
+  /// kClosed.
+  Future<Result<QueryResult, Error>> query(std::string_view name,
+                                           std::span<const std::byte> data = {},
+                                           const QueryOptions& options = {});
+
   /// Opens a stream, which the remote application must accept within `timeout`. At most 256 streams
   /// can be open between two nodes.
   ///
@@ -424,6 +435,8 @@ class GINNEL_EXPORT Node {
   /// finish in time fails with kRefused. If you queue requests yourself, check
   /// Request::remaining().
   Subscription on_request(std::string_view channel, std::function<void(const Request&)> handler);
+  /// Subscribes to gossip queries (see query.h) with this name, or with a prefix followed by `*`.
+  Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
   /// Accepts incoming streams on a channel. Only the first registered handler receives them.
   Subscription on_stream(std::string_view channel, std::function<void(Stream)> handler);
   /// Reports messages that send() accepted but could not deliver. See also flush().
@@ -448,6 +461,12 @@ class GINNEL_EXPORT Node {
   std::vector<MemberInfo> members() const;
   /// Returns the current path to a peer, or nullopt if the peer is unknown.
   std::optional<PathInfo> path(std::string_view peer) const;
+  /// Asks a node, which may be this one, for its public and LAN endpoints. Access rules treat this
+  /// as a request on the channel `ginnel.endpoints`.
+  ///
+  /// Errors: those of request().
+  Future<Result<PeerEndpoints, Error>> endpoints(
+      std::string_view peer, std::chrono::nanoseconds timeout = std::chrono::seconds(10));
   /// Returns the attempts to reach a peer, as shown by `ginnel why`.
   std::vector<Attempt> why(std::string_view peer) const;
 
@@ -481,7 +500,7 @@ class GINNEL_EXPORT Node {
 
   /// Returns a descriptor that becomes readable when poll() has work to do, including expired
   /// timers. Watch it with poll(2), select(2) or epoll(7), but do not read from it. Returns -1
-  /// unless the node uses Loop::kExternal.
+  /// unless the node uses Loop::kExternal. On Windows it is a SOCKET, for select() or WSAPoll().
   int fd() const;
   /// Returns when poll() must next be called, for applications that do not watch fd().
   std::optional<std::chrono::steady_clock::time_point> next_deadline() const;

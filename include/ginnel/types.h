@@ -91,6 +91,13 @@ struct PeerInfo {
   std::vector<Id> former_ids = {};  ///< The nodes that it replaced; see Invitation::replace.
 };
 
+/// Where a node is outside the overlay, as "ADDR:PORT". Without a NAT, an entry can be in both
+/// lists.
+struct PeerEndpoints {
+  std::vector<std::string> public_addresses;  ///< As hubs see it, port-mapped or configured.
+  std::vector<std::string> lan_addresses;     ///< Those of its network interfaces.
+};
+
 /// The status of a hub.
 struct HubInfo {
   Id id;                                        ///< Nil if not yet known.

@@ -32,11 +32,12 @@ from ._message import Message, Request, Subscription
 from ._node import Node, token_from_env, version
 from ._outbox import Expired, Outbox
 from ._metadata import Metadata, Value
+from ._query import QueryResult
 from ._stream import Stream
-from ._types import Attempt, Failed, Hub, Losses, Master, Member, Peer, Undelivered
+from ._types import Attempt, Endpoints, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
            "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
-           "token_from_env", "version"]
+           "QueryResult", "Endpoints", "token_from_env", "version"]

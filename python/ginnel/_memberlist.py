@@ -4,16 +4,17 @@ from __future__ import annotations
 import atexit
 import ctypes as c
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
                     create_handle, decode, from_string_array, log_callback, milliseconds, reject_async,
                     retired_callbacks, run_interruptibly, to_bytes, to_string_array)
-from ._message import Subscription
+from ._message import Request, Subscription
 from ._metadata import Metadata
 from ._native import lib
+from ._query import QueryResult, query_callback, run_query
 
 _running: weakref.WeakSet[Memberlist] = weakref.WeakSet()
 
@@ -192,6 +193,18 @@ class Memberlist:
         rtt = c.c_double()
         self._wait(lib.ginnel_memberlist_ping, c_string(name), rtt)
         return rtt.value
+
+    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
+        """Like `Node.query()`. Fails with `Code.WRONG_APP` if the app is `none`."""
+        return run_interruptibly(lambda: run_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout,
+                                                   members, tags, max_responses))
+
+    def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
+        """Like `Node.on_query()`. `handler` runs on the member's own thread, so it must return quickly."""
+        callback = query_callback(handler)
+        handle = create_handle(lib.ginnel_memberlist_on_query, self._handle, c_string(name), callback, None)
+        return Subscription(self, handle, callback)
 
     def add_key(self, key: bytes) -> None:
         """Adds a key of 16, 24 or 32 bytes to the local keyring."""

@@ -60,6 +60,11 @@ class Attempt(c.Structure):
                 ("result", c.c_char_p), ("reason", c.c_char_p), ("fix", c.c_char_p), ("at_ms", I64)]
 
 
+class QueryOptions(c.Structure):
+    _fields_ = [("size", S), ("timeout_ms", I64), ("members", c.POINTER(c.c_char_p)), ("tags", c.POINTER(c.c_char_p)),
+                ("max_responses", c.c_uint32)]
+
+
 class Hub(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("name", c.c_char_p), ("state", c.c_char_p),
                 ("endpoint", c.c_char_p), ("rtt_seconds", c.c_double)]
@@ -127,6 +132,8 @@ ReplyFn = c.CFUNCTYPE(None, P, c.POINTER(Message), c.POINTER(Error))
 RequestFn = c.CFUNCTYPE(None, P, c.POINTER(Message), P)
 PeerFn = c.CFUNCTYPE(None, P, c.POINTER(Peer))
 AttemptFn = c.CFUNCTYPE(None, P, c.POINTER(Attempt))
+EndpointFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_int)
+ResponseFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_int, P, S)
 HubFn = c.CFUNCTYPE(None, P, c.POINTER(Hub))
 ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
@@ -259,6 +266,9 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_peers": (c.c_int, [P, PeerFn, P, E]),
     "ginnel_on_path": (P, [P, PeerFn, P, E]),
     "ginnel_why": (c.c_int, [P, T, AttemptFn, P, E]),
+    "ginnel_endpoints": (c.c_int, [P, T, I64, EndpointFn, P, E]),
+    "ginnel_query": (c.c_int, [P, T, T, S, c.POINTER(QueryOptions), ResponseFn, P, E]),
+    "ginnel_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_hubs": (c.c_int, [P, HubFn, P, E]),
     "ginnel_members": (c.c_int, [P, MemberFn, P, E]),
     "ginnel_on_member": (P, [P, MemberFn, P, E]),
@@ -326,6 +336,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
     "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
     "ginnel_memberlist_ping": (c.c_int, [P, T, c.POINTER(c.c_double), E]),
+    "ginnel_memberlist_query": (c.c_int, [P, T, T, S, c.POINTER(QueryOptions), ResponseFn, P, E]),
+    "ginnel_memberlist_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_use_key": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_remove_key": (c.c_int, [P, T, S, E]),

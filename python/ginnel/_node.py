@@ -22,8 +22,9 @@ from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, 
 from ._native import lib
 from ._outbox import Expired, Outbox, report_to
 from ._metadata import Metadata
+from ._query import QueryResult, query_callback, run_query
 from ._stream import Stream
-from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
+from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
 _open_nodes: weakref.WeakSet[Node] = weakref.WeakSet()
 
@@ -400,6 +401,20 @@ class Node:
         function = c_callback(_native.RequestFn, dispatch)
         return self._subscribe(lib.ginnel_on_request, function, c_string(channel))
 
+    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
+        """Sends a gossip query of up to about 700 bytes, and collects responses until `timeout` or `max_responses`.
+
+        It goes to all members, including this one, or to those in `members` whose member tags contain the RE2
+        patterns in `tags`. Delivery is best effort. Access rules apply as `query/NAME`, but every member can read it.
+        """
+        return self._blocking(lambda: run_query(lib.ginnel_query, self._checked_handle(), name, data, timeout,
+                                                members, tags, max_responses))
+
+    def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
+        """Like `on_request()`, for gossip queries. A response has up to about 900 bytes; a failure sends nothing."""
+        return self._subscribe(lib.ginnel_on_query, query_callback(handler), c_string(name))
+
     def on_stream(self, channel: str, handler: Handler[Stream]) -> Subscription:
         """Calls `handler(Stream)` for each incoming stream on `channel`.
 
@@ -498,6 +513,15 @@ class Node:
     def peers(self) -> list[Peer]:
         """Returns the known peers as a list of `Peer`."""
         return self._collect(_native.PeerFn, _types.to_peer, lib.ginnel_peers)
+
+    def endpoints(self, peer: str, timeout: float | None = 10) -> Endpoints:
+        """Asks `peer`, which may be this node, for its `Endpoints`. Fails like a request on `ginnel.endpoints`."""
+        found = Endpoints([], [])
+        add = c_callback(_native.EndpointFn,
+                         lambda address, is_lan: (found.lan if is_lan else found.public).append(decode(address)))
+        arguments = self._checked_handle(), c_string(peer), milliseconds(timeout), add, None
+        self._blocking(lambda: check(lib.ginnel_endpoints, *arguments))
+        return found
 
     def why(self, peer: str) -> list[Attempt]:
         """Returns the attempts to establish a path to `peer`, as a list of `Attempt`."""

@@ -89,6 +89,17 @@ class Attempt(NamedTuple):
     at: float
 
 
+class Endpoints(NamedTuple):
+    """Where a node is outside the overlay, as lists of `ADDR:PORT`. Without a NAT, an entry can be in both.
+
+    - `public`: as hubs see it, port-mapped or configured.
+    - `lan`: those of its network interfaces.
+    """
+
+    public: list[str]
+    lan: list[str]
+
+
 class Hub(NamedTuple):
     """A snapshot of a hub.
 

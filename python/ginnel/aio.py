@@ -27,10 +27,11 @@ from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receive
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._lock import Lock
-from ._message import Message, Request
+from ._message import Message, Request, Subscription
 from ._metadata import Value
+from ._query import QueryResult
 from ._stream import CHUNK_BYTES
-from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
+from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
 __all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata"]
 
@@ -213,6 +214,34 @@ class Node:
         receiver._spawn(receiver.run(respond))
         return receiver
 
+    async def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+                    tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
+        """See `ginnel.Node.query()`."""
+        return await in_thread(
+            lambda: self._node.query(name, data, timeout, members=members, tags=tags, max_responses=max_responses))
+
+    def queries(self, name: str) -> Receiver[Request]:
+        """Subscribes to gossip queries. Answer them with `Request.reply()`."""
+
+        def subscribe(add: Any) -> Subscription:
+            return self._node.on_query(name, add)
+
+        return EventReceiver(self._receivers, subscribe)
+
+    def on_query(self, name: str,
+                 handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
+        """Runs `handler` in a new task for each query, until its deadline. See `ginnel.Node.on_query()`."""
+
+        async def respond(query: Request) -> None:
+            try:
+                response: Any = await asyncio.wait_for(resolve(handler(query)), query.remaining())
+                if response is not None:
+                    query.reply(response)
+            except Exception as error:
+                report(error)
+
+        return self.queries(name)._serve(respond)
+
     def on_stream(self, channel: str, handler: Callable[[Stream], Awaitable[object]]) -> Receiver[Stream]:
         """Runs `handler` in a new task for each stream, and then closes the stream, or resets it on failure."""
 
@@ -357,6 +386,10 @@ class Node:
     async def members(self) -> list[Member]:
         """See `ginnel.Node.members()`."""
         return await in_thread(self._node.members)
+
+    async def endpoints(self, peer: str, timeout: float | None = 10) -> Endpoints:
+        """See `ginnel.Node.endpoints()`."""
+        return await in_thread(lambda: self._node.endpoints(peer, timeout))
 
     async def why(self, peer: str) -> list[Attempt]:
         """See `ginnel.Node.why()`."""

@@ -1,7 +1,7 @@
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker
   SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
-    broker/watch_broker.cc
+    broker/endpoints.cc broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)
 
 # The public Node, independent of how it is driven. Sans-I/O.
@@ -14,18 +14,26 @@ ginnel_module(api
   TESTS api_test.cc client/load_shedder_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
+if(WIN32)
+  set(platform_sources embedded/platform_windows.cc)
+else()
+  set(platform_sources embedded/platform_linux.cc
+    daemon_client/broker_connection.cc daemon_client/client_metadata.cc
+    daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/rpc_client.cc)
+  set(platform_tests embedded/library_linux_test.cc)
+endif()
 ginnel_module(backends COLD
-  SOURCES daemon_client/broker_connection.cc daemon_client/client_metadata.cc
-    daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/json_codec.cc
-    daemon_client/admin_codec.cc daemon_client/rpc_client.cc embedded/embedded_driver.cc
+  SOURCES ${platform_sources}
+    daemon_client/json_codec.cc daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
   DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
-ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
+ginnel_test(library_test SOURCES embedded/library_test.cc ${platform_tests}
+  DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD
   SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
     memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
-    memberlist/tuning.cc
+    memberlist/query_handlers.cc memberlist/tuning.cc
   DEPS ginnel_api ginnel_runtime_gossip
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "api/backend.h"
+#include "api/broker/endpoints.h"
 #include "api/completion.h"
 #include "base/peer_spec.h"
 #include "node/node.h"
@@ -56,6 +57,37 @@ void start_request(api::Backend* backend, std::string_view peer, std::string_vie
         if (result.error) return done(Fail(*std::move(result.error)));
         done(Message::owning(result.peer, std::move(result.peer_name), name,
                              std::move(result.data)));
+      });
+}
+
+void start_query(api::Backend* backend, std::string_view name, const broker::OutgoingQuery& query,
+                 Callback<Result<QueryResult, Error>> done) {
+  if (!backend) return done(Fail(moved_from_error()));
+  ByteVector encoded;
+  broker::append_query_data(encoded, query);
+  backend->client().start(
+      {0, CallKind::kQuery, "", std::string(name), query.options.timeout,
+       broker::make_payload(std::move(encoded))},
+      [done = std::move(done)](const broker::Completed& completed) {
+        if (completed.error) return done(Fail(*completed.error));
+        ConstBytes input = completed.data;
+        const auto data = broker::pop_query_data(input);
+        if (const auto* result = data ? std::get_if<QueryResult>(&*data) : nullptr)
+          return done(*result);
+        done(Fail(Error{Errc::kInternal, "malformed response from the daemon", "ginnel version"}));
+      });
+}
+
+void request_endpoints(api::Backend* backend, std::string_view peer, Nanoseconds timeout,
+                       Callback<Result<PeerEndpoints, Error>> done) {
+  if (!backend) return done(Fail(moved_from_error()));
+  if (peer.size() > broker::kPeerTextBytesMax)
+    return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
+  backend->client().calls().start(
+      {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel), timeout},
+      [done = std::move(done)](const broker::Completed& result) {
+        if (result.error) return done(Fail(*result.error));
+        done(broker::parse_endpoints(result.data));
       });
 }
 
@@ -293,6 +325,26 @@ void Node::open_stream(std::string_view peer, std::string_view channel,
                        std::function<void(Result<Stream, Error>)> done) {
   start_stream(impl_.get(), peer, channel, timeout,
                on_handler_thread(impl_.get(), std::move(done)));
+}
+
+Future<Result<QueryResult, Error>> Node::query(std::string_view name,
+                                               std::span<const std::byte> data,
+                                               const QueryOptions& options) {
+  return make_future<Result<QueryResult, Error>>(impl_.get(), failure<QueryResult>, [&](auto done) {
+    start_query(impl_.get(), name, {options, to_vector(data)}, std::move(done));
+  });
+}
+
+Subscription Node::on_query(std::string_view name, std::function<void(const Request&)> handler) {
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().watch_queries(name, std::move(handler));
+}
+
+Future<Result<PeerEndpoints, Error>> Node::endpoints(std::string_view peer,
+                                                     std::chrono::nanoseconds timeout) {
+  return make_future<Result<PeerEndpoints, Error>>(
+      impl_.get(), failure<PeerEndpoints>,
+      [&](auto done) { request_endpoints(impl_.get(), peer, timeout, std::move(done)); });
 }
 
 std::optional<MasterInfo> Node::master() const {

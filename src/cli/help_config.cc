@@ -222,7 +222,7 @@ constexpr std::string_view kAllowHelp =
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
     "      kv/db/*, kv-read/db/*, metadata/db/*, lock/backup\n"
     "      (these four only in network rules to *),\n"
-    "      files, or * for all.\n";
+    "      event/deploy, query/load.*, files, or * for all.\n";
 
 std::string key_lines(const config::Key& key) {
   const auto entry = std::ranges::find(kKeyDescriptions, key.path, &KeyDescription::path);

@@ -518,5 +518,57 @@ TEST_F(NodeTest, IdlePeerStaysOnlineWithoutHub) {
   EXPECT_TRUE(sees_online(*alice, "bob"));
 }
 
+TEST_F(NodeTest, HubPushesPeerListWithoutBeingAsked) {
+  const auto alice = join_and_start("alice");
+  wire_.run(3s, [] { return false; });
+  auto [config, identity] = enroll("bob");
+  wire_.run(1s, [] { return false; });
+  wire_.drop = [&](const Endpoint& from, const Endpoint&) { return from == alice->host->endpoint; };
+  const auto bob = start(std::move(config), std::move(identity), next_endpoint(), 5);
+  ASSERT_TRUE(wire_.run(1s, [&] { return sees_online(*alice, "bob"); }));
+  bob->node->leave(wire_.now());
+  EXPECT_TRUE(wire_.run(1s, [&] { return !sees_online(*alice, "bob"); }));
+}
+
+TEST_F(NodeTest, RetriesHeartbeatsAndRegistersAgainAfterOutage) {
+  const auto alice = join_and_start("alice");
+  const auto is_registered = [&] {
+    return hub_->node->hub().registered_count() == 1 && alice->node->hub_client().has_online_hub();
+  };
+  const auto survives_outage = [&](Nanoseconds outage) {
+    wire_.drop = [&, until = wire_.now() + outage](const Endpoint&, const Endpoint&) {
+      return wire_.now() < until;
+    };
+    return !wire_.run(outage + 10s, [&] { return !is_registered(); });
+  };
+  ASSERT_TRUE(wire_.run(3s, is_registered));
+  wire_.run(500ms, [] { return false; });
+  EXPECT_TRUE(survives_outage(alice->config.hub_heartbeat));
+  EXPECT_FALSE(survives_outage(60s));
+  EXPECT_TRUE(wire_.run(180s, is_registered));
+}
+
+TEST_F(NodeTest, MessagesSurviveLossDuplicationAndReordering) {
+  const auto alice = join_and_start("alice");
+  const auto bob = join_and_start("bob");
+  ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
+  bob->node->receiver().subscribe("chat");
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.1); };
+  wire_.extra_delay = [this](const Endpoint&, const Endpoint&) { return rng_.between(0ms, 20ms); };
+  wire_.tap = [this](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    if (rng_.chance(0.1)) wire_.send(from, to, bytes);
+  };
+  std::vector<std::string> sent(100);
+  for (std::string& message : sent) {
+    message.resize(1 + rng_.index(20'000));
+    rng_.fill(std::as_writable_bytes(std::span(message)));
+    ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of(message)));
+  }
+  wire_.run(120s, [] { return false; });
+  ASSERT_EQ(bob->messages.size(), sent.size());
+  for (std::size_t i = 0; i < sent.size(); ++i)
+    EXPECT_TRUE(bob->messages[i].second == sent[i]) << i;
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -1,3 +1,4 @@
+#include "api/broker/endpoints.h"
 #include "api/broker/protocol.h"
 #include "base/assert.h"
 
@@ -17,5 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto input = std::as_bytes(std::span(data, size));
   check_round_trip(input, ginnel::broker::pop_command);
   check_round_trip(input, ginnel::broker::pop_notification);
+  (void)ginnel::broker::parse_endpoints(input);
+  ginnel::ConstBytes rest = input;
+  (void)ginnel::broker::pop_query_data(rest);
   return 0;
 }

@@ -58,6 +58,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto reparsed = UserState::parse(bytes);
     if (!reparsed || encode(*reparsed) != bytes) std::abort();
   }
+  if (const auto event = SignedEvent::parse(input); event && !equal(event->bytes(), input))
+    std::abort();
   (void)from_payload(input);
   if (const auto tags = decode_tags(input)) {
     if (decode_tags(encode_tags(*tags)) != tags) std::abort();

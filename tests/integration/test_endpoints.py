@@ -1,4 +1,5 @@
 """Endpoint discovery: NAT classification, roaming, blocked UDP and hubs configured by DNS name."""
+import json
 import os
 import re
 import time
@@ -45,6 +46,14 @@ def nat_of(node):
     return nat["mapping"], nat["filtering"]
 
 
+def check_endpoints(asker, behind_nat):
+    """The two nodes have not exchanged traffic before."""
+    found = json.loads(asker.cli("ip", "--endpoints", behind_nat.name, "--json"))
+    assert found["public"] and found["lan"] and not set(found["public"]) & set(found["lan"]), found
+    assert behind_nat.cli("ip", "--endpoints").splitlines() == \
+        [f"{kind} {address}" for kind in ("public", "lan") for address in found[kind]]
+
+
 def test_nat_classification(ginnel):
     with lab_network(ginnel, list(NAT_TYPES)) as (world, mesh):
         kinds = [site.spec.kind for site in world.sites]
@@ -53,6 +62,7 @@ def test_nat_classification(ginnel):
             print(f"  {kind}: {'/'.join(NAT_TYPES[kind])} ({elapsed:.1f} s)")
         text = mesh.peers[kinds.index("portrestricted")].cli("status")
         assert "NAT port-restricted" in text, text
+        check_endpoints(mesh.peers[kinds.index("symmetric")], mesh.peers[kinds.index("portrestricted")])
 
 
 @pytest.mark.slow

@@ -26,7 +26,8 @@ def start_suite(shared_hub, artifact, module_workdir):
     """A function that runs the selected tests on two new nodes."""
     rules = os.path.join(module_workdir, "rules.toml")
     with open(rules, "w", encoding="utf-8") as file:
-        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["kv/n*", "lock/*", "metadata/*"])
+        services = json.dumps([f"channel/{name}" for name in CHANNELS] +
+                              ["kv/n*", "lock/*", "metadata/*", "query/load", "channel/ginnel.endpoints"])
         file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
     shared_hub.run("policy", "apply", rules)
     shared_hub.run("policy", "confirm")

@@ -70,6 +70,22 @@ def receive_buffers():
     return sizes
 
 
+def test_queries_and_endpoints(origin, peer, run_async):
+    async def upper(query):
+        await asyncio.sleep(0)
+        return query.text.upper()
+
+    async def test(node):
+        with node.on_query("case", upper), peer.on_query("case", lambda query: query.text.lower()), \
+                origin.on_query("case", lambda _: "filtered out"):
+            while len((result := await node.query("case", "aB", 2, tags={"role": "^peer$"}, max_responses=2)).responses) < 2:
+                pass  # queries are best effort
+        assert result.responses == {"async": b"AB", "peer": b"ab"} and "peer" in result.acks
+        assert (await node.hubs())[0].endpoint in (await node.endpoints("origin")).public
+
+    assert not run_async(test)
+
+
 def test_control_socket(ginnel, origin, peer, module_workdir):
     cli = Daemon(ginnel, f"{module_workdir}/origin")
     status = cli.status()

@@ -60,6 +60,17 @@ def our_acks(member, name):
     return acks
 
 
+def check_response(serf, member):
+    def responses():
+        return json.loads(serf.rpc("query", "-format=json", "-timeout=2s", "echo", "hello")[1])["Responses"]
+
+    with subprocess.Popen([member.lab.ginnel, "reply", "--dir", member.dir, "--query", "echo", "--", "cat"]) as responder:
+        try:
+            wait_within("serf receives our response", 60, lambda: responses() == {member.name: "hello"})
+        finally:
+            responder.terminate()
+
+
 def check_events_and_queries(serfs, ours):
     serfs[3].rpc("event", "deploy", "v1")
     for member in ours:
@@ -132,6 +143,7 @@ def test_plain(lab):
     step("tags propagate in both directions")
 
     check_events_and_queries(serfs, ours)
+    check_response(serfs[3], ours[0])
     step("events and queries both ways")
 
     for stopped in (serfs[3], ours[2]):

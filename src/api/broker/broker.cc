@@ -1,8 +1,15 @@
 #include "api/broker/broker.h"
+
+#include "api/broker/endpoints.h"
 #include "node/kv/kv_service.h"
 
 namespace ginnel::broker {
 namespace {
+
+// Beyond this, the oldest reply that its requester has not read is dropped.
+constexpr std::size_t kEndpointRepliesMax = 4096;
+// Far above any valid query. Bounds the memory for decoding one.
+constexpr std::size_t kQueryDataBytesMax = std::size_t{16} << 10;
 
 Error node_full_error() {
   return {Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
@@ -10,6 +17,11 @@ Error node_full_error() {
 }
 
 }  // namespace
+
+Broker::Broker(node::Node& core)
+    : core_(core), distributor_(core, std::bind_front(&Broker::notify, this)) {
+  core_.receiver().subscribe(node::kEndpointsChannel, node::KcpStreamKind::kRequests);
+}
 
 Broker::ClientId Broker::connect(Sink sink) {
   Session& session = sessions_[++next_id_];
@@ -95,6 +107,28 @@ bool Broker::start_kv_call(Instant now, Session& session, const Call& call) {
   return true;
 }
 
+bool Broker::start_query(Instant now, Session& session, const Call& call) {
+  const auto fail = [&](const Error& error) {
+    session.sink(Completed{call.call, error});
+    return true;
+  };
+  swim::Agent* const agent = core_.cluster().agent();
+  if (!agent) return fail({Errc::kUsage, "gossip is disabled on this node", ""});
+  ConstBytes input = *call.data;
+  if (input.size() > kQueryDataBytesMax)
+    return fail({Errc::kTooLarge, "the query exceeds 1024 bytes", "reduce the payload"});
+  const auto data = pop_query_data(input);
+  const auto* query = data ? std::get_if<OutgoingQuery>(&*data) : nullptr;
+  if (!query) return false;
+  const auto done = [this, client = session.id, id = call.call](QueryResult result) {
+    Completed completed{id};
+    append_query_data(completed.data, std::move(result));
+    notify(client, std::move(completed));
+  };
+  const auto started = queries_.start(*agent, now, call.channel, query->data, query->options, done);
+  return started ? true : fail(started.error());
+}
+
 void Broker::start_call(Instant now, Session& session, const Call& call) {
   using Kind = node::Outgoing::Kind;
   if (!admit(session, call)) return;
@@ -144,6 +178,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
     case Kind::kKvRead:
     case Kind::kKvWrite:
     case Kind::kDelayedKvRead: return start_kv_call(now, session, call);
+    case Kind::kQuery: return start_query(now, session, call);
     case Kind::kCount: return false;
   }
   return true;
@@ -197,10 +232,33 @@ bool Broker::apply(Instant now, Session& session, const Watch& watch) {
   return watches_.execute(now, session.id, watch);
 }
 
+bool Broker::apply(Instant now, Session&, const Respond& response) {
+  if (swim::Agent* const agent = core_.cluster().agent())
+    agent->respond(now, response.ticket, response.data);
+  return true;
+}
+
 // --- Events
 
+void Broker::serve_endpoints(Instant now, const Id& peer) {
+  const std::string text = describe_endpoints(core_.local_endpoints());
+  const Payload reply = make_payload(wire::encode_reply({.data = bytes_of(text)}));
+  while (const auto request = core_.receiver().take(now, peer, node::kEndpointsChannel,
+                                                    node::KcpStreamKind::kRequests)) {
+    if (endpoint_replies_.size() == kEndpointRepliesMax)
+      core_.messages().cancel(endpoint_replies_.extract(endpoint_replies_.begin()).value(),
+                              node_full_error());
+    endpoint_replies_.insert(++next_id_);
+    core_.messages().submit(now, node::Outgoing::reply(*request, reply, next_id_));
+  }
+}
+
 void Broker::handle(Instant now, const node::Event& event) {
+  const auto* ready = std::get_if<node::RequestReady>(&event);
+  if (ready && ready->channel == node::kEndpointsChannel) return serve_endpoints(now, ready->from);
+  if (const auto* gossip = std::get_if<node::GossipEvent>(&event)) queries_.handle(gossip->event);
   if (const auto* settled = std::get_if<node::BatchSettled>(&event)) {
+    endpoint_replies_.erase(settled->call);
     settle(settled->call);
   } else if (const auto* lost = std::get_if<node::Undelivered>(&event)) {
     const auto it = batches_.find(lost->call);

@@ -8,6 +8,7 @@
 #include "api/broker/distributor.h"
 #include "api/broker/stream_broker.h"
 #include "api/broker/watch_broker.h"
+#include "proto/swim/queries.h"
 
 namespace ginnel::broker {
 
@@ -21,8 +22,7 @@ class Broker {
   // first, and then new ones fail with kLimit.
   static constexpr std::size_t kUnsettledBytesMax = std::size_t{256} << 20;
 
-  explicit Broker(node::Node& core)
-      : core_(core), distributor_(core, std::bind_front(&Broker::notify, this)) {}
+  explicit Broker(node::Node& core);
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
@@ -58,6 +58,9 @@ class Broker {
   bool apply(Instant now, Session& session, const Unlock& unlock);
   bool apply(Instant now, Session& session, const StreamCommand& command);
   bool apply(Instant now, Session& session, const Watch& watch);
+  bool apply(Instant now, Session& session, const Respond& response);
+  bool start_query(Instant now, Session& session, const Call& call);
+  void serve_endpoints(Instant now, const Id& peer);
   bool admit(Session& session, const Call& call);
   bool start_kv_call(Instant now, Session& session, const Call& call);
   void start_call(Instant now, Session& session, const Call& call);
@@ -72,6 +75,8 @@ class Broker {
   Distributor distributor_;
   StreamBroker streams_{core_, std::bind_front(&Broker::notify, this)};
   WatchBroker watches_{core_, std::bind_front(&Broker::notify, this)};
+  swim::QueryCollector queries_;
+  std::set<std::uint64_t> endpoint_replies_;  // the calls of those that are unsettled
   std::map<ClientId, Session> sessions_;
   std::map<std::uint64_t, Origin> calls_;  // by the core's call
   std::map<std::uint64_t, Batch> batches_;

@@ -33,7 +33,7 @@ bool Distributor::subscribe(ClientId client, const Subscribe& command) {
       command.topic.is_requests() ? KcpStreamKind::kRequests : KcpStreamKind::kMessages,
       command.topic.channel};
   if (subscribers.contains(command.subscription)) return true;  // repeated after a reconnection
-  if (subscribers.size() == kSubscriptionsMax || pattern.channel == node::kWgClientChannel)
+  if (subscribers.size() == kSubscriptionsMax || node::is_reserved_channel(pattern.channel))
     return false;
   subscribers[command.subscription] = {client, command.subscription, pattern};
   subscribers_[pattern].push_back(&subscribers[command.subscription]);

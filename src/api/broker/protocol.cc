@@ -72,6 +72,16 @@ auto fields(Is<MasterInfo> auto& v) { return std::tie(v.id, v.name, v.fence, v.h
 auto fields(Is<SharedValue> auto& v) {
   return std::tie(v.key, v.data, v.version, v.writer, v.deleted);
 }
+auto fields(Is<QueryOptions> auto& v) {
+  return std::tie(v.timeout, v.members, v.tags, v.max_responses);
+}
+auto fields(Is<OutgoingQuery> auto& v) { return std::tie(v.options, v.data); }
+auto fields(Is<QueryResponse> auto& v) { return std::tie(v.from, v.data); }
+auto fields(Is<QueryResult> auto& v) { return std::tie(v.acks, v.responses); }
+auto fields(Is<IncomingQuery> auto& v) {
+  return std::tie(v.ticket, v.from, v.from_name, v.name, v.data, v.deadline, v.response_bytes_max);
+}
+auto fields(Is<Respond> auto& v) { return std::tie(v.ticket, v.data); }
 
 // The last enumerator of each public enumeration. The protocol's own ones have a kCount.
 constexpr std::tuple kLastEnumerators{Errc::kInternal,    PathKind::kDirectTcp,
@@ -259,7 +269,11 @@ void append_frame(ByteVector& out, const Command& command) { Encoder(out).frame(
 void append_frame(ByteVector& out, const Notification& notification) {
   Encoder(out).frame(notification);
 }
+void append_query_data(ByteVector& out, const QueryData& data) { Encoder(out).frame(data); }
 
+Result<QueryData, FrameError> pop_query_data(ConstBytes& input) {
+  return pop_frame<QueryData>(input);
+}
 Result<Command, FrameError> pop_command(ConstBytes& input) { return pop_frame<Command>(input); }
 Result<Notification, FrameError> pop_notification(ConstBytes& input) {
   return pop_frame<Notification>(input);

@@ -95,6 +95,7 @@ struct Call {
     kKvRead,  // `data` is a kv::Operation, and the result is a kv::Response
     kKvWrite,
     kDelayedKvRead,  // waits kKvRetryDelay first
+    kQuery,          // `channel` is its name; see QueryData
     kCount
   };
   std::uint64_t call = 0;
@@ -131,7 +132,7 @@ struct Unlock {
   bool let_expire = false;  // the holder may still be working
 };
 using Command =
-    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand, Watch>;
+    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand, Watch, Respond>;
 
 // --- Notifications
 
@@ -190,11 +191,13 @@ using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Miss
 
 void append_frame(ByteVector& out, const Command& command);
 void append_frame(ByteVector& out, const Notification& notification);
+void append_query_data(ByteVector& out, const QueryData& data);
 
 enum class FrameError : std::uint8_t { kIncomplete, kMalformed };
-// Both remove the first frame from `input` on success. A parsed command is safe to execute.
+// These remove the first frame from `input` on success. A parsed command is safe to execute.
 Result<Command, FrameError> pop_command(ConstBytes& input);
 Result<Notification, FrameError> pop_notification(ConstBytes& input);
+Result<QueryData, FrameError> pop_query_data(ConstBytes& input);
 
 using wire::is_valid_channel;
 

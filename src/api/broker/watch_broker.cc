@@ -1,6 +1,7 @@
 #include "api/broker/watch_broker.h"
 
 #include "api/broker/distributor.h"
+#include "proto/swim/queries.h"
 
 namespace ginnel::broker {
 namespace {
@@ -45,8 +46,8 @@ bool WatchBroker::execute(Instant now, ClientId client, const Watch& command) {
     watchers.erase(command.watch);
     return true;
   }
-  const auto [it, is_new] =
-      watchers.try_emplace(command.watch, Watcher{client, command.watch, command.kind});
+  const auto [it, is_new] = watchers.try_emplace(
+      command.watch, Watcher{client, command.watch, command.kind, command.prefix});
   if (watchers.size() > kWatchesMax ||
       std::max(command.prefix.size(), command.owner.size()) > kWatchPrefixBytesMax)
     return false;
@@ -89,6 +90,12 @@ void WatchBroker::report(Instant now, Watcher& watcher, const node::Event& event
   } else if (watcher.kind == Kind::kMembers && gossip) {
     if (auto member = core_.cluster().member_for_event(gossip->event))
       send(watcher, *std::move(member));
+  } else if (watcher.kind == Kind::kQueries && gossip) {
+    const auto* query = swim::received_query(gossip->event);
+    if (!query || !matches_query(watcher.prefix, query->name)) return;
+    send(watcher,
+         IncomingQuery{query->ticket, core_.resolve(query->from).value_or(Id()), query->from,
+                       query->name, query->payload, query->deadline, query->response_bytes_max});
   } else if (watcher.values && gossip) {
     if (const auto* change = std::get_if<swim::metadata::Changed>(&gossip->event))
       watcher.values->mark(change->key);

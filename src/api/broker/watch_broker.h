@@ -30,6 +30,7 @@ class WatchBroker {
     ClientId client = 0;
     std::uint64_t number = 0;
     Watch::Kind kind{};
+    std::string prefix = {};
     std::optional<ConnectionState> connection = {};  // as last reported
     std::optional<swim::metadata::Watch> values = {};
     std::size_t sent_bytes = 0;

@@ -7,6 +7,8 @@
 
 #include <variant>
 
+#include "api/broker/query_protocol.h"
+
 namespace ginnel::broker {
 
 // Per client. Further subscriptions fail with kLimit.
@@ -22,11 +24,12 @@ struct Watch {
     kConnection,
     kPublished,
     kMetadata,
+    kQueries,
     kCount
   };
   std::uint64_t watch = 0;  // chosen by the client
   Kind kind = Kind::kPaths;
-  std::string prefix = {};  // for kMetadata
+  std::string prefix = {};  // for kMetadata, or the pattern of kQueries
   bool is_active = true;
   std::string owner =
       {};  // for kMetadata: selects the keys of this member instead of the shared ones
@@ -41,7 +44,7 @@ enum class WatchMarker : std::uint8_t {
 
 struct WatchEvent {
   using Value = std::variant<PeerInfo, MemberInfo, std::optional<MasterInfo>, ConnectionState,
-                             SharedValue, WatchMarker>;
+                             SharedValue, WatchMarker, IncomingQuery>;
   std::uint64_t watch = 0;
   Value value;
 };

@@ -4,6 +4,7 @@
 #pragma once
 #include <ginnel/ginnel.h>
 #include <ginnel/ginnel_c.h>
+#include <ginnel/memberlist.h>
 
 #include <atomic>
 #include <cstring>
@@ -19,6 +20,10 @@ struct ginnel_node {
   std::shared_ptr<std::atomic<bool>> closed = std::make_shared<std::atomic<bool>>(false);
   std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
   ginnel_metadata metadata{[this] { return node.metadata(); }};
+};
+struct ginnel_memberlist {
+  ginnel::gossip::Memberlist list;
+  ginnel_metadata metadata{[this] { return list.metadata(); }};
 };
 struct ginnel_subscription {
   ginnel::Subscription subscription;

@@ -6,11 +6,6 @@
 
 #include "api/c/handles.h"
 
-struct ginnel_memberlist {
-  ginnel::gossip::Memberlist list;
-  ginnel_metadata metadata{[this] { return list.metadata(); }};
-};
-
 namespace ginnel::c {
 namespace {
 

@@ -109,6 +109,17 @@ int ginnel_why(ginnel_node* node, const char* peer, ginnel_attempt_fn callback, 
   return for_each_entry(node && peer, callback, user, error, [&] { return node->node.why(peer); });
 }
 
+int ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms,
+                     ginnel_endpoint_fn callback, void* user, ginnel_error* error) {
+  return call(
+      node && peer && callback, error,
+      [&] { return node->node.endpoints(peer, to_timeout(timeout_ms)).get(); },
+      [&](const ginnel::PeerEndpoints& endpoints) {
+        for (const auto& address : endpoints.public_addresses) callback(user, address.c_str(), 0);
+        for (const auto& address : endpoints.lan_addresses) callback(user, address.c_str(), 1);
+      });
+}
+
 int ginnel_hubs(ginnel_node* node, ginnel_hub_fn callback, void* user, ginnel_error* error) {
   return for_each_entry(node, callback, user, error, [&] { return node->node.hubs(); });
 }

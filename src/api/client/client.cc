@@ -12,7 +12,7 @@ std::optional<Error> check_arguments(std::string_view peer, std::string_view cha
   if (!broker::is_valid_channel(channel))
     return Error{Errc::kUsage, "a channel or lock name must be 1 to 64 bytes",
                  "control characters are not allowed"};
-  if (channel == node::kWgClientChannel)
+  if (node::is_reserved_channel(channel))
     return Error{Errc::kUsage, "the name " + std::string(channel) + " is reserved", ""};
   if (peer.size() > broker::kPeerTextBytesMax)
     return Error{Errc::kUsage, "peer name exceeds 255 bytes", ""};
@@ -140,6 +140,11 @@ Subscription Client::listen(std::string_view channel, Listener<Stream>::Handler 
 Subscription Client::watch_events(WatchTable::Kind kind,
                                   Listener<WatchTable::Value>::Handler handler) {
   return confirm(watches_->watch_events(kind, std::move(handler)));
+}
+
+Subscription Client::watch_queries(std::string_view pattern, Listener<Request>::Handler handler) {
+  if (auto error = check_arguments({}, pattern, 0)) return Subscription(*std::move(error));
+  return confirm(watches_->watch_queries(pattern, std::move(handler)));
 }
 
 Subscription Client::watch_values(const broker::Watch& watch, SharedHandler handler) {

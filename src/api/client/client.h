@@ -56,6 +56,7 @@ class Client {
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
   Subscription listen(std::string_view channel, Listener<Stream>::Handler handler);
   Subscription watch_events(WatchTable::Kind kind, Listener<WatchTable::Value>::Handler handler);
+  Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
   void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
                    std::function<void(Result<Stream, Error>)> done);

@@ -1,6 +1,7 @@
 #include "api/client/watch_table.h"
 
 #include "api/client/watch_queue.h"
+#include "api/query_request.h"
 
 namespace ginnel::api {
 
@@ -18,6 +19,29 @@ Subscription WatchTable::watch_values(const broker::Watch& watch, SharedHandler 
     if (const auto* shared = std::get_if<SharedValue>(&value)) queue->push(*shared);
   };
   return add({watch, post}, [queue] { queue->close(); }, {});
+}
+
+Subscription WatchTable::watch_queries(std::string_view pattern,
+                                       Listener<Request>::Handler handler) {
+  constexpr std::size_t kWeight = 256;  // the queue then holds as many as the node keeps open
+  const auto listener =
+      Listener<Request>::make(executor_, [handler = std::move(handler)](const Request& query) {
+        if (query.remaining() > 0ns) handler(query);
+      });
+  const auto now = [executor = executor_] { return executor->now(); };
+  const auto respond = [executor = executor_,
+                        out = out_](broker::Respond response) -> Result<void, Error> {
+    if (executor->is_muted()) return Fail(node_closed_error());
+    out->push(std::move(response));
+    return {};
+  };
+  const auto post = [listener, now, respond](const Value& value) {
+    if (const auto* query = std::get_if<broker::IncomingQuery>(&value))
+      listener->post(kWeight, make_query_request(*query, now, respond));
+  };
+  return add(
+      {{.kind = Kind::kQueries, .prefix = std::string(pattern)}, post},
+      [listener] { listener->close(); }, listener->missed());
 }
 
 Subscription WatchTable::add(Entry entry, std::function<void()> close,

@@ -1,6 +1,8 @@
 // A client's watches of status events and shared data, which outlast a restart of the daemon.
 // Thread-safe.
 #pragma once
+#include <ginnel/message.h>
+
 #include <set>
 
 #include "api/client/send_queue.h"
@@ -17,6 +19,7 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
 
   // Handlers run on the handler thread. Errors: kLimit, kClosed, kTooLarge (the prefix).
   Subscription watch_events(Kind kind, Listener<Value>::Handler handler);
+  Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
 
   // --- I/O thread

@@ -136,6 +136,16 @@ Result<Memberlist::Nanoseconds, Error> Memberlist::ping(std::string_view name) {
   return impl_->ping(name);
 }
 
+Result<QueryResult, Error> Memberlist::query(std::string_view name, std::span<const std::byte> data,
+                                             const QueryOptions& options) {
+  return impl_->query(name, data, options);
+}
+
+Subscription Memberlist::on_query(std::string_view name,
+                                  std::function<void(const Request&)> handler) {
+  return impl_->on_query(name, std::move(handler));
+}
+
 // ---- pekonode compatibility ----
 
 Result<void, Error> Memberlist::publish(std::span<const std::byte> data) {

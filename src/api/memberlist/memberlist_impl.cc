@@ -103,6 +103,7 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
     config->swim.advertise = *advertise;
     driver_ = std::make_unique<MemberEngine>(*bind, *transport_kind, options.receive_buffer_bytes);
   }
+  query_handlers_.emplace(*driver_);
   if (auto done = driver_->open(*config, *std::move(keys), on_event); !done) return done;
   if (auto done = open_directory(options.dir); !done) return done;
   driver_->enable_seeds({.retry = kSeedRetryInterval, .refresh = kSeedRefreshInterval}, {});
@@ -112,6 +113,7 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
   thread_.start(driver_->loop(), [this] {
     driver_->loop().run();
     if (is_forked()) return;
+    query_handlers_->close();
     driver_->stop();
     driver_->close_metadata();
     if (lock_) lock_->unlock();
@@ -121,9 +123,11 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
 
 Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
   if (path.empty()) return {};
+  const auto parsed = io::parse_path(path);
+  if (!parsed) return Fail(parsed.error());
   std::error_code error;
   const auto directory =
-      std::filesystem::absolute(path, error);  // the application may call chdir()
+      std::filesystem::absolute(*parsed, error);  // the application may call chdir()
   if (error) return Fail(Error{Errc::kFile, path + ": " + error.message(), ""});
   if (auto created = io::make_directory(directory, 0700); !created) return created;
   auto lock = io::LockFile::acquire(directory / kLockFile);
@@ -173,6 +177,9 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
   if (released_) return;
   if (const auto* inner = std::get_if<swim::Event>(&event)) handle(*inner);
   if (std::holds_alternative<swim::LeaveCompleted>(event)) has_left_ = true;
+  queries_.handle(event);
+  if (const auto* received = swim::received_query(event))
+    query_handlers_->deliver(*received, [this] { return released_ || is_forked(); });
   if (watchers_.handle(event)) notify_watchers();
   thread_.notify_waiters();
 }
@@ -358,6 +365,30 @@ Result<Nanoseconds, Error> MemberlistImpl::ping(std::string_view name) {
   return Fail(Error{Errc::kUnreachable, operation + ": no response", ""});
 }
 
+Result<QueryResult, Error> MemberlistImpl::query(std::string_view name, ConstBytes data,
+                                                 const QueryOptions& options) {
+  if (on_loop_thread()) return Fail(reentrancy_error("query"));
+  // Shared, because the callback outlives this call after a shutdown.
+  const auto result = std::make_shared<std::optional<QueryResult>>();
+  Result<void, Error> started = Fail(shutdown_error("query"));
+  with_agent([&](swim::Agent& agent, Instant now) {
+    started = queries_.start(agent, now, name, data, options,
+                             [result](QueryResult done) { *result = std::move(done); });
+  });
+  if (!started) return Fail(started.error());
+  if (!wait_until([&] { return result->has_value(); }, 2 * swim::serf::kQueryTimeoutMax))
+    return Fail(shutdown_error("query"));
+  return std::move(**result);
+}
+
+Subscription MemberlistImpl::on_query(std::string_view name, QueryHandlers::Handler handler) {
+  if (name.empty() || !handler)
+    return Subscription(Error{Errc::kUsage, "on_query: needs a name and a handler", ""});
+  Subscription out(shutdown_error("on_query"));
+  with_agent([&](swim::Agent&, Instant) { out = query_handlers_->add(name, std::move(handler)); });
+  return out;
+}
+
 Result<void, Error> MemberlistImpl::add_seed(const std::string& address) {
   if (!HostPort::parse(address)) return Fail(invalid_address_error("set", address));
   bool added = true;
@@ -383,6 +414,21 @@ Result<void, Error> MemberlistImpl::with_store(const AgentWork& work) {
 void MemberlistImpl::wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) {
   constexpr Nanoseconds kTimeoutMax = 24h * 365 * 100;  // the deadline must not overflow
   wait_until(condition, std::min(timeout, kTimeoutMax));
+}
+
+Result<void, Error> MemberlistImpl::save() {
+  // Shared, because the callback outlives this call after a shutdown.
+  const auto result = std::make_shared<std::optional<Result<void, Error>>>();
+  const bool ran = with_agent([&](swim::Agent&, Instant) {
+    driver_->flush_metadata([this, result](const Result<void, Error>& saved) {
+      result->emplace(saved);
+      thread_.notify_waiters();
+    });
+  });
+  if (ran && on_loop_thread()) driver_->wait_for_flushes();
+  wait_for_store([&] { return result->has_value(); }, Nanoseconds::max());
+  if (!result->has_value()) return Fail(shutdown_error("metadata"));
+  return **result;
 }
 
 Subscription MemberlistImpl::watch(const api::MetadataKey& prefix, SharedHandler handler) {

@@ -6,8 +6,10 @@
 
 #include "api/local_metadata.h"
 #include "api/memberlist/metadata_watchers.h"
+#include "api/memberlist/query_handlers.h"
 #include "io/file.h"
 #include "io/loop_thread.h"
+#include "proto/swim/queries.h"
 #include "runtime/gossip/member_driver.h"
 
 namespace ginnel::gossip {
@@ -44,6 +46,9 @@ class MemberlistImpl final : public api::LocalMetadata {
   Result<void, Error> leave(Nanoseconds timeout);
   Result<void, Error> send_reliable(std::string_view name, ConstBytes message, Nanoseconds timeout);
   Result<Nanoseconds, Error> ping(std::string_view name);
+  Result<QueryResult, Error> query(std::string_view name, ConstBytes data,
+                                   const QueryOptions& options);
+  Subscription on_query(std::string_view name, QueryHandlers::Handler handler);
   Result<void, Error> add_seed(const std::string& address);
   Subscription watch(const api::MetadataKey& prefix, SharedHandler handler) override;
 
@@ -66,6 +71,7 @@ class MemberlistImpl final : public api::LocalMetadata {
   swim::Swim::Delegate make_swim_delegate() const;
   Result<void, Error> with_store(const AgentWork& work) override;
   void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
+  Result<void, Error> save() override;
   void notify_watchers();
 
   Delegate delegate_;
@@ -79,6 +85,8 @@ class MemberlistImpl final : public api::LocalMetadata {
   std::map<swim::StreamId, std::optional<bool>> pending_sends_;  // the result, once known
   std::map<std::string, std::optional<swim::PingDone>> pending_pings_;
   MetadataWatchers watchers_;
+  swim::QueryCollector queries_;
+  std::optional<QueryHandlers> query_handlers_;  // set with the driver
   bool has_left_ = false;
   bool released_ = false;  // suppresses callbacks
 };

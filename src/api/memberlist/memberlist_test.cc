@@ -89,6 +89,37 @@ TEST(Memberlist, JoinsSendsAndSharesData) {
   EXPECT_EQ(a.all_members()[1].state, MemberState::kLeft);
 }
 
+TEST(Memberlist, AnswersQueries) {
+  std::optional<Request> kept;  // outlives the members
+  {
+    Memberlist a = Memberlist::create(make_options("a")).value();
+    Memberlist b = Memberlist::create(make_options("b")).value();
+    ASSERT_TRUE(b.join({a.address()}));
+    const auto keeper = a.on_query("load.cpu", [&](const Request& query) { kept = query; });
+    const auto largest = a.on_query("load.*", [](const Request& query) {
+      std::string response = query.text() + std::string(query.from_name()) + std::string(1024, '.');
+      while (!query.reply(response)) response.pop_back();
+    });
+    const QueryResult result =
+        b.query("load.cpu", bytes("for "), {.timeout = 60s, .max_responses = 1}).value();
+    EXPECT_EQ(result.acks, (std::vector<std::string>{"b", "a"}));
+    ASSERT_EQ(result.responses.size(), 1u);
+    EXPECT_EQ(result.responses[0].from, "a");
+    EXPECT_TRUE(result.responses[0].text().starts_with("for b" + std::string(900, '.')));
+  }
+  EXPECT_EQ(kept.value().reply("late").error().code, Errc::kClosed);
+}
+
+TEST(Memberlist, DelegateCanRejectMerge) {
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  MemberlistOptions options = make_options("b");
+  options.delegate.accept_merge = [](const std::vector<MemberSnapshot>& members) {
+    return std::ranges::count(members, "a", &MemberSnapshot::name) == 0;
+  };
+  Memberlist b = Memberlist::create(options).value();
+  EXPECT_EQ(b.join({a.address()}).error().code, Errc::kDenied);
+}
+
 // Covers the equivalents of pekonode's Set, Stop and Start.
 TEST(Memberlist, JoinsSeedAndFailsWhileStopped) {
   Memberlist a = Memberlist::create(make_options("a")).value();

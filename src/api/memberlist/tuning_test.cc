@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "api/memberlist/memberlist_options.h"
+#include "proto/swim/testing/agent_cluster.h"
+
 namespace ginnel::gossip {
 namespace {
 
@@ -40,6 +43,49 @@ TEST(Tuning, RejectsInvalidSettingByName) {
             "tuning: push_pull_interval 1 ms: must be between 100 ms and 3600000 ms");
   EXPECT_EQ(error_text({.tcp_timeout = -1s}),
             "tuning: tcp_timeout -1000 ms: must be between 1 ms and 3600000 ms");
+}
+
+// Returns the sizes of the datagrams, by time, that a member with a backlog sends in one second.
+std::map<Instant, std::vector<std::size_t>> gossip_rounds(MemberlistOptions options) {
+  options.name = "tuned";
+  options.app = "none";
+  options.tuning.probe_interval = 1h;
+  swim::testing::AgentCluster cluster;
+  swim::Agent& agent = cluster[cluster.add(to_agent_config(options).value())];
+  for (int i = 0; i < 12; ++i) cluster.join(cluster.add(), 0);
+  cluster.run(20s);
+  for (int i = 0; i < 1000; ++i) agent.broadcast(cluster.now(), ByteVector(100)).value();
+  std::map<Instant, std::vector<std::size_t>> out;
+  ByteVector buffer(65'536);
+  for (Instant now = cluster.now(); now < cluster.now() + 1s; now = now + 1ms) {
+    agent.handle_timeout(now);
+    while (const auto transmit = agent.poll_transmit(now, buffer))
+      out[now].push_back(transmit->size);
+  }
+  return out;
+}
+
+// pekonode's Amount, Cycle and Size.
+TEST(Tuning, ShapesGossipTraffic) {
+  for (const auto& [nodes, interval, size] :
+       {std::tuple(1u, 250ms, 1000u), std::tuple(5u, 100ms, 4000u)}) {
+    const auto rounds = gossip_rounds(
+        {.compress = false,
+         .tuning = {.gossip_interval = interval, .gossip_nodes = nodes, .packet_bytes = size}});
+    EXPECT_EQ(std::ssize(rounds), 1s / interval);
+    for (const auto& [at, datagrams] : rounds) {
+      EXPECT_EQ(datagrams.size(), nodes);
+      EXPECT_LE(std::ranges::max(datagrams), size);
+      EXPECT_GT(std::ranges::min(datagrams), size - 150);
+    }
+  }
+}
+
+TEST(Tuning, CompressionShrinksDatagrams) {
+  const auto first_size = [](bool compress) {
+    return gossip_rounds({.compress = compress}).begin()->second.at(0);
+  };
+  EXPECT_LT(2 * first_size(true), first_size(false));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The `ip` command.
 #include <algorithm>
 
+#include "cli/attachment.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
 
@@ -23,7 +24,29 @@ Result<std::vector<std::string>, Error> overlay_addresses(const Context& context
   return Fail(Error{Errc::kUnknownPeer, problem + name, "ginnel peers"});
 }
 
+Outcome print_endpoints(Context& context, const Arguments& arguments) {
+  auto attachment = Attachment::open(context, arguments);
+  if (!attachment) return Fail(attachment.error());
+  Node& node = attachment->node();
+  auto reply =
+      node.endpoints(arguments.positional.empty() ? node.id().text() : arguments.positional[0]);
+  if (auto waited = attachment->await(reply); !waited) return Fail(waited.error());
+  const auto found = reply.get();
+  if (!found) return Fail(found.error());
+  if (arguments.json) {
+    context.out << dump({{"v", 1},
+                         {"public", found->public_addresses},
+                         {"lan", found->lan_addresses}})
+                << "\n";
+    return 0;
+  }
+  for (const auto& address : found->public_addresses) context.out << "public " << address << "\n";
+  for (const auto& address : found->lan_addresses) context.out << "lan " << address << "\n";
+  return 0;
+}
+
 Outcome run_ip(Context& context, const Arguments& arguments) {
+  if (arguments.has("--endpoints")) return print_endpoints(context, arguments);
   auto addresses = retry_if_unknown_peer(context, arguments,
                                          [&] { return overlay_addresses(context, arguments); });
   if (!addresses) return Fail(addresses.error());
@@ -40,18 +63,21 @@ Outcome run_ip(Context& context, const Arguments& arguments) {
 }  // namespace
 
 Command ip_command() {
-  return {.name = "ip",
-          .synopsis = "[PEER]",
-          .summary = "Print the overlay address of this node or a peer",
-          .examples = {"ginnel ip", "ginnel ip -6 bob"},
-          .groups = {{"Address family",
-                      {{.name = "--ipv4", .description = "IPv4 only", .letter = '4'},
-                       {.name = "--ipv6", .description = "IPv6 only", .letter = '6'}}}},
-          .exits = {1, 3, 4, 5},
-          .args_max = 1,
-          .run = run_ip,
-          .notes = "Prints one address, preferring IPv4. With --json, prints all of them.",
-          .conflicts = {{"--ipv4", "--ipv6"}}};
+  return {
+      .name = "ip",
+      .synopsis = "[PEER]",
+      .summary = "Print the overlay address of this node or a peer",
+      .examples = {"ginnel ip", "ginnel ip -6 bob"},
+      .groups = {{"Addresses",
+                  {{.name = "--ipv4", .description = "IPv4 only", .letter = '4'},
+                   {.name = "--ipv6", .description = "IPv6 only", .letter = '6'},
+                   {.name = "--endpoints",
+                    .description = "ask the node for its public and LAN endpoints instead"}}}},
+      .exits = {1, 3, 4, 5, 6, 130},
+      .args_max = 1,
+      .run = run_ip,
+      .notes = "Prints one address, preferring IPv4. With --json, prints all of them.",
+      .conflicts = {{"--ipv4", "--ipv6"}, {"--endpoints", "--ipv4"}, {"--endpoints", "--ipv6"}}};
 }
 
 }  // namespace ginnel::cli

@@ -5,11 +5,13 @@
 #include <array>
 #include <string>
 
+#include "api/query_request.h"
 #include "cli/allow_list.h"
 #include "cli/attachment.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
 #include "cli/reply_jobs.h"
+#include "crypto/base64.h"
 #include "io/clock.h"
 #include "io/linux/signals.h"
 
@@ -92,9 +94,48 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
   return 0;
 }
 
+broker::IncomingQuery parse_query_event(const Json& event) {
+  return {
+      .ticket = std::strtoull(string_at(event, "ticket").c_str(), nullptr, 10),
+      .from = {},
+      .from_name = string_at(event, "from"),
+      .name = string_at(event, "name"),
+      .data = crypto::from_base64(string_at(event, "data")).value_or(ByteVector()),
+      .deadline = io::now() + seconds_at(event, "remaining", 0ns),
+      .response_bytes_max = static_cast<std::uint32_t>(number_at(event, "max_bytes").value_or(0))};
+}
+
+// Uses HTTP, because the library cannot attach to a standalone agent.
+Outcome reply_to_queries(Context& context, const Arguments& arguments, std::size_t jobs_max) {
+  auto client = connect(context, arguments);
+  if (!client) return Fail(client.error());
+  const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
+    Json body = {{"ticket", std::to_string(response.ticket)}};
+    put_data(body, response.data);
+    const auto sent = call_daemon(context, arguments, {"POST", "/v1/respond", dump(body)});
+    if (!sent) return Fail(sent.error());
+    return {};
+  };
+  ::umask(context.file_mask);  // inherited by the commands
+  ReplyJobs jobs({arguments.positional.begin() + 1, arguments.positional.end()}, jobs_max,
+                 context.err);
+  const auto handle = [&](std::string_view line) {
+    const Json event = parse_document(line);
+    if (string_at(event, "event") == "query" &&
+        broker::matches_query(arguments.positional[0], string_at(event, "name")))
+      jobs.handle(api::make_query_request(parse_query_event(event), io::now, respond));
+    return true;
+  };
+  const auto ended = client->stream({"POST", "/v1/events", R"({"follow":true,"last":0})"}, handle);
+  return Fail(ended ? daemon_exited_error() : ended.error());
+}
+
 Outcome run_reply(Context& context, const Arguments& arguments) {
   const auto jobs_max = integer_flag(arguments, "--jobs", {1, kJobsMax});
   if (!jobs_max) return Fail(jobs_max.error());
+  if (arguments.has("--query"))
+    return reply_to_queries(context, arguments,
+                            static_cast<std::size_t>(jobs_max->value_or(kJobsDefault)));
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
   const auto allow = allowed_peers(context, arguments);
@@ -143,6 +184,7 @@ std::vector<Command> request_commands() {
         "ginnel reply who -- sh -c 'echo hello $GINNEL_FROM_NAME'"},
        {{"Reply",
          {{"--jobs", "N", "handle up to N requests concurrently", "8"},
+          {"--query", "", "answer the gossip queries named CHANNEL instead"},
           {"--allow", "PEER", "allow only this peer (name or Id); may be repeated", "all peers", "",
            true}}}},
        {1, 3, 4, 130},
@@ -153,7 +195,9 @@ std::vector<Command> request_commands() {
        {},
        "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in GINNEL_REMAINING, "
        "the seconds left to reply. If it fails, the requester gets its exit status and the last "
-       "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish."},
+       "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, except "
+       "with --query.",
+       {{"--query", "--allow"}}},
   };
 }
 

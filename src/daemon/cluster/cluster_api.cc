@@ -4,9 +4,7 @@
 #include "daemon/cluster/documents.h"
 #include "daemon/cluster/member_names.h"
 #include "io/clock.h"
-#include "proto/swim/serf/filter.h"
-#include "proto/swim/serf/pattern.h"
-#include "runtime/gossip/drop_error.h"
+#include "proto/swim/queries.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 
@@ -14,29 +12,6 @@ namespace ginnel::gossip {
 namespace {
 
 constexpr Nanoseconds kDefaultWait = std::chrono::hours(24 * 365);
-
-// Members silently ignore a query with invalid filters, so reject it before it is sent.
-Result<void, Error> validate_tag_filters(const std::string& context,
-                                         const swim::serf::QueryOptions& options) {
-  namespace serf = swim::serf;
-  std::vector<ByteVector> filters;
-  for (const auto& [tag, pattern] : options.tags) filters.push_back(serf::tag_filter(tag, pattern));
-  if (!serf::within_filter_limits(std::vector<ConstBytes>(filters.begin(), filters.end()))) {
-    return Fail(Error{Errc::kTooLarge, context + ": tag filters exceed the limits",
-                      "use at most " + std::to_string(serf::kTagFiltersMax) +
-                          " filters, with a total of " + std::to_string(serf::kTagFilterBytesMax) +
-                          " bytes, " + std::to_string(serf::kUnicodeClassesMax) +
-                          " Unicode classes and " + std::to_string(serf::kRepeatsMax) +
-                          " counted repetitions"});
-  }
-  for (const auto& [tag, pattern] : options.tags) {
-    if (serf::Pattern::parse(pattern)) continue;
-    return Fail(
-        Error{Errc::kUsage, context + ": the pattern for tag " + tag + " is invalid or too large",
-              "use RE2 syntax and at most " + std::to_string(serf::Pattern::kBytesMax) + " bytes"});
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -56,6 +31,8 @@ bool ClusterApi::handle_request(const local_api::Request& request, const json& b
     event(body, responder);
   } else if (target == "/v1/query") {
     query(body, responder);
+  } else if (target == "/v1/respond") {
+    respond(body, responder);
   } else if (target == "/v1/wait") {
     wait(body, responder);
   } else if (target == "/v1/events") {
@@ -128,19 +105,18 @@ void ClusterApi::query(const json& body, const Responder& responder) {
       if (pattern.is_string()) options.tags.emplace_back(tag, pattern.get<std::string>());
     }
   }
-  if (const auto valid = validate_tag_filters("query " + name, options); !valid) {
-    return responder.fail(valid.error());
-  }
-  const auto id = host_.agent().query(io::now(), name, *data, options);
-  if (!id) {
-    return responder.fail(
-        id.error() == swim::Drop::kTooLarge
-            ? Error{Errc::kTooLarge,
-                    "query " + name + ": name, filters and payload exceed 1024 bytes",
-                    "reduce the payload"}
-            : drop_error(id.error(), "query " + name));
-  }
+  const auto id = swim::start_query(host_.agent(), io::now(), name, *data, options);
+  if (!id) return responder.fail(id.error());
   queries_.emplace(*id, PendingQuery{responder});
+}
+
+void ClusterApi::respond(const json& body, const Responder& responder) {
+  const auto data = get_data_or_empty(body);
+  if (!data) return responder.fail(local_api::malformed_request_error());
+  const std::uint64_t ticket = std::strtoull(string_at(body, "ticket").c_str(), nullptr, 10);
+  if (host_.agent().respond(io::now(), ticket, *data)) return responder.ok(kOk);
+  responder.fail({Errc::kRefused,
+                  "the query has ended or is already answered, or the response is too large", ""});
 }
 
 void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {

@@ -20,6 +20,7 @@ class ClusterHost {
   virtual swim::Agent& agent() = 0;
   virtual EventLog& events() = 0;
   virtual io::EventLoop& loop() = 0;
+  virtual void flush_metadata(store::MetadataFile::Done done) = 0;
   // Changes nothing on failure. Errors: kUsage.
   virtual Result<void, Error> change_tags(const swim::serf::Tags& set,
                                           const std::vector<std::string>& del) = 0;
@@ -28,7 +29,10 @@ class ClusterHost {
 class ClusterApi {
  public:
   // `host` must already have an agent and must outlive this object.
-  explicit ClusterApi(ClusterHost& host) : host_(host), metadata_(host.agent(), host.loop()) {}
+  explicit ClusterApi(ClusterHost& host)
+      : host_(host),
+        metadata_(host.agent(), host.loop(), std::bind_front(&ClusterHost::flush_metadata, &host)) {
+  }
 
   // Returns false, without responding, if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,
@@ -55,6 +59,7 @@ class ClusterApi {
   void tags(const json& body, const Responder& responder);
   void event(const json& body, const Responder& responder);
   void query(const json& body, const Responder& responder);
+  void respond(const json& body, const Responder& responder);
   void check_conditions();
   void handle_serf(const swim::serf::SerfEvent& event);
 

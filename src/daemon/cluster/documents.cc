@@ -77,7 +77,10 @@ class SerfEventVisitor {
                       {{"name", e.name},
                        {"data", crypto::to_base64(e.payload)},
                        {"ltime", e.ltime},
-                       {"from", e.from}},
+                       {"from", e.from},
+                       {"ticket", std::to_string(e.ticket)},
+                       {"remaining", to_seconds(e.deadline - at_.now)},
+                       {"max_bytes", e.response_bytes_max}},
                       at_);
   }
   json operator()(const swim::serf::KeyChanged& e) const {

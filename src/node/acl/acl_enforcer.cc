@@ -176,7 +176,8 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
                "ginnel policy show"};
 }
 
-bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& service) {
+bool AclEnforcer::allows_to(Instant now, const Id& member, const Id& destination,
+                            const acl::Service& service) {
   if (!access_policy()) return true;
   const acl::Policy& rules = access_policy_->filter.policy();
   // No selector can match a name with spaces.
@@ -185,8 +186,9 @@ bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& serv
   if (from.name.empty()) {  // a metadata entry can arrive after its writer has gone offline
     if (const auto record = trust_.find_enrolled(member)) from = to_principal(*record);
   }
-  const auto set = rules.denied_by(from, {}, service);
-  if (set) log_denial(now, from.text(), rules.explain(*set, from, {}, service));
+  const acl::Principal to = destination.is_nil() ? acl::Principal() : principal_of(destination);
+  const auto set = rules.denied_by(from, to, service);
+  if (set) log_denial(now, from.text(), rules.explain(*set, from, to, service));
   return !set;
 }
 

@@ -47,7 +47,11 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // Returns an error if the stream is denied. Either `from` or `to` is the local node.
   std::optional<Error> check_stream(const Id& from, const Id& to,
                                     const KcpStreamKey& stream_key) override;
-  bool allows(Instant now, const Id& member, const acl::Service& service) override;
+  bool allows(Instant now, const Id& member, const acl::Service& service) override {
+    return allows_to(now, member, Id(), service);
+  }
+  bool allows_to(Instant now, const Id& member, const Id& destination,
+                 const acl::Service& service) override;
 
   // --- Node events
 

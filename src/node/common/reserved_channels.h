@@ -1,10 +1,17 @@
-// Channels that the daemon uses with its own authority, and that applications may not.
+// Channels that the node serves itself, and to which applications may not subscribe.
 #pragma once
 #include <string_view>
 
 namespace ginnel::node {
 
-// Request channel for adding or revoking a WireGuard client on another node.
+// Request channel for adding or revoking a WireGuard client on another node. It carries the
+// daemon's authority, so applications may not send on it either.
 inline constexpr std::string_view kWgClientChannel = "ginnel.wg";
+// Request channel for Node::endpoints().
+inline constexpr std::string_view kEndpointsChannel = "ginnel.endpoints";
+
+constexpr bool is_reserved_channel(std::string_view name) {
+  return name == kWgClientChannel || name == kEndpointsChannel;
+}
 
 }  // namespace ginnel::node

@@ -124,11 +124,14 @@ class ChannelDirectory {
   ~ChannelDirectory() = default;
 };
 
-/// Applies the access rules to key-value writes and locks.
+/// Applies the access rules to keys, locks, and gossip events and queries.
 class SharedStateAcl {
  public:
   /// Logs a denial. `member` is nil if unauthenticated, and then matches only `from = ["*"]`.
   virtual bool allows(Instant now, const Id& member, const acl::Service& service) = 0;
+  /// Likewise for a service that has a destination.
+  virtual bool allows_to(Instant now, const Id& member, const Id& destination,
+                         const acl::Service& service) = 0;
 
  protected:
   ~SharedStateAcl() = default;

@@ -343,7 +343,8 @@ void Gossip::deliver(swim::AgentEvent event) {
   if (events_.size() >= kGossipEventsMax) {
     ++dropped_;
     // Any member can flood serf events, so they must not displace membership events.
-    if (std::holds_alternative<swim::serf::SerfEvent>(event)) return;
+    const auto* serf = std::get_if<swim::serf::SerfEvent>(&event);
+    if (serf && !std::holds_alternative<swim::serf::QueryDone>(*serf)) return;
     dropped_changes_ = dropped_changes_ ||
                        std::holds_alternative<swim::metadata::Changed>(events_.front()) ||
                        std::holds_alternative<swim::metadata::Resynced>(events_.front());
@@ -385,6 +386,10 @@ void Gossip::rename(const Options& options, Rng rng, Instant now) {
   if (agent_.is_leaving()) return;
   now_ = now;
   while (!streams_.empty()) close_stream({streams_.begin()->first});
+  agent_.end_queries(now);
+  while (auto event = agent_.poll_event()) {
+    if (std::holds_alternative<swim::serf::SerfEvent>(*event)) deliver(*std::move(event));
+  }
   swim::metadata::Store store = agent_.shared().store();
   const std::string former_name = agent_.swim().config().name;
   std::destroy_at(&agent_);

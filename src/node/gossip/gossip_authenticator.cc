@@ -17,6 +17,7 @@ constexpr std::array kGossipAuthRules = std::to_array<GossipAuthRule>({
     {ClaimType::kQueryResponse, false, "answer"},
     {ClaimType::kMetadataSync, false, "exchange"},
     {ClaimType::kQuery, true, "query"},
+    {ClaimType::kEvent, true, "event"},
     {ClaimType::kTags, true, "tags"},
     {ClaimType::kLeave, true, "leave"},
     {ClaimType::kMetadataEntry, true, "shared data"},
@@ -87,6 +88,15 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
       signature && crypto::verify(*key, signing_input(*rule, claim.content), *signature);
   if (!valid) (void)bad_signatures_.try_consume(now, claim.from.address);
   return valid;
+}
+
+bool GossipAuthenticator::allow_delivery(Instant now, const swim::Access& access) {
+  using Kind = acl::Service::Kind;
+  if (!acl_ || access.from == access.to) return true;
+  return acl_->allows_to(now, pins_.holder_of_name(access.from).value_or(Id()),
+                         pins_.holder_of_name(access.to).value_or(Id()),
+                         {.kind = access.type == ClaimType::kEvent ? Kind::kEvent : Kind::kQuery,
+                          .resource = std::string(access.name)});
 }
 
 // A hub applied the rules when it stored the entry. Checking again would hide the entry from new

@@ -51,6 +51,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   bool allow_state_pull(Instant now, const Endpoint& from) override {
     return pulls_.try_consume(now, from.address);
   }
+  bool allow_delivery(Instant now, const swim::Access& access) override;
   bool allow_local_write(Instant now, const swim::metadata::Key& key) override {
     return allow_write(now, self_, key);
   }

@@ -449,5 +449,55 @@ TEST_F(HostileGossip, CannotExhaustMetadataStore) {
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*bob_, key) == "1"; }));
 }
 
+TEST_F(HostileGossip, RulesDecideWhoGetsEventsAndQueries) {
+  using acl::testing::rule;
+  start_cluster();
+  ASSERT_TRUE(hub_->node->admin().apply_policy(
+      wire_.now(),
+      {.rules = {rule(alice_->node->self().id.text(), bob_->node->self().id.text(), "event/a*"),
+                 rule(alice_->node->self().id.text(), bob_->node->self().id.text(), "query/a*")}},
+      0s));
+  run_for(3s);
+  for (const auto& from : {alice_, bob_, hub_}) {
+    for (const std::string name : {"allowed", "other"}) {
+      for (const auto& node : {alice_, bob_, hub_}) node->events.clear();
+      ASSERT_TRUE(agent(*from).event(wire_.now(), name, {}, false));
+      ASSERT_TRUE(agent(*from).query(wire_.now(), name, {}, {.timeout = 3s}));
+      run_for(60s);
+      for (const auto& to : {alice_, bob_, hub_}) {
+        const bool is_allowed = from == to || (from == alice_ && to == bob_ && name == "allowed");
+        EXPECT_EQ(event_count(*to, name), is_allowed ? 1u : 0u);
+        EXPECT_EQ(serf_events<swim::serf::QueryReceived>(*to).size(), is_allowed ? 1u : 0u);
+      }
+    }
+  }
+}
+
+TEST_F(HostileGossip, ForgedOrReplayedEventDoesNotPassRules) {
+  using swim::serf::UserEvent;
+  start_cluster();
+  bob_->node->access().set_local_rules(
+      {acl::testing::rule(alice_->node->self().id.text(), "*", "event/*")});
+  const auto mallory = connect_mallory(*hub_);
+  const auto reaches_bob = [&](const std::string& name, const LocalIdentity& signer,
+                               Nanoseconds age) {
+    const Directory directory;
+    const Pins pins;
+    swim::serf::SignedEvent envelope{
+        {}, static_cast<std::uint64_t>((Nanoseconds(wall().ns) - age) / 1s), "alice", {}};
+    const ByteVector signature =
+        GossipAuthenticator(directory, pins, signer, nullptr)
+            .sign(swim::ClaimType::kEvent, encode(UserEvent{9, name, envelope.bytes(), false}));
+    envelope.signature = signature;
+    send_user_message(*mallory, encode(UserEvent{9, name, envelope.bytes(), false}));
+    send_user_message(*mallory, encode(UserEvent{9, name, {}, false}));
+    run_for(1s);
+    return event_count(*bob_, name) > 0;
+  };
+  EXPECT_FALSE(reaches_bob("forged", mallory_, 0s));
+  EXPECT_FALSE(reaches_bob("replayed", alice_->identity, 1h));
+  EXPECT_TRUE(reaches_bob("genuine", alice_->identity, 0s));
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -24,7 +24,7 @@ class PatternMap {
   // Visits the exact match first, and then the prefixes, from longest to shortest.
   void for_each_match(const KcpStreamKey& key, const auto& visit) const {
     if (const auto it = entries_.find(key); it != entries_.end()) visit(it->second);
-    if (prefixes_ == 0 || key.is_stream() || key.channel == kWgClientChannel) return;
+    if (prefixes_ == 0 || key.is_stream() || is_reserved_channel(key.channel)) return;
     KcpStreamKey pattern = key;
     for (std::size_t length = key.channel.size() + 1; length-- > 0;) {
       pattern.channel.resize(length);

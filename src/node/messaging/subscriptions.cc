@@ -52,7 +52,7 @@ void Subscriptions::advertise(Instant now) {
   if (!has_changed_) return;
   std::vector<KcpStreamKey> keys;
   for (const auto& [key, count] : counts_.entries()) {
-    if (!key.is_stream() && key.channel != kWgClientChannel) keys.push_back(key);
+    if (!key.is_stream() && !is_reserved_channel(key.channel)) keys.push_back(key);
   }
   has_changed_ = false;
   channels_->advertise(now, keys);

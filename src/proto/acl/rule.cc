@@ -17,6 +17,8 @@ struct NamedKind {
   std::size_t bytes_max;
 };
 constexpr NamedKind kNamedKinds[] = {{Service::Kind::kChannel, "channel/", wire::kChannelBytesMax},
+                                     {Service::Kind::kEvent, "event/", kSelectorBytesMax},
+                                     {Service::Kind::kQuery, "query/", kSelectorBytesMax},
                                      {Service::Kind::kMetadata, "metadata/", kSelectorBytesMax},
                                      {Service::Kind::kLock, "lock/", wire::kLockNameBytesMax},
                                      {Service::Kind::kKv, "kv/", kSelectorBytesMax},

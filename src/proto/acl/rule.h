@@ -68,11 +68,22 @@ struct PrincipalSelector {
 };
 
 // An entry of `what`: "*", "tcp/5432", "udp/6000-6100", "tcp/*", "icmp", "ip/47", "channel/jobs",
-// "channel/jobs.*", "files", "metadata/KEY", "kv/KEY", "kv-read/KEY" or "lock/NAME". The last four
-// also take a prefix followed by "*". Also describes a concrete access to one port, channel, key or
-// lock.
+// "channel/jobs.*", "files", "event/NAME", "query/NAME", "metadata/KEY", "kv/KEY", "kv-read/KEY" or
+// "lock/NAME". The last six also take a prefix followed by "*". Also describes a concrete access to
+// one port, channel, key or lock.
 struct Service {
-  enum class Kind : std::uint8_t { kAny, kIp, kChannel, kFiles, kMetadata, kLock, kKv, kKvRead };
+  enum class Kind : std::uint8_t {
+    kAny,
+    kIp,
+    kChannel,
+    kFiles,
+    kEvent,
+    kQuery,
+    kMetadata,
+    kLock,
+    kKv,
+    kKvRead
+  };
   Kind kind = Kind::kAny;
   std::uint8_t protocol = 0;
   std::uint16_t first_port = 0;  // both are 0 for a protocol without ports

@@ -108,7 +108,10 @@ class Agent {
     if (swim_.alive_count() <= 1) metadata_.await_sync(now, grace);
   }
   // See Metadata::restore. A member that calls it must save what take_unsaved() returns.
-  void restore(Instant now, const metadata::Rows& rows) { metadata_.restore(now, rows); }
+  void restore(Instant now, const metadata::Rows& rows,
+               metadata::Persistence persistence = metadata::Persistence::kReplica) {
+    metadata_.restore(now, rows, persistence);
+  }
   metadata::Rows take_unsaved() { return metadata_.take_unsaved(); }
   // See Metadata::inherit. Call it right after start().
   void inherit(Instant now, metadata::Store store, const std::string& former_name) {
@@ -134,6 +137,8 @@ class Agent {
   Result<void, Drop> event(Instant now, std::string_view name, ConstBytes payload, bool coalesce);
   Result<serf::QueryNumber, Drop> query(Instant now, std::string_view name, ConstBytes payload,
                                         const serf::QueryOptions& options);
+  bool respond(Instant now, std::uint64_t ticket, ConstBytes payload);
+  void end_queries(Instant now);
   Result<serf::QueryNumber, Drop> key_query(Instant now, serf::KeyOp op, ConstBytes key);
   // Changes only the local keyring, for clusters without serf queries.
   serf::KeyOutcome change_keys(serf::KeyOp op, ConstBytes key);

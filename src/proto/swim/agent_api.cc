@@ -76,6 +76,17 @@ Result<serf::QueryNumber, Drop> Agent::query(Instant now, std::string_view name,
   return out;
 }
 
+bool Agent::respond(Instant now, std::uint64_t ticket, ConstBytes payload) {
+  const bool is_sent = serf_.respond(now, ticket, payload);
+  process_events(now);
+  return is_sent;
+}
+
+void Agent::end_queries(Instant now) {
+  serf_.end_queries();
+  process_events(now);
+}
+
 Result<serf::QueryNumber, Drop> Agent::key_query(Instant now, serf::KeyOp op, ConstBytes key) {
   auto out = serf_.key_query(now, op, key);
   process_events(now);

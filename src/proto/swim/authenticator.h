@@ -21,6 +21,7 @@ enum class ClaimType : std::uint8_t {
   kTags,
   kLeave,
   kMetadataEntry,
+  kEvent,
 };
 
 inline constexpr std::size_t kSignatureBytes = 64;
@@ -35,6 +36,14 @@ struct Claim {
   bool requires_signature = false;
 };
 
+// An event or query on its way to one member's applications.
+struct Access {
+  ClaimType type = ClaimType::kQuery;
+  std::string_view name;
+  std::string_view from;  // empty if unproven
+  std::string_view to;
+};
+
 class Authenticator {
  public:
   virtual ~Authenticator() = default;
@@ -42,6 +51,7 @@ class Authenticator {
   virtual bool verify(Instant now, const Claim& claim) = 0;
   // Rate-limits full state transfers. Each call counts as a request.
   virtual bool allow_state_pull(Instant now, const Endpoint& from) = 0;
+  virtual bool allow_delivery(Instant now, const Access& access) = 0;
   // Authorizes a write or deletion by the local member.
   virtual bool allow_local_write(Instant now, const metadata::Key& key) = 0;
   // Authorizes one received from `from`. `writer` is empty unless its signature was verified.

@@ -114,6 +114,41 @@ TEST_F(Conformance, MessagesOfAllSizesMakeARoundTripInOrder) {
   EXPECT_TRUE(eventually([&] { return counted_ == 2000; }));
 }
 
+TEST_F(Conformance, QueriesAreAnsweredInBothDirections) {
+  for (const auto& pair :
+       {std::pair(&*node, &*peer), std::pair(&*peer, &*node), std::pair(&*node, &*node)}) {
+    Node& from = *pair.first;
+    Node& to = *pair.second;
+    const auto responder = to.on_query("*", [&](const Request& query) {
+      EXPECT_EQ(query.from(), from.id());
+      EXPECT_EQ(code_of(query.reply(std::string(1024, 'x'))), "E_TOO_LARGE");
+      (void)query.reply(query.channel());
+    });
+    const QueryOptions options{.timeout = 2s, .members = {to.name()}, .max_responses = 1};
+    QueryResult result;
+    ASSERT_TRUE(eventually([&] {  // queries are best effort
+      result = await(from.query("load", {}, options)).value();
+      return !result.responses.empty();
+    }));
+    EXPECT_EQ(result.responses[0].from + " " + result.responses[0].text(), to.name() + " load");
+  }
+  EXPECT_EQ(await(node->query("forbidden", {}, {.timeout = 1s})).value().acks, std::vector{self_});
+  EXPECT_EQ(code_of(await(node->query("load", {}, {.tags = {{"role", "("}}}))), "E_USAGE");
+  for (const std::size_t size : {1024u, 1u << 20})
+    EXPECT_EQ(code_of(await(node->query("load", std::vector<std::byte>(size)))), "E_TOO_LARGE");
+}
+
+TEST_F(Conformance, NodesReportTheirEndpoints) {
+  ASSERT_TRUE(node->wait_online(kTimeout));
+  const auto catch_all = echo(*node, "*");
+  const PeerEndpoints own = await(node->endpoints(self_, kTimeout)).value();
+  EXPECT_FALSE(own.public_addresses.empty());
+  EXPECT_EQ(await(peer->endpoints(self_, kTimeout)).value().public_addresses, own.public_addresses);
+  EXPECT_NE(await(node->endpoints(other_, kTimeout)).value().public_addresses,
+            own.public_addresses);
+  EXPECT_EQ(code_of(echo(*node, "ginnel.endpoints").status()), "E_USAGE");
+}
+
 TEST_F(Conformance, RepliesLeaveWhileRequestsAreQueued) {
   const auto slow = node->on_request("slow", [&](const Request& request) {
     ++counted_;

@@ -23,6 +23,15 @@ bool EventBuffer::add(const UserEvent& event) {
   return event.ltime >= min_time_;
 }
 
+bool EventBuffer::contains(const UserEvent& event) const {
+  if (event.ltime < min_time_) return true;
+  const auto slot = slots_.find(event.ltime);
+  return slot != slots_.end() &&
+         std::ranges::any_of(slot->second.events, [&](const SeenEvent& seen) {
+           return seen.name == event.name && equal(seen.payload, event.payload);
+         });
+}
+
 // Raises min_time_, so that evicted events are not accepted again.
 void EventBuffer::evict_oldest() {
   const Slot& oldest = slots_.begin()->second;

@@ -38,6 +38,7 @@ class EventBuffer {
 
   // Returns true if the event is new.
   bool add(const UserEvent& event);
+  bool contains(const UserEvent& event) const;
   LamportClock& clock() { return clock_; }
   const LamportClock& clock() const { return clock_; }
   // Ignores events before `time`, e.g. those that predate our join.

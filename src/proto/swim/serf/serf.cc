@@ -10,6 +10,12 @@ namespace {
 constexpr Nanoseconds kIntentGrace = 2s;
 constexpr Nanoseconds kIntentJitterPerMember = 500ms;
 constexpr Nanoseconds kIntentJitterMax = 60s;
+constexpr Nanoseconds kSignatureSkewMax = 5min;
+
+ByteVector event_signing_input(const UserEvent& event, SignedEvent envelope) {
+  envelope.signature = {};
+  return encode(UserEvent{event.ltime, event.name, envelope.bytes(), false});
+}
 
 }  // namespace
 
@@ -17,6 +23,7 @@ Serf::Serf(Swim& swim, Rng rng)
     : swim_(swim), rng_(rng.fork("serf")), coordinates_(rng.fork("coordinates")) {}
 
 void Serf::start(Instant now) {
+  started_ = now;
   swim_.set_ack_payload(to_payload(coordinates_.coordinate()));
   swim_.set_user_digest([this] { return events_seen_.clock().time(); });
   announce_join(now);
@@ -24,7 +31,7 @@ void Serf::start(Instant now) {
 }
 
 void Serf::emit(SerfEvent event) {
-  if (events_.size() == kEventsMax) {
+  if (events_.size() >= kEventsMax && !std::holds_alternative<QueryDone>(event)) {
     ++dropped_;
     return;
   }
@@ -102,7 +109,7 @@ void Serf::handle_message(Instant now, const Endpoint& from, ConstBytes message)
                       [&](const auto& m) { receive_leave(now, from, m, message); });
     case Type::kUserEvent:
       return dispatch(UserEvent::parse(body),
-                      [&](const auto& m) { handle_event(now, m, message); });
+                      [&](const auto& m) { handle_event(now, from, m, message); });
     case Type::kQuery:
       return dispatch(Query::parse(body),
                       [&](const auto& m) { receive_query(now, from, m, message); });
@@ -204,24 +211,74 @@ void Serf::force_leave(Instant now, const std::string& name) {
   broadcast(now, encode(intent));
 }
 
+// ---- authorization ----
+
+std::uint64_t Serf::unix_seconds(Instant at) const {
+  return static_cast<std::uint64_t>(std::max(Nanoseconds(at.ns + wall_offset_ns_), 0ns) / 1s);
+}
+
+// The deduplication buffers do not survive a restart, so an older signature may be a replay.
+bool Serf::may_deliver(Instant now, Access access, std::uint64_t signed_at) {
+  if (authenticator() == nullptr) return true;
+  if (signed_at < unix_seconds(started_ - kSignatureSkewMax)) access.from = {};
+  return authenticator()->allow_delivery(now, access);
+}
+
 // ---- events ----
 
 Result<void, Drop> Serf::event(Instant now, std::string_view name, ConstBytes payload,
                                bool coalesce) {
   if (name.size() + payload.size() > kEventBytesMax) return Fail(Drop::kTooLarge);
-  const UserEvent event{events_seen_.clock().tick(), name, payload, coalesce};
-  if (apply_event(event)) broadcast(now, encode(event));
+  UserEvent event{events_seen_.clock().tick(), name, payload, coalesce};
+  const ByteVector wire_payload = sign_event(now, event);
+  event.payload = wire_payload;
+  if (!events_seen_.add(event)) return {};
+  state_changed_ = true;
+  emit(EventReceived{std::string(name), to_vector(payload), event.ltime});
+  broadcast(now, encode(event));
   return {};
 }
 
-void Serf::handle_event(Instant now, const UserEvent& event, ConstBytes message) {
-  if (apply_event(event)) rebroadcast(now, message);
+ByteVector Serf::sign_event(Instant now, const UserEvent& event) const {
+  if (authenticator() == nullptr) return to_vector(event.payload);
+  SignedEvent envelope{{}, unix_seconds(now), local_name(), event.payload};
+  const ByteVector signature =
+      authenticator()->sign(ClaimType::kEvent, event_signing_input(event, envelope));
+  envelope.signature = signature;
+  return envelope.bytes();
 }
 
-bool Serf::apply_event(const UserEvent& event) {
-  if (!events_seen_.add(event)) return false;
+// Returns nullopt for a forgery. The sender is empty if the event is unsigned or from an unknown
+// member.
+std::optional<SignedEvent> Serf::verify_event(Instant now, const Endpoint& from,
+                                              const UserEvent& event) {
+  const auto envelope = SignedEvent::parse(event.payload);
+  if (authenticator() == nullptr || !envelope) return SignedEvent{{}, 0, {}, event.payload};
+  if (!authenticator()->is_member(envelope->sender))
+    return SignedEvent{{}, 0, {}, envelope->payload};
+  const bool verified = swim_.verify(now, {.type = ClaimType::kEvent,
+                                           .member = envelope->sender,
+                                           .from = from,
+                                           .content = event_signing_input(event, *envelope),
+                                           .signature = envelope->signature});
+  return verified ? std::optional(*envelope) : std::nullopt;
+}
+
+void Serf::handle_event(Instant now, const Endpoint& from, const UserEvent& event,
+                        ConstBytes message) {
+  if (apply_event(now, from, event)) rebroadcast(now, message);
+}
+
+// Returns true if the event should be passed on, even though the rules may deny it to this member.
+bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event) {
+  if (events_seen_.contains(event)) return false;
+  const auto envelope = verify_event(now, from, event);
+  if (!envelope) ++dropped_;
+  if (!envelope || !events_seen_.add(event)) return false;
   state_changed_ = true;
-  emit(EventReceived{std::string(event.name), to_vector(event.payload), event.ltime});
+  if (may_deliver(now, {ClaimType::kEvent, event.name, envelope->sender, local_name()},
+                  envelope->signed_at))
+    emit(EventReceived{std::string(event.name), to_vector(envelope->payload), event.ltime});
   return true;
 }
 
@@ -277,7 +334,7 @@ void Serf::merge_remote_state(Instant now, const RemoteState& remote) {
   for (const EventBuffer::Slot& slot : state->events) {
     for (const SeenEvent& seen : slot.events) {
       const UserEvent event{slot.ltime, seen.name, seen.payload, true};
-      if (apply_event(event)) new_events.push_back(event);
+      if (apply_event(now, {}, event)) new_events.push_back(event);
     }
   }
   // Unlike serf, rebroadcast events learned from a push/pull, since we will now drop their gossip
@@ -288,11 +345,7 @@ void Serf::merge_remote_state(Instant now, const RemoteState& remote) {
 }
 
 void Serf::handle_timeout(Instant now) {
-  while (const auto key = deadlines_.take_expired(now)) {
-    const QueryNumber number = pending_.at(*key).number;
-    pending_.erase(*key);
-    emit(QueryDone{number});
-  }
+  while (const auto key = deadlines_.take_expired(now)) end_query(*key);
   while (const auto name = missing_intents_.take_expired(now)) force_leave(now, *name);
 }
 

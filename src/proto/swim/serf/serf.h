@@ -11,6 +11,7 @@
 // Sources: serf a24f620 (serf.go, delegate.go, query.go, internal_query.go) and 0.9.4.
 #pragma once
 #include <deque>
+#include <list>
 #include <variant>
 
 #include "base/timers.h"
@@ -35,6 +36,9 @@ struct QueryReceived {
   ByteVector payload;
   Ltime ltime = 0;
   std::string from;
+  std::uint64_t ticket = 0;  // for Serf::respond()
+  Instant deadline{};
+  std::uint32_t response_bytes_max = 0;
 };
 // Results of a local query. At most one ack and one response are emitted per member.
 struct QueryAck {
@@ -48,7 +52,7 @@ struct QueryResponseReceived {
 };
 struct QueryDone {
   QueryNumber query;
-};  // the query's timeout has elapsed
+};  // the query has timed out or has enough responses
 struct KeyChanged {
   KeyOp op = KeyOp::kList;
   std::string fingerprint;
@@ -65,6 +69,7 @@ using SerfEvent = std::variant<EventReceived, QueryReceived, QueryAck, QueryResp
 inline constexpr std::size_t kEventBytesMax = 512;
 inline constexpr std::size_t kQueryBytesMax = 1024;
 inline constexpr std::size_t kResponseBytesMax = 1024;
+inline constexpr Nanoseconds kQueryTimeoutMax = 1h;
 
 struct QueryOptions {
   Nanoseconds timeout{};  // if 0, 16 gossip intervals * ceil(log10(n + 1))
@@ -72,6 +77,7 @@ struct QueryOptions {
   std::uint8_t relay_factor = 0;
   std::vector<std::string> names;                         // name filter
   std::vector<std::pair<std::string, std::string>> tags;  // tag filters: (tag, regex)
+  std::size_t responses_max = 0;                          // ends the query early, unless 0
 };
 
 class Serf {
@@ -79,6 +85,8 @@ class Serf {
   // Beyond these limits, events are dropped and queries rejected.
   static constexpr std::size_t kEventsMax = 16'384;
   static constexpr std::size_t kQueriesMax = 256;
+  // Beyond this, the oldest received query can no longer be answered.
+  static constexpr std::size_t kOpenQueriesMax = 1024;
   // Tracked members that left without an intent. Further ones are not force-left, so serf reports
   // them as failed.
   static constexpr std::size_t kMissingIntentsMax = 4096;
@@ -89,8 +97,11 @@ class Serf {
   Serf(const Serf&) = delete;
   Serf& operator=(const Serf&) = delete;
 
-  // Supplies the wall time for LtimeLimit.
-  void set_clock(Instant now, Wall wall) { limit_.set(now, wall); }
+  // Supplies the wall time for LtimeLimit and signatures.
+  void set_clock(Instant now, Wall wall) {
+    limit_.set(now, wall);
+    wall_offset_ns_ = wall.ns - now.ns;
+  }
   // Starts attaching coordinates to acks and serf state to push/pulls.
   void start(Instant now);
   // Returns true if the event was consumed.
@@ -102,6 +113,11 @@ class Serf {
   // QueryDone. Errors: kTooLarge, kQueueFull.
   Result<QueryNumber, Drop> query(Instant now, std::string_view name, ConstBytes payload,
                                   const QueryOptions& options);
+  // Answers a QueryReceived. Returns false if it has expired or is answered, or the payload exceeds
+  // its limit.
+  bool respond(Instant now, std::uint64_t ticket, ConstBytes payload);
+  // Emits QueryDone for all pending queries.
+  void end_queries();
   // Applies a keyring operation on all members, including this one. Results are as for query().
   Result<QueryNumber, Drop> key_query(Instant now, KeyOp op, ConstBytes key);
 
@@ -132,6 +148,13 @@ class Serf {
     QueryNumber number;
     std::set<std::string, std::less<>> acked;
     std::set<std::string, std::less<>> responded;
+    std::string name;
+    QueryOptions options;
+  };
+  struct OpenQuery {
+    std::uint64_t ticket = 0;
+    Instant deadline;
+    Query query;  // without the fields that borrow from its message
   };
 
   // serf.cc
@@ -147,8 +170,13 @@ class Serf {
   void merge_status(Instant now, const JoinIntent& intent);
   void await_leave_intent(Instant now, const std::string& name);
   void force_leave(Instant now, const std::string& name);
-  void handle_event(Instant now, const UserEvent& event, ConstBytes message);
-  bool apply_event(const UserEvent& event);
+  void handle_event(Instant now, const Endpoint& from, const UserEvent& event, ConstBytes message);
+  bool apply_event(Instant now, const Endpoint& from, const UserEvent& event);
+  ByteVector sign_event(Instant now, const UserEvent& event) const;
+  std::optional<SignedEvent> verify_event(Instant now, const Endpoint& from,
+                                          const UserEvent& event);
+  bool may_deliver(Instant now, Access access, std::uint64_t signed_at);
+  std::uint64_t unix_seconds(Instant at) const;
   void merge_remote_state(Instant now, const RemoteState& state);
   void witness_remote(Instant now, LamportClock& clock, Ltime remote_time);
   const std::string& local_name() const { return swim_.config().name; }
@@ -161,6 +189,9 @@ class Serf {
   void execute_query(Instant now, const Query& query);
   bool matches_filters(const Query& query) const;
   void respond(const Query& query, std::uint32_t flags, ConstBytes payload);
+  void open_query(Instant now, const Query& query);
+  std::uint32_t response_bytes_max(const Query& query) const;
+  void end_query(QueryKey key);
   void relay(const Query& query, ConstBytes response);
   void respond_to_conflict(const Query& query);
   void respond_to_key_query(const Query& query, KeyOp op);
@@ -170,6 +201,9 @@ class Serf {
   Swim& swim_;
   Rng rng_;
   LtimeLimit limit_;
+  std::int64_t wall_offset_ns_ = 0;
+  Instant started_;
+  std::list<OpenQuery> open_queries_;  // oldest first
   IntentTracker intents_;
   EventBuffer events_seen_;
   QueryBuffer queries_seen_;

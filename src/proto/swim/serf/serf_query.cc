@@ -30,9 +30,10 @@ Result<QueryNumber, Drop> Serf::query(Instant now, std::string_view name, ConstB
               .filters = {},
               .flags = options.ack ? kFlagAck : 0,
               .relay_factor = options.relay_factor,
-              .timeout = options.timeout,
+              .timeout = std::min(options.timeout, kQueryTimeoutMax),
               .name = name,
-              .payload = payload};
+              .payload = payload,
+              .signed_at = authenticator() == nullptr ? 0 : unix_seconds(now)};
   for (const ByteVector& filter : filters) query.filters.emplace_back(filter);
   if (!within_filter_limits(query.filters)) return Fail(Drop::kTooLarge);
   if (query.timeout <= 0ns) {
@@ -43,7 +44,7 @@ Result<QueryNumber, Drop> Serf::query(Instant now, std::string_view name, ConstB
   if (message.size() > kQueryBytesMax) return Fail(Drop::kTooLarge);
   const QueryNumber number(++last_query_number_);
   const QueryKey key{query.ltime, query.id};
-  pending_.emplace(key, PendingQuery{number, {}, {}});
+  pending_.emplace(key, PendingQuery{number, {}, {}, std::string(name), options});
   deadlines_.set(key, now + query.timeout);
   handle_query(now, query, message);
   return number;
@@ -67,7 +68,18 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
 }
 
 void Serf::receive_response(Instant now, const Endpoint& from, const QueryResponse& response) {
-  if (swim_.verify(now, {.type = ClaimType::kQueryResponse, .member = response.from, .from = from}))
+  // Every member sees the query, including those that it is not meant for.
+  const auto was_asked = [&](const PendingQuery& query) {
+    const auto& names = query.options.names;
+    return (names.empty() || std::ranges::count(names, response.from) > 0) &&
+           may_deliver(now, {ClaimType::kQuery, query.name, local_name(), response.from},
+                       unix_seconds(now));
+  };
+  const auto pending = pending_.find({response.ltime, response.id});
+  if (pending != pending_.end() &&
+      swim_.verify(now,
+                   {.type = ClaimType::kQueryResponse, .member = response.from, .from = from}) &&
+      was_asked(pending->second))
     handle_response(response);
   else
     ++dropped_;
@@ -79,7 +91,9 @@ void Serf::handle_query(Instant now, const Query& query, ConstBytes message) {
   const bool is_own = query.source_node == local_name();
   if ((query.flags & kFlagNoBroadcast) == 0 && (is_own || swim_.forwards()))
     broadcast(now, message);
-  if (matches_filters(query)) execute_query(now, query);
+  const Access access{ClaimType::kQuery, query.name, query.source_node, local_name()};
+  if (matches_filters(query) && may_deliver(now, access, query.signed_at))
+    execute_query(now, query);
 }
 
 // Sees only the tags in the node metadata, not those that overflow into the shared store.
@@ -89,17 +103,45 @@ bool Serf::matches_filters(const Query& query) const {
   return matches_all_filters(query.filters, local_name(), tags);
 }
 
-void Serf::execute_query(Instant, const Query& query) {
+void Serf::execute_query(Instant now, const Query& query) {
   if ((query.flags & kFlagAck) != 0) respond(query, kFlagAck, {});
-  if (!query.name.starts_with(kInternalPrefix)) {
-    emit(QueryReceived{std::string(query.name), to_vector(query.payload), query.ltime,
-                       std::string(query.source_node)});
-    return;
-  }
+  if (!query.name.starts_with(kInternalPrefix)) return open_query(now, query);
   if (query.name == kPing) return;  // the ack is the response
   if (query.name == kConflict) return respond_to_conflict(query);
   if (const auto op = parse_key_op(query.name)) return respond_to_key_query(query, *op);
   ++dropped_;
+}
+
+// Tickets are random, so that a late response cannot answer another query after a restart.
+void Serf::open_query(Instant now, const Query& query) {
+  open_queries_.remove_if([&](const OpenQuery& old) { return old.deadline <= now; });
+  if (open_queries_.size() == kOpenQueriesMax) open_queries_.pop_front();
+  OpenQuery& open = open_queries_.emplace_back();
+  open.ticket = rng_.u64();
+  open.deadline = now + std::clamp(query.timeout, 0ns, kQueryTimeoutMax);
+  open.query.ltime = query.ltime;
+  open.query.id = query.id;
+  open.query.source = query.source;
+  open.query.relay_factor = query.relay_factor;
+  emit(QueryReceived{std::string(query.name), to_vector(query.payload), query.ltime,
+                     std::string(query.source_node), open.ticket, open.deadline,
+                     response_bytes_max(query)});
+}
+
+std::uint32_t Serf::response_bytes_max(const Query& query) const {
+  constexpr std::size_t kLengthBytes = 2;  // which an empty payload lacks
+  const ByteVector empty = encode(QueryResponse{query.ltime, query.id, local_name(), 0, {}});
+  return static_cast<std::uint32_t>(kResponseBytesMax - empty.size() - kLengthBytes);
+}
+
+bool Serf::respond(Instant now, std::uint64_t ticket, ConstBytes payload) {
+  const auto open = std::ranges::find(open_queries_, ticket, &OpenQuery::ticket);
+  if (open == open_queries_.end() || open->deadline <= now ||
+      payload.size() > response_bytes_max(open->query))
+    return false;
+  respond(open->query, 0, payload);
+  open_queries_.erase(open);
+  return true;
 }
 
 void Serf::respond(const Query& query, std::uint32_t flags, ConstBytes payload) {
@@ -177,7 +219,18 @@ void Serf::handle_response(const QueryResponse& response) {
     if (pending.acked.insert(from).second) emit(QueryAck{pending.number, from});
   } else if (pending.responded.insert(from).second) {
     emit(QueryResponseReceived{pending.number, from, to_vector(response.payload)});
+    if (pending.responded.size() == pending.options.responses_max) end_query(it->first);
   }
+}
+
+void Serf::end_query(QueryKey key) {
+  emit(QueryDone{pending_.at(key).number});
+  pending_.erase(key);
+  deadlines_.stop(key);
+}
+
+void Serf::end_queries() {
+  while (!pending_.empty()) end_query(pending_.begin()->first);
 }
 
 void Serf::handle_relay(ConstBytes body) {

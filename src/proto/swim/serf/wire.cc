@@ -1,5 +1,8 @@
 #include "proto/swim/serf/wire.h"
 
+#include "base/reader.h"
+#include "base/writer.h"
+#include "proto/swim/authenticator.h"
 #include "proto/swim/limits.h"
 #include "proto/swim/msgpack.h"
 
@@ -10,9 +13,9 @@ namespace {
 constexpr std::array<std::string_view, 2> kJoinFields{"LTime", "Node"};
 constexpr std::array<std::string_view, 3> kLeaveFields{"LTime", "Node", "Prune"};
 constexpr std::array<std::string_view, 4> kEventFields{"LTime", "Name", "Payload", "CC"};
-constexpr std::array<std::string_view, 11> kQueryFields{
+constexpr std::array<std::string_view, 12> kQueryFields{
     "LTime", "ID",          "Addr",    "Port", "SourceNode", "Filters",
-    "Flags", "RelayFactor", "Timeout", "Name", "Payload"};
+    "Flags", "RelayFactor", "Timeout", "Name", "SignedAt",   "Payload"};
 constexpr std::array<std::string_view, 5> kResponseFields{"LTime", "ID", "From", "Flags",
                                                           "Payload"};
 constexpr std::array<std::string_view, 2> kRelayFields{"DestAddr", "DestName"};
@@ -103,6 +106,22 @@ Result<UserEvent, Drop> UserEvent::parse(ConstBytes body) {
   return finish_parse(r, out);
 }
 
+Result<SignedEvent, Drop> SignedEvent::parse(ConstBytes bytes) {
+  Reader r(bytes);
+  const SignedEvent out{r.take(kSignatureBytes), r.u64le(), as_string_view(r.take(r.u8())),
+                        r.rest()};
+  if (!r.ok()) return Fail(Drop::kTooShort);
+  return out;
+}
+
+ByteVector SignedEvent::bytes() const {
+  ByteVector out(signature.size() + sizeof signed_at + 1 + sender.size() + payload.size());
+  Writer w(out);
+  w.put(signature).u64le(signed_at).u8(static_cast<std::uint8_t>(sender.size()));
+  w.put(bytes_of(sender)).put(payload);
+  return out;
+}
+
 Result<Query, Drop> Query::parse(ConstBytes body) {
   MsgpackReader r(body);
   Query out;
@@ -126,6 +145,7 @@ Result<Query, Drop> Query::parse(ConstBytes body) {
       case 7: out.relay_factor = r.number<std::uint8_t>(); break;
       case 8: out.timeout = read_timeout(r); break;
       case 9: out.name = r.text(); break;
+      case 10: out.signed_at = r.number<std::uint64_t>(); break;
       default: out.payload = r.raw();
     }
   });
@@ -229,7 +249,7 @@ void write(const UserEvent& message, ByteVector& out) {
 }
 
 void write(const Query& message, ByteVector& out) {
-  MsgpackWriter w = start_message(Type::kQuery, 11, out);
+  MsgpackWriter w = start_message(Type::kQuery, message.signed_at == 0 ? 11 : 12, out);
   w.key("Addr").bytes(address_bytes(message.source.address));
   w.key("Filters").array(message.filters.size());
   for (const ConstBytes filter : message.filters) w.bytes(filter);
@@ -240,6 +260,7 @@ void write(const Query& message, ByteVector& out) {
   w.key("Payload").bytes(message.payload);
   w.key("Port").number(message.source.port);
   w.key("RelayFactor").number(message.relay_factor);
+  if (message.signed_at != 0) w.key("SignedAt").number(message.signed_at);
   w.key("SourceNode").text(message.source_node);
   w.key("Timeout").number(static_cast<std::uint64_t>(message.timeout.count()));
 }

@@ -53,6 +53,18 @@ struct UserEvent {
   static Result<UserEvent, Drop> parse(ConstBytes body);
 };
 
+// With an Authenticator, the payload of a UserEvent. Unlike a trailer, it survives a push/pull.
+//
+//   0  signature[64]    64  signed_at u64le    72  size u8    73  sender[size], then the payload
+struct SignedEvent {
+  ConstBytes signature;         // of the UserEvent without these 64 bytes and with `coalesce` unset
+  std::uint64_t signed_at = 0;  // Unix seconds
+  std::string_view sender;
+  ConstBytes payload;
+  static Result<SignedEvent, Drop> parse(ConstBytes bytes);
+  ByteVector bytes() const;
+};
+
 inline constexpr std::uint32_t kFlagAck = 1;          // requests an ack, or marks a response as one
 inline constexpr std::uint32_t kFlagNoBroadcast = 2;  // do not rebroadcast the query
 
@@ -69,6 +81,7 @@ struct Query {
   Nanoseconds timeout{};
   std::string_view name;
   ConstBytes payload;
+  std::uint64_t signed_at = 0;  // Unix seconds; an extension that is omitted if 0
   static Result<Query, Drop> parse(ConstBytes body);
 };
 
