@@ -6,7 +6,7 @@
 
 namespace ginnel::io {
 
-// Returns CLOCK_BOOTTIME, which includes suspend, so that sessions expire correctly on resume.
+// A monotonic clock that includes suspend, so that sessions expire correctly on resume.
 Instant now();
 // Returns the total time spent suspended since boot.
 Nanoseconds suspended_time();

@@ -6,7 +6,7 @@
 
 namespace ginnel::io {
 
-// Reads 32 bytes from getrandom(2), which may block during early boot. Fails with kInternal if the
+// Reads 32 bytes from the kernel, which may block during early boot. Fails with kInternal if the
 // call is unavailable.
 Result<Rng::Key, Error> entropy();
 

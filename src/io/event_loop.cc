@@ -1,11 +1,7 @@
 #include "io/event_loop.h"
 
-#include <sys/epoll.h>
-#include <sys/timerfd.h>
-
 #include <array>
 #include <cerrno>
-#include <ctime>
 
 #include "base/assert.h"
 #include "io/clock.h"
@@ -14,30 +10,21 @@
 namespace ginnel::io {
 namespace {
 
-// Further ready descriptors are handled in the next iteration.
-constexpr std::size_t kEventsPerIteration = 64;
-
 std::uint64_t make_event_tag(int fd, std::uint32_t generation) {
   return std::uint64_t{generation} << 32 | static_cast<std::uint32_t>(fd);
-}
-
-int to_milliseconds(std::optional<Nanoseconds> wait) {
-  if (!wait) return -1;
-  return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(*wait).count());
 }
 
 }  // namespace
 
 Result<std::unique_ptr<EventLoop>, Error> EventLoop::make() {
-  Fd epoll(::epoll_create1(EPOLL_CLOEXEC));
-  if (!epoll) return Fail(system_error(errno, Errc::kInternal, "create epoll instance"));
-  // The epoll_wait timeout does not advance during suspend, so use a timerfd.
-  Fd timer(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
-  if (!timer) return Fail(system_error(errno, Errc::kInternal, "create timerfd"));
+  auto poller = Poller::make();
+  if (!poller) return Fail(poller.error());
+  auto timer = Timer::make();
+  if (!timer) return Fail(timer.error());
   auto wakeup = Wakeup::make();
   if (!wakeup) return Fail(wakeup.error());
   std::unique_ptr<EventLoop> loop(
-      new EventLoop(std::move(epoll), std::move(timer), *std::move(wakeup)));
+      new EventLoop(*std::move(poller), *std::move(timer), *std::move(wakeup)));
   if (auto result = loop->watch_internal_fds(); !result) return Fail(result.error());
   return loop;
 }
@@ -45,26 +32,16 @@ Result<std::unique_ptr<EventLoop>, Error> EventLoop::make() {
 Result<void, Error> EventLoop::watch_internal_fds() {
   auto result = watch(wakeup_.fd(), {.read = true}, [this](Ready) { wakeup_.acknowledge(); });
   if (!result) return result;
-  return watch(timer_.get(), {.read = true}, [this](Ready) {
-    std::uint64_t expirations = 0;
-    [[maybe_unused]] const ssize_t bytes_read =
-        ::read(timer_.get(), &expirations, sizeof expirations);
+  return watch(timer_->fd(), {.read = true}, [this](Ready) {
+    timer_->acknowledge();
     armed_.reset();
   });
-}
-
-bool EventLoop::control(int operation, int fd, Interest interest, std::uint32_t generation) const {
-  epoll_event event{};
-  if (interest.read) event.events |= EPOLLIN;
-  if (interest.write) event.events |= EPOLLOUT;
-  event.data.u64 = make_event_tag(fd, generation);
-  return ::epoll_ctl(epoll_.get(), operation, fd, &event) == 0;
 }
 
 Result<void, Error> EventLoop::watch(int fd, Interest interest, Handler handler) {
   GINNEL_ASSERT(!watched_.contains(fd));
   const std::uint32_t generation = next_generation_++;
-  if (!control(EPOLL_CTL_ADD, fd, interest, generation)) {
+  if (!poller_->add(fd, interest, make_event_tag(fd, generation))) {
     return Fail(system_error(errno, Errc::kInternal, "watch a descriptor"));
   }
   const auto fork_lock = ForkGuard::block_forks();
@@ -77,13 +54,13 @@ void EventLoop::set_interest(int fd, Interest interest) {
   GINNEL_ASSERT(it != watched_.end());
   if (it->second.interest == interest) return;
   it->second.interest = interest;
-  const bool result = control(EPOLL_CTL_MOD, fd, interest, it->second.generation);
+  const bool result = poller_->modify(fd, interest, make_event_tag(fd, it->second.generation));
   GINNEL_ASSERT(result);  // fails if the fd was closed before unwatch()
 }
 
 void EventLoop::unwatch(int fd) {
   const auto fork_lock = ForkGuard::block_forks();
-  if (watched_.erase(fd) != 0) ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
+  if (watched_.erase(fd) != 0) poller_->remove(fd);
 }
 
 Alarm EventLoop::add_alarm(Task task) {
@@ -133,9 +110,9 @@ void EventLoop::stop() {
 
 void EventLoop::close_on_fork(std::vector<int> extra_fds) {
   guard_.emplace([this, extra_fds = std::move(extra_fds)] {
-    for (const auto& [fd, watched] : watched_) ::close(fd);
-    for (const int fd : extra_fds) ::close(fd);
-    ::close(epoll_.get());
+    for (const auto& [fd, watched] : watched_) close_descriptor(fd);
+    for (const int fd : extra_fds) close_descriptor(fd);
+    close_descriptor(poller_->fd());
     stopped_.store(true);
   });
 }
@@ -147,12 +124,8 @@ void EventLoop::run() {
 
 void EventLoop::run_once(std::optional<Nanoseconds> max_wait) {
   arm_timer();
-  std::array<epoll_event, kEventsPerIteration> events;
-  const int count =
-      ::epoll_wait(epoll_.get(), events.data(), kEventsPerIteration, to_milliseconds(max_wait));
-  for (std::size_t i = 0; count > 0 && i < static_cast<std::size_t>(count); ++i) {
-    dispatch(events[i].data.u64, events[i].events);
-  }
+  std::array<Poller::Event, Poller::kEventsMax> events;
+  for (const auto& [tag, ready] : poller_->wait(events, max_wait)) dispatch(tag, ready);
   if (is_forked()) return;  // a handler forked, and this is the child
   fire_alarms();
   run_posted();
@@ -162,16 +135,11 @@ void EventLoop::run_once(std::optional<Nanoseconds> max_wait) {
 void EventLoop::arm_timer() {
   const std::optional<Instant> next = deadlines_.next();
   if (next == armed_) return;
-  itimerspec spec{};  // zero disarms the timer
-  if (next) {
-    const std::int64_t ns = std::max<std::int64_t>(next->ns, 1);
-    spec.it_value = to_timespec(Nanoseconds(ns));
-  }
-  ::timerfd_settime(timer_.get(), TFD_TIMER_ABSTIME, &spec, nullptr);
+  timer_->set(next);
   armed_ = next;
 }
 
-void EventLoop::dispatch(std::uint64_t tag, std::uint32_t events) {
+void EventLoop::dispatch(std::uint64_t tag, Ready ready) {
   const int fd = static_cast<int>(static_cast<std::uint32_t>(tag));
   const auto it = watched_.find(fd);
   // An earlier handler in this iteration may have unwatched the fd, and its number may have been
@@ -179,10 +147,8 @@ void EventLoop::dispatch(std::uint64_t tag, std::uint32_t events) {
   if (it == watched_.end() || it->second.generation != static_cast<std::uint32_t>(tag >> 32)) {
     return;
   }
-  const bool broken = (events & (EPOLLERR | EPOLLHUP)) != 0;
   const std::shared_ptr<Handler> handler = it->second.handler;
-  (*handler)(
-      {.read = broken || (events & EPOLLIN) != 0, .write = broken || (events & EPOLLOUT) != 0});
+  (*handler)(ready);
 }
 
 // An alarm that rearms itself fires in the next iteration, so that it cannot starve descriptors.

@@ -1,4 +1,4 @@
-// A single-threaded event loop built on epoll and one timerfd.
+// A single-threaded event loop built on a Poller and one Timer.
 //
 //   loop->watch(socket.fd(), {.read = true}, [&](Ready) { receive(); });
 //   const Alarm alarm = loop->add_alarm([&] { core.handle_timeout(io::now()); });
@@ -23,20 +23,12 @@
 #include "base/timers.h"
 #include "io/fd.h"
 #include "io/fork_guard.h"
+#include "io/poller.h"
+#include "io/timer.h"
 #include "io/wakeup.h"
 
 namespace ginnel::io {
 
-struct Interest {
-  bool read = false;
-  bool write = false;
-  friend bool operator==(const Interest&, const Interest&) = default;
-};
-// Descriptor readiness. An error or hangup sets both flags; the next read or write reports it.
-struct Ready {
-  bool read = false;
-  bool write = false;
-};
 using Alarm = StrongInt<struct AlarmTag, std::uint64_t>;
 
 class EventLoop {
@@ -52,7 +44,7 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
 
   // Registers a level-triggered handler. Call unwatch() before closing `fd`. Fails with kInternal
-  // if epoll rejects the descriptor.
+  // if the poller rejects the descriptor.
   Result<void, Error> watch(int fd, Interest interest, Handler handler);
   void set_interest(int fd, Interest interest);  // `fd` must be watched
   void unwatch(int fd);                          // no-op if not watched
@@ -85,7 +77,7 @@ class EventLoop {
 
   // For embedding in another loop: readable when run_once() has work. Call arm_timer() after
   // setting deadlines, or they take effect only after the next iteration.
-  int fd() const { return epoll_.get(); }
+  int fd() const { return poller_->fd(); }
   void arm_timer();
   std::optional<Instant> next_deadline() const { return deadlines_.next(); }
 
@@ -95,17 +87,16 @@ class EventLoop {
     Interest interest;
     std::shared_ptr<Handler> handler;  // shared so that a handler can unwatch itself
   };
-  EventLoop(Fd epoll, Fd timer, Wakeup wakeup)
-      : epoll_(std::move(epoll)), timer_(std::move(timer)), wakeup_(std::move(wakeup)) {}
+  EventLoop(std::unique_ptr<Poller> poller, std::unique_ptr<Timer> timer, Wakeup wakeup)
+      : timer_(std::move(timer)), wakeup_(std::move(wakeup)), poller_(std::move(poller)) {}
   Result<void, Error> watch_internal_fds();
-  bool control(int operation, int fd, Interest interest, std::uint32_t generation) const;
-  void dispatch(std::uint64_t tag, std::uint32_t events);
+  void dispatch(std::uint64_t tag, Ready ready);
   void fire_alarms();
   void run_posted();
 
-  Fd epoll_;
-  Fd timer_;
+  std::unique_ptr<Timer> timer_;
   Wakeup wakeup_;
+  std::unique_ptr<Poller> poller_;
   std::map<int, Watched> watched_;
   std::uint32_t next_generation_ = 1;
   std::map<Alarm, std::shared_ptr<Task>> alarms_;

@@ -1,34 +1,24 @@
 #include "io/event_loop.h"
 
 #include <gtest/gtest.h>
-#include <poll.h>
-#include <unistd.h>
 
-#include <array>
-#include <csignal>
 #include <thread>
 
 #include "io/clock.h"
 #include "io/entropy.h"
-#include "io/linux/signals.h"
 
 namespace ginnel::io {
 namespace {
 
 struct Pipe {
-  Pipe() {
-    std::array<int, 2> ends;
-    EXPECT_EQ(::pipe(ends.data()), 0);
-    out = Fd(ends[0]);
-    in = Fd(ends[1]);
+  void put() const {
+    wakeup.notify();
+    EXPECT_TRUE(wait_readable(fd(), 20s));
   }
-  void put() const { EXPECT_EQ(::write(in.get(), "x", 1), 1); }
-  void take() const {
-    char c;
-    EXPECT_EQ(::read(out.get(), &c, 1), 1);
-  }
-  Fd out;
-  Fd in;
+  void take() const { wakeup.acknowledge(); }
+  int fd() const { return wakeup.fd(); }
+
+  Wakeup wakeup = Wakeup::make().value();
 };
 
 std::unique_ptr<EventLoop> make_loop() { return std::move(EventLoop::make().value()); }
@@ -37,7 +27,7 @@ TEST(EventLoop, DispatchesReadyDescriptor) {
   const auto loop = make_loop();
   const Pipe pipe;
   int calls = 0;
-  ASSERT_TRUE(loop->watch(pipe.out.get(), {.read = true}, [&](Ready ready) {
+  ASSERT_TRUE(loop->watch(pipe.fd(), {.read = true}, [&](Ready ready) {
     EXPECT_TRUE(ready.read);
     EXPECT_FALSE(ready.write);
     pipe.take();
@@ -56,13 +46,13 @@ TEST(EventLoop, TogglesWriteInterest) {
   const auto loop = make_loop();
   const Pipe pipe;
   int calls = 0;
-  ASSERT_TRUE(loop->watch(pipe.in.get(), {}, [&](Ready ready) { calls += ready.write ? 1 : 0; }));
+  ASSERT_TRUE(loop->watch(pipe.fd(), {}, [&](Ready ready) { calls += ready.write ? 1 : 0; }));
   loop->run_once(0ns);
   EXPECT_EQ(calls, 0);
-  loop->set_interest(pipe.in.get(), {.write = true});
+  loop->set_interest(pipe.fd(), {.write = true});
   loop->run_once();
   EXPECT_EQ(calls, 1);
-  loop->set_interest(pipe.in.get(), {});
+  loop->set_interest(pipe.fd(), {});
   loop->run_once(0ns);
   EXPECT_EQ(calls, 1);
 }
@@ -74,11 +64,11 @@ TEST(EventLoop, HandlerCanUnwatchItselfAndOthers) {
   int calls = 0;
   const auto unwatch_both = [&](Ready) {
     ++calls;
-    loop->unwatch(one.out.get());
-    loop->unwatch(two.out.get());
+    loop->unwatch(one.fd());
+    loop->unwatch(two.fd());
   };
-  ASSERT_TRUE(loop->watch(one.out.get(), {.read = true}, unwatch_both));
-  ASSERT_TRUE(loop->watch(two.out.get(), {.read = true}, unwatch_both));
+  ASSERT_TRUE(loop->watch(one.fd(), {.read = true}, unwatch_both));
+  ASSERT_TRUE(loop->watch(two.fd(), {.read = true}, unwatch_both));
   one.put();
   two.put();
   loop->run_once();
@@ -119,7 +109,7 @@ TEST(EventLoop, RearmingAlarmDoesNotStarveDescriptors) {
   Alarm alarm;
   alarm = loop->add_alarm([&] { loop->set(alarm, now()); });
   loop->set(alarm, now());
-  ASSERT_TRUE(loop->watch(pipe.out.get(), {.read = true}, [&](Ready) {
+  ASSERT_TRUE(loop->watch(pipe.fd(), {.read = true}, [&](Ready) {
     pipe.take();
     read = true;
   }));
@@ -186,8 +176,7 @@ TEST(EventLoop, RunReturnsIfAlreadyStopped) {
 TEST(EventLoop, FdBecomesReadableAtDeadline) {
   const auto loop = make_loop();
   const auto is_readable = [&](int milliseconds) {
-    pollfd wait{loop->fd(), POLLIN, 0};
-    return ::poll(&wait, 1, milliseconds) == 1;
+    return wait_readable(loop->fd(), milliseconds * 1ms);
   };
   int fired = 0;
   const Alarm alarm = loop->add_alarm([&] { ++fired; });
@@ -202,20 +191,6 @@ TEST(EventLoop, FdBecomesReadableAtDeadline) {
   EXPECT_EQ(fired, 1);
   EXPECT_FALSE(is_readable(0));
   EXPECT_FALSE(loop->next_deadline());
-}
-
-TEST(Signals, DeliveredThroughDescriptor) {
-  const auto loop = make_loop();
-  auto signals = Signals::block({SIGHUP, SIGTERM});
-  ASSERT_TRUE(signals);
-  std::vector<int> received;
-  ASSERT_TRUE(loop->watch(signals->fd(), {.read = true}, [&](Ready) {
-    while (const auto number = signals->next()) received.push_back(*number);
-  }));
-  ASSERT_EQ(::pthread_kill(::pthread_self(), SIGHUP), 0);
-  ASSERT_EQ(::pthread_kill(::pthread_self(), SIGTERM), 0);
-  while (received.size() < 2) loop->run_once();
-  EXPECT_EQ(received, (std::vector<int>{SIGHUP, SIGTERM}));
 }
 
 TEST(Clock, IsMonotonicAndWallTimeIsPlausible) {

@@ -1,10 +1,14 @@
-// A move-only RAII owner of a file descriptor.
+// A move-only RAII owner of a descriptor. On Windows, that is a socket or a file handle, both of
+// which have 32 significant bits.
 #pragma once
-#include <unistd.h>
-
 #include <utility>
 
 namespace ginnel::io {
+
+// Async-signal-safe.
+void close_descriptor(int fd);
+// Returns true if a newly opened `fd` shows that three quarters of the process's limit are in use.
+bool is_near_descriptor_limit(int fd);
 
 class Fd {
  public:
@@ -25,7 +29,7 @@ class Fd {
   // Transfers ownership to the caller.
   int release() { return std::exchange(fd_, -1); }
   void close() {
-    if (fd_ >= 0) ::close(std::exchange(fd_, -1));
+    if (fd_ >= 0) close_descriptor(std::exchange(fd_, -1));
   }
 
  private:

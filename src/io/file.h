@@ -2,7 +2,6 @@
 // thread.
 #pragma once
 #include <ginnel/error.h>
-#include <sys/types.h>
 
 #include <filesystem>
 
@@ -11,20 +10,24 @@
 
 namespace ginnel::io {
 
+// POSIX permission bits. On Windows they become an access control list that inherits nothing: the
+// user has full access, and everyone may read if the group or others may.
+using FileMode = unsigned;
+
 // The system calls used by write_file(), overridable for fault injection. They follow the usual
 // return value and errno conventions.
 struct FileSyscalls {
   virtual ~FileSyscalls() = default;
   virtual int make_temporary(char* name) const;
-  virtual ssize_t write(int fd, ConstBytes bytes) const;
+  virtual std::ptrdiff_t write(int fd, ConstBytes bytes) const;
   virtual int sync(int fd) const;
   virtual int rename(const char* from, const char* to) const;
 };
 const FileSyscalls& default_syscalls();
 
 struct WriteOptions {
-  mode_t mode = 0644;          // not subject to the umask
-  bool preserve_mode = false;  // reuse the mode of an existing file
+  FileMode mode = 0644;        // not subject to the umask
+  bool preserve_mode = false;  // reuse the mode of an existing file; Linux only
   const FileSyscalls& calls = default_syscalls();
 };
 // Atomically replaces `path`: write a temporary file, fsync, rename, fsync the directory. As root,
@@ -43,12 +46,31 @@ Result<ByteVector, Error> read_file(const std::filesystem::path& path,
                                     const ReadOptions& options = {});
 
 // Like `mkdir -p -m mode`. Leaves an existing directory unchanged. Errors: kFile, kPermission.
-Result<void, Error> make_directory(const std::filesystem::path& directory, mode_t mode);
+Result<void, Error> make_directory(const std::filesystem::path& directory, FileMode mode);
 // Opens `path`, creating it if needed with the same ownership as write_file(). On failure, returns
-// an invalid Fd and sets errno.
-Fd open_or_create(const std::filesystem::path& path, int flags, mode_t mode);
+// an invalid Fd and sets errno. Linux only.
+Fd open_or_create(const std::filesystem::path& path, int flags, FileMode mode);
 
-// An RAII flock(2) lock. The kernel releases it on process exit, so it is never stale. The file
+// Returns false if the file exists or if that cannot be determined.
+bool is_missing(const std::filesystem::path& path);
+// Overwrites the start of a regular file with zeros. Best effort: copy-on-write file systems may
+// retain the old content.
+void wipe_file(const std::filesystem::path& path, std::size_t bytes_max);
+// Converts an application's path. Errors: kUsage (on Windows, it is not UTF-8).
+Result<std::filesystem::path, Error> parse_path(const std::string& text);
+
+// These return 0 or an errno value.
+int set_mode(const std::filesystem::path& path, FileMode mode);
+// Atomically replaces `to`.
+int rename_file(const std::filesystem::path& from, const std::filesystem::path& to);
+// Succeeds if the file is missing.
+int remove_file(const std::filesystem::path& path);
+// Durably creates a file with mode 0600, or leaves none. Never replaces one (EEXIST).
+int create_private_file(const std::filesystem::path& path, ConstBytes bytes);
+// Allocates the first `bytes` of a file, which is created with mode 0600 if necessary.
+int reserve_file(const std::filesystem::path& path, std::size_t bytes);
+
+// An RAII file lock. The kernel releases it on process exit, so it is never stale. The file
 // records the holder's pid and is not removed. Works on full and read-only disks.
 class LockFile {
  public:

@@ -2,6 +2,9 @@
 //
 // A child shares the parent's descriptors but has none of its threads, so waiting for one would
 // hang and any I/O would appear to come from the parent. Thread-safe.
+//
+// Windows has no fork(), but the same hazard: an exiting process loses its other threads before the
+// static destructors of its DLLs run. is_forked() is true from then on.
 #pragma once
 #include <atomic>
 #include <functional>
@@ -18,7 +21,7 @@ class ForkGuard {
   ForkGuard(const ForkGuard&) = delete;
   ForkGuard& operator=(const ForkGuard&) = delete;
 
-  bool is_forked() const { return forked_.load(std::memory_order_relaxed); }
+  bool is_forked() const;
 
   // Returns a lock that blocks fork(). Hold it while modifying data that a child handler reads.
   static std::unique_lock<std::mutex> block_forks();

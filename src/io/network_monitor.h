@@ -2,11 +2,9 @@
 #pragma once
 #include <ginnel/error.h>
 
-#include <deque>
 #include <memory>
 #include <variant>
 
-#include "io/fd.h"
 #include "io/network_state.h"
 
 namespace ginnel::io {
@@ -23,7 +21,7 @@ struct RouteChanged {
   Route state;
   bool removed = false;
 };
-// The socket buffer overflowed and changes were lost. Reload the full state with Netlink.
+// The details of some changes are unknown, as they always are on Windows. Reload the full state.
 struct MonitorOverflow {};
 struct RulesChanged {};
 using NetworkChange =
@@ -33,19 +31,11 @@ class NetworkMonitor {
  public:
   // Errors: kInternal.
   static Result<std::unique_ptr<NetworkMonitor>, Error> open();
-  NetworkMonitor(const NetworkMonitor&) = delete;
+  virtual ~NetworkMonitor() = default;
 
   // Returns the next pending change, if any. Never blocks.
-  std::optional<NetworkChange> next();
-  int fd() const { return fd_.get(); }
-
- private:
-  explicit NetworkMonitor(Fd fd) : fd_(std::move(fd)), buffer_(64 << 10) {}
-  bool receive();
-
-  Fd fd_;
-  ByteVector buffer_;
-  std::deque<NetworkChange> changes_;  // from a single datagram, hence bounded
+  virtual std::optional<NetworkChange> next() = 0;
+  virtual int fd() const = 0;
 };
 
 }  // namespace ginnel::io

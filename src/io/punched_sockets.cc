@@ -1,10 +1,6 @@
 #include "io/punched_sockets.h"
 
-#include <sys/epoll.h>
-
-#include <cerrno>
-
-#include "io/system_error.h"
+#include <utility>
 
 namespace ginnel::io {
 namespace {
@@ -14,16 +10,15 @@ std::uint64_t port_bit(const Endpoint& remote) { return std::uint64_t{1} << (rem
 }  // namespace
 
 Result<std::unique_ptr<PunchedSockets>, Error> PunchedSockets::make() {
-  Fd epoll(::epoll_create1(EPOLL_CLOEXEC));
-  if (!epoll) return Fail(system_error(errno, Errc::kInternal, "create an epoll instance"));
-  return std::unique_ptr<PunchedSockets>(new PunchedSockets(std::move(epoll)));
+  auto poller = Poller::make();
+  if (!poller) return Fail(poller.error());
+  return std::unique_ptr<PunchedSockets>(new PunchedSockets(*std::move(poller)));
 }
 
 void PunchedSockets::add(const Endpoint& remote, std::unique_ptr<UdpSocket> socket) {
   remove(remote);
   const std::lock_guard lock(mutex_);
-  epoll_event event{.events = EPOLLIN, .data = {.fd = socket->fd()}};
-  if (::epoll_ctl(fd(), EPOLL_CTL_ADD, socket->fd(), &event) != 0) return;
+  if (!poller_->add(socket->fd(), {.read = true}, static_cast<std::uint64_t>(socket->fd()))) return;
   sockets_[remote] = std::move(socket);
   port_mask_ |= port_bit(remote);
 }
@@ -32,7 +27,7 @@ void PunchedSockets::remove(const Endpoint& remote) {
   const std::lock_guard lock(mutex_);
   const auto removed = sockets_.extract(remote);
   if (!removed) return;
-  ::epoll_ctl(fd(), EPOLL_CTL_DEL, removed.mapped()->fd(), nullptr);
+  poller_->remove(removed.mapped()->fd());
   removed_drops_ += removed.mapped()->drops();
   std::uint64_t mask = 0;
   for (const auto& entry : sockets_) mask |= port_bit(entry.first);
@@ -47,11 +42,11 @@ std::shared_ptr<UdpSocket> PunchedSockets::find(const Endpoint& remote) const {
 }
 
 std::shared_ptr<UdpSocket> PunchedSockets::next_readable() const {
-  epoll_event event{};
-  if (port_mask_ == 0 || ::epoll_wait(fd(), &event, 1, 0) != 1) return nullptr;
+  Poller::Event event;
+  if (port_mask_ == 0 || poller_->wait({&event, 1}, 0ns).empty()) return nullptr;
   const std::lock_guard lock(mutex_);
   for (const auto& [remote, socket] : sockets_) {
-    if (socket->fd() == event.data.fd) return socket;
+    if (std::cmp_equal(socket->fd(), event.tag)) return socket;
   }
   return nullptr;
 }

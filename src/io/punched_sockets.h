@@ -4,6 +4,7 @@
 #include <map>
 #include <mutex>
 
+#include "io/poller.h"
 #include "io/udp_socket.h"
 
 namespace ginnel::io {
@@ -21,17 +22,17 @@ class PunchedSockets {
   // close the descriptor during a send.
   std::shared_ptr<UdpSocket> find(const Endpoint& remote) const;
   // Readable when receive() has datagrams.
-  int fd() const { return epoll_.get(); }
+  int fd() const { return poller_->fd(); }
   // Reads from one socket without blocking. The sockets take turns. One thread at a time.
   std::span<const Received> receive(ReceiveBatch& batch);
   // The sum of UdpSocket::drops(), including sockets that have been removed.
   std::uint32_t drops() const;
 
  private:
-  explicit PunchedSockets(Fd epoll) : epoll_(std::move(epoll)) {}
+  explicit PunchedSockets(std::unique_ptr<Poller> poller) : poller_(std::move(poller)) {}
   std::shared_ptr<UdpSocket> next_readable() const;
 
-  Fd epoll_;
+  std::unique_ptr<Poller> poller_;
   // One bit for each remote port modulo 64, which lets other traffic skip the lock.
   std::atomic<std::uint64_t> port_mask_{0};
   mutable std::mutex mutex_;

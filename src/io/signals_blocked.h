@@ -1,9 +1,8 @@
 // Starts threads with all signals blocked, so that application handlers never run on them. The mask
 // must be inherited: setting it in the new thread would be racy.
 #pragma once
-#include <pthread.h>
-#include <csignal>
-
+#include <array>
+#include <cstddef>
 #include <thread>
 #include <utility>
 
@@ -11,16 +10,12 @@ namespace ginnel::io {
 
 class SignalsBlocked {
  public:
-  SignalsBlocked() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old_mask_);
-  }
-  ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &old_mask_, nullptr); }
+  SignalsBlocked();
+  ~SignalsBlocked();
   SignalsBlocked(const SignalsBlocked&) = delete;
 
  private:
-  sigset_t old_mask_{};
+  std::array<std::byte, 128> old_mask_{};  // a sigset_t
 };
 
 template <class Work>

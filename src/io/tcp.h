@@ -34,18 +34,18 @@ class TcpStream {
   static std::optional<TcpStream> dial_underlay(const Endpoint& to,
                                                 const std::optional<Endpoint>& from,
                                                 const Egress& egress = {});
-  // Like dial(), but only through the network interface `device`.
+  // Like dial(), but only through the network interface `device`. Linux only.
   static std::optional<TcpStream> dial_via(const Endpoint& to, const std::string& device);
   TcpStream(Fd fd, const Endpoint& peer) : fd_(std::move(fd)), peer_(peer) {}
 
   IoResult read(Bytes out);
   IoResult peek(Bytes out);  // does not consume
   IoResult write(ConstBytes bytes);
-  // Sets TCP_NOTSENT_LOWAT.
+  // Sets TCP_NOTSENT_LOWAT, where it exists.
   void limit_unsent(std::size_t bytes);
   // Returns the previous algorithm. Has no effect if `name` is unavailable.
   std::string swap_congestion_control(const std::string& name);
-  // Sets TCP_USER_TIMEOUT: the connection fails if data stays unacknowledged this long.
+  // The connection fails if data stays unacknowledged this long.
   void set_user_timeout(Nanoseconds timeout);
   // Meaningful once a dialed stream has become writable.
   bool is_connected() const { return take_error() == 0; }
@@ -53,7 +53,7 @@ class TcpStream {
   void reset_on_close(bool enable = true);
   // Returns and clears SO_ERROR.
   int take_error() const;
-  // Bytes written but not yet acknowledged. FIN counts as one.
+  // Bytes written but not yet acknowledged. FIN counts as one. Linux only.
   std::size_t unacknowledged() const;
   struct Progress {
     std::uint64_t bytes_acked = 0;
@@ -83,10 +83,10 @@ class TcpListener {
     kExhausted,  // out of descriptors or memory; retry later
   };
   Result<TcpStream, AcceptError> accept();
-  // Sets SO_REUSEPORT so that the same user can dial from this port.
+  // Lets the same user dial from this port. On Windows, such dials still fail.
   void enable_reuse_port();
   // Frees the port for another listener. The descriptor stays valid and reports a hangup, so
-  // another thread may still be polling it or calling accept().
+  // another thread may still be polling it or calling accept(). Linux only.
   void shutdown();
   int fd() const { return fd_.get(); }
   const Endpoint& local() const { return local_; }

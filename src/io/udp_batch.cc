@@ -5,22 +5,16 @@
 namespace ginnel::io {
 
 ReceiveBatch::ReceiveBatch(std::size_t slots, std::size_t slot_bytes)
-    : slot_bytes_(slot_bytes),
+    : slots_(slots),
+      slot_bytes_(slot_bytes),
       memory_(std::make_unique_for_overwrite<std::byte[]>(slots * slot_bytes)),
-      headers_(slots),
-      iovecs_(slots),
-      names_(slots),
-      controls_(slots) {
+      native_(make_native_batch(slots)) {
   GINNEL_ASSERT(slots > 0);
   received_.reserve(slots);
 }
 
 SendBatch::SendBatch(std::size_t messages_max)
-    : messages_max_(messages_max),
-      headers_(messages_max),
-      iovecs_(messages_max),
-      names_(messages_max),
-      controls_(messages_max) {
+    : messages_max_(messages_max), native_(make_native_batch(messages_max)) {
   GINNEL_ASSERT(messages_max > 0);
   messages_.reserve(messages_max);
   failures_.reserve(messages_max);

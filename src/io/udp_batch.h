@@ -1,9 +1,6 @@
 // Datagram batches for UdpSocket::receive() and send(). Not thread-safe. They allocate only in
 // their constructors.
 #pragma once
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include <array>
 #include <memory>
 #include <vector>
@@ -11,7 +8,6 @@
 #include "base/address.h"
 #include "base/bytes.h"
 #include "io/network_state.h"
-#include "io/socket_address.h"
 
 namespace ginnel::io {
 
@@ -26,7 +22,7 @@ struct Received {
   Address local;                 // destination address; use it as the reply source
   Bytes bytes;                   // inside the batch; valid until its next receive
   std::size_t segment_size = 0;  // 0 for a single datagram
-  std::uint8_t ecn = 0;          // RFC 3168 codepoint
+  std::uint8_t ecn = 0;          // RFC 3168 codepoint; Linux only
 
   void for_each_datagram(auto&& visit) const {
     const std::size_t step = segment_size == 0 ? bytes.size() : segment_size;
@@ -36,6 +32,11 @@ struct Received {
   }
 };
 
+// The arguments of the platform's batched system calls. Null if it has none.
+struct NativeBatch;
+using NativeBatchPtr = std::unique_ptr<NativeBatch, void (*)(NativeBatch*)>;
+NativeBatchPtr make_native_batch(std::size_t messages);
+
 class ReceiveBatch {
  public:
   // Slots smaller than kUdpBytesMax drop coalesced packets, so use them only with `gro = false`.
@@ -44,17 +45,12 @@ class ReceiveBatch {
 
  private:
   friend class UdpSocket;
-  struct alignas(cmsghdr) Control {
-    std::array<std::byte, 128> bytes;
-  };
   Bytes slot(std::size_t i) { return {memory_.get() + i * slot_bytes_, slot_bytes_}; }
 
+  std::size_t slots_;
   std::size_t slot_bytes_;
   std::unique_ptr<std::byte[]> memory_;  // uninitialized, so unused pages are not committed
-  std::vector<mmsghdr> headers_;
-  std::vector<iovec> iovecs_;
-  std::vector<SocketAddress> names_;
-  std::vector<Control> controls_;
+  NativeBatchPtr native_;
   std::vector<Received> received_;
 };
 
@@ -65,7 +61,7 @@ struct Outgoing {
   ConstBytes bytes{};            // at most kSegmentsMax segments
   std::size_t segment_size = 0;  // 0 for a single datagram
   std::uint8_t ttl = 0;          // 0 for the default
-  std::uint8_t ecn = 0;          // RFC 3168 codepoint
+  std::uint8_t ecn = 0;          // RFC 3168 codepoint; Linux only
   InterfaceIndex interface{};    // chosen by the kernel if 0
 };
 
@@ -100,19 +96,12 @@ class SendBatch {
 
  private:
   friend class UdpSocket;
-  struct alignas(cmsghdr) Control {
-    std::array<std::byte, 128> bytes;
-  };
-
   std::size_t messages_max_;
   std::vector<Outgoing> messages_;
   std::vector<SendFailure> failures_;  // from the last send; at most one per message
   std::size_t first_ = 0;              // first unsent message
   std::size_t offset_ = 0;             // bytes of messages_[first_] already sent
-  std::vector<mmsghdr> headers_;
-  std::vector<iovec> iovecs_;
-  std::vector<SocketAddress> names_;
-  std::vector<Control> controls_;
+  NativeBatchPtr native_;
 };
 
 }  // namespace ginnel::io

@@ -5,7 +5,7 @@
 // never shares a port that another program is using.
 //
 // One thread per queue may receive while others send, each with its own batch. Neither call
-// allocates.
+// allocates. Windows has one queue, one sending thread and one system call per datagram.
 #pragma once
 #include <ginnel/error.h>
 
@@ -70,24 +70,26 @@ class UdpSocket {
   // Number of datagrams that exceeded their slot. Receiving thread only.
   std::uint64_t truncated() const { return truncated_; }
   // Datagrams that the kernel dropped on all queues, mostly because a buffer was full. Wraps.
+  // Windows does not count them.
   std::uint32_t drops() const;
   // Kernel memory taken by the datagrams that wait to be received, on all queues.
   std::uint32_t backlog_bytes() const;
 
  private:
-  UdpSocket(Fd fd, sa_family_t family) : fd_(std::move(fd)), family_(family) {}
-  std::uint32_t memory_info(std::size_t index) const;
-  bool add_queue(const UdpOptions& options);
-  void set_options(const UdpOptions& options);
+  UdpSocket(Fd fd, std::uint16_t family) : fd_(std::move(fd)), family_(family) {}
   Result<void, Error> bind_to(const Endpoint& local);
   bool steer(Outgoing& message) const;
-  bool prepare(SendBatch& batch, std::size_t i) const;
-  std::size_t prepare_messages(SendBatch& batch) const;
-  int send_one(Outgoing message) const;
   bool send_by_segment(SendBatch& batch);
+  // Per platform:
+  void set_options(const UdpOptions& options);
+  void add_queues(const UdpOptions& options);
+  // Sends or fails at least the first message. Returns false if the socket would block.
+  bool send_some(SendBatch& batch);
+  // Returns 0 or an errno value.
+  int send_one(Outgoing message) const;
 
   Fd fd_;
-  sa_family_t family_;  // AF_INET only when bound to IPv4, or on a kernel without IPv6
+  std::uint16_t family_;  // AF_INET only when bound to IPv4, or on a kernel without IPv6
   Endpoint local_;
   const EgressPolicy* egress_ = nullptr;
   bool gro_ = false;

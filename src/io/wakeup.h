@@ -1,4 +1,4 @@
-// Wakes an event loop through an eventfd. Notifications coalesce. notify() is thread-safe and
+// Wakes an event loop through a descriptor. Notifications coalesce. notify() is thread-safe and
 // async-signal-safe.
 #pragma once
 #include <ginnel/error.h>

@@ -3,6 +3,9 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <poll.h>
+#include <unistd.h>
+
+#include <csignal>
 
 #include "io/signals_blocked.h"
 

@@ -60,11 +60,6 @@ std::string disk_error_hint(int error_number, const std::string& disk) {
 
 }  // namespace
 
-bool is_disk_error(int error_number) {
-  return error_number == ENOSPC || error_number == EDQUOT || error_number == EROFS ||
-         error_number == EIO;
-}
-
 std::optional<Error> check_disk_writable(const fs::path& directory) {
   const fs::path existing = nearest_existing(directory);
   const int error_number = try_to_write(existing);

@@ -8,9 +8,6 @@
 
 namespace ginnel::io {
 
-// Returns true for ENOSPC, EDQUOT, EROFS and EIO.
-bool is_disk_error(int error_number);
-
 // Writes a temporary file in `directory` or its nearest existing ancestor. Returns an error only
 // for disk faults, not for failures such as missing permissions. Blocking.
 std::optional<Error> check_disk_writable(const std::filesystem::path& directory);

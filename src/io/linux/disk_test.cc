@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <fstream>
 
+#include "io/system_error.h"
+
 namespace ginnel::io {
 namespace {
 

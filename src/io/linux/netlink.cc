@@ -268,4 +268,10 @@ Result<void, Error> Netlink::remove_rule(const RoutingRule& rule) {
   return change(request, "remove a routing rule", ENOENT);
 }
 
+Result<std::unique_ptr<NetworkReader>, Error> NetworkReader::open() {
+  auto netlink = Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  return std::unique_ptr<NetworkReader>(*std::move(netlink));
+}
+
 }  // namespace ginnel::io

@@ -8,6 +8,7 @@
 
 #include "io/fd.h"
 #include "io/linux/routing_rule.h"
+#include "io/network_reader.h"
 #include "io/network_state.h"
 #include "io/underlay.h"
 
@@ -24,28 +25,20 @@ struct LinkChange {
   std::optional<std::string> alias{};
 };
 
-struct RouteQuery {
-  Address to{};
-  Address from{};            // chosen by the kernel if unspecified
-  InterfaceIndex through{};  // likewise if 0
-  std::uint32_t mark = kUnderlayMark;
-};
-
 struct TunUsers {
   std::optional<std::uint32_t> owner{};  // a user ID
   std::size_t queues = 0;                // open descriptors, in any process
 };
 
-class Netlink {
+class Netlink final : public NetworkReader {
  public:
   static Result<std::unique_ptr<Netlink>, Error> open();
 
-  Result<std::vector<Interface>, Error> interfaces();
-  Result<std::vector<InterfaceAddress>, Error> addresses();  // both families
-  // Both families, all tables but the kernel's local one.
-  Result<std::vector<Route>, Error> routes();
-  // Returns the interface, gateway and source that the kernel would use, as `ip route get` does.
-  std::optional<Route> look_up(const RouteQuery& query);
+  Result<std::vector<Interface>, Error> interfaces() override;
+  Result<std::vector<InterfaceAddress>, Error> addresses() override;
+  Result<std::vector<Route>, Error> routes() override;
+  std::optional<Route> look_up(const RouteQuery& query) override;
+  bool can_select_uplinks() const override { return true; }
   // Returns the interface that a packet with this fwmark would use, or nullopt if there is
   // no route.
   std::optional<InterfaceIndex> egress_interface(const Address& destination,

@@ -1,6 +1,7 @@
 #include "io/linux/network_parse.h"
 
 #include <net/if.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>

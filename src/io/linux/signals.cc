@@ -1,6 +1,7 @@
 #include "io/linux/signals.h"
 
 #include <sys/signalfd.h>
+#include <unistd.h>
 
 #include <cerrno>
 

@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <cstring>
@@ -38,7 +39,7 @@ constexpr std::size_t kUdpBytes = 8;
 const Address kLocal = Address::v4(10, 66, 0, 1);
 const Address kPeer = Address::v4(10, 66, 0, 2);
 
-bool wait_readable(int fd) {
+bool becomes_readable(int fd) {
   pollfd ready{fd, POLLIN, 0};
   return ::poll(&ready, 1, kDeviceTimeoutMs) == 1;
 }
@@ -71,7 +72,7 @@ TunStatus read_status(const Tun& tun) {
 // Returns the next IPv4 packet with its vnet header.
 ByteVector read_packet(const Tun& tun) {
   ByteVector buffer(kTunBufferBytes);
-  while (wait_readable(tun.fd())) {
+  while (becomes_readable(tun.fd())) {
     const TunResult r = tun.read(buffer);
     const bool v4 = r.status == TunStatus::kOk && buffer[kVnetHeaderBytes] >> 4 == std::byte{4};
     if (v4) return {buffer.begin(), buffer.begin() + static_cast<std::ptrdiff_t>(r.size)};
@@ -208,7 +209,7 @@ TEST(Tun, GatherWriteReachesSocket) {
     const TunResult r = fixture.tun->write(parts);
     EXPECT_EQ(r.status, TunStatus::kOk);
     EXPECT_EQ(r.size, kVnetHeaderBytes + kIpBytes + kUdpBytes + 7);
-    ASSERT_TRUE(wait_readable(socket->fd()));
+    ASSERT_TRUE(becomes_readable(socket->fd()));
     ReceiveBatch batch(1);
     const auto in = socket->receive(batch);
     ASSERT_EQ(in.size(), 1u);
@@ -232,7 +233,7 @@ TEST(Tun, GsoWriteIsSegmented) {
     EXPECT_EQ(fixture.tun->write(parts).status, TunStatus::kOk);
     ReceiveBatch batch(32);
     std::vector<std::size_t> sizes;
-    while (sizes.size() < 21 && wait_readable(socket->fd())) {
+    while (sizes.size() < 21 && becomes_readable(socket->fd())) {
       for (const Received& r : socket->receive(batch)) sizes.push_back(r.bytes.size());
     }
     ASSERT_EQ(sizes.size(), 21u);

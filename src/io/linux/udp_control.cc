@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "io/sockets/socket_address.h"
 
 namespace ginnel::io {
 namespace {

@@ -3,13 +3,14 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
 
-#include "io/linux/disk.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -175,6 +176,53 @@ Fd open_or_create(const std::filesystem::path& path, int flags, mode_t mode) {
   }
   if (errno != EEXIST) return created;
   return Fd(::open(path.c_str(), flags | O_NOFOLLOW | O_CLOEXEC));
+}
+
+bool is_missing(const std::filesystem::path& path) {
+  return ::access(path.c_str(), F_OK) != 0 && errno == ENOENT;
+}
+
+void wipe_file(const std::filesystem::path& path, std::size_t bytes_max) {
+  const Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
+  struct stat status{};
+  if (!fd || ::fstat(fd.get(), &status) != 0 || !S_ISREG(status.st_mode)) return;
+  write_all(fd.get(), ByteVector(std::min(static_cast<std::size_t>(status.st_size), bytes_max)));
+  ::fsync(fd.get());
+}
+
+Result<std::filesystem::path, Error> parse_path(const std::string& text) {
+  return std::filesystem::path(text);
+}
+
+int set_mode(const std::filesystem::path& path, FileMode mode) {
+  return ::chmod(path.c_str(), mode) == 0 ? 0 : errno;
+}
+
+int rename_file(const std::filesystem::path& from, const std::filesystem::path& to) {
+  return ::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno;
+}
+
+int remove_file(const std::filesystem::path& path) {
+  return ::unlink(path.c_str()) == 0 || errno == ENOENT ? 0 : errno;
+}
+
+int create_private_file(const std::filesystem::path& path, ConstBytes bytes) {
+  const Fd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
+  if (!fd) return errno;
+  int error_number = write_all(fd.get(), bytes);
+  if (error_number == 0 && ::fsync(fd.get()) != 0) error_number = errno;
+  if (error_number == 0) {
+    error_number = sync_directory(path.parent_path(), default_syscalls());
+    // The directory may be write-only, or on removable media that cannot sync it.
+    if (error_number == 0 || error_number == EACCES || error_number == EINVAL) return 0;
+  }
+  ::unlink(path.c_str());
+  return error_number;
+}
+
+int reserve_file(const std::filesystem::path& path, std::size_t bytes) {
+  const Fd fd = open_or_create(path, O_RDWR, 0600);
+  return fd ? ::posix_fallocate(fd.get(), 0, static_cast<off_t>(bytes)) : errno;
 }
 
 Result<LockFile, Error> LockFile::acquire(const std::filesystem::path& path) {

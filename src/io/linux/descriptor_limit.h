@@ -15,11 +15,4 @@ inline void raise_descriptor_limit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Returns true if a newly opened `fd` shows that three quarters of the soft limit are in use. The
-// kernel assigns the lowest free number.
-inline bool is_near_descriptor_limit(int fd) {
-  rlimit limit{};
-  return getrlimit(RLIMIT_NOFILE, &limit) != 0 || static_cast<rlim_t>(fd) >= limit.rlim_cur / 4 * 3;
-}
-
 }  // namespace ginnel::io

@@ -1,6 +1,6 @@
 // Looks up the socket inode in /proc/net/{udp,tcp}[6], then searches for a "socket:[INODE]"
 // descriptor.
-#include "io/port_owner.h"
+#include "io/linux/port_owner.h"
 
 #include <algorithm>
 #include <bit>

@@ -2,10 +2,15 @@
 //
 // Never allocates.
 #pragma once
+#include "base/address.h"
+
+#ifdef _WIN32
+#include "io/windows/win32.h"
+#else
+#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-
-#include "base/address.h"
+#endif
 
 namespace ginnel::io {
 

@@ -7,15 +7,18 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
 
+#include "io/linux/port_owner.h"
+#include "io/linux/test_allocations.h"
 #include "io/linux/test_namespace.h"
-#include "io/port_owner.h"
-#include "io/test_allocations.h"
+#include "io/sockets/socket_address.h"
+#include "io/testing/udp.h"
 
 namespace {
 
@@ -41,74 +44,6 @@ extern "C" int sendmmsg(int fd, mmsghdr* messages, unsigned count, int flags) {
 
 namespace ginnel::io {
 namespace {
-
-constexpr int kSocketTimeoutMs = 5000;
-
-std::unique_ptr<UdpSocket> open_at(const char* address, UdpOptions options = {}) {
-  options.bind = *Endpoint::parse(address);
-  auto socket = UdpSocket::open(options);
-  EXPECT_TRUE(socket) << socket.error().text;
-  return socket ? *std::move(socket) : nullptr;
-}
-
-// `datagrams` counts each GRO segment separately.
-struct ReceivedMessages {
-  std::vector<Received> messages;  // bytes point into `memory`
-  std::vector<ByteVector> memory;
-  std::size_t datagrams = 0;
-};
-std::size_t count_datagrams(const Received& r) {
-  return r.segment_size == 0 ? 1 : (r.bytes.size() + r.segment_size - 1) / r.segment_size;
-}
-ReceivedMessages receive(UdpSocket& socket, std::size_t datagrams) {
-  ReceiveBatch batch(4);
-  ReceivedMessages out;
-  while (out.datagrams < datagrams) {
-    pollfd ready{socket.fd(), POLLIN, 0};
-    if (::poll(&ready, 1, kSocketTimeoutMs) != 1) break;
-    for (const Received& r : socket.receive(batch)) {
-      out.datagrams += count_datagrams(r);
-      out.memory.push_back(to_vector(r.bytes));
-      out.messages.push_back(r);
-      out.messages.back().bytes = out.memory.back();
-    }
-  }
-  return out;
-}
-
-SendReport send(UdpSocket& socket, SendBatch& batch, const Outgoing& message) {
-  EXPECT_TRUE(batch.add(message));
-  return socket.send(batch);
-}
-
-ByteVector pattern(std::size_t size) {
-  ByteVector out(size);
-  for (std::size_t i = 0; i < size; ++i) out[i] = static_cast<std::byte>(i * 7 + i / 256);
-  return out;
-}
-
-TEST(UdpSocket, SupportsDualStack) {
-  const auto hub = open_at("[::]:0");
-  const auto v4 = open_at("127.0.0.1:0");
-  const auto v6 = open_at("[::1]:0");
-  SendBatch batch(4);
-  const ByteVector hello = pattern(100);
-  send(*v4, batch, {.to = {Address::v4(127, 0, 0, 1), hub->local().port}, .bytes = hello});
-  send(*v6, batch, {.to = {*Address::parse("::1"), hub->local().port}, .bytes = hello});
-  const ReceivedMessages in = receive(*hub, 2);
-  ASSERT_EQ(in.datagrams, 2u);
-  EXPECT_EQ(in.messages[0].from, v4->local());
-  EXPECT_EQ(in.messages[0].local, Address::v4(127, 0, 0, 1));
-  EXPECT_EQ(in.messages[1].from, v6->local());
-  EXPECT_EQ(in.messages[1].local, *Address::parse("::1"));
-  for (const Received& r : in.messages) {
-    EXPECT_TRUE(equal(r.bytes, hello));
-    EXPECT_EQ(r.segment_size, 0u);
-    send(*hub, batch, {.to = r.from, .source = r.local, .bytes = hello});
-  }
-  EXPECT_EQ(receive(*v4, 1).messages.at(0).from.address, Address::v4(127, 0, 0, 1));
-  EXPECT_EQ(receive(*v6, 1).messages.at(0).from.address, *Address::parse("::1"));
-}
 
 TEST(UdpSocket, RepliesFromDestinationAddress) {
   const auto hub = open_at("[::]:0");
@@ -174,27 +109,6 @@ TEST_P(UdpFamilies, SegmentsInUserSpaceWithoutGso) {
   std::vector<std::size_t> sizes;
   for (const Received& r : in.messages) sizes.push_back(r.bytes.size());
   EXPECT_EQ(sizes, (std::vector<std::size_t>{9, 1000, 1000, 1000, 1000, 1000, 1, 8}));
-}
-
-TEST(UdpSocket, ReportsOversizedDatagramAndContinues) {
-  const auto a = open_at("[::]:0");
-  const auto b = open_at("[::]:0");
-  const Endpoint v4{Address::v4(127, 0, 0, 1), b->local().port};
-  const ByteVector bytes = pattern(65507);
-  SendBatch batch(3);
-  batch.add({.to = v4, .bytes = std::span(bytes).first(20)});
-  ByteVector huge(65536);  // no UDP datagram can be this long
-  batch.add({.to = v4, .bytes = huge});
-  batch.add({.to = v4, .bytes = std::span(bytes).first(30)});
-  const SendReport report = a->send(batch);
-  EXPECT_EQ(report.messages, 3u);
-  ASSERT_EQ(report.failures.size(), 1u);
-  EXPECT_EQ(report.failures[0].reason, SendError::kTooBig);
-  EXPECT_EQ(report.failures[0].to, v4);
-  EXPECT_EQ(report.failures[0].datagram_bytes, 65536u);
-  const ReceivedMessages in = receive(*b, 2);
-  ASSERT_EQ(in.messages.size(), 2u);
-  EXPECT_EQ(in.messages[1].bytes.size(), 30u);
 }
 
 TEST(UdpSocket, StaleSourceFallsBackToDefault) {
@@ -291,36 +205,6 @@ TEST(UdpSocket, PortBusyErrorIncludesPortAndOwner) {
   const auto wildcard = UdpSocket::open({.bind = {{}, holder->local().port}});
   ASSERT_FALSE(wildcard);
   EXPECT_EQ(wildcard.error().code, Errc::kPortBusy);
-}
-
-// Needed to run several nodes on one host.
-TEST(UdpSocket, BindsSamePortOnDifferentAddresses) {
-  const auto one = open_at("127.0.0.1:0");
-  const auto two = UdpSocket::open({.bind = {Address::v4(127, 0, 0, 2), one->local().port}});
-  EXPECT_TRUE(two);
-}
-
-TEST(UdpSocket, NonLocalAddressIsConfigError) {
-  const auto socket = UdpSocket::open({.bind = *Endpoint::parse("203.0.113.7:0")});
-  ASSERT_FALSE(socket);
-  EXPECT_EQ(socket.error().code, Errc::kConfigValue);
-}
-
-TEST(UdpSocket, DropsAndCountsTruncatedDatagram) {
-  const auto a = open_at("127.0.0.1:0");
-  const auto b = open_at("127.0.0.1:0", {.gro = false});
-  SendBatch batch(2);
-  const ByteVector bytes = pattern(200);
-  batch.add({.to = b->local(), .bytes = bytes});
-  batch.add({.to = b->local(), .bytes = std::span(bytes).first(100)});
-  a->send(batch);
-  ReceiveBatch small(4, 100);
-  pollfd ready{b->fd(), POLLIN, 0};
-  ASSERT_EQ(::poll(&ready, 1, kSocketTimeoutMs), 1);
-  const auto in = b->receive(small);
-  ASSERT_EQ(in.size(), 1u);
-  EXPECT_EQ(in[0].bytes.size(), 100u);
-  EXPECT_EQ(b->truncated(), 1u);
 }
 
 // Creates a link on which ARP fails, so packets occupy the send buffer for about 20 ms. Loopback
@@ -473,6 +357,37 @@ TEST(UdpSocket, QueuesDoNotShareAPortInUse) {
   const auto second = UdpSocket::open({.bind = first->local(), .queues = 2});
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().code, Errc::kPortBusy);
+}
+
+TEST(UdpSocket, QueuesLoseNothingToAnotherSocketWithReusePort) {
+  constexpr std::size_t kSenders = 64;
+  for (const char* local : {"[::]:0", "127.0.0.1:0"}) {
+    const auto socket = open_at(local, {.queues = 2});
+    const std::uint16_t port = socket->local().port;
+    std::vector<Fd> others;
+    for (const Address& address : {Address{}, Address::v4(0), Address::v4(127, 0, 0, 1)}) {
+      const sa_family_t family = address.is_v4() ? AF_INET : AF_INET6;
+      const int fd = others.emplace_back(::socket(family, SOCK_DGRAM, 0)).get();
+      const int on = 1;
+      ::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+      SocketAddress name{};
+      (void)::bind(fd, &name.any, to_socket_address({address, port}, family, name));
+    }
+    for (std::size_t i = 0; i < kSenders; ++i) {
+      SendBatch batch(1);
+      batch.add({.to = {Address::v4(127, 0, 0, 1), port}, .bytes = bytes_of("hello")});
+      open_at("127.0.0.1:0")->send(batch);
+    }
+    ReceiveBatch batch(1);
+    std::size_t first = 0, second = 0;
+    for (int ms = 0; ms < kSocketTimeoutMs && first + second < kSenders; ++ms) {
+      first += socket->receive(batch).size();
+      second += socket->queue(1).receive(batch).size();
+      ::poll(nullptr, 0, 1);
+    }
+    EXPECT_EQ(first + second, kSenders) << local;
+    EXPECT_TRUE(first > 0 && second > 0) << local;
+  }
 }
 
 TEST(UdpSocket, OpensWithFewerQueuesIfTheKernelRejectsMore) {

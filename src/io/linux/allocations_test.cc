@@ -1,5 +1,5 @@
 // Replaces the global operator new. In a separate file to avoid a mismatched new/free warning.
-#include "io/test_allocations.h"
+#include "io/linux/test_allocations.h"
 
 #include <atomic>
 #include <cstdlib>

@@ -43,4 +43,6 @@ ForkGuard::~ForkGuard() {
 
 std::unique_lock<std::mutex> ForkGuard::block_forks() { return std::unique_lock(registry().mutex); }
 
+bool ForkGuard::is_forked() const { return forked_.load(std::memory_order_relaxed); }
+
 }  // namespace ginnel::io

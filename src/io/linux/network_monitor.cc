@@ -3,7 +3,9 @@
 #include <sys/socket.h>
 
 #include <cerrno>
+#include <deque>
 
+#include "io/fd.h"
 #include "io/linux/netlink_message.h"
 #include "io/linux/network_parse.h"
 #include "io/system_error.h"
@@ -41,6 +43,20 @@ std::optional<NetworkChange> parse_change(std::uint16_t type, ConstBytes payload
   }
 }
 
+class NetlinkMonitor final : public NetworkMonitor {
+ public:
+  explicit NetlinkMonitor(Fd fd) : fd_(std::move(fd)), buffer_(64 << 10) {}
+  std::optional<NetworkChange> next() override;
+  int fd() const override { return fd_.get(); }
+
+ private:
+  bool receive();
+
+  Fd fd_;
+  ByteVector buffer_;
+  std::deque<NetworkChange> changes_;  // from a single datagram, hence bounded
+};
+
 }  // namespace
 
 Result<std::unique_ptr<NetworkMonitor>, Error> NetworkMonitor::open() {
@@ -51,10 +67,10 @@ Result<std::unique_ptr<NetworkMonitor>, Error> NetworkMonitor::open() {
   if (!fd || ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0) {
     return Fail(system_error(errno, Errc::kInternal, "monitor network changes"));
   }
-  return std::unique_ptr<NetworkMonitor>(new NetworkMonitor(std::move(fd)));
+  return std::unique_ptr<NetworkMonitor>(new NetlinkMonitor(std::move(fd)));
 }
 
-std::optional<NetworkChange> NetworkMonitor::next() {
+std::optional<NetworkChange> NetlinkMonitor::next() {
   while (changes_.empty()) {
     if (!receive()) return std::nullopt;
   }
@@ -64,7 +80,7 @@ std::optional<NetworkChange> NetworkMonitor::next() {
 }
 
 // Returns false if no datagram is pending.
-bool NetworkMonitor::receive() {
+bool NetlinkMonitor::receive() {
   const ssize_t bytes_read = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
   if (bytes_read < 0 && errno == ENOBUFS) {  // overflow; see netlink(7)
     changes_.emplace_back(MonitorOverflow{});

@@ -1,4 +1,4 @@
-#include "io/socket_address.h"
+#include "io/sockets/socket_address.h"
 
 #include <cstring>
 
@@ -29,7 +29,11 @@ Endpoint to_endpoint(const SocketAddress& address) {
   return {};
 }
 
-in_addr to_in_addr(const Address& address) { return {htonl(address.v4_value())}; }
+in_addr to_in_addr(const Address& address) {
+  in_addr out{};
+  out.s_addr = htonl(address.v4_value());
+  return out;
+}
 
 in6_addr to_in6_addr(const Address& address) {
   in6_addr out{};

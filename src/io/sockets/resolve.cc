@@ -1,10 +1,9 @@
 #include "io/resolve.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-
 #include <algorithm>
 #include <charconv>
+
+#include "io/sockets/native.h"
 
 namespace ginnel::io {
 namespace {
@@ -25,8 +24,8 @@ std::vector<Endpoint> resolve(const std::string& host, std::uint16_t port) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return {};
+  addrinfo* const found = look_up_host(host, hints);
+  if (found == nullptr) return {};
   std::vector<Endpoint> out;
   for (const addrinfo* a = found; a != nullptr; a = a->ai_next) {
     if (a->ai_family != AF_INET && a->ai_family != AF_INET6) continue;
