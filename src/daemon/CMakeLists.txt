@@ -18,12 +18,13 @@ ginnel_module(daemon COLD
     gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
-    drop_log.cc forwarding_monitor.cc
+    drop_log.cc forwarding_monitor.cc forwarding_plane.cc
     api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_admin ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
+    ginnel_runtime_forwarding
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc

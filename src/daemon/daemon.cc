@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "daemon/control_socket.h"
+#include "daemon/forwarding_plane.h"
 #include "daemon/heap_trim.h"
 #include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
@@ -13,6 +14,7 @@
 #include "daemon/proxy_streams.h"
 #include "daemon/version.h"
 #include "io/clock.h"
+#include "io/linux/cores.h"
 #include "io/linux/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
@@ -66,7 +68,8 @@ Daemon::Daemon(runtime::StartupState prepared, std::filesystem::path socket,
     : log_lines_(log),
       started_(io::now()),
       tun_tag_(kTunTag, [](std::string_view value) { return value == kNoTunValue; }),
-      engine_(std::move(prepared), runtime::Threads::kForwarding),
+      engine_(std::move(prepared), runtime::Threads::kForwarding,
+              forwarding::queues_for_cores(io::available_cores())),
       socket_path_(std::move(socket)) {}
 
 Daemon::~Daemon() {
@@ -94,9 +97,11 @@ Result<void, Error> Daemon::open() {
   if (auto done = open_gateway(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
-  if (auto done = engine_.start_forwarding(device, families, gateway_->diverter()); !done)
-    return done;
-  engine_.forwarding()->on_device_gone([this] { on_tun_deleted(); });
+  auto plane = ForwardingPlane::start(engine_.node(), engine_.sockets(), device, families,
+                                      gateway_->diverter());
+  if (!plane) return Fail(plane.error());
+  (*plane)->on_device_gone([this] { on_tun_deleted(); });
+  if (auto done = engine_.start_forwarding(*std::move(plane)); !done) return done;
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
   open_routes();

@@ -174,7 +174,7 @@ void add_drops(DropCounts& out, std::span<const std::uint64_t> counts) {
 
 DropCounts engine_drops(runtime::Engine& engine) {
   const node::StatusView& status = engine.node().status();
-  const forwarding::ForwardingCounters threads = engine.forwarding()->counters();
+  const dataplane::ForwardingCounters threads = engine.forwarding()->counters();
   DropCounts out{{"socket_full", threads.send_drops + engine.send_drops()},
                  {"control_backlog", engine.node().sessions().dropped_frames()},
                  {"device_full", threads.tun_write_drops},

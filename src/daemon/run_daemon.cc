@@ -6,7 +6,7 @@
 #include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/systemd/systemd.h"
-#include "io/descriptor_limit.h"
+#include "io/linux/descriptor_limit.h"
 
 namespace ginnel::daemon {
 namespace {

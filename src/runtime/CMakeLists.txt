@@ -1,11 +1,17 @@
+if(NOT WIN32)
+  set(linux_sources local_api/client.cc)
+  set(linux_tests engine/search_sockets_linux_test.cc)
+  add_subdirectory(api_server)
+endif()
+
 # Runtime support shared by embedded nodes and the daemon.
 ginnel_module(runtime
   SOURCES config_file.cc host_name.cc hub_sources.cc keys.cc outbox.cc redeem.cc
     startup_state.cc engine/engine.cc engine/engine_host.cc engine/state_loader.cc
-    engine/engine_tcp.cc engine/forwarded_port.cc engine/forwarding_plane.cc engine/host_network.cc
+    engine/engine_tcp.cc engine/forwarded_port.cc engine/host_network.cc
     engine/advertised_endpoints.cc engine/beacon_socket.cc engine/search_sockets.cc
     engine/uplinks.cc
-    engine/hub_resolver.cc engine/network_watch.cc engine/state_writer.cc local_api/client.cc
+    engine/hub_resolver.cc engine/network_watch.cc engine/state_writer.cc ${linux_sources}
     local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc
     portmap/lan.cc portmap/report.cc portmap/router_link.cc setup/init.cc setup/join.cc
     setup/join_attempt.cc setup/node_directory.cc store/enrollment.cc store/key_file.cc
@@ -13,18 +19,20 @@ ginnel_module(runtime
     store/database.cc store/signing_key_file.cc store/state_paths.cc store/state_store.cc
     kv/backend.cc kv/driver.cc kv/sqlite_storage.cc
   DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
-    ginnel_runtime_forwarding nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
+    ginnel_runtime_tcp_transport nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc
-    engine/search_sockets_test.cc portmap/lan_test.cc store/identity_store_test.cc)
+    engine/search_sockets_test.cc portmap/lan_test.cc store/identity_store_test.cc ${linux_tests}
+  TEST_DEPS ginnel_io_testing)
 target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc kv/sqlite_storage_test.cc
   DEPS ginnel_runtime)
 
-foreach(module admin api_server config forwarding gossip status tcp_transport)
+foreach(module admin config gossip status tcp_transport)
   add_subdirectory(${module})
 endforeach()
 if(GINNEL_BUILD_DAEMON)
   add_subdirectory(etcd)
+  add_subdirectory(forwarding)
 endif()

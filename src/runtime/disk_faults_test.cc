@@ -7,6 +7,7 @@
 #include <fstream>
 #include <thread>
 
+#include "io/testing/temporary_directory.h"
 #include "node/testing/network.h"
 #include "runtime/engine/state_loader.h"
 #include "runtime/engine/state_writer.h"
@@ -31,11 +32,11 @@ constexpr Fault kFaults[] = {Fault::kCreateFails, Fault::kDiskFull,  Fault::kSho
 class FailingDisk final : public io::FileSyscalls {
  public:
   int make_temporary(char* name) const override {
-    const std::string file = std::filesystem::path(name).stem();
+    const std::string file = std::filesystem::path(name).stem().string();
     fault_ = file == failing_file ? fault : Fault::kNone;
     return fault_ == Fault::kCreateFails ? fail(ENOSPC) : FileSyscalls::make_temporary(name);
   }
-  ssize_t write(int fd, ConstBytes bytes) const override {
+  std::ptrdiff_t write(int fd, ConstBytes bytes) const override {
     if (fault_ == Fault::kDiskFull) return fail(ENOSPC);
     if (fault_ == Fault::kWriteFails) return fail(EIO);
     if (fault_ != Fault::kShortWrite) return FileSyscalls::write(fd, bytes);
@@ -116,9 +117,6 @@ constexpr auto kDatabaseFaults = std::span(kFaults).first<5>();
 class DiskFaults : public node::NodeTest {
  protected:
   void SetUp() override {
-    std::string name = (std::filesystem::temp_directory_path() / "ginnel-disk-XXXXXX").string();
-    ASSERT_NE(::mkdtemp(name.data()), nullptr);
-    directory_ = name;
     store_.emplace(store::StateStore::open(directory_).value());
     ASSERT_TRUE(
         store_->put(node::kPolicyLossRecord, node::write_policy_loss(node::PolicyLoss::kNone)));
@@ -129,7 +127,6 @@ class DiskFaults : public node::NodeTest {
     wire_.run(11s, [] { return false; });  // some records are written only every 10 s
     ASSERT_GE(records().size(), 8u);
   }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
 
   // Persists the hub's state as the engine does.
   void connect_state_writer() {
@@ -163,7 +160,7 @@ class DiskFaults : public node::NodeTest {
   }
   void sql(const std::string& statement) const {
     sqlite3* db = nullptr;
-    ASSERT_EQ(sqlite3_open(database().path().c_str(), &db), SQLITE_OK);
+    ASSERT_EQ(sqlite3_open(database().path().string().c_str(), &db), SQLITE_OK);
     EXPECT_EQ(sqlite3_exec(db, statement.c_str(), nullptr, nullptr, nullptr), SQLITE_OK);
     sqlite3_close(db);
   }
@@ -171,7 +168,8 @@ class DiskFaults : public node::NodeTest {
     sql("REPLACE INTO records VALUES ('" + name + "', x'01', x'02')");
   }
 
-  std::filesystem::path directory_;
+  const io::TemporaryDirectory temporary_;
+  const std::filesystem::path directory_ = temporary_.path();
   FailingVfs disk_;
   std::optional<store::StateStore> store_;
   std::optional<StateWriter> writer_;
@@ -351,8 +349,8 @@ TEST_F(DiskFaults, OtherSchemaVersionIsNeitherReadNorWritten) {
 }
 
 TEST(DatabaseSnapshot, IsConsistentDuringCommits) {
-  const store::Database database(::testing::TempDir() + "ginnel-" + std::to_string(::getpid()) +
-                                 ".db");
+  const io::TemporaryDirectory temporary;
+  const store::Database database(temporary.path() / "state.db");
   std::atomic<bool> is_done = false;
   std::jthread writer([&] {
     for (std::size_t i = 0; i < 30; ++i) {
@@ -367,7 +365,6 @@ TEST(DatabaseSnapshot, IsConsistentDuringCommits) {
     ASSERT_TRUE(!snapshot.is_malformed && snapshot.corrupt.empty());
     ASSERT_EQ(snapshot.records["issued"].size(), snapshot.records["tokens"].size());
   }
-  std::filesystem::remove(database.path());
 }
 
 }  // namespace

@@ -1,12 +1,10 @@
 #include "runtime/host_name.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 
 #include "base/address.h"
 #include "base/reserved_name.h"
+#include "io/host.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::runtime {
@@ -38,10 +36,6 @@ Result<std::string, Error> derive_node_name(std::string_view host) {
                     "specify a node name with --name NAME"});
 }
 
-Result<std::string, Error> default_node_name() {
-  std::array<char, 256> host{};
-  (void)::gethostname(host.data(), host.size() - 1);
-  return derive_node_name(host.data());
-}
+Result<std::string, Error> default_node_name() { return derive_node_name(io::host_name()); }
 
 }  // namespace ginnel::runtime

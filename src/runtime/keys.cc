@@ -1,8 +1,5 @@
 #include "runtime/keys.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -14,7 +11,6 @@
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "io/entropy.h"
-#include "io/fd.h"
 #include "io/file.h"
 #include "io/system_error.h"
 #include "node/common/persistent_state.h"
@@ -234,31 +230,15 @@ Result<std::string, Error> new_shared_secret() {
 }
 
 Result<void, Error> write_private_file(const std::filesystem::path& path, std::string_view text) {
-  const io::Fd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
-  if (!fd) {
-    const int error_number = errno;
-    if (error_number == EEXIST) {
-      return Fail(Error{Errc::kExists, path.string() + " already exists",
-                        "choose another name, or remove the file first"});
-    }
-    const bool denied = error_number == EACCES || error_number == EPERM || error_number == EROFS;
-    return Fail(Error{denied ? Errc::kPermission : Errc::kFile,
-                      path.string() + ": " + io::errno_text(error_number), "choose another path"});
+  const int error_number = io::create_private_file(path, bytes_of(text));
+  if (error_number == 0) return {};
+  if (error_number == EEXIST) {
+    return Fail(Error{Errc::kExists, path.string() + " already exists",
+                      "choose another name, or remove the file first"});
   }
-  const auto fail = [&] {
-    const std::string reason = io::errno_text(errno);
-    ::unlink(path.c_str());
-    return Fail(Error{Errc::kFile, path.string() + ": " + reason, "choose another path"});
-  };
-  while (!text.empty()) {
-    const ssize_t n = ::write(fd.get(), text.data(), text.size());
-    if (n <= 0) return fail();
-    text.remove_prefix(static_cast<std::size_t>(n));
-  }
-  if (::fsync(fd.get()) != 0) return fail();
-  const io::Fd directory(::open((path.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC));
-  if (directory && ::fsync(directory.get()) != 0 && errno != EINVAL) return fail();
-  return {};
+  const bool denied = error_number == EACCES || error_number == EPERM || error_number == EROFS;
+  return Fail(Error{denied ? Errc::kPermission : Errc::kFile,
+                    path.string() + ": " + io::errno_text(error_number), "choose another path"});
 }
 
 bool has_identity(const store::StatePaths& paths) {

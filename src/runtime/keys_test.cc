@@ -1,13 +1,14 @@
 #include "runtime/keys.h"
 
 #include <gtest/gtest.h>
-#include <sys/stat.h>
 
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
 
 #include "crypto/dh.h"
+#include "io/testing/permissions.h"
+#include "io/testing/temporary_directory.h"
 #include "node/common/persistent_state.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
@@ -21,19 +22,13 @@ const char* empty_environment(const char*) { return nullptr; }
 
 class Keys : public testing::Test {
  protected:
-  Keys() {
-    std::string name = "/tmp/ginnel-keys-XXXXXX";
-    root_ = mkdtemp(name.data());
-  }
-  ~Keys() override { std::filesystem::remove_all(root_); }
-
   store::StatePaths paths(const std::string& name) const {
     return store::resolve_state_paths({(root_ / name).string(), false, empty_environment});
   }
-  void write(const std::string& name, std::string_view text, mode_t mode = 0600) const {
+  void write(const std::string& name, std::string_view text, io::FileMode mode = 0600) const {
     std::filesystem::create_directories((root_ / name).parent_path());
-    std::ofstream(root_ / name) << text;
-    chmod((root_ / name).c_str(), mode);
+    std::ofstream(root_ / name, std::ios::binary) << text;
+    io::set_mode(root_ / name, mode);
   }
   std::string read(const std::string& name) const {
     std::ifstream in(root_ / name);
@@ -46,7 +41,8 @@ class Keys : public testing::Test {
     return std::string(as_string_view(state(directory).get(name).value().value()));
   }
   // Creates a directory whose ginnel.toml references `secret`.
-  void make_node_dir(const std::string& name, std::string_view secret, mode_t mode = 0600) const {
+  void make_node_dir(const std::string& name, std::string_view secret,
+                     io::FileMode mode = 0600) const {
     write(name + "/net.secret", secret, mode);
     write(name + "/ginnel.toml", "[network]\nsecret_file = \"net.secret\" # ours\n");
   }
@@ -54,7 +50,8 @@ class Keys : public testing::Test {
     return init_node({paths(directory), hub, "", directory, {}, {}, {}});
   }
 
-  std::filesystem::path root_;
+  const io::TemporaryDirectory temporary_;
+  const std::filesystem::path root_ = temporary_.path();
 };
 
 constexpr std::string_view kSecret = "uPqB3ZgqJc8mF1yB0QXb6m8y2n1F7z4o5T9wYk3LxHs=\n";
@@ -68,9 +65,7 @@ TEST_F(Keys, GeneratesStrongUniqueSecrets) {
 
 TEST_F(Keys, PrivateFileIs0600AndNeverOverwritten) {
   ASSERT_TRUE(write_private_file(root_ / "s", "one\n"));
-  struct stat info{};
-  ASSERT_EQ(stat((root_ / "s").c_str(), &info), 0);
-  EXPECT_EQ(info.st_mode & 0777, 0600u);
+  EXPECT_TRUE(io::is_owner_only(root_ / "s"));
   EXPECT_EQ(write_private_file(root_ / "s", "two\n").error().code, Errc::kExists);
   EXPECT_EQ(read("s"), "one\n");
 }

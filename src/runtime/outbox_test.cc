@@ -1,7 +1,6 @@
 #include "runtime/outbox.h"
 
 #include <gtest/gtest.h>
-#include <poll.h>
 
 namespace ginnel::runtime {
 namespace {
@@ -21,8 +20,7 @@ class OutboxTest : public testing::Test {
   std::vector<std::pair<std::size_t, int>> receive(std::size_t count) {
     std::vector<std::pair<std::size_t, int>> out;
     io::ReceiveBatch batch(8);
-    pollfd pfd{receiver_->fd(), POLLIN, 0};
-    while (out.size() < count && ::poll(&pfd, 1, 5000) > 0) {
+    while (out.size() < count && io::wait_readable(receiver_->fd(), 5s)) {
       for (const io::Received& message : receiver_->receive(batch)) {
         const std::size_t step = message.segment_size ? message.segment_size : message.bytes.size();
         for (std::size_t at = 0; at < message.bytes.size(); at += step) {
@@ -60,8 +58,7 @@ TEST_F(OutboxTest, PunchedSocketServesItsRemoteUntilRemoved) {
   const auto source_of = [](SocketOutbox& from, const Endpoint& to, auto& socket) {
     from.commit({.to = to, .size = 20});
     from.flush();
-    pollfd pfd{socket.fd(), POLLIN, 0};
-    EXPECT_EQ(::poll(&pfd, 1, 5000), 1);
+    EXPECT_TRUE(io::wait_readable(socket.fd(), 5s));
     io::ReceiveBatch batch(1);
     const auto received = socket.receive(batch);
     return received.empty() ? Endpoint() : received[0].from;

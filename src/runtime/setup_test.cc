@@ -2,13 +2,13 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
 
+#include "io/testing/permissions.h"
+#include "io/testing/temporary_directory.h"
 #include "node/identity/trust_store.h"
 #include "proto/wire/token.h"
 #include "runtime/config_file.h"
@@ -32,12 +32,7 @@ wire::Token unreachable_token() {
 
 class Setup : public testing::Test {
  protected:
-  Setup() {
-    std::string name = "/tmp/ginnel-setup-" + std::to_string(getpid()) + "-XXXXXX";
-    root_ = mkdtemp(name.data());
-    paths_ = store::resolve_state_paths({(root_ / "n").string(), false, no_environment});
-  }
-  ~Setup() override { std::filesystem::remove_all(root_); }
+  Setup() { paths_ = store::resolve_state_paths({(root_ / "n").string(), false, no_environment}); }
 
   Result<NodeSummary, Error> init(std::string name = "hub-a") {
     InitOptions options{paths_, true, "", std::move(name), {}, {}, {}};
@@ -49,15 +44,11 @@ class Setup : public testing::Test {
   }
   void write_toml(std::string_view text) const {
     std::filesystem::create_directories(paths_.config_file.parent_path());
-    std::ofstream(paths_.config_file) << text;
-  }
-  static mode_t mode_of(const std::filesystem::path& path) {
-    struct stat info{};
-    EXPECT_EQ(stat(path.c_str(), &info), 0) << path;
-    return info.st_mode & 0777;
+    std::ofstream(paths_.config_file, std::ios::binary) << text;
   }
 
-  std::filesystem::path root_;
+  const io::TemporaryDirectory temporary_;
+  const std::filesystem::path root_ = temporary_.path();
   store::StatePaths paths_;
 };
 
@@ -89,11 +80,11 @@ TEST_F(Setup, InitIsIdempotent) {
 
 TEST_F(Setup, InitSetsPrivatePermissions) {
   ASSERT_TRUE(init());
-  EXPECT_EQ(mode_of(root_ / "n"), 0700u);
-  EXPECT_EQ(mode_of(paths_.state), 0700u);
+  EXPECT_TRUE(io::is_owner_only(root_ / "n"));
+  EXPECT_TRUE(io::is_owner_only(paths_.state));
   for (const char* name :
        {"identity.key", "session.key", "root.key", "admin.key", "enrollment.json"})
-    EXPECT_EQ(mode_of(paths_.state / name), 0600u);
+    EXPECT_TRUE(io::is_owner_only(paths_.state / name));
 }
 
 TEST_F(Setup, InitPreservesExistingConfig) {
@@ -162,8 +153,9 @@ TEST_F(Setup, JoinReportsProgressImmediately) {
 TEST_F(Setup, JoinChecksWritabilityBeforeContactingHub) {
   wire::Token token = unreachable_token();
   store::StatePaths without_state = paths_, without_config = paths_;
-  without_state.state = "/proc/nowhere/state";
-  without_config.config_file = "/proc/nowhere/ginnel.toml";
+  ASSERT_TRUE(io::write_file(root_ / "file", {}));
+  without_state.state = root_ / "file/state";
+  without_config.config_file = root_ / "file/ginnel.toml";
   for (const auto& paths : {without_state, without_config}) {
     std::vector<std::string> progress;
     JoinOptions options{.paths = paths, .token = wire::encode_token(token), .name = "a"};
@@ -243,14 +235,14 @@ TEST_F(Setup, RejectsCorruptOrMissingKey) {
 
 TEST_F(Setup, RejectsWorldReadableKey) {
   ASSERT_TRUE(init());
-  chmod((paths_.state / "identity.key").c_str(), 0644);
+  io::set_mode(paths_.state / "identity.key", 0644);
   EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
 }
 
 TEST_F(Setup, RejectsCorruptEnrollment) {
   ASSERT_TRUE(init());
   for (const char* text : {"", "{", "{\"v\":2}", "[]"}) {
-    std::ofstream(paths_.state / "enrollment.json") << text;
+    std::ofstream(paths_.state / "enrollment.json", std::ios::binary) << text;
     EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable)
         << text;
   }
@@ -289,9 +281,9 @@ TEST_F(Setup, ValidatesPresharedKeysAtStartup) {
          "public_key = \"B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\"\n";
   EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kFile);
   std::ofstream(root_ / "n/p.psk") << "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\n";
-  chmod((root_ / "n/p.psk").c_str(), 0644);
+  io::set_mode(root_ / "n/p.psk", 0644);
   EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
-  chmod((root_ / "n/p.psk").c_str(), 0600);
+  io::set_mode(root_ / "n/p.psk", 0600);
   EXPECT_TRUE(load_startup_state(paths_, no_environment));
   std::ofstream(root_ / "n/p.psk") << "short\n";
   EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);

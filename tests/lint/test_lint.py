@@ -73,6 +73,21 @@ def test_components(lint, component, line, is_violation):
     assert bool(findings) == is_violation, findings
 
 
+@pytest.mark.parametrize("path, line, is_violation", [
+    ("src/runtime/a.cc", "#include <unistd.h>", True),
+    ("src/runtime/a.cc", "#include <sqlite3.h>", False),
+    ("src/runtime/a.cc", '#include "io/poller.h"', False),
+    ("src/runtime/a.cc", '#include "io/sockets/native.h"', True),
+    ("src/runtime/a.cc", '#include "runtime/forwarding/sender.h"', True),
+    ("src/api/c/a.cc", "#ifdef _WIN32", True),
+    ("src/io/a.h", "#include <windows.h>", True),
+    ("src/io/linux/a.cc", "#include <sys/epoll.h>", False),
+])
+def test_portability(lint, path, line, is_violation):
+    findings = run_check(lint.check_portability, path, line)
+    assert bool(findings) == is_violation, findings
+
+
 def test_rules_refer_to_existing_code(lint):
     for module in [*lint.RULES, *(f"node/{name}" for name in lint.NODE_LAYER_OF if name)]:
         assert (SOURCE_DIR / "src" / module).is_dir() or (SOURCE_DIR / module).is_dir(), module

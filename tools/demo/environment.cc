@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "io/socket_address.h"
+#include "io/sockets/socket_address.h"
 #include "io/system_error.h"
 
 namespace ginnel::demo {

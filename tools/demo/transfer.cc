@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "io/socket_address.h"
+#include "io/sockets/socket_address.h"
 #include "io/system_error.h"
 #include "tools/demo/netns.h"
 

@@ -10,20 +10,17 @@
 #include <filesystem>
 #include <string>
 
+#include "io/testing/temporary_directory.h"
+
 namespace {
 
 // Provides an empty temporary state directory.
 class CAbiTest : public ::testing::Test {
  protected:
-  void SetUp() override {
-    std::string name = (std::filesystem::temp_directory_path() / "ginnel-c-XXXXXX").string();
-    ASSERT_NE(::mkdtemp(name.data()), nullptr);
-    dir_ = name;
-    options_.dir = dir_.c_str();
-  }
-  void TearDown() override { std::filesystem::remove_all(dir_); }
+  void SetUp() override { options_.dir = dir_.c_str(); }
 
-  std::string dir_;
+  const ginnel::io::TemporaryDirectory temporary_;
+  const std::string dir_ = temporary_.path().string();
   ginnel_options options_ = GINNEL_OPTIONS_INIT;
   ginnel_error error_ = GINNEL_ERROR_INIT;
 };

@@ -1,9 +1,9 @@
 // C API: node lifecycle and event loop.
-#include <poll.h>
 
 #include <algorithm>
 
 #include "api/c/handles.h"
+#include "io/poller.h"
 
 namespace ginnel::c {
 namespace {
@@ -106,8 +106,7 @@ void poll_once(Node& node, std::chrono::steady_clock::time_point deadline) {
   const auto now = std::chrono::steady_clock::now();
   const auto wait =
       std::min<std::chrono::steady_clock::duration>(std::max(deadline, now) - now, kWaitSlice);
-  pollfd ready{node.fd(), POLLIN, 0};
-  ::poll(&ready, 1, static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(wait).count()));
+  io::wait_readable(node.fd(), wait);
   (void)node.poll();
 }
 

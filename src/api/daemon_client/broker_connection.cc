@@ -39,7 +39,7 @@ void BrokerConnection::finish(const Result<void, Error>& result) {
 }
 
 Result<void, Error> BrokerConnection::connect() {
-  auto fd = local_api::connect_to_daemon(path_, SOCK_STREAM | SOCK_NONBLOCK);
+  auto fd = local_api::connect_to_daemon(path_, io::ConnectMode::kNonBlocking);
   if (!fd) return Fail(fd.error());
   socket_.emplace(*std::move(fd));
   is_upgraded_ = false;

@@ -1,7 +1,5 @@
 #include "api/daemon_client/daemon_client.h"
 
-#include <fcntl.h>
-
 #include "api/daemon_client/json_codec.h"
 #include "api/embedded/loop_executor.h"
 #include "runtime/local_api/json_util.h"
@@ -35,7 +33,7 @@ DaemonClient::DaemonClient(const std::filesystem::path& socket,
 
 io::Fd DaemonClient::duplicate_connection() {
   io::Fd out;
-  executor()->call([&] { out = io::Fd(::fcntl(connection_->fd(), F_DUPFD_CLOEXEC, 0)); });
+  executor()->call([&] { out = io::duplicate(connection_->fd()); });
   return out;
 }
 

@@ -1,13 +1,12 @@
-// Node::create(), Node::join(), Node::open() and Node::attach().
+// Node::create(), Node::join() and Node::open().
 #include <ginnel/node.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 
-#include "api/daemon_client/daemon_client.h"
 #include "api/embedded/embedded_driver.h"
+#include "api/embedded/platform.h"
 #include "api/node_impl.h"
+#include "io/host.h"
 #include "io/tcp.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/values.h"
@@ -23,28 +22,23 @@ constexpr std::chrono::seconds kJoinTimeoutMax = std::chrono::hours(24 * 365);
 using api::EmbeddedDriver;
 using runtime::StartupState;
 
-const char* environment(const char* name) { return std::getenv(name); }
 // Hides the GINNEL_* variables, which configure the daemon. Embedded nodes use only ginnel.toml.
 const char* non_ginnel_environment(const char* name) {
-  return std::string_view(name).starts_with("GINNEL_") ? nullptr : std::getenv(name);
+  return std::string_view(name).starts_with("GINNEL_") ? nullptr : io::environment(name);
 }
 
 std::string effective_name(const Options& options) {
   if (!options.name.empty()) return options.name;
-  char host[256] = "";
-  gethostname(host, sizeof host - 1);
-  const std::string name = config::node_name_from_host(host);
+  const std::string name = config::node_name_from_host(io::host_name());
   return name.empty() ? "node" : name;  // needed for the directory name
 }
 
-// Defaults to $XDG_STATE_HOME/ginnel/NAME, so each of a user's applications has its own directory.
-store::StatePaths state_paths(const Options& options) {
-  std::string dir = options.dir;
-  if (dir.empty()) {
-    const auto user = store::resolve_state_paths({.get_environment = environment});
-    dir = user.state.parent_path() / effective_name(options);
-  }
-  return store::resolve_state_paths({.dir = dir, .get_environment = environment});
+// By default, each of a user's applications has its own directory.
+Result<store::StatePaths, Error> state_paths(const Options& options) {
+  auto dir = options.dir.empty() ? api::default_parent_directory() : io::parse_path(options.dir);
+  if (!dir) return Fail(dir.error());
+  if (options.dir.empty()) *dir /= effective_name(options);
+  return store::resolve_state_paths({.dir = dir->string()});
 }
 
 Result<std::optional<Endpoint>, Error> parse_listen(const Options& options) {
@@ -183,7 +177,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   if (options.log) (*driver)->open_log(options.log);
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
   if (std::error_code ignored; !is_ephemeral)
-    backend->set_directory(std::filesystem::absolute(paths.state, ignored).parent_path());
+    backend->set_directory(std::filesystem::absolute(paths.state, ignored).parent_path().string());
   backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax));
   return Node(std::move(backend));
 }
@@ -198,7 +192,9 @@ Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
       set_up == enroll && options.dir.empty() && runtime::is_ephemeral_token(options.token);
   if (has_no_directory && options.control_socket)
     return Fail(Error{Errc::kUsage, "Options.control_socket needs a directory", "set Options.dir"});
-  const auto paths = has_no_directory ? store::StatePaths() : state_paths(options);
+  const auto resolved = has_no_directory ? store::StatePaths() : state_paths(options);
+  if (!resolved) return Fail(resolved.error());
+  const store::StatePaths& paths = *resolved;
   auto existing =
       has_no_directory ? Fail(runtime::not_joined_error(paths)) : prepare(options, paths);
   if (existing) return launch(*std::move(existing), paths, *listen, options);
@@ -213,7 +209,7 @@ Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
 }  // namespace
 
 std::string token_from_env() {
-  const char* token = environment("GINNEL_TOKEN");
+  const char* token = io::environment("GINNEL_TOKEN");
   return token ? token : "";
 }
 
@@ -225,18 +221,6 @@ Result<Node, Error> Node::create(const Options& options) {
   Options hub = options;
   hub.hub = true;
   return start(hub, create_network);
-}
-
-// Uses the CLI's default directory, not that of Options, which is for embedded nodes.
-Result<Node, Error> Node::attach(std::string_view dir, Loop loop, std::chrono::nanoseconds linger) {
-  std::string directory(dir);
-  if (const char* env_dir = environment("GINNEL_DIR"); directory.empty() && env_dir)
-    directory = env_dir;
-  const auto socket = store::daemon_socket(
-      {.dir = directory, .root = geteuid() == 0, .get_environment = environment});
-  auto node = api::DaemonClient::attach(socket, loop, linger);
-  if (!node) return Fail(node.error());
-  return Node(*std::move(node));
 }
 
 Result<void, Error> Node::check_policy(std::string_view toml) {

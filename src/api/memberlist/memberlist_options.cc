@@ -1,9 +1,8 @@
 #include "api/memberlist/memberlist_options.h"
 
-#include <unistd.h>
-
 #include "api/memberlist/tuning.h"
 #include "base/host_port.h"
+#include "io/host.h"
 #include "proto/swim/limits.h"
 #include "runtime/gossip/advertise_address.h"
 
@@ -11,11 +10,6 @@ namespace ginnel::gossip {
 namespace {
 
 Error option_error(std::string text) { return {Errc::kUsage, std::move(text), ""}; }
-
-std::string host_name() {
-  char host[256] = {};
-  return ::gethostname(host, sizeof host - 1) == 0 ? host : "";
-}
 
 Result<swim::Config, Error> parse_preset(const std::string& name) {
   if (name == "lan") return swim::Config::lan();
@@ -67,7 +61,7 @@ Result<swim::AgentConfig, Error> to_agent_config(const MemberlistOptions& option
   if (!app) return Fail(app.error());
   out.app = *app;
   swim::Config& config = out.swim = *std::move(preset);
-  config.name = options.name.empty() ? host_name() : options.name;
+  config.name = options.name.empty() ? io::host_name() : options.name;
   const bool valid = !config.name.empty() && config.name.size() <= swim::kNameBytesMax &&
                      options.label.size() <= swim::kLabelBytesMax &&
                      options.meta.size() <= swim::kMetaBytesMax;

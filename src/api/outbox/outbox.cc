@@ -16,8 +16,10 @@ Result<Outbox, Error> Node::open_outbox(const OutboxOptions& options) {
   }
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
-  auto storage = outbox::SqliteStorage::open(
-      options.path.empty() ? impl_->directory() + "/outbox.db" : options.path);
+  const auto path =
+      io::parse_path(options.path.empty() ? impl_->directory() + "/outbox.db" : options.path);
+  if (!path) return Fail(path.error());
+  auto storage = outbox::SqliteStorage::open(*path);
   if (!storage) return Fail(storage.error());
   const auto worker = std::make_shared<api::OutboxWorker>(*impl_, options);
   worker->start(*std::move(storage), Rng(*key));

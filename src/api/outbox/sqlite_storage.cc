@@ -1,7 +1,5 @@
 #include "api/outbox/sqlite_storage.h"
 
-#include <fcntl.h>
-
 #include "crypto/siphash.h"
 
 namespace ginnel::outbox {
@@ -10,7 +8,7 @@ namespace {
 constexpr const char* kSchemaVersion = "1";
 constexpr const char* kApplicationId = "1196314434";  // "GNOB"
 // The journal keeps this much disk space, so that messages can be removed when the disk is full.
-constexpr off_t kJournalReserveBytes = off_t{1} << 20;
+constexpr std::size_t kJournalReserveBytes = std::size_t{1} << 20;
 
 // A query must repeat the condition to use the partial index.
 std::string where_expiring() { return " WHERE expires < " + std::to_string(kNever.count()); }
@@ -36,7 +34,7 @@ std::int64_t checksum(const Entry& entry) {
 
 // The file appears atomically, so an empty one is evidence of damage.
 Result<void, Error> create_if_missing(const std::filesystem::path& path) {
-  if (::access(path.c_str(), F_OK) == 0 || errno != ENOENT) return {};
+  if (!io::is_missing(path)) return {};
   store::SqliteConnection db(":memory:");
   db.execute(std::string("PRAGMA application_id = ") + kApplicationId);
   db.execute(std::string("PRAGMA user_version = ") + kSchemaVersion);
@@ -49,8 +47,8 @@ Result<void, Error> create_if_missing(const std::filesystem::path& path) {
   const ByteVector image = db.serialize();
   if (!db.ok()) return Fail(db.error("create " + path.string()));
   // SQLite would apply a deleted file's journal to the new one.
-  if (::unlink(journal_path(path).c_str()) != 0 && errno != ENOENT)
-    return Fail(io::system_error(errno, Errc::kFile, "create " + path.string()));
+  if (const int error = io::remove_file(journal_path(path)))
+    return Fail(io::system_error(error, Errc::kFile, "create " + path.string()));
   return io::write_file(path, image, {.mode = 0600});
 }
 
@@ -61,7 +59,9 @@ Result<std::unique_ptr<SqliteStorage>, Error> SqliteStorage::open(
   std::error_code error;
   auto file = std::filesystem::absolute(path, error);
   if (!error) file = std::filesystem::weakly_canonical(file, error);
-  if (error) return Fail(io::system_error(error.value(), Errc::kFile, "open " + path.string()));
+  if (error)
+    return Fail(io::system_error(error.default_error_condition().value(), Errc::kFile,
+                                 "open " + path.string()));
   // A process loses SQLite's own lock if it closes any descriptor of the file, as a backup does.
   auto lock = io::LockFile::acquire(file.string() + "-lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) {
@@ -79,8 +79,8 @@ Result<std::unique_ptr<SqliteStorage>, Error> SqliteStorage::open(
 SqliteStorage::SqliteStorage(std::filesystem::path path, io::LockFile lock)
     : path_(std::move(path)),
       lock_(std::move(lock)),
-      fork_guard_([fd = lock_.fd()] { ::close(fd); }),
-      db_(path_.c_str()) {}
+      fork_guard_([fd = lock_.fd()] { io::close_descriptor(fd); }),
+      db_(path_) {}
 
 Result<void, Error> SqliteStorage::recover() {
   db_.execute("PRAGMA locking_mode = EXCLUSIVE");
@@ -118,8 +118,7 @@ Result<void, Error> SqliteStorage::recover() {
 // SQLite ignores a journal that starts with zeros, and in PERSIST mode never shrinks it.
 Result<void, Error> SqliteStorage::reserve_journal() {
   if (has_reserve_) return {};
-  const io::Fd journal = io::open_or_create(journal_path(path_), O_RDWR, 0600);
-  const int error = journal ? ::posix_fallocate(journal.get(), 0, kJournalReserveBytes) : errno;
+  const int error = io::reserve_file(journal_path(path_), kJournalReserveBytes);
   has_reserve_ = error == 0 || error == EOPNOTSUPP;
   if (has_reserve_) return {};
   return Fail(io::system_error(error, Errc::kFile, "write " + journal_path(path_)));

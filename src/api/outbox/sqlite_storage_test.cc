@@ -19,8 +19,11 @@ std::vector<Entry> sample_entries() {
 TEST(SqliteStorage, CannotBeOpenedTwiceUnderAnyName) {
   const TemporaryFile file;
   auto first = SqliteStorage::open(file.path()).value();
-  std::filesystem::create_symlink(file.path(), file.path() + ".link");
-  for (const std::string& path : {file.path(), file.path() + ".link"}) {
+  std::string alias = file.path() + ".link";
+  std::error_code error;
+  std::filesystem::create_symlink(file.path(), alias, error);
+  if (error) alias = file.path() + "/../OUTBOX.DB";  // Windows
+  for (const std::string& path : {file.path(), alias}) {
     const auto second = SqliteStorage::open(path);
     ASSERT_FALSE(second);
     EXPECT_EQ(second.error().code, Errc::kAlreadyRunning);
@@ -34,7 +37,7 @@ TEST(SqliteStorage, DeletedFileDrainsButAcceptsNothing) {
   const auto storage = SqliteStorage::open(file.path()).value();
   const auto entries = sample_entries();
   ASSERT_TRUE(storage->commit(std::span(entries).first(1), {}, {}));
-  std::filesystem::remove(file.path());
+  if (io::remove_file(file.path()) != 0) GTEST_SKIP() << "an open database cannot be deleted here";
   EXPECT_FALSE(storage->commit(std::span(entries).last(1), {}, {}));
   EXPECT_TRUE(storage->commit({}, {{1, entries[0].cost()}}, {}));
   EXPECT_EQ(storage->usage().bytes, 0u);

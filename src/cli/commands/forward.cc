@@ -14,7 +14,7 @@
 #include "cli/other_networks.h"
 #include "cli/standard_streams.h"
 #include "io/clock.h"
-#include "io/descriptor_limit.h"
+#include "io/linux/descriptor_limit.h"
 #include "io/resolve.h"
 
 namespace ginnel::cli {

@@ -1,6 +1,7 @@
 #include "daemon/dns/dns_server.h"
 
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include "io/clock.h"
 

@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include "io/sockets/socket_address.h"
 #include "io/udp_socket.h"
 
 namespace ginnel::daemon {

@@ -70,7 +70,7 @@ Result<std::optional<SigningKeyFile>, Error> read_admin_key(runtime::Engine& eng
   std::error_code error;
   if (auto next = SigningKeyFile::read(next_path);
       next && engine.node().authority().is_admin(next->public_key())) {
-    if (!engine.disk_error()) std::filesystem::rename(next_path, path, error);
+    if (!engine.disk_error()) io::rename_file(next_path, path);
     return std::optional(*std::move(next));
   }
   if (!std::filesystem::exists(path, error) && !error) return std::optional<SigningKeyFile>();

@@ -1,7 +1,5 @@
 #include "runtime/api_server/connection.h"
 
-#include <sys/socket.h>
-
 #include <boost/asio/write.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/message.hpp>
@@ -23,23 +21,6 @@ namespace http = boost::beast::http;
 constexpr std::size_t kWatchBytes = 512;
 constexpr std::chrono::milliseconds kDrainTimeout{1000};
 
-ucred peer_credentials(int fd) {
-  ucred credentials{};
-  socklen_t size = sizeof credentials;
-  if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) == 0) return credentials;
-  return {.pid = 0, .uid = kUnknownUser, .gid = static_cast<gid_t>(-1)};
-}
-
-// Returns the groups that a Unix socket's peer had when it connected.
-std::vector<gid_t> peer_groups(int fd, gid_t primary) {
-  socklen_t size = 0;
-  if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, nullptr, &size) != 0 && errno != ERANGE) return {};
-  std::vector<gid_t> out(size / sizeof(gid_t));
-  if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, out.data(), &size) != 0) return {};
-  out.push_back(primary);
-  return out;
-}
-
 // Chunked transfer coding (RFC 9112 section 7.1).
 std::string encode_chunk(std::string_view line) {
   char size[24];
@@ -53,8 +34,7 @@ Connection::Connection(Socket socket, std::shared_ptr<Service> service)
     : socket_(std::move(socket)),
       deadline_(socket_.get_executor()),
       service_(std::move(service)),
-      client_(peer_credentials(socket_.native_handle())),
-      groups_(peer_groups(socket_.native_handle(), client_.gid)) {}
+      client_(io::peer_credentials(socket_.native_handle())) {}
 
 void Connection::read_request() {
   phase_ = Phase::kReading;
@@ -121,7 +101,7 @@ void Connection::on_request(error_code error) {
   watch_client();
   service_->handler({std::string(message.method_string()), std::string(message.target()),
                      std::move(message.body()), uid(), std::exchange(permit_, nullptr),
-                     std::string(message[http::field::host]), groups_},
+                     std::string(message[http::field::host]), client_.groups},
                     Responder(call));
 }
 

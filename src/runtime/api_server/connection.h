@@ -8,8 +8,6 @@
 //
 // Every wait is bounded by deadline_, except for the handler itself.
 #pragma once
-#include <sys/socket.h>
-
 #include <array>
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
@@ -20,6 +18,7 @@
 #include <chrono>
 #include <deque>
 
+#include "io/linux/local_socket.h"
 #include "runtime/api_server/call.h"
 #include "runtime/api_server/server.h"
 
@@ -36,9 +35,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read_request();
   void close();
   bool is_closed() const { return phase_ == Phase::kClosed; }
-  // Peer credentials. Over TCP, only the UID of a local client is known.
-  uid_t uid() const { return client_.uid; }
-  pid_t pid() const { return client_.pid; }
+  // Peer credentials. They are unknown over TCP.
+  std::uint32_t uid() const { return client_.uid; }
+  int pid() const { return client_.pid; }
   // Returns true if the connection is waiting on the client rather than the handler. since() is
   // when the current wait started.
   bool waits_for_client() const { return phase_ == Phase::kReading || phase_ == Phase::kIdle; }
@@ -87,8 +86,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Socket socket_;
   boost::asio::steady_timer deadline_;
   std::shared_ptr<Service> service_;
-  ucred client_;
-  std::vector<gid_t> groups_;
+  io::PeerCredentials client_;
   Phase phase_ = Phase::kReading;
   boost::beast::flat_buffer buffer_;  // received and not parsed yet
   std::unique_ptr<boost::beast::http::request_parser<boost::beast::http::string_body>> parser_;

@@ -3,8 +3,6 @@
 // A Responder is a copyable, thread-safe handle, so a handler can pass it to another thread and
 // return.
 #pragma once
-#include <sys/types.h>
-
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,17 +15,17 @@
 
 namespace ginnel::local_api {
 
-inline constexpr uid_t kUnknownUser = static_cast<uid_t>(-1);
+inline constexpr std::uint32_t kUnknownUser = UINT32_MAX;
 
 struct Request {
-  std::string method;  // "GET", "POST"
-  std::string target;  // "/v1/why/bob"
-  std::string body;    // JSON, or empty
-  uid_t uid = 0;       // kUnknownUser over TCP
+  std::string method;     // "GET", "POST"
+  std::string target;     // "/v1/why/bob"
+  std::string body;       // JSON, or empty
+  std::uint32_t uid = 0;  // kUnknownUser over TCP
   // Set for large requests. Released when the last copy is destroyed.
   std::shared_ptr<void> permit = {};
-  std::string host = {};           // Host header
-  std::vector<gid_t> groups = {};  // primary and supplementary; empty over TCP
+  std::string host = {};                   // Host header
+  std::vector<std::uint32_t> groups = {};  // primary and supplementary; empty over TCP
 };
 
 // The interface behind Responder. All methods are thread-safe.

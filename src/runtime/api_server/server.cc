@@ -1,8 +1,5 @@
 #include "runtime/api_server/server.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
@@ -15,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "io/file.h"
 #include "io/signals_blocked.h"
 #include "runtime/api_server/connection.h"
 #include "runtime/local_api/client.h"
@@ -97,7 +95,7 @@ class AcceptingServer : public Server {
   }
 
   void evict_connection() {
-    std::map<uid_t, std::vector<std::shared_ptr<Connection>>> by_user;
+    std::map<std::uint32_t, std::vector<std::shared_ptr<Connection>>> by_user;
     for (const auto& weak : open_) {
       if (const auto connection = weak.lock()) by_user[connection->uid()].push_back(connection);
     }
@@ -110,7 +108,7 @@ class AcceptingServer : public Server {
     };
     const bool too_many_long_lived =
         std::ranges::count_if(candidates, is_long_lived) > kProtectedLongCalls;
-    std::map<pid_t, std::size_t> count_by_pid;
+    std::map<int, std::size_t> count_by_pid;
     for (const auto& connection : candidates) ++count_by_pid[connection->pid()];
     // Eviction order: the longest-idle connection, the newest long-lived call beyond the protected
     // number, then new connections and short calls. Ties go against the process with the most
@@ -151,7 +149,7 @@ class LocalServer : public AcceptingServer<Local> {
       : AcceptingServer(std::move(handler), options), path_(std::move(path)) {}
 
   ~LocalServer() override {
-    if (is_running()) unlink(path_.c_str());
+    if (is_running()) io::remove_file(path_);
     stop_thread();
   }
 
@@ -160,15 +158,14 @@ class LocalServer : public AcceptingServer<Local> {
     acceptor().open(Local(), error);
     // Bind to a temporary name and rename, so that the socket is never visible with the wrong mode.
     const std::filesystem::path temp_path = path_.string() + ".new";
-    unlink(temp_path.c_str());
+    io::remove_file(temp_path);
     if (!error) acceptor().bind(Local::endpoint(temp_path.string()), error);
-    if (!error && chmod(temp_path.c_str(), 0660) != 0)
-      error = error_code(errno, boost::system::system_category());
+    if (!error) error = error_code(io::set_mode(temp_path, 0660), boost::system::system_category());
     if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
-    if (!error && rename(temp_path.c_str(), path_.c_str()) != 0)
-      error = error_code(errno, boost::system::system_category());
+    if (!error)
+      error = error_code(io::rename_file(temp_path, path_), boost::system::system_category());
     if (error) {
-      unlink(temp_path.c_str());
+      io::remove_file(temp_path);
       return Fail(socket_error(path_, error));
     }
     run();

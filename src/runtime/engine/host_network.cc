@@ -4,7 +4,7 @@
 #include <array>
 #include <set>
 
-#include "io/linux/netlink.h"
+#include "io/network_reader.h"
 #include "io/resolve.h"
 #include "io/underlay.h"
 
@@ -47,24 +47,24 @@ std::set<io::InterfaceIndex> tunnel_interfaces(const HostNetwork& network,
   return out;
 }
 
-Address source_toward(io::Netlink& netlink, const Address& destination) {
-  return netlink.look_up({.to = destination}).value_or(io::Route{}).source;
+Address source_toward(io::NetworkReader& reader, const Address& destination) {
+  return reader.look_up({.to = destination}).value_or(io::Route{}).source;
 }
 
 }  // namespace
 
 Result<HostNetwork, Error> read_host_network() {
-  auto netlink = io::Netlink::open();
-  if (!netlink) return Fail(netlink.error());
-  auto interfaces = (*netlink)->interfaces();
+  auto reader = io::NetworkReader::open();
+  if (!reader) return Fail(reader.error());
+  auto interfaces = (*reader)->interfaces();
   if (!interfaces) return Fail(interfaces.error());
-  auto addresses = (*netlink)->addresses();
+  auto addresses = (*reader)->addresses();
   if (!addresses) return Fail(addresses.error());
-  auto routes = (*netlink)->routes();
+  auto routes = (*reader)->routes();
   if (!routes) return Fail(routes.error());
   return HostNetwork{*std::move(interfaces), *std::move(addresses), *std::move(routes),
-                     source_toward(**netlink, kDefaultRouteProbe),
-                     source_toward(**netlink, *Address::parse("fc00::1"))};
+                     source_toward(**reader, kDefaultRouteProbe),
+                     source_toward(**reader, *Address::parse("fc00::1"))};
 }
 
 std::optional<io::InterfaceIndex> uplink_toward(const HostNetwork& network,
@@ -75,8 +75,8 @@ std::optional<io::InterfaceIndex> uplink_toward(const HostNetwork& network,
       std::ranges::find(network.addresses, destination, &io::InterfaceAddress::address);
   if (own != network.addresses.end()) {
     out = own->index;
-  } else if (const auto netlink = io::Netlink::open()) {
-    out = (*netlink)->egress_interface(destination);
+  } else if (const auto reader = io::NetworkReader::open()) {
+    if (const auto route = (*reader)->look_up({.to = destination})) out = route->index;
   }
   const bool is_overlay = std::ranges::any_of(network.addresses, [&](const auto& entry) {
     return entry.index == out && std::ranges::count(overlay, entry.address) > 0;

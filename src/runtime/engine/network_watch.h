@@ -1,5 +1,4 @@
-// Reports the host's network at startup and after each change, debouncing bursts of netlink
-// messages.
+// Reports the host's network at startup and after each change, debouncing bursts of notifications.
 //
 // Runs on the loop thread; the loop must outlive it.
 #pragma once

@@ -1,6 +1,5 @@
 #include "runtime/engine/search_sockets.h"
 
-#include "io/descriptor_limit.h"
 #include "io/underlay.h"
 
 namespace ginnel::runtime {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "io/linux/netlink.h"
+#include "io/network_reader.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -21,9 +21,9 @@ Address default_route_probe(const PrefixSet& specific, bool is_v4) {
 // Adds the uplinks of one address family.
 class UplinkFinder {
  public:
-  UplinkFinder(io::Netlink& netlink, const HostNetwork& network, const UplinkOptions& options,
+  UplinkFinder(io::NetworkReader& reader, const HostNetwork& network, const UplinkOptions& options,
                const Address& probe)
-      : netlink_(netlink), network_(network), options_(options), probe_(probe) {
+      : reader_(reader), network_(network), options_(options), probe_(probe) {
     std::ranges::copy_if(
         network.routes, std::back_inserter(defaults_), [&](const io::Route& route) {
           return route.is_default() && route.is_unicast() && !io::is_overlay_table(route.table) &&
@@ -41,7 +41,7 @@ class UplinkFinder {
   };
 
   std::optional<io::Route> look_up(const io::Egress& egress) {
-    return netlink_.look_up({probe_, egress.source, egress.interface, options_.mark});
+    return reader_.look_up({probe_, egress.source, egress.interface, options_.mark});
   }
   std::optional<io::Route> route_through(const io::Egress& egress);
   Found examine(const io::Interface& link);
@@ -50,7 +50,7 @@ class UplinkFinder {
   bool is_vpn(const io::Interface& link) const;
   bool is_default_blocked() const;
 
-  io::Netlink& netlink_;
+  io::NetworkReader& reader_;
   const HostNetwork& network_;
   const UplinkOptions& options_;
   Address probe_;
@@ -196,11 +196,12 @@ bool is_excluded(const config::Config::Uplinks& settings, std::string_view inter
 Result<HostUplinks, Error> find_uplinks(const HostNetwork& network, const UplinkOptions& options) {
   HostUplinks out;
   if (!options.bound.is_unspecified()) return out;  // node.listen has made the choice
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return Fail(netlink.error());
+  const auto reader = io::NetworkReader::open();
+  if (!reader) return Fail(reader.error());
+  if (!(*reader)->can_select_uplinks()) return out;
   out.rules.exempt = specific_routes(network);
-  UplinkFinder v4(**netlink, network, options, default_route_probe(out.rules.exempt, true));
-  UplinkFinder v6(**netlink, network, options, default_route_probe(out.rules.exempt, false));
+  UplinkFinder v4(**reader, network, options, default_route_probe(out.rules.exempt, true));
+  UplinkFinder v6(**reader, network, options, default_route_probe(out.rules.exempt, false));
   // Failing over to the other address family would bypass a VPN too.
   const io::Interface* vpn = v4.find_vpn();
   if (!vpn) vpn = v6.find_vpn();

@@ -17,6 +17,7 @@
 #include <optional>
 #include <thread>
 
+#include "dataplane/forwarding_counters.h"
 #include "runtime/forwarding/receive_loop.h"
 #include "runtime/forwarding/transmit_loop.h"
 
@@ -33,13 +34,7 @@ struct ForwardingOptions {
   PacketDiverter* diverter = nullptr;               // likewise
 };
 
-struct ForwardingCounters {
-  std::array<std::uint64_t, static_cast<std::size_t>(dataplane::Drop::kCount)> drops{};
-  std::uint64_t send_drops = 0;       // messages; socket full
-  std::uint64_t tun_write_drops = 0;  // packets
-  std::uint64_t items_dropped = 0;    // control queue full
-  std::uint64_t relayed_bytes = 0;
-};
+using dataplane::ForwardingCounters;
 
 // The default number of queues: one on up to two cores, and otherwise one per two cores, rounded
 // up.

@@ -6,6 +6,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <deque>
@@ -17,7 +18,7 @@
 #include "crypto/testing/allocations.h"
 #include "io/clock.h"
 #include "io/linux/test_namespace.h"
-#include "io/socket_address.h"
+#include "io/sockets/socket_address.h"
 
 namespace ginnel::forwarding {
 namespace {

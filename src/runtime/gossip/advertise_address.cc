@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "io/linux/netlink.h"
+#include "io/network_reader.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -54,11 +54,11 @@ Result<Address, Error> choose_address(const Addresses& addresses,
 }
 
 Result<Address, Error> detect_advertise_address(const Address& bind) {
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return Fail(netlink.error());
-  const auto addresses = (*netlink)->addresses();
+  const auto reader = io::NetworkReader::open();
+  if (!reader) return Fail(reader.error());
+  const auto addresses = (*reader)->addresses();
   if (!addresses) return Fail(addresses.error());
-  const auto routes = (*netlink)->routes();
+  const auto routes = (*reader)->routes();
   if (!routes) return Fail(routes.error());
   return choose_address(*addresses, *routes, bind);
 }

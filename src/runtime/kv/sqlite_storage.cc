@@ -24,7 +24,7 @@ std::vector<std::filesystem::path> list_store_files(const std::filesystem::path&
   std::vector<std::filesystem::path> out;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(directory, ignored)) {
-    if (entry.path().filename().native().starts_with("kv-")) out.push_back(entry.path());
+    if (entry.path().filename().string().starts_with("kv-")) out.push_back(entry.path());
   }
   return out;
 }
@@ -36,8 +36,8 @@ Result<void, Error> set_store_files_aside(const std::filesystem::path& directory
     aside.replace_filename(std::to_string(n));
   for (const std::filesystem::path& file : list_store_files(directory)) {
     if (auto made = io::make_directory(aside, 0700); !made) return made;
-    std::filesystem::rename(file, aside / file.filename(), error);
-    if (error) return Fail(io::system_error(error.value(), Errc::kFile, "move " + file.string()));
+    if (const int error_number = io::rename_file(file, aside / file.filename()))
+      return Fail(io::system_error(error_number, Errc::kFile, "move " + file.string()));
   }
   return {};
 }
@@ -49,9 +49,7 @@ Result<void, Error> SqliteStorage::create() const {
   db.execute("CREATE TABLE counter AS SELECT 0 AS sequence");
   const ByteVector image = db.serialize();
   if (!db.ok()) return Fail(db.error("create " + path_.string()));
-  std::error_code ignored;
-  for (const char* suffix : {"-wal", "-shm"})
-    std::filesystem::remove(path_.string() + suffix, ignored);
+  for (const char* suffix : {"-wal", "-shm"}) io::remove_file(path_.string() + suffix);
   return io::write_file(path_, image, {.mode = 0600});
 }
 
@@ -61,7 +59,7 @@ bool SqliteStorage::begin() {
   if (db_ && db_->has_moved()) db_.reset();
   if (!db_) {
     if (std::error_code error; !std::filesystem::exists(path_, error) && !error) return false;
-    db_.emplace(path_.c_str(), kKvBusyTimeoutMs);
+    db_.emplace(path_, kKvBusyTimeoutMs);
     db_->execute("PRAGMA journal_mode = WAL");
     db_->execute("PRAGMA synchronous = FULL");
     is_configured_ = db_->ok();

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "io/file.h"
+#include "io/testing/temporary_directory.h"
 #include "proto/kv/store.h"
 
 namespace ginnel::kv {
@@ -11,12 +12,10 @@ namespace {
 class KvSqlite : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_NE(::mkdtemp(directory_.data()), nullptr);
     reopen();
     EXPECT_EQ(run(Probe()).status, Status::kMissing);
     ASSERT_TRUE(run(Load()).ok());
   }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
 
   void reopen() { storage_.emplace(directory_, StoreAddress(), std::size_t{1} << 20); }
   Response run(const Operation& operation) { return Store(*storage_, 1).execute(operation); }
@@ -25,7 +24,8 @@ class KvSqlite : public ::testing::Test {
   }
   std::string file() const { return directory_ + "/" + storage_name({}) + ".db"; }
 
-  std::string directory_ = ::testing::TempDir() + "kv-XXXXXX";
+  const io::TemporaryDirectory temporary_;
+  const std::string directory_ = temporary_.path().string();
   std::optional<SqliteStorage> storage_;
 };
 
@@ -51,7 +51,10 @@ TEST_F(KvSqlite, DetectsACorruptValue) {
 }
 
 TEST_F(KvSqlite, NeverServesADeletedOrTruncatedFile) {
-  std::filesystem::remove(file());
+  if (io::remove_file(file()) != 0) {  // Windows does not delete an open database
+    reopen();
+    ASSERT_EQ(io::remove_file(file()), 0);
+  }
   EXPECT_EQ(write("a", ByteVector()), Status::kMissing);
   ASSERT_TRUE(io::write_file(file(), {}));
   EXPECT_EQ(run(Get{"a"}).status, Status::kUnavailable);

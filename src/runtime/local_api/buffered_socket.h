@@ -1,11 +1,11 @@
 // A stream socket with input and output buffers. It never blocks. The owner bounds the buffers.
 #pragma once
-#include <sys/socket.h>
-
+#include <algorithm>
 #include <cerrno>
 
 #include "base/bytes.h"
 #include "io/fd.h"
+#include "io/linux/local_socket.h"
 
 namespace ginnel::local_api {
 
@@ -17,8 +17,7 @@ class BufferedSocket {
   // Reads once. Returns false if the connection has ended.
   bool receive() {
     if (input_.size() < received_ + kReadBytes / 2) input_.resize(received_ + kReadBytes);
-    const ssize_t size =
-        ::recv(fd(), input_.data() + received_, input_.size() - received_, MSG_DONTWAIT);
+    const std::ptrdiff_t size = io::receive_some(fd(), Bytes(input_).subspan(received_));
     if (size > 0) received_ += static_cast<std::size_t>(size);
     return size > 0 || (size < 0 && is_transient());
   }
@@ -37,8 +36,7 @@ class BufferedSocket {
   // Writes as much as possible. Returns false if the connection has ended.
   bool send() {
     if (unsent() == 0) return true;
-    const ssize_t size =
-        ::send(fd(), output_.data() + sent_, unsent(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    const std::ptrdiff_t size = io::send_some(fd(), ConstBytes(output_).subspan(sent_));
     if (size < 0) return is_transient();
     sent_ += static_cast<std::size_t>(size);
     if (sent_ < unsent()) return true;  // moving the rest is not yet worthwhile

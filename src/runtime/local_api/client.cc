@@ -1,14 +1,7 @@
 #include "runtime/local_api/client.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/un.h>
-#include <unistd.h>
-
+#include <array>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "io/system_error.h"
@@ -24,6 +17,8 @@ Error connection_lost() {
 }
 
 Error connect_error(const std::filesystem::path& path, int error_number) {
+  if (error_number == EMFILE || error_number == ENFILE || error_number == ENOMEM)
+    return io::system_error(error_number, Errc::kFile, "socket");
   if (error_number != EACCES && error_number != EPERM) return not_running(path.string());
   std::error_code ignored;
   if (!std::filesystem::exists(path, ignored)) {
@@ -37,21 +32,13 @@ Error connect_error(const std::filesystem::path& path, int error_number) {
 
 }  // namespace
 
-Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, int type) {
-  const std::string name = path.string();
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  if (name.size() >= sizeof address.sun_path) return Fail(not_running(name));
-  std::memcpy(address.sun_path, name.data(), name.size());
-  io::Fd fd(socket(AF_UNIX, type | SOCK_CLOEXEC, 0));
-  if (!fd) return Fail(Error{Errc::kFile, std::string("socket: ") + io::errno_text(errno), ""});
-  if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
-    return fd;
+Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, io::ConnectMode mode) {
+  if (io::Fd fd = io::connect_local(path, mode)) return fd;
   return Fail(connect_error(path, errno));
 }
 
 Result<Client, Error> Client::connect(const std::filesystem::path& path) {
-  auto fd = connect_to_daemon(path, SOCK_STREAM);
+  auto fd = connect_to_daemon(path, io::ConnectMode::kBlocking);
   if (!fd) return Fail(fd.error());
   return Client(*std::move(fd));
 }
@@ -86,10 +73,10 @@ Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
   if (auto sent = send(request); !sent) return Fail(sent.error());
   std::string text;
   while (!text.ends_with("\r\n\r\n") && text.size() < http::kHeadBytesMax) {
-    if (auto ready = wait(POLLIN); !ready) return Fail(ready.error());
-    char byte = 0;  // one at a time, because the new protocol's data may follow immediately
-    if (recv(fd_.get(), &byte, 1, 0) != 1) return Fail(connection_lost());
-    text += byte;
+    if (auto ready = wait({.read = true}); !ready) return Fail(ready.error());
+    std::byte byte{};  // one at a time, because the new protocol's data may follow immediately
+    if (io::receive_some(fd_.get(), {&byte, 1}) != 1) return Fail(connection_lost());
+    text += static_cast<char>(byte);
   }
   if (const auto head = http::parse_response_head(text); head && head->status == 101)
     return std::move(fd_);
@@ -98,23 +85,17 @@ Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
   return Fail(Error{Errc::kVersion, "the daemon did not upgrade the connection", "ginnel version"});
 }
 
-io::Fd Client::daemon_pidfd() const {
-  ucred listener{};
-  socklen_t size = sizeof listener;
-  if (getsockopt(fd_.get(), SOL_SOCKET, SO_PEERCRED, &listener, &size) != 0) return {};
-  if (listener.pid <= 0 || listener.pid == getpid()) return {};
-  return io::Fd(static_cast<int>(syscall(SYS_pidfd_open, listener.pid, 0)));
-}
+io::Fd Client::daemon_pidfd() const { return io::peer_pidfd(fd_.get()); }
 
 Result<void, Error> Client::send(const HttpRequest& request) {
   reader_.reset();
   const std::string text = format_request(request, static_cast<bool>(note_handler_));
   for (std::string_view rest = text; !rest.empty();) {
-    const ssize_t sent = ::send(fd_.get(), rest.data(), rest.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    const std::ptrdiff_t sent = io::send_some(fd_.get(), bytes_of(rest));
     if (sent > 0) {
       rest.remove_prefix(static_cast<std::size_t>(sent));
     } else if (errno == EAGAIN) {
-      if (auto ready = wait(POLLOUT); !ready) return ready;
+      if (auto ready = wait({.write = true}); !ready) return ready;
     } else if (errno == EPIPE) {
       return {};  // rejected; the response has the reason
     } else if (errno != EINTR) {
@@ -124,35 +105,29 @@ Result<void, Error> Client::send(const HttpRequest& request) {
   return {};
 }
 
-Result<void, Error> Client::wait(short events) {
+Result<void, Error> Client::wait(io::Interest interest) {
   const auto forever = std::chrono::hours(24 * 365);
   const auto deadline =
       std::chrono::steady_clock::now() +
       (timeout_ ? std::min<std::chrono::nanoseconds>(*timeout_, forever) : forever);
   while (true) {
-    // poll() ignores negative descriptors and always reports POLLERR and POLLHUP.
-    pollfd fds[3] = {{fd_.get(), events, 0}, {interrupt_fd_, POLLIN, 0}, {output_fd_, 0, 0}};
-    const auto remaining =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    constexpr std::int64_t kPollMax = 1'000'000;
-    const int ready = poll(fds, 3,
-                           static_cast<int>(std::min<std::int64_t>(
-                               std::max<std::int64_t>(remaining.count(), 0), kPollMax)));
-    if (ready > 0 && fds[1].revents != 0) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-    if (ready > 0 && fds[2].revents != 0)
-      return Fail(Error{Errc::kCancelled, "output was closed", ""});
-    if (ready > 0) return {};
+    const auto ready =
+        io::wait_for_any({{interrupt_fd_, {.read = true}}, {output_fd_}, {fd_.get(), interest}},
+                         deadline - std::chrono::steady_clock::now());
+    if (ready == interrupt_fd_) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+    if (ready == output_fd_) return Fail(Error{Errc::kCancelled, "output was closed", ""});
+    if (ready) return {};
     if (std::chrono::steady_clock::now() >= deadline)
       return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"});
   }
 }
 
 Result<void, Error> Client::receive() {
-  if (auto ready = wait(POLLIN); !ready) return ready;
-  char bytes[65536];
-  const ssize_t size = recv(fd_.get(), bytes, sizeof bytes, 0);
+  if (auto ready = wait({.read = true}); !ready) return ready;
+  std::array<std::byte, 65536> bytes;
+  const std::ptrdiff_t size = io::receive_some(fd_.get(), bytes);
   if (size <= 0) return Fail(connection_lost());
-  reader_.feed({bytes, static_cast<std::size_t>(size)});
+  reader_.feed(as_string_view(ConstBytes(bytes).first(static_cast<std::size_t>(size))));
   return {};
 }
 

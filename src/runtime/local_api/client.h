@@ -16,13 +16,14 @@
 #include <string_view>
 
 #include "io/fd.h"
+#include "io/linux/local_socket.h"
 #include "runtime/local_api/http_client.h"
 
 namespace ginnel::local_api {
 
-// Connects to a daemon's Unix socket. `type` is passed to socket(2). Errors: kNotRunning,
+// Connects to a daemon's Unix socket. Errors: kNotRunning,
 // kPermission, kFile (out of file descriptors).
-Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, int type);
+Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, io::ConnectMode mode);
 
 class Client {
  public:
@@ -69,7 +70,7 @@ class Client {
   // Returns the next part of the body, or nullopt at its end.
   Result<std::optional<std::string>, Error> next();
   Result<void, Error> receive();
-  Result<void, Error> wait(short events);
+  Result<void, Error> wait(io::Interest interest);
   void dispatch_notes();
 
   io::Fd fd_;

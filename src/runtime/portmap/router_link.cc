@@ -1,7 +1,6 @@
 #include "runtime/portmap/router_link.h"
 
 #include "io/clock.h"
-#include "io/socket_address.h"
 
 namespace ginnel::portmap {
 namespace {
@@ -10,23 +9,11 @@ using StreamStatus = io::TcpStream::Status;
 // Longer datagrams are truncated.
 constexpr std::size_t kReadBytes = 4096;
 
-// Unlike io::UdpSocket, this can share the announcement port with other programs. No join is needed
-// for the all-hosts multicast group.
-io::Fd bind_udp(const Endpoint& endpoint) {
-  io::Fd fd(socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  const int shared = endpoint == kAnnouncements;
-  (void)setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &shared, sizeof shared);
-  io::SocketAddress address{};
-  if (bind(fd.get(), &address.any, io::to_socket_address(endpoint, AF_INET, address)) != 0)
-    fd.close();
-  return fd;
-}
-
 // A datagram that cannot be sent counts as lost.
-void send_datagram(int fd, const Request& request) {
-  io::SocketAddress to{};
-  const socklen_t size = io::to_socket_address(request.to, AF_INET, to);
-  (void)sendto(fd, request.bytes.data(), request.bytes.size(), 0, &to.any, size);
+void send_datagram(io::UdpSocket& socket, const Request& request) {
+  io::SendBatch batch(1);
+  batch.add({.to = request.to, .bytes = request.bytes});
+  socket.send(batch);
 }
 
 }  // namespace
@@ -48,26 +35,31 @@ RouterLink::RouterLink(io::EventLoop& loop, Mapper& mapper, std::function<void()
 
 RouterLink::~RouterLink() {
   close_http();
-  loop_.unwatch(socket_.get());
-  loop_.unwatch(announcements_.get());
+  if (socket_) loop_.unwatch(socket_->fd());
+  if (announcements_) loop_.unwatch(announcements_->fd());
   loop_.remove(alarm_);
 }
 
-io::Fd RouterLink::listen(const Endpoint& endpoint, Handler handler) {
-  io::Fd out = bind_udp(endpoint);
-  const auto ready = [this, fd = out.get(), handler](io::Ready) { receive(fd, handler); };
-  if (out && !loop_.watch(out.get(), {.read = true}, ready)) out.close();
-  return out;
+// The announcement port is shared with other programs. Returns null on failure.
+std::unique_ptr<io::UdpSocket> RouterLink::listen(const Endpoint& endpoint, Handler handler) {
+  auto opened = io::UdpSocket::open({.bind = endpoint,
+                                     .buffer_bytes = 128 << 10,
+                                     .gro = false,
+                                     .fragment = true,
+                                     .broadcast = endpoint == kAnnouncements});
+  if (!opened) return nullptr;
+  const auto ready = [this, socket = opened->get(), handler](io::Ready) {
+    receive(*socket, handler);
+  };
+  if (!loop_.watch((*opened)->fd(), {.read = true}, ready)) return nullptr;
+  return *std::move(opened);
 }
 
-void RouterLink::receive(int fd, Handler handler) {
-  std::array<std::byte, kReadBytes> buffer;
-  io::SocketAddress from{};
-  socklen_t from_size = sizeof from;
-  const ssize_t size = recvfrom(fd, buffer.data(), buffer.size(), 0, &from.any, &from_size);
-  if (size <= 0) return;
-  const ConstBytes bytes(buffer.data(), static_cast<std::size_t>(size));
-  (mapper_.*handler)(io::now(), io::to_endpoint(from), bytes);
+void RouterLink::receive(io::UdpSocket& socket, Handler handler) {
+  for (const io::Received& datagram : socket.receive(batch_)) {
+    const std::size_t size = std::min(datagram.bytes.size(), kReadBytes);
+    if (size > 0) (mapper_.*handler)(io::now(), datagram.from, datagram.bytes.first(size));
+  }
   pump();
 }
 
@@ -75,8 +67,8 @@ void RouterLink::pump() {
   while (auto request = mapper_.poll_request()) {
     if (request->is_http) {
       dial(*std::move(request));
-    } else {
-      send_datagram(socket_.get(), *request);
+    } else if (socket_) {
+      send_datagram(*socket_, *request);
     }
   }
   loop_.set(alarm_, mapper_.next_timeout());

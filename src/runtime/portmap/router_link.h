@@ -5,6 +5,7 @@
 #pragma once
 #include "io/event_loop.h"
 #include "io/tcp.h"
+#include "io/udp_socket.h"
 #include "proto/portmap/mapper.h"
 
 namespace ginnel::portmap {
@@ -21,8 +22,8 @@ class RouterLink {
 
  private:
   using Handler = void (Mapper::*)(Instant, const Endpoint&, ConstBytes);
-  io::Fd listen(const Endpoint& endpoint, Handler handler);
-  void receive(int fd, Handler handler);
+  std::unique_ptr<io::UdpSocket> listen(const Endpoint& endpoint, Handler handler);
+  void receive(io::UdpSocket& socket, Handler handler);
   void dial(Request request);
   void write_http();
   void read_http();
@@ -34,8 +35,9 @@ class RouterLink {
   std::function<void()> on_change_;
   Status last_status_;
   io::Alarm alarm_;
-  io::Fd socket_;
-  io::Fd announcements_;
+  io::ReceiveBatch batch_{1};
+  std::unique_ptr<io::UdpSocket> socket_;
+  std::unique_ptr<io::UdpSocket> announcements_;
   std::optional<io::TcpStream> stream_;
   ByteVector unsent_;
   std::string received_;

@@ -5,6 +5,7 @@
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "io/file.h"
+#include "io/host.h"
 #include "runtime/config/edit.h"
 #include "runtime/config_file.h"
 #include "runtime/ephemeral_lock.h"
@@ -111,7 +112,7 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
   RedeemRequest request{
       token,           identity.identity,  identity.session, enrollment.name, enrollment.chain,
       options.timeout, options.on_progress};
-  if (config.link.tcp) request.tcp.emplace(config.network.proxy, std::getenv);
+  if (config.link.tcp) request.tcp.emplace(config.network.proxy, io::environment);
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
   enrollment.chain = std::move(redeemed->chain);

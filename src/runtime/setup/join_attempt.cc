@@ -1,7 +1,5 @@
 #include "runtime/setup/join_attempt.h"
 
-#include <unistd.h>
-
 #include "io/file.h"
 #include "runtime/config_file.h"
 
@@ -13,7 +11,7 @@ using store::StateStore;
 void add_missing_directories(std::filesystem::path directory,
                              std::vector<std::filesystem::path>& out) {
   std::error_code ignored;
-  for (; !directory.empty() && !std::filesystem::exists(directory, ignored);
+  for (; directory.has_relative_path() && !std::filesystem::exists(directory, ignored);
        directory = directory.parent_path()) {
     out.push_back(directory);
   }
@@ -27,7 +25,7 @@ Result<void, Error> check_writable(const std::filesystem::path& file, const std:
   const bool exists = std::filesystem::exists(file, ignored);
   if (exists && existing == updated) return {};
   auto written = write_config_text(file, exists ? existing : updated);
-  if (!exists) ::unlink(file.c_str());
+  if (!exists) io::remove_file(file);
   if (written || !exists) return written;
   Error error = written.error();
   error.hint = "make the file writable, or set node.name and network.hubs in it manually";
@@ -79,9 +77,13 @@ void JoinAttempt::roll_back_and_erase_keys() const {
   remove_created_directories();
 }
 
-// rmdir() only removes empty directories.
+// Only removes empty directories.
 void JoinAttempt::remove_created_directories() const {
-  for (const auto& directory : created_directories_) ::rmdir(directory.c_str());
+  std::error_code ignored;
+  for (const auto& directory : created_directories_) {
+    if (std::filesystem::is_directory(directory, ignored))
+      std::filesystem::remove(directory, ignored);
+  }
 }
 
 }  // namespace ginnel::runtime

@@ -1,9 +1,5 @@
 #include "runtime/store/database.h"
 
-#include <unistd.h>
-
-#include <cerrno>
-
 #include "crypto/hash.h"
 #include "io/file.h"
 #include "io/system_error.h"
@@ -45,12 +41,12 @@ Result<void, Error> check_schema(SqliteConnection& db, const std::filesystem::pa
 
 }  // namespace
 
-bool Database::exists() const { return ::access(path_.c_str(), F_OK) == 0 || errno != ENOENT; }
+bool Database::exists() const { return !io::is_missing(path_); }
 
 Result<Snapshot, Error> Database::snapshot() const {
   Snapshot out;
   if (!exists()) return out;
-  SqliteConnection db(path_.c_str(), kBusyTimeoutMs);
+  SqliteConnection db(path_, kBusyTimeoutMs);
   db.execute("BEGIN");
   if (auto checked = check_schema(db, path_); !checked) return Fail(checked.error());
   const bool is_consistent = db.execute("PRAGMA integrity_check(1)") == "ok";
@@ -71,7 +67,7 @@ Result<Snapshot, Error> Database::snapshot() const {
 Result<std::optional<ByteVector>, Error> Database::get(std::string_view name) const {
   std::optional<ByteVector> out;
   if (!exists()) return out;
-  SqliteConnection db(path_.c_str(), kBusyTimeoutMs);
+  SqliteConnection db(path_, kBusyTimeoutMs);
   if (auto checked = check_schema(db, path_); !checked) return Fail(checked.error());
   db.query("SELECT value, checksum FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
   if (db.next_row()) out = to_vector(db.column(0));
@@ -85,7 +81,7 @@ Result<std::optional<ByteVector>, Error> Database::get(std::string_view name) co
 // which would keep a node from starting on a full disk.
 Result<void, Error> Database::commit(const Records& records, int busy_timeout_ms) const {
   if (!exists()) return replace(records);
-  SqliteConnection db(path_.c_str(), busy_timeout_ms);
+  SqliteConnection db(path_, busy_timeout_ms);
   db.execute("PRAGMA synchronous = EXTRA");  // with FULL, a power loss can undo the last commit
   db.execute("BEGIN IMMEDIATE");
   if (auto checked = check_schema(db, path_); !checked) return checked;
@@ -104,8 +100,8 @@ Result<void, Error> Database::replace(const Records& records) const {
   if (!db.ok()) return Fail(db.error("write " + path_.string()));
   // SQLite would apply the old file's journal to the new one.
   const std::string journal = path_.string() + "-journal";
-  if (::unlink(journal.c_str()) != 0 && errno != ENOENT)
-    return Fail(io::system_error(errno, Errc::kFile, "write " + path_.string()));
+  if (const int error_number = io::remove_file(journal))
+    return Fail(io::system_error(error_number, Errc::kFile, "write " + path_.string()));
   return io::write_file(path_, image, {.mode = 0600});
 }
 

@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <cstdlib>
 #include <fstream>
 #include <map>
 
+#include "io/testing/permissions.h"
+#include "io/testing/temporary_directory.h"
 #include "runtime/store/key_file.h"
 #include "runtime/store/state_paths.h"
 #include "runtime/store/state_store.h"
@@ -15,17 +15,8 @@ namespace {
 
 class StoreTest : public testing::Test {
  protected:
-  StoreTest() {
-    std::string name = "/tmp/ginnel-store-" + std::to_string(getpid()) + "-XXXXXX";
-    dir_ = mkdtemp(name.data());
-  }
-  ~StoreTest() override { std::filesystem::remove_all(dir_); }
-  static mode_t mode_of(const std::filesystem::path& path) {
-    struct stat info{};
-    EXPECT_EQ(stat(path.c_str(), &info), 0);
-    return info.st_mode & 0777;
-  }
-  std::filesystem::path dir_;
+  const io::TemporaryDirectory temporary_;
+  const std::filesystem::path dir_ = temporary_.path();
 };
 
 TEST_F(StoreTest, FilesRoundTrip) {
@@ -48,26 +39,27 @@ TEST_F(StoreTest, DistinguishesEmptyFromMissing) {
 TEST_F(StoreTest, SetsPrivatePermissions) {
   const auto store = StateStore::open(dir_ / "state").value();
   ASSERT_TRUE(store.write_file("identity.key", bytes_of("x")));
-  EXPECT_EQ(mode_of(dir_ / "state"), 0700u);
-  EXPECT_EQ(mode_of(dir_ / "state/identity.key"), 0600u);
+  EXPECT_TRUE(io::is_owner_only(dir_ / "state"));
+  EXPECT_TRUE(io::is_owner_only(dir_ / "state/identity.key"));
 }
 
 TEST_F(StoreTest, RejectsGroupReadableFile) {
   const auto store = StateStore::open(dir_ / "state").value();
   ASSERT_TRUE(store.write_file("identity.key", bytes_of("x")));
-  chmod((dir_ / "state/identity.key").c_str(), 0640);
+  io::set_mode(dir_ / "state/identity.key", 0640);
   EXPECT_EQ(store.read_file("identity.key").error().code, Errc::kKeyFileMode);
 }
 
 TEST_F(StoreTest, ReportsUnreadableKey) {
   const auto store = StateStore::open(dir_ / "state").value();
   std::filesystem::create_directory(dir_ / "state/identity.key");
-  chmod((dir_ / "state/identity.key").c_str(), 0700);
+  io::set_mode(dir_ / "state/identity.key", 0700);
   EXPECT_EQ(store.read_file("identity.key").error().code, Errc::kKeyUnreadable);
 }
 
 TEST_F(StoreTest, OpenFailsIfDirectoryCannotBeCreated) {
-  EXPECT_FALSE(StateStore::open("/proc/nowhere/state"));
+  ASSERT_TRUE(io::write_file(dir_ / "file", {}));
+  EXPECT_FALSE(StateStore::open(dir_ / "file/state"));
 }
 
 TEST_F(StoreTest, EraseRemovesFiles) {
@@ -137,18 +129,16 @@ TEST(StatePaths, OtherUsersUseXdg) {
 }
 
 TEST(StatePaths, PrefersUsersOwnDaemon) {
-  char home[] = "/tmp/ginnel-places-XXXXXX";
-  ASSERT_NE(mkdtemp(home), nullptr);
-  const std::string config = std::string(home) + "/.config/ginnel";
+  const io::TemporaryDirectory temporary;
+  const std::string home = temporary.path().string();
+  const std::string config = home + "/.config/ginnel";
   std::filesystem::create_directories(config);
   std::ofstream(config + "/ginnel.toml") << "";
   const auto environment = [&](const char* name) {
-    return std::string_view(name) == "HOME" ? home : nullptr;
+    return std::string_view(name) == "HOME" ? home.c_str() : nullptr;
   };
-  EXPECT_EQ(daemon_socket({"", false, environment}),
-            std::string(home) + "/.local/state/ginnel/ginnel.sock");
+  EXPECT_EQ(daemon_socket({"", false, environment}), home + "/.local/state/ginnel/ginnel.sock");
   EXPECT_EQ(daemon_socket({"/x", false, environment}), "/x/ginnel.sock");
-  std::filesystem::remove_all(home);
 }
 
 }  // namespace

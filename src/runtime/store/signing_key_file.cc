@@ -46,7 +46,7 @@ Result<SigningKeyFile, Error> SigningKeyFile::read(const std::filesystem::path& 
   std::string_view text = as_string_view(*file);
   text = text.substr(0, text.find_last_not_of(" \r\n") + 1);
   SigningKeyFile out;
-  out.path_ = path;
+  out.path_ = path.string();
   out.comment_ = text.substr(0, text.rfind('\n') + 1);
   ByteVector bytes = crypto::from_base64(text.substr(out.comment_.size())).value_or(ByteVector());
   crypto::wipe(*file);

@@ -3,7 +3,7 @@
 #pragma once
 #include <sqlite3.h>
 
-#include <cerrno>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <variant>
@@ -19,8 +19,8 @@ class SqliteConnection {
  public:
   using Parameter = std::variant<ConstBytes, std::int64_t>;
 
-  explicit SqliteConnection(const char* file, int busy_timeout_ms = 0) {
-    check(sqlite3_open_v2(file, &db_, SQLITE_OPEN_READWRITE, nullptr));
+  explicit SqliteConnection(const std::filesystem::path& file, int busy_timeout_ms = 0) {
+    check(sqlite3_open_v2(file.string().c_str(), &db_, SQLITE_OPEN_READWRITE, nullptr));
     if (ok()) check(sqlite3_busy_timeout(db_, busy_timeout_ms));
   }
   SqliteConnection(const SqliteConnection&) = delete;
@@ -59,7 +59,7 @@ class SqliteConnection {
     errno_ = 0;
     if (sqlite3_get_autocommit(db_) == 0) execute("ROLLBACK");
   }
-  // Returns true if the file was renamed or deleted after it was opened.
+  // Returns true if the file was renamed or deleted after it was opened. Windows prevents that.
   bool has_moved() const {
     int moved = 0;
     sqlite3_file_control(db_, "main", SQLITE_FCNTL_HAS_MOVED, &moved);
@@ -77,7 +77,7 @@ class SqliteConnection {
   }
 
   bool ok() const { return status_ == SQLITE_OK; }
-  bool is_disk_full() const { return status_ == SQLITE_FULL || errno_ == EDQUOT; }
+  bool is_disk_full() const { return status_ == SQLITE_FULL || io::is_quota_error(errno_); }
   // Our statements are fixed, so SQLITE_ERROR means that the stored schema is damaged.
   bool is_malformed() const {
     return status_ == SQLITE_CORRUPT || status_ == SQLITE_NOTADB || status_ == SQLITE_ERROR;
@@ -105,7 +105,8 @@ class SqliteConnection {
   }
   int check(int status) {
     if (!ok() || status == SQLITE_ROW || status == SQLITE_DONE) return status;
-    if (status == SQLITE_IOERR || status == SQLITE_CANTOPEN) errno_ = sqlite3_system_errno(db_);
+    if (status == SQLITE_IOERR || status == SQLITE_CANTOPEN)
+      errno_ = io::errno_from_native(sqlite3_system_errno(db_));
     return status_ = status;
   }
 

@@ -1,17 +1,11 @@
 #include "runtime/store/state_store.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 
 #include "base/assert.h"
-#include "io/fd.h"
 #include "io/file.h"
-#include "io/linux/disk.h"
 #include "io/system_error.h"
 
 namespace ginnel::store {
@@ -29,20 +23,11 @@ Error directory_error(const std::filesystem::path& directory, int error_number) 
                  : "choose another directory with --dir"};
 }
 
-// Best effort: copy-on-write file systems may retain the old content.
-void overwrite(const std::filesystem::path& path) {
-  const io::Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
-  struct stat info{};
-  if (!fd || ::fstat(fd.get(), &info) != 0 || !S_ISREG(info.st_mode)) return;
-  const ByteVector zeros(
-      std::min<std::size_t>(static_cast<std::size_t>(info.st_size), kStateBytesMax));
-  if (::write(fd.get(), zeros.data(), zeros.size()) > 0) ::fsync(fd.get());
-}
-
 Result<void, Error> remove_file(const std::filesystem::path& path) {
-  overwrite(path);
-  if (::unlink(path.c_str()) == 0 || errno == ENOENT) return {};
-  return Fail(directory_error(path, errno));
+  io::wipe_file(path, kStateBytesMax);
+  if (const int error_number = io::remove_file(path))
+    return Fail(directory_error(path, error_number));
+  return {};
 }
 
 }  // namespace
@@ -58,8 +43,9 @@ bool is_state_name(std::string_view name) {
 Result<StateStore, Error> StateStore::open(const std::filesystem::path& directory) {
   if (auto created = io::make_directory(directory, 0700); !created) return Fail(created.error());
   // Tolerate a read-only or failing disk.
-  if (::chmod(directory.c_str(), 0700) != 0 && !io::is_disk_error(errno))
-    return Fail(directory_error(directory, errno));
+  const int error_number = io::set_mode(directory, 0700);
+  if (error_number != 0 && !io::is_disk_error(error_number))
+    return Fail(directory_error(directory, error_number));
   return StateStore(directory);
 }
 
@@ -83,7 +69,7 @@ Result<std::optional<ByteVector>, Error> StateStore::read_file(std::string_view 
   GINNEL_ASSERT(is_state_name(name));
   if (is_discarding_) return std::optional<ByteVector>();
   const auto path = directory_ / name;
-  if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) return std::optional<ByteVector>();
+  if (io::is_missing(path)) return std::optional<ByteVector>();
   auto bytes = io::read_file(path, {.bytes_max = kStateBytesMax, .secret = true});
   if (bytes) return std::optional(std::move(*bytes));
   Error error = bytes.error();
@@ -107,7 +93,7 @@ Result<void, Error> StateStore::erase_except(
     std::initializer_list<std::string_view> preserved) const {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
-    if (std::ranges::find(preserved, entry.path().filename().native()) != preserved.end()) continue;
+    if (std::ranges::find(preserved, entry.path().filename().string()) != preserved.end()) continue;
     if (entry.is_directory(error)) std::filesystem::remove_all(entry.path(), error);
     if (auto removed = remove_file(entry.path()); !removed) return removed;
   }
@@ -116,8 +102,9 @@ Result<void, Error> StateStore::erase_except(
 
 Result<void, Error> StateStore::erase_all() const {
   if (auto erased = erase_except({}); !erased) return erased;
-  if (::rmdir(directory_.c_str()) != 0 && errno != ENOENT)
-    return Fail(directory_error(directory_, errno));
+  std::error_code error;
+  std::filesystem::remove(directory_, error);
+  if (error) return Fail(directory_error(directory_, error.default_error_condition().value()));
   return {};
 }
 

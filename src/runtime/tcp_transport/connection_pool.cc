@@ -1,10 +1,6 @@
 #include "runtime/tcp_transport/connection_pool.h"
 
-#include <sys/epoll.h>
-
 #include <utility>
-
-#include "io/system_error.h"
 
 namespace ginnel::tcp_transport {
 namespace {
@@ -17,12 +13,12 @@ constexpr Nanoseconds kCongestionHoldTime = 1s;
 }  // namespace
 
 Result<std::unique_ptr<TcpConnectionPool>, Error> TcpConnectionPool::make() {
-  io::Fd epoll(::epoll_create1(EPOLL_CLOEXEC));
-  if (!epoll) return Fail(io::system_error(errno, Errc::kInternal, "watch TCP connections"));
+  auto poller = io::Poller::make();
+  if (!poller) return Fail(poller.error());
   auto wakeup = io::Wakeup::make();
   if (!wakeup) return Fail(wakeup.error());
   return std::unique_ptr<TcpConnectionPool>(
-      new TcpConnectionPool(std::move(epoll), *std::move(wakeup)));
+      new TcpConnectionPool(*std::move(poller), *std::move(wakeup)));
 }
 
 std::shared_ptr<TcpConnectionPool::Group> TcpConnectionPool::find(const Endpoint& to) {
@@ -86,18 +82,18 @@ std::span<const io::Received> TcpConnectionPool::receive(Instant now) {
   constexpr std::size_t kBufferBytes = Connection::kReadBytes;
   if (!memory_) memory_ = std::make_unique_for_overwrite<std::byte[]>(kReadyMax * kBufferBytes);
   received_.clear();
-  std::array<epoll_event, kReadyMax> ready;
-  const int result = ::epoll_wait(epoll_.get(), ready.data(), kReadyMax, 0);
-  for (std::size_t i = 0; std::cmp_less(i, result); ++i) {
-    const auto group = find(ready[i].data.u64 / 2);
-    const std::size_t index = ready[i].data.u64 % 2;
+  std::array<io::Poller::Event, kReadyMax> events;
+  const std::size_t count = poller_->wait(events, 0ns).size();
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto [tag, ready] = events[i];
+    const auto group = find(tag / 2);
+    const std::size_t index = tag % 2;
     if (!group) continue;
     const std::lock_guard lock(group->mutex);
     if (!group->connections[index]) continue;
     Connection& connection = group->connections[index]->connection;
-    if (ready[i].events & EPOLLOUT) connection.write(now);
-    if (ready[i].events != EPOLLOUT)
-      read(now, *group, connection, {&memory_[i * kBufferBytes], kBufferBytes});
+    if (ready.write && connection.is_full()) connection.write(now);
+    if (ready.read) read(now, *group, connection, {&memory_[i * kBufferBytes], kBufferBytes});
     update_state(now, *group, index);
   }
   return received_;
@@ -136,20 +132,15 @@ void TcpConnectionPool::update_state(Instant now, Group& group, std::size_t inde
   queued_ += queued - std::exchange(slot->accounted_bytes, queued);
   const bool is_full = slot->connection.is_full();
   if (is_full && index == kMain) group.congested_until = now + kCongestionHoldTime;
-  if (std::exchange(slot->awaits_writable, is_full) != is_full) watch(EPOLL_CTL_MOD, group, index);
-}
-
-bool TcpConnectionPool::watch(int operation, Group& group, std::size_t index) {
-  PooledConnection& pooled = *group.connections[index];
-  epoll_event event{.events = EPOLLIN, .data = {.u64 = 2 * group.number + index}};
-  if (pooled.awaits_writable) event.events |= EPOLLOUT;
-  return ::epoll_ctl(epoll_.get(), operation, pooled.connection.tcp().fd(), &event) == 0;
+  if (std::exchange(slot->awaits_writable, is_full) != is_full)
+    poller_->modify(slot->connection.tcp().fd(), {.read = true, .write = is_full},
+                    group.tag(index));
 }
 
 // A group survives the loss of its express connection and gets a new one when it is busy again.
 void TcpConnectionPool::close(Group& group, std::size_t index) {
   if (!group.connections[index]) return;
-  watch(EPOLL_CTL_DEL, group, index);
+  poller_->remove(group.connections[index]->connection.tcp().fd());
   queued_ -= group.connections[index]->accounted_bytes;
   group.connections[index].reset();
   group.bulk_bytes = 0;
@@ -172,8 +163,9 @@ void TcpConnectionPool::add(const Endpoint& to, tcp_fallback::ConnectionRole kin
   if (!group) return;
   const std::lock_guard lock(group->mutex);
   close(*group, index);
+  const int fd = stream.fd();
   group->connections[index] = PooledConnection{Connection(std::move(stream))};
-  if (!watch(EPOLL_CTL_ADD, *group, index)) close(*group, index);
+  if (!poller_->add(fd, {.read = true}, group->tag(index))) close(*group, index);
 }
 
 void TcpConnectionPool::mark_authenticated(const Endpoint& to) {

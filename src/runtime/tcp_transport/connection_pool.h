@@ -10,6 +10,7 @@
 #include <mutex>
 #include <set>
 
+#include "io/poller.h"
 #include "io/udp_batch.h"
 #include "io/wakeup.h"
 #include "runtime/tcp_transport/connection.h"
@@ -37,7 +38,7 @@ class TcpConnectionPool {
 
   // Messages to an endpoint without a connection are dropped.
   void send(Instant now, std::span<const io::Outgoing> messages);
-  int fd() const { return epoll_.get(); }
+  int fd() const { return poller_->fd(); }
   // Call when fd() is readable. Also resumes blocked writes. The result is valid until the next
   // call.
   std::span<const io::Received> receive(Instant now);
@@ -74,22 +75,23 @@ class TcpConnectionPool {
     bool is_authenticated = false;
     Instant rate_window_end;
     std::size_t datagrams = 0;  // in the current rate window
+
+    std::uint64_t tag(std::size_t index) const { return 2 * number + index; }
   };
 
-  TcpConnectionPool(io::Fd epoll, io::Wakeup wakeup)
-      : epoll_(std::move(epoll)), wakeup_(std::move(wakeup)) {}
+  TcpConnectionPool(std::unique_ptr<io::Poller> poller, io::Wakeup wakeup)
+      : poller_(std::move(poller)), wakeup_(std::move(wakeup)) {}
   std::shared_ptr<Group> find(const Endpoint& to);
   std::shared_ptr<Group> find(std::uint64_t number);
   // These require the group's mutex.
   void push(Instant now, Group& group, const io::Outgoing& message);
   void read(Instant now, Group& group, Connection& connection, Bytes buffer);
   void update_state(Instant now, Group& group, std::size_t index);
-  bool watch(int operation, Group& group, std::size_t index);
   void close(Group& group, std::size_t index);
   void count_bulk_bytes(Group& group, std::size_t bytes);
   void emit(const Group& group, Event event);
 
-  io::Fd epoll_;
+  std::unique_ptr<io::Poller> poller_;
   io::Wakeup wakeup_;
   std::atomic<std::size_t> queued_{0};  // total bytes
   std::atomic<std::uint64_t> drops_{0};

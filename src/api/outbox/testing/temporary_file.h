@@ -1,29 +1,17 @@
 // The path of an outbox in a directory that is removed afterwards.
 #pragma once
-#include <cstdlib>
-#include <filesystem>
-
-#include "base/assert.h"
+#include "io/testing/temporary_directory.h"
 
 namespace ginnel::outbox {
 
 class TemporaryFile {
  public:
-  // Prefers memory, because the tests make thousands of commits.
-  TemporaryFile() {
-    for (const std::string parent : {"/dev/shm", "/tmp"}) {
-      directory_ = parent + "/ginnel-outbox-XXXXXX";
-      if (::mkdtemp(directory_.data())) break;
-    }
-    GINNEL_ASSERT(std::filesystem::exists(directory_));
-  }
-  TemporaryFile(const TemporaryFile&) = delete;
-  ~TemporaryFile() { std::filesystem::remove_all(directory_); }
-
-  std::string path() const { return directory_ + "/outbox.db"; }
+  std::string path() const { return (directory_.path() / "outbox.db").string(); }
 
  private:
-  std::string directory_;
+  // Prefers memory, because the tests make thousands of commits.
+  io::TemporaryDirectory directory_{
+      std::filesystem::exists("/dev/shm") ? "/dev/shm" : std::filesystem::temp_directory_path()};
 };
 
 }  // namespace ginnel::outbox

@@ -1,20 +1,16 @@
 // Connects the node core to the dataplane threads. Runs on the loop thread.
-//
-//   plane->receive();      // when fd() is readable
-//   plane->handle(event);  // for each core event
-//   plane->publish();      // before sending this iteration's datagrams
-//   plane->write_tun();    // flushes the core's packets for this host
 #pragma once
 #include <functional>
 #include <memory>
 
 #include "node/forwarding_control.h"
+#include "runtime/engine/forwarder.h"
 #include "runtime/forwarding/forwarding_threads.h"
 #include "runtime/forwarding/tun_batch.h"
 
-namespace ginnel::runtime {
+namespace ginnel::daemon {
 
-class ForwardingPlane {
+class ForwardingPlane final : public runtime::Forwarder {
  public:
   // Limit per receive(), so that timers still run during a flood.
   static constexpr int kItemsPerRound = 512;
@@ -22,21 +18,18 @@ class ForwardingPlane {
   // The arguments must outlive the plane. If `tun` is null, host traffic is not forwarded.
   // Errors: kInternal.
   static Result<std::unique_ptr<ForwardingPlane>, Error> start(
-      node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
-      tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families,
-      forwarding::PacketDiverter* diverter);
+      node::Node& node, const runtime::EngineSockets& sockets, const io::Tun* tun,
+      dataplane::Families families, forwarding::PacketDiverter* diverter);
   ForwardingPlane(const ForwardingPlane&) = delete;
 
-  // Readable when receive() has work to do.
-  int fd() const { return threads_->fd(); }
-  void receive();
-  // Returns true if the event was consumed.
-  bool handle(node::Event& event);
-  void publish();
-  void write_tun();
+  int fd() const override { return threads_->fd(); }
+  void receive() override;
+  bool handle(node::Event& event) override;
+  void publish() override;
+  void write_tun() override;
   // Calls the handler once when the TUN device was deleted.
   void on_device_gone(std::function<void()> handler) { device_gone_ = std::move(handler); }
-  forwarding::ForwardingCounters counters() const;
+  dataplane::ForwardingCounters counters() const override;
 
  private:
   ForwardingPlane(node::Node& node, std::unique_ptr<forwarding::ForwardingThreads> threads)
@@ -50,4 +43,4 @@ class ForwardingPlane {
   std::function<void()> device_gone_;
 };
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::daemon

@@ -1,23 +1,22 @@
-#include "runtime/engine/forwarding_plane.h"
+#include "daemon/forwarding_plane.h"
 
 #include "io/clock.h"
 
-namespace ginnel::runtime {
+namespace ginnel::daemon {
 
 using forwarding::ControlItem;
 
 Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(
-    node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
-    tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families,
-    forwarding::PacketDiverter* diverter) {
+    node::Node& node, const runtime::EngineSockets& sockets, const io::Tun* tun,
+    dataplane::Families families, forwarding::PacketDiverter* diverter) {
   forwarding::ForwardingOptions options;
   options.relay_capacity = node::ForwardingControl::relay_capacity(node);
   options.relay_rate = node::ForwardingControl::relay_rate(node);
-  options.tcp = tcp;
-  options.punched = &punched;
+  options.tcp = sockets.tcp;
+  options.punched = &sockets.punched;
   options.families = families;
   options.diverter = diverter;
-  auto threads = forwarding::ForwardingThreads::start(socket, tun, options);
+  auto threads = forwarding::ForwardingThreads::start(sockets.main, tun, options);
   if (!threads) return Fail(threads.error());
   std::unique_ptr<ForwardingPlane> plane(new ForwardingPlane(node, *std::move(threads)));
   if (tun != nullptr) plane->to_tun_.emplace(*tun);
@@ -58,8 +57,8 @@ void ForwardingPlane::write_tun() {
   if (to_tun_) to_tun_->flush();
 }
 
-forwarding::ForwardingCounters ForwardingPlane::counters() const {
-  forwarding::ForwardingCounters out = threads_->counters();
+dataplane::ForwardingCounters ForwardingPlane::counters() const {
+  dataplane::ForwardingCounters out = threads_->counters();
   if (to_tun_) out.tun_write_drops += to_tun_->tun_write_drops();
   return out;
 }
@@ -69,4 +68,4 @@ void ForwardingPlane::publish() {
   threads_->collect();
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::daemon
