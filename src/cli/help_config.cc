@@ -74,7 +74,7 @@ constexpr std::array kKeyDescriptions = {
                    "Number of TUN queues and UDP sockets, from 1 to 4, each with its own thread. "
                    "With auto, one per two CPU cores."},
     KeyDescription{"tun.require_firewall",
-                   "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
+                   "Use a TUN device only if the nftables rules are loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
     KeyDescription{"tun.trusted_interfaces",
                    "Interfaces, such as br0 or vmbr*, whose hosts count as local processes: they "

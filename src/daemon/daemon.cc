@@ -7,6 +7,7 @@
 #include "daemon/control_socket.h"
 #include "daemon/forwarding_plane.h"
 #include "daemon/heap_trim.h"
+#include "daemon/host_network/nftables.h"
 #include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
@@ -176,6 +177,11 @@ Result<void, Error> Daemon::open_tun() {
   if (config.tun.enable == config::TunEnable::kNo) {
     (void)persistent.release(DeviceRemoval::kAlways);
     return {};
+  }
+  if (config.tun.require_firewall && !is_nft_installed()) {
+    (void)persistent.release(DeviceRemoval::kAlways);
+    return on_tun_unavailable(
+        {Errc::kNoTun, "nft is not installed", "install nftables, and run as root"});
   }
   TunLinkOptions options;
   if (!node().self().is_ephemeral) options.persistence = persistent;

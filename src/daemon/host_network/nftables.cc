@@ -23,6 +23,7 @@ namespace ginnel::daemon {
 namespace {
 
 constexpr int kNftTimeoutMs = 20'000;
+constexpr const char* kNftPaths[] = {"/usr/sbin/nft", "/sbin/nft"};
 
 // An interactive nft prints nothing on success, so a second command marks the end of the output.
 constexpr const char* kEndCommand = "describe meta mark\n";
@@ -32,7 +33,7 @@ constexpr const char* kEndOutput = "datatype";
 Result<io::ChildProcess, Error> spawn_nft(const std::string& option,
                                           const io::Fd* input = nullptr) {
   using Mode = io::ChildProcess::Mode;
-  for (const char* program : {"/usr/sbin/nft", "/sbin/nft"}) {
+  for (const char* program : kNftPaths) {
     auto child = io::ChildProcess::spawn(
         {program, option}, {.mode = input ? Mode::kDetached : Mode::kCapture,
                             .environment = {{"HOME", "/dev/null"}},  // no history file
@@ -275,6 +276,10 @@ NftCounters OwnedTable::drops() const {
 }
 
 bool OwnedTable::is_damaged() const { return owner_ && count_rules(name()) == 0; }
+
+bool is_nft_installed() {
+  return std::ranges::any_of(kNftPaths, [](const char* path) { return ::access(path, F_OK) == 0; });
+}
 
 NftCounters read_counters(const std::string& table) {
   NftCounters out;

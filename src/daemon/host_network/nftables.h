@@ -75,6 +75,7 @@ class OwnedTable {
   NftCounters earlier_drops_;
 };
 
+bool is_nft_installed();
 // Returns the packet counts of a table's named counters.
 NftCounters read_counters(const std::string& table);
 // Returns the keys of a set. Each field of a concatenation is padded to four bytes.
