@@ -1,4 +1,4 @@
-"""Builds libginnel with CMake and puts it in the wheel. The metadata is in pyproject.toml."""
+"""For `pip install .`: builds libginnel against the system's libraries. The metadata is in pyproject.toml."""
 import os
 import re
 import shlex
@@ -16,7 +16,7 @@ except ImportError:  # setuptools < 70.1
 
 class BuildLibrary(build_ext):
     def get_ext_filename(self, fullname):
-        return fullname.replace(".", os.sep) + ".so.1"
+        return fullname.replace(".", os.sep) + ".so.2"
 
     def build_extension(self, ext):
         memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")

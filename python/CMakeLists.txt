@@ -1,4 +1,4 @@
-# The install component `python` is for system-wide installs. Wheels are built by setup.py.
+# The install component `python` is for system-wide installs.
 if(NOT DEFINED GINNEL_PYTHON_DIR)
   execute_process(COMMAND /usr/bin/python3 -c
     "import os, sysconfig as s; print(os.path.relpath(s.get_path('purelib'), s.get_path('data')))"

@@ -31,8 +31,8 @@ done
 consume add_subdirectory
 consume FetchContent -DBUILD_SHARED_LIBS=ON
 
-./dev package wheel
-./dev deps python3-venv
+./dev deps python3-{build,setuptools,venv,wheel}
+python3 -I -m build --wheel --no-isolation --outdir build/packages
 python3 -m venv --clear /opt/venv
 /opt/venv/bin/pip install --no-index build/packages/*.whl
 /opt/venv/bin/python -I tests/packaging/consumer/main.py

@@ -160,6 +160,7 @@ def make_debian(cache, root, packages):
            f"--include=systemd-sysv,dbus,openssh-server,iproute2,iputils-ping bookworm {cache}")
     sh(f"""cp -a {cache} {root}; cp {packages}/*.deb {root}/tmp
            echo bob > {root}/etc/hostname; echo 127.0.0.1 localhost > {root}/etc/hosts
+           echo force-unsafe-io > {root}/etc/dpkg/dpkg.cfg.d/disposable
            chroot {root} sh -ec '{APT} update; {APT} install --download-only /tmp/*.deb nftables g++ cmake make'
            : > {root}/etc/resolv.conf""")
 
