@@ -27,6 +27,8 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - if: matrix.job == 'wheel'
+        run: apt-get install -y pipx && PIPX_BIN_DIR=/usr/local/bin pipx install auditwheel
       - run: ./dev nightly ${{ matrix.job }}
 
   workflows:
