@@ -14,6 +14,5 @@ set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_FIND_ROOT_PATH}/lib/pkgconfig)
 set(ENV{PKG_CONFIG_PATH} "")
 
 # The compiler's runtime is linked statically, so it cannot conflict with an application's.
-# GNU ld is many times slower than LLD on the tests. GCC finds LLD through the link in libexec.
-set(CMAKE_EXE_LINKER_FLAGS_INIT "-static -fuse-ld=lld -B${CMAKE_FIND_ROOT_PATH}/libexec")
-set(CMAKE_SHARED_LINKER_FLAGS_INIT ${CMAKE_EXE_LINKER_FLAGS_INIT})
+set(CMAKE_EXE_LINKER_FLAGS_INIT -static)
+set(CMAKE_SHARED_LINKER_FLAGS_INIT -static)
