@@ -20,7 +20,7 @@ class ClusterHost {
   virtual swim::Agent& agent() = 0;
   virtual EventLog& events() = 0;
   virtual io::EventLoop& loop() = 0;
-  virtual void flush_metadata(store::MetadataFile::Done done) = 0;
+  virtual void flush_metadata(MetadataApi::Saved done) = 0;
   // Changes nothing on failure. Errors: kUsage.
   virtual Result<void, Error> change_tags(const swim::serf::Tags& set,
                                           const std::vector<std::string>& del) = 0;

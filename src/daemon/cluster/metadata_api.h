@@ -7,7 +7,6 @@
 #include "proto/swim/agent.h"
 #include "proto/swim/metadata/watch.h"
 #include "runtime/api_server/message.h"
-#include "runtime/store/metadata_file.h"
 
 namespace ginnel::gossip {
 
@@ -18,8 +17,9 @@ class MetadataApi {
   // Requests that wait for the first sync. Further ones do not wait.
   static constexpr std::size_t kHeldMax = 64;
 
+  using Saved = std::function<void(const Result<void, Error>&)>;
   // Calls its argument once the writes so far are on disk.
-  using Save = std::function<void(store::MetadataFile::Done)>;
+  using Save = std::function<void(Saved)>;
 
   MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save);
   ~MetadataApi() { loop_.remove(alarm_); }

@@ -52,6 +52,7 @@ struct FakeServices final : NameResolver,
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }
   bool allows(Instant, const Id&, const acl::Service&) override { return true; }
+  bool allows_to(Instant, const Id&, const Id&, const acl::Service&) override { return true; }
   std::optional<Error> check_stream(const Id&, const Id&, const KcpStreamKey&) override {
     return {};
   }
