@@ -6,7 +6,6 @@
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -214,10 +213,9 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
 Result<void, Error> PersistentTable::replace_copy(const std::string& body) {
   const std::vector<std::uint32_t> previous = find_holders(name_);
   holder_.reset();
-  // No process outlives the first one of a container.
+  // Best effort, for the sake of old kernels. No process outlives the first one of a container.
   if (copy_ == Copy::kHeld && !body.empty() && ::getpid() != 1) {
     holder_ = start_holder(name_, body);
-    if (!holder_) spdlog::warn("cannot protect the table {} from `nft flush ruleset`", name_);
   }
   Result<void, Error> out;
   for (const std::uint32_t port : previous) {
