@@ -79,7 +79,7 @@ def check_alerts(nodes):
         assert wait_until(lambda: expected <= firing(), TIMEOUT), \
             f"{hub} is killed: {text} after {time.monotonic() - started:.0f} s"
 
-    assert wait_until(lambda: not query("ALERTS")), "a healthy network has no alerts"
+    assert wait_until(lambda: not query("ALERTS")), f"a healthy network has alerts: {query('ALERTS')}"
     hub_down = {("GinnelHubDown", name, "hub-a") for name in nodes if name != "hub-a"}
     kill_and_expect("hub-a", hub_down, "GinnelHubDown fires for each other node")
     assert wait_until(lambda: firing() == hub_down | {("GinnelNodeDown", "hub-a", None)}), \
