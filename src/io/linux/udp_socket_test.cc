@@ -420,5 +420,18 @@ TEST(UdpSocket, CountsDropsOfAllQueues) {
   EXPECT_GT(socket->queue(1).drops(), 0u);
 }
 
+// Needed to run several nodes on one host.
+TEST(UdpSocket, BindsSamePortOnDifferentAddresses) {
+  const auto one = open_at("127.0.0.1:0");
+  const auto two = UdpSocket::open({.bind = {Address::v4(127, 0, 0, 2), one->local().port}});
+  EXPECT_TRUE(two);
+}
+
+TEST(UdpSocket, NonLocalAddressIsConfigError) {
+  const auto socket = UdpSocket::open({.bind = *Endpoint::parse("203.0.113.7:0")});
+  ASSERT_FALSE(socket);
+  EXPECT_EQ(socket.error().code, Errc::kConfigValue);
+}
+
 }  // namespace
 }  // namespace ginnel::io

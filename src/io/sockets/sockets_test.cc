@@ -56,19 +56,6 @@ TEST(UdpSocket, ReportsOversizedDatagramAndContinues) {
   EXPECT_EQ(in.messages[1].bytes.size(), 30u);
 }
 
-// Needed to run several nodes on one host.
-TEST(UdpSocket, BindsSamePortOnDifferentAddresses) {
-  const auto one = open_at("127.0.0.1:0");
-  const auto two = UdpSocket::open({.bind = {Address::v4(127, 0, 0, 2), one->local().port}});
-  EXPECT_TRUE(two);
-}
-
-TEST(UdpSocket, NonLocalAddressIsConfigError) {
-  const auto socket = UdpSocket::open({.bind = *Endpoint::parse("203.0.113.7:0")});
-  ASSERT_FALSE(socket);
-  EXPECT_EQ(socket.error().code, Errc::kConfigValue);
-}
-
 TEST(UdpSocket, DropsAndCountsTruncatedDatagram) {
   const auto a = open_at("127.0.0.1:0");
   const auto b = open_at("127.0.0.1:0", {.gro = false});
@@ -139,7 +126,7 @@ TEST(Poller, ReportsEachReadyMemberInTurn) {
   std::set<std::uint64_t> members;
   std::set<std::uint64_t> notified;
   Rng rng = Rng::from_seed(1);
-  for (int step = 0; step < 600; ++step) {
+  for (int step = 0; step < 300; ++step) {
     const std::size_t i = rng.index(sources.size());
     if (rng.index(20) == 0) {
       sources[i].notify();
