@@ -4,7 +4,6 @@
 // Set GINNEL_HOSTILE_SECONDS to keep trying seeds for that long, starting at GINNEL_HOSTILE_SEED.
 #include <cstdlib>
 #include <iostream>
-#include <numeric>
 
 #include "node/testing/message_fuzzer.h"
 #include "node/testing/network.h"
@@ -24,29 +23,26 @@ TEST(MessageFuzzer, CoversAllMessageTypes) {
 
 class DropCountTest : public NodeTest {
  protected:
+  std::vector<std::uint64_t> drops_after_a_while(const TestNode& target) {
+    wire_.run(100ms, [] { return false; });
+    const auto drops = target.node->status().drops();
+    return {drops.begin(), drops.end()};
+  }
   // Sends every type, assigned or not, with a body that is valid for none.
-  void expect_counted(Impostor& sender, const Node& target) {
-    const auto total = [&] {
-      wire_.run(1s, [] { return false; });
-      const auto drops = target.status().drops();
-      return std::accumulate(drops.begin(), drops.end(), target.cluster().dropped());
-    };
-    const auto is_counted = [&](auto type) {
-      const std::uint64_t before = total();
+  void expect_counted(Impostor& sender, const TestNode& target) {
+    const auto check = [&](auto type) {
+      const auto before = drops_after_a_while(target);
+      sender.send(wire::Ping{1, 1, 0, {}});
+      ASSERT_EQ(drops_after_a_while(target), before) << "a valid frame before " << name_of(type);
       sender.send(type, ByteVector(1, std::byte{0xff}));
-      return total() > before;
+      EXPECT_NE(drops_after_a_while(target), before) << name_of(type);
     };
     const std::set<std::string_view> without_body{"LINKS_REQUEST", "SNAPSHOT_REQUEST", "RENEW"};
-    for (std::uint8_t number = 1; number < 0x40; ++number) {
-      const wire::FrameType frame{number};
+    for (std::uint8_t number = 1; number < 0x40 && !HasFatalFailure(); ++number) {
+      check(wire::FrameType{number});
       const wire::ControlType control{number};
-      EXPECT_TRUE(is_counted(frame)) << name_of(frame);
-      EXPECT_TRUE(without_body.contains(name_of(control)) || is_counted(control))
-          << name_of(control);
+      if (!without_body.contains(name_of(control))) check(control);
     }
-    const std::uint64_t before = total();
-    sender.send(wire::Ping{1, 1, 0, {}});
-    EXPECT_EQ(total(), before) << "the session must still accept valid frames";
   }
 };
 
@@ -57,8 +53,10 @@ TEST_F(DropCountTest, EveryMalformedOrUnauthorizedMessageIsCounted) {
     for (const auto& target : {hub_, alice}) {
       SCOPED_TRACE(sender.id().text() + " to " + target->node->self().name);
       const auto impostor = start_impostor(sender, *target, next_endpoint());
+      impostor->act_as_hub();  // completes the HELLO exchange
       impostor->send_hello(sender.chain, 7);
-      expect_counted(*impostor, *target->node);
+      wire_.run(1s, [] { return false; });
+      expect_counted(*impostor, *target);
     }
   }
 }

@@ -32,8 +32,8 @@ void EnrollmentServer::start(Instant now, const PersistentState& stored) {
 
 Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant now,
                                                                       ConstBytes body) {
-  if (!leases_.is_enabled()) return Fail(Rejection{RejectCode::kNotAHub, "this node is not a hub"});
   const auto join = out_.parsed(wire::parse_join(body));
+  if (!leases_.is_enabled()) return Fail(Rejection{RejectCode::kNotAHub, "this node is not a hub"});
   if (!join)
     return Fail(Rejection{RejectCode::kVersion, "the hub runs a different version of ginnel"});
   const std::vector<records::RecordPtr> token = records::parse_records(join->records);
