@@ -152,14 +152,12 @@ bool LinkRepairManager::needs_slow_path(const Session& session,
 
 void LinkRepairManager::check_path(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
   if (session.wg_client || !session.is_ready() || sessions_.egresses_over_tcp(session)) return;
-  if (!session.repair) {  // allocated lazily, since most sessions are idle
-    const auto is_busy = [](const wireguard::KeyPair* pair) {
-      return pair->receive_stats().packets >= kTunables.meter.packets_min;
-    };
-    if (std::ranges::none_of(session.key_pairs, is_busy)) return;
-    session.repair = std::make_unique<SessionRepair>();
-  }
-  if (!session.repair->meter.is_due(now)) return;
+  // Most sessions are idle and need no meter. The first packets also include hole punching.
+  const auto is_busy = [](const wireguard::KeyPair* pair) {
+    return pair->receive_stats().packets >= kTunables.meter.packets_min;
+  };
+  if (std::ranges::none_of(session.key_pairs, is_busy)) return;
+  if (!repair_of(session).meter.is_due(now)) return;
   check_saturation(now, session, rtt);
   const auto losses =
       session.repair->meter.sample(now, session.key_pairs, overflow_at_,

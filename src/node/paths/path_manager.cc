@@ -177,7 +177,12 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
     return std::nullopt;
   }
   const auto transmit = session.path.agent->poll_transmit(now, plaintext);
-  if (transmit && transmit->path == kSocket && !session.path.agent->is_validated(transmit->to))
+  // The peer does not measure the loss of a session's first packets.
+  const auto is_measured = [](const wireguard::KeyPair* pair) {
+    return pair->messages_sent() >= kTunables.meter.packets_min;
+  };
+  if (transmit && transmit->path == kSocket && !session.path.agent->is_validated(transmit->to) &&
+      std::ranges::any_of(session.key_pairs, is_measured))
     session.path.stray_probes.on_sent(session.key_pairs);
   // A path may fail because our NAT mapping has changed, which the hubs must learn before they can
   // relay.
