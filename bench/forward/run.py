@@ -15,7 +15,7 @@ import sys
 import tempfile
 from dataclasses import dataclass, field
 
-from tunnels import Baseline, Ginnel, Link, Nebula, ShortQueue, WireguardGo
+from tunnels import Baseline, Ginnel, Link, Nebula, WireguardGo
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from reporting import argument_parser, parse_options, percentile, ratio, rotated, save, spread, table  # noqa: E402
@@ -76,8 +76,7 @@ def report(all_series, options):
              f"{median(series.loaded_rtt):.1f} ({percentile(series.loaded_rtt, 0.99):.1f})"] for series in all_series]
     header = [f"{options.rounds} rounds of {options.seconds} s", "Gbit/s", "Ratio", "CPU s/GB", "Idle RTT, ms",
               "RTT under load (p99), ms"]
-    plotted = {key: {series.tunnel.name: median(getattr(series, key))
-                     for series in all_series if not isinstance(series.tunnel, ShortQueue)}
+    plotted = {key: {series.tunnel.name: median(getattr(series, key)) for series in all_series}
                for key in ("gbit", "loaded_rtt")}
     save(options, table(header, rows), plotted=plotted)
 
@@ -100,7 +99,7 @@ def main():
     with contextlib.ExitStack() as stack:
         workdir = stack.enter_context(tempfile.TemporaryDirectory(prefix=f"gl{os.getpid()}-"))
         link = stack.enter_context(Link(workdir))
-        binaries = {Ginnel: options.ginnel, ShortQueue: options.ginnel, Baseline: options.baseline,
+        binaries = {Ginnel: options.ginnel, Baseline: options.baseline,
                     WireguardGo: options.wireguard_go, Nebula: options.nebula}
         all_series = [Series(stack.enter_context(kind(link, binary))) for kind, binary in binaries.items() if binary]
         link.start(link.far, "iperf3.log", "iperf3", "-s", "-p", PORT)

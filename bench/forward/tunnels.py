@@ -3,7 +3,6 @@
 A tunnel is a context manager with a `name`, the overlay `address` of the far end, and the `pids` of
 its processes at both ends.
 """
-import json
 import os
 import subprocess
 import sys
@@ -169,16 +168,6 @@ class Ginnel(Tunnel):
         self.processes.append(peer.process)
         self.address = hub.addresses[0]
         self.wait_until_usable()
-        return self
-
-
-class ShortQueue(Ginnel):
-    name, network, port, cidr = "Ginnel, `txqueuelen 32`", "short", 7720, "10.95.0.0/16"
-
-    def __enter__(self):
-        super().__enter__()
-        route, = json.loads(self.link.near.run("ip", "-json", "route", "get", self.address))
-        self.link.near.ip([f"link set {route['dev']} txqueuelen 32"])
         return self
 
 
