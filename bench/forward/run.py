@@ -54,8 +54,13 @@ def ping(link, tunnel, *limit):
     return [float(text) for text in re.findall(r"time=([\d.]+) ms", output)]
 
 
-def measure(link, series, seconds):
-    tunnel = series.tunnel
+def start_iperf_server(link):
+    link.start(link.far, "iperf3.log", "iperf3", "-s", "-p", PORT)
+    wait_for("iperf3 listens", lambda: link.far.run("ss", "-Hltn", f"sport = {PORT}"))
+
+
+def measure(series, seconds):
+    tunnel, link = series.tunnel, series.tunnel.link
     series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PING_SECONDS / PING_INTERVAL:.0f}")
     cpu = process_cpu(tunnel.pids)
     command = link.near.command("iperf3", "-c", tunnel.address, "-p", PORT, "-C", CONGESTION, "-t", str(seconds), "-J")
@@ -98,15 +103,17 @@ def main():
     options = parse_options(parser, rounds=1, seconds=1)
     with contextlib.ExitStack() as stack:
         workdir = stack.enter_context(tempfile.TemporaryDirectory(prefix=f"gl{os.getpid()}-"))
-        link = stack.enter_context(Link(workdir))
         binaries = {Ginnel: options.ginnel, Baseline: options.baseline,
                     WireguardGo: options.wireguard_go, Nebula: options.nebula}
-        all_series = [Series(stack.enter_context(kind(link, binary))) for kind, binary in binaries.items() if binary]
-        link.start(link.far, "iperf3.log", "iperf3", "-s", "-p", PORT)
-        wait_for("iperf3 listens", lambda: link.far.run("ss", "-Hltn", f"sport = {PORT}"))
+        all_series = []
+        for serial, (kind, binary) in enumerate(binaries.items()):
+            if binary:
+                link = stack.enter_context(Link(workdir, serial))
+                all_series.append(Series(stack.enter_context(kind(link, binary))))
+                start_iperf_server(link)
         for turn in range(options.rounds):
             for series in rotated(all_series, turn):
-                measure(link, series, options.seconds)
+                measure(series, options.seconds)
     report(all_series, options)
 
 

@@ -1,4 +1,4 @@
-"""The tunnels under comparison, which all run between the same two namespaces.
+"""The tunnels under comparison.
 
 A tunnel is a context manager with a `name`, the overlay `address` of the far end, and the `pids` of
 its processes at both ends.
@@ -17,11 +17,14 @@ READY_SECONDS = 15
 
 
 class Link:
-    """The underlay: two namespaces joined by a veth pair."""
+    """The underlay: two namespaces joined by a veth pair.
 
-    def __init__(self, workdir):
+    Each tunnel needs its own, or its packets would also traverse the others' firewall rules.
+    """
+
+    def __init__(self, workdir, serial):
         self.workdir = workdir
-        prefix = f"gl{os.getpid()}x0-"
+        prefix = f"gl{os.getpid()}x{serial}-"
         self.near, self.far = Namespace(prefix + "near"), Namespace(prefix + "far")
 
     def __enter__(self):
