@@ -37,6 +37,7 @@ class Series:
     tunnel_cpu: list = field(default_factory=list)  # CPU seconds per GB
     idle_rtt: list = field(default_factory=list)  # ms, one value per ping
     loaded_rtt: list = field(default_factory=list)
+    loaded_pings: int = 0  # including lost ones
 
 
 def process_cpu(pids):
@@ -50,8 +51,9 @@ def process_cpu(pids):
 
 
 def ping(link, tunnel, *limit):
+    """Returns the RTT of each reply in ms, by sequence number (from 1)."""
     output = link.near.run("ping", "-n", f"-i{PING_INTERVAL}", "-W1", *limit, tunnel.address, check=False)
-    return [float(text) for text in re.findall(r"time=([\d.]+) ms", output)]
+    return {int(number): float(rtt) for number, rtt in re.findall(r"icmp_seq=(\d+) .*time=([\d.]+) ms", output)}
 
 
 def start_iperf_server(link):
@@ -61,14 +63,16 @@ def start_iperf_server(link):
 
 def measure(series, seconds):
     tunnel, link = series.tunnel, series.tunnel.link
-    series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PING_SECONDS / PING_INTERVAL:.0f}")
+    series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PING_SECONDS / PING_INTERVAL:.0f}").values()
     cpu = process_cpu(tunnel.pids)
     command = link.near.command("iperf3", "-c", tunnel.address, "-p", PORT, "-C", CONGESTION, "-t", str(seconds), "-J")
     with subprocess.Popen(command, stdout=subprocess.PIPE) as iperf:
-        series.loaded_rtt += ping(link, tunnel, f"-w{seconds}")
+        replies = ping(link, tunnel, f"-w{seconds}")
         document = json.load(iperf.stdout)
     if "error" in document:
         raise RuntimeError(f"{tunnel.name}: iperf3: {document['error']}")
+    series.loaded_rtt += replies.values()
+    series.loaded_pings += max(replies, default=0)  # later ones may still have been in flight
     received = document["end"]["sum_received"]
     series.gbit.append(received["bits_per_second"] / 1e9)
     series.tunnel_cpu.append((process_cpu(tunnel.pids) - cpu) / (received["bytes"] / 1e9))
@@ -78,9 +82,10 @@ def report(all_series, options):
     median = statistics.median
     rows = [[series.tunnel.name, spread(series.gbit, 2), f"{ratio(all_series[0].gbit, series.gbit):.2f}",
              f"{median(series.tunnel_cpu):.1f}", f"{median(series.idle_rtt):.2f}",
-             f"{median(series.loaded_rtt):.1f} ({percentile(series.loaded_rtt, 0.99):.1f})"] for series in all_series]
+             f"{median(series.loaded_rtt):.1f} ({percentile(series.loaded_rtt, 0.99):.1f})",
+             f"{1 - len(series.loaded_rtt) / series.loaded_pings:.1%}"] for series in all_series]
     header = [f"{options.rounds} rounds of {options.seconds} s", "Gbit/s", "Ratio", "CPU s/GB", "Idle RTT, ms",
-              "RTT under load (p99), ms"]
+              "RTT under load (p99), ms", "Pings lost under load"]
     plotted = {key: {series.tunnel.name: median(getattr(series, key)) for series in all_series}
                for key in ("gbit", "loaded_rtt")}
     save(options, table(header, rows), plotted=plotted)
