@@ -86,9 +86,10 @@ def main():
         rows.append([name, *(f"{mbit:.1f} ({rtt:.0f})" for mbit, _, rtt in results.values()), f"{ours / max(others):.2f}"])
         if (lag := max(lag for _, lag, _ in results.values())) > LAG_US_MAX:
             notes.append(f"On {name}, the emulator's p99 lag reached {lag / 1000:.0f} ms.")
-    save(options, table(["Link", *results, "Ratio to best rival"], rows),
-         " ".join([f"Each rate is one run of {options.seconds} s after a warm-up of {options.warmup} s.", *notes]),
-         plotted=plotted)
+    method = (f"Each rate is one run of {options.seconds} s on a new connection, after a warm-up of {options.warmup} s. "
+              "The rivals start afresh, but Ginnel's session has already measured the loss during the RTT test, "
+              "so its [late start](#known-weaknesses) does not show.")
+    save(options, table(["Link", *results, "Ratio to best rival"], rows), " ".join([method, *notes]), plotted=plotted)
 
 
 if __name__ == "__main__":
