@@ -15,7 +15,7 @@ PANELS = [
 
 
 def draw_summary(results, caption, path):
-    figure = Figure(figsize=(11, 4.6), layout="constrained")
+    figure = Figure(figsize=(11, 5.2), layout="constrained")
     figure.get_layout_engine().set(hspace=0.12, w_pad=0.12, h_pad=0.06)
     for axes, (benchmark, key, title, unit, digits) in zip(figure.subplots(2, 3).flat, PANELS):
         values = results[benchmark]["plotted"][key]

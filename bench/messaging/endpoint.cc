@@ -123,7 +123,7 @@ class Ginnel final : public System {
 // Fan-out uses one PUSH socket per server, which, unlike PUB, never drops messages.
 class ZeroMq final : public System {
  public:
-  explicit ZeroMq(std::string host) : host_(std::move(host)) {}
+  ZeroMq(std::string host, bool use_curve) : host_(std::move(host)), use_curve_(use_curve) {}
 
   void serve(std::size_t index) override {
     void* const pull = open(ZMQ_PULL, 2 * index);
@@ -155,10 +155,23 @@ class ZeroMq final : public System {
   }
 
  private:
-  static constexpr std::size_t kFirstPort = 5600;
+  static constexpr std::size_t kFirstCurvePort = 5600;
+  static constexpr std::size_t kFirstPlainPort = 5800;
 
   void* open(int type, std::size_t port_offset) {
     void* const socket = zmq_socket(context_, type);
+    const bool is_server = type == ZMQ_PULL || type == ZMQ_REP;
+    if (use_curve_) enable_curve(socket, is_server);
+    const std::size_t port = (use_curve_ ? kFirstCurvePort : kFirstPlainPort) + port_offset;
+    const std::string address = "tcp://" + host_ + ":" + std::to_string(port);
+    if (is_server) {
+      require(zmq_bind(socket, address.c_str()) == 0, "bind");
+    } else {
+      require(zmq_connect(socket, address.c_str()) == 0, "connect");
+    }
+    return socket;
+  }
+  static void enable_curve(void* socket, bool is_server) {
     const auto set = [&](int option, const auto& value) {
       require(zmq_setsockopt(socket, option, &value, sizeof value) == 0, "CURVE setup");
     };
@@ -166,16 +179,12 @@ class ZeroMq final : public System {
     char public_key[sizeof secret];
     require(zmq_curve_public(public_key, secret) == 0, "CURVE setup");
     set(ZMQ_CURVE_SECRETKEY, secret);
-    const std::string address = "tcp://" + host_ + ":" + std::to_string(kFirstPort + port_offset);
-    if (type == ZMQ_PULL || type == ZMQ_REP) {
+    if (is_server) {
       set(ZMQ_CURVE_SERVER, 1);
-      require(zmq_bind(socket, address.c_str()) == 0, "bind");
     } else {
       set(ZMQ_CURVE_PUBLICKEY, public_key);
       set(ZMQ_CURVE_SERVERKEY, public_key);
-      require(zmq_connect(socket, address.c_str()) == 0, "connect");
     }
-    return socket;
   }
   static void write(void* socket, std::string_view data) {
     require(zmq_send(socket, data.data(), data.size(), 0) >= 0, "send");
@@ -187,6 +196,7 @@ class ZeroMq final : public System {
   }
 
   std::string host_;
+  bool use_curve_;
   void* context_ = zmq_ctx_new();
   std::vector<void*> push_;
   std::vector<void*> req_;
@@ -303,7 +313,8 @@ class Client {
 };
 
 std::unique_ptr<System> make_system(const std::string& name, const std::string& target) {
-  if (name == "zeromq") return std::make_unique<ZeroMq>(target);
+  if (name == "zeromq") return std::make_unique<ZeroMq>(target, /*use_curve=*/true);
+  if (name == "zeromq-plain") return std::make_unique<ZeroMq>(target, /*use_curve=*/false);
   if (name == "nats") return std::make_unique<Nats>(target);
   return std::make_unique<Ginnel>(name, target);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares Ginnel's messaging with ZeroMQ (CURVE) and NATS between two namespaces. Requires root.
+"""Compares Ginnel's messaging with ZeroMQ and NATS between two namespaces. Requires root.
 
 Each system has a client process and one server process, or eight for fan-out. Each prints `ready`.
 A client then reads lines of `COMMAND BYTES LIMIT` and answers each with a number:
@@ -29,8 +29,9 @@ from support.polling import wait_for  # noqa: E402
 CLIENT_ADDRESS, SERVER_ADDRESS = "192.0.2.1", "192.0.2.2"
 STEP_SECONDS = 90
 SYSTEMS = {"embedded": "Ginnel, embedded", "attached": "Ginnel, daemon client", "python": "Ginnel, Python",
-           "zeromq": "ZeroMQ with CURVE", "pyzmq": "pyzmq with CURVE", "nats": "NATS, unencrypted"}
-FANOUT_SYSTEMS, FANOUT = ("embedded", "zeromq", "nats"), 8
+           "zeromq": "ZeroMQ with CURVE", "pyzmq": "pyzmq with CURVE", "zeromq-plain": "ZeroMQ, unencrypted",
+           "nats": "NATS, unencrypted"}
+FANOUT_SYSTEMS, FANOUT = ("embedded", "zeromq", "zeromq-plain", "nats"), 8
 Test = collections.namedtuple("Test", "title command size scale systems", defaults=[SYSTEMS])
 TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "1k": Test("1 KiB, k msg/s", "send", 1024, 1e-3),
@@ -44,9 +45,10 @@ TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.
            ("attached", "zeromq"): {"64": 0.4, "1k": 0.4, "64k": 0.4},
            ("attached", "nats"): {"request": 2},
            ("python", "pyzmq"): {"64": 0.5, "1k": 0.5, "64k": 0.5, "request": 2}}
-SHORT_NAMES = {"embedded": "Embedded", "attached": "Client", "python": "Python", "zeromq": "ZeroMQ", "pyzmq": "pyzmq",
-               "nats": "NATS"}
-PLOTTED = {"embedded": "Ginnel", "zeromq": "ZeroMQ\n(CURVE)", "nats": "NATS\n(unencrypted)"}
+SHORT_NAMES = {"embedded": "Embedded", "attached": "Client", "python": "Python", "zeromq": "ZeroMQ with CURVE",
+               "pyzmq": "pyzmq", "nats": "NATS"}
+PLOTTED = {"embedded": "Ginnel", "zeromq": "ZeroMQ\n(CURVE)", "zeromq-plain": "ZeroMQ\n(unencrypted)",
+           "nats": "NATS\n(unencrypted)"}
 
 
 def read_line(process):
@@ -137,7 +139,7 @@ def ratio_cell(samples, system, rival, test):
 def report(samples, options):
     medians = {key: statistics.median(values) for key, values in samples.items()}
     tests = options.tests
-    rows = [[SYSTEMS[system], *(f"{medians[system, test]:,.0f}" if (system, test) in medians else "" for test in tests)]
+    rows = [[SYSTEMS[system], *(reporting.spread(samples[system, test]) if (system, test) in samples else "" for test in tests)]
             for system in options.systems]
     rows += [[f"{SHORT_NAMES[system]}/{SHORT_NAMES[rival]}", *(ratio_cell(samples, system, rival, test) for test in tests)]
              for system, rival in TARGETS]
