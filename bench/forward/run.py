@@ -24,8 +24,8 @@ from support.polling import wait_for  # noqa: E402
 # Set explicitly because the kernel's default varies between machines.
 CONGESTION = "cubic"
 PORT = "5201"
-IDLE_PING_SECONDS = 0.3
-PING_INTERVAL = 0.005  # seconds
+IDLE_PINGS = 8
+PING_INTERVAL = 0.05  # seconds; at 10 ms or less, ping busy-waits and takes a core from the tunnel
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
@@ -63,7 +63,7 @@ def start_iperf_server(link):
 
 def measure(series, seconds):
     tunnel, link = series.tunnel, series.tunnel.link
-    series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PING_SECONDS / PING_INTERVAL:.0f}").values()
+    series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PINGS}").values()
     cpu = process_cpu(tunnel.pids)
     command = link.near.command("iperf3", "-c", tunnel.address, "-p", PORT, "-C", CONGESTION, "-t", str(seconds), "-J")
     with subprocess.Popen(command, stdout=subprocess.PIPE) as iperf:
