@@ -252,6 +252,7 @@ def test_stolen_hub_with_a_spent_token(net):
     wait_for("the intruder has access", lambda: reaches(intruder, "bob") and entry(net.admin, "intruder"))
 
     assert "intruder" in net.admin.run("revoke", "hub-b")
+    assert "unconfirmed nodes: intruder" in net.admin.call("revoke", "--retire", "hub-b").stderr
     assert entry(net.admin, "intruder")["state"] == "unconfirmed"
     wait_for("bob drops the thief", lambda: not knows(bob, "intruder") and not knows(bob, "hub-b"))
     assert not reaches(intruder, "bob")
@@ -259,6 +260,8 @@ def test_stolen_hub_with_a_spent_token(net):
 
     net.admin.run("nodes", "readmit", "intruder")
     wait_for("a confirmed node returns", lambda: reaches(intruder, "bob"))
+    net.admin.run("revoke", "--retire", "hub-b")
+    assert not entry(net.admin, "hub-b")
 
 
 def test_stolen_first_hub(net):

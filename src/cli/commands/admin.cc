@@ -105,6 +105,7 @@ std::string retired_text(const Json& json) {
 }
 
 Outcome retire_peer(Context& context, const Arguments& arguments, Json& body) {
+  body["yes"] = arguments.has("--yes");
   auto retired = call_as_admin(context, arguments, "/v1/retire", body);
   if (!retired && retired.error().code == Errc::kConflict) {
     const auto moved = move_empty_store(context, arguments, body);
@@ -179,6 +180,7 @@ std::vector<Command> admin_commands() {
        {{"Reason",
          {{"--retire", "",
            "it was not stolen: unlist a peer and free its name, or confirm all nodes of a hub"},
+          {"--yes", "", "with --retire, confirm the nodes of a hub that is already revoked"},
           {"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        {1, 3, 4, 5, 6},
        0,

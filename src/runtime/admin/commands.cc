@@ -191,11 +191,36 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
                     "start another hub, run `ginnel hub demote " + hub + "`, and try again"});
 }
 
+// The unconfirmed peers that have a lease from `hub`, separated by commas.
+std::string stranded_names(const records::Registry& registry, const Id& hub) {
+  const auto is_from_hub = [&](const records::Membership& lease) {
+    return lease.provenance().issuer == hub;
+  };
+  std::string out;
+  for (const records::Member& member : registry.members()) {
+    if (member.verdict == records::Verdict::kUnconfirmed && !member.id.is_hub() &&
+        std::ranges::any_of(registry.leases_of(member.membership), is_from_hub))
+      out += (out.empty() ? "" : ", ") + member.name;
+  }
+  return out;
+}
+
 Response retire_hub(node::Node& node, const json& body, const Id& hub) {
+  // A revoked or unconfirmed hub may have enrolled a thief's nodes.
+  const bool is_distrusted = !node.authority().is_hub(hub);
+  if (is_distrusted) {
+    const std::string stranded = stranded_names(node.registry(), hub);
+    if (stranded.empty()) return revoke_with(node, body, {.is_unlisted = true});
+    if (!bool_at(body, "yes"))
+      return Fail(Error{Errc::kUsage,
+                        "retiring " + string_at(body, "peer") +
+                            " would admit these unconfirmed nodes: " + stranded,
+                        "revoke those that you do not recognize, then add --yes"});
+  }
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, string_at(body, "peer")); !done)
     return Fail(done.error());
-  return revoke_with(node, body, {.is_retirement = true});
+  return revoke_with(node, body, {.is_unlisted = is_distrusted, .is_retirement = true});
 }
 
 Response retire(node::Node& node, const json& body) {
