@@ -129,7 +129,6 @@ def test_end_dates_and_offboarding(net):
             (admin, "invite --until 1969-01-01", "has passed"), (admin, "invite --until 2099-02-30", "expected"),
             (admin, "nodes set laptop a=b --until 2020-01-01", "has passed"),
             (admin, "nodes set laptop --del typo --owner ben", "no tag"), (admin, "nodes set admin --until 1d", "would outlast"),
-            (admin, "revoke --owner ann", "ginnel admin remove laptop"),
             (admin, "revoke --owner anne", "E_UNKNOWN_PEER"), (laptop, "revoke --owner ann", "cannot revoke itself"),
             (net.hub_b, " ".join(export) + " pc --until 1d", "no admin key")):
         assert error in node.call(*command.split()).stderr, command
@@ -146,13 +145,15 @@ def test_end_dates_and_offboarding(net):
     for text in ("still has devices: laptop, phone, tablet", "still has tokens", "ginnel revoke --owner ann"):
         assert text in report
 
-    admin.run("admin", "remove", "laptop", "--keep-all", *net.root)
-    report = admin.run("revoke", "--owner", "ann")
-    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens"):
-        assert text in report
+    result = admin.call("revoke", "--owner", "ann")
+    assert result.returncode == 1
+    for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
+        assert text in result.stdout
     wait_for("the revocation", lambda: all(entry(hub, name).get("state") == "revoked" for hub in (net.hub_a, net.hub_b)
                                            for name in ("laptop", "phone", "tablet")))
     assert "E_TOKEN_REVOKED" in net.join_error(token)
+    admin.run("admin", "remove", "laptop", "--keep-all", "--yes", *net.root)
+    admin.run("revoke", "--owner", "ann")
 
 
 def test_ephemeral_node_keeps_its_name_across_clean_restarts(net):

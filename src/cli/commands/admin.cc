@@ -81,7 +81,16 @@ std::string offboarded_text(const Json& json) {
         "warning: one of these nodes joined with another token, which is still valid: `ginnel "
         "invite --cancel " +
         id + "`\n";
+  if (const std::string rest = string_at(json, "incomplete"); !rest.empty())
+    out += "incomplete: " + rest + "\n";
   return out;
+}
+
+Outcome offboard_owner(Context& context, const Arguments& arguments) {
+  Json body = {{"owner", arguments.get("--owner")}};
+  const auto result = call_as_admin(context, arguments, "/v1/offboard", body);
+  const Outcome printed = print_response(context, arguments, result, offboarded_text);
+  return result && !string_at(*result, "incomplete").empty() ? Outcome(1) : printed;
 }
 
 Outcome revoke_peer(Context& context, const Arguments& arguments, Json& body) {
@@ -116,9 +125,7 @@ Outcome retire_peer(Context& context, const Arguments& arguments, Json& body) {
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
-  if (arguments.has("--owner"))
-    return show_as_admin(context, arguments, "/v1/offboard", {{"owner", arguments.get("--owner")}},
-                         offboarded_text);
+  if (arguments.has("--owner")) return offboard_owner(context, arguments);
   if (arguments.positional.empty())
     return Fail(usage("revoke", "missing arguments; expected PEER"));
   Json body;  // keeps the passphrase

@@ -2,6 +2,29 @@
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
+namespace {
+
+// Includes removed keys. A key can sign from any machine, so it also matters if its node is no
+// longer a member.
+std::set<records::Key> admin_keys_owned_by(const std::string& owner,
+                                           const records::Authority& authority,
+                                           const records::Registry& registry) {
+  std::set<records::Key> out;
+  for (const auto& [key, admin] : authority.admins()) {
+    if (!admin.appointment) continue;
+    records::Provenance holder{};
+    holder.id = admin.appointment->as<records::Appointment>().holder;
+    if (const auto member = registry.find(holder.id)) {
+      holder = member->membership.provenance();
+    } else if (const auto left = authority.current<records::Departure>(holder.id)) {
+      holder = records::parse_certificate(left->as<records::Departure>().certificate)->provenance();
+    }
+    if (authority.tenure_of(holder).owner.name == owner) out.insert(key);
+  }
+  return out;
+}
+
+}  // namespace
 
 Result<records::Ownership, Error> Administration::plan_ownership(
     Instant now, const Id& id, const TenureOptions& options) const {
@@ -63,30 +86,16 @@ std::optional<records::Owner> Administration::last_generation_of(const std::stri
   return std::ranges::max(found, {}, &records::Owner::generation);
 }
 
-// Only the root key can remove an admin key, or a thief could remove all the others. A key can sign
-// from any machine, so it also matters if its node is no longer a member.
+// Fails if one is still valid. Only the root key can remove it, or a thief could remove all others.
 Result<std::set<records::Key>, Error> Administration::former_admin_keys(
     const std::string& owner) const {
-  std::set<records::Key> out;
+  std::set<records::Key> out = admin_keys_owned_by(owner, authority_, registry_);
   for (const auto& [key, admin] : authority_.admins()) {
-    if (!admin.appointment) continue;
-    const auto& appointed = admin.appointment->as<records::Appointment>();
-    records::Provenance holder{};
-    holder.id = appointed.holder;
-    if (const auto member = registry_.find(holder.id)) {
-      holder = member->membership.provenance();
-    } else if (const auto left = authority_.current<records::Departure>(holder.id)) {
-      holder = records::parse_certificate(left->as<records::Departure>().certificate)->provenance();
-    }
-    if (authority_.tenure_of(holder).owner.name != owner) continue;
-    if (!admin.removal)
-      return Fail(Error{Errc::kConflict,
-                        "cannot offboard " + owner + ", who still has the admin key " +
-                            appointed.name + "; nothing was changed",
-                        "first run `ginnel admin remove " + appointed.name +
-                            " --keep-all --root-key FILE`; until then, `ginnel revoke NODE` "
-                            "disconnects a device"});
-    out.insert(key);
+    if (admin.removal || !out.contains(key)) continue;
+    const std::string name = admin.appointment->as<records::Appointment>().name;
+    return Fail(Error{Errc::kConflict, owner + " still has the admin key " + name,
+                      "review `ginnel audit --admin " + name + "`, run `ginnel admin remove " +
+                          name + "`, and repeat this command"});
   }
   return out;
 }
@@ -103,12 +112,13 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   if (authority_.tenure_of(self_.provenance).owner.name == owner)
     return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
                       "run this on another node with an admin key, or change this node's owner"});
-  const auto keys = former_admin_keys(owner);
-  if (!keys) return Fail(keys.error());
+  const std::set<records::Key> keys = admin_keys_owned_by(owner, authority_, registry_);
+  // The root key is offline, so the revocations do not wait for it.
+  const auto removed = former_admin_keys(owner);
 
   std::vector<records::Body> bodies{records::Offboarding{*last}};
   for (const records::RecordPtr& token : authority_.all<records::Invitation>()) {
-    if (keys->contains(token->signer) &&
+    if (keys.contains(token->signer) &&
         registry_.state_of(*token, wall(now)) == records::InvitationState::kOpen)
       bodies.emplace_back(records::Cancellation{token->hash});
   }
@@ -133,6 +143,7 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   for (records::Body& body : bodies) {
     if (auto done = sign(now, std::move(body)); !done) return done;
   }
+  if (!removed) return Fail(removed.error());
   return {};
 }
 

@@ -133,6 +133,8 @@ TEST_F(OwnersTest, NoAdminKeyOrItsTokenOutlastsAnOffboardingOrEndDate) {
   EXPECT_FALSE(change("pc", {.end = in(1h)}));
   ASSERT_TRUE(admin().revoke(now(), "pc"));
   EXPECT_EQ(admin().offboard(now(), "ann").error().code, Errc::kConflict);
+  wait(1s);
+  EXPECT_FALSE(add("early", token));
   remove_admin("admin", "pc", {.keep_all = true});
   wait(3s);
   ASSERT_TRUE(admin().offboard(now(), "ann"));

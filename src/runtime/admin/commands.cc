@@ -152,7 +152,9 @@ Response offboard(node::Node& node, const json& body) {
   }
   std::set<std::string> tokens = open_tokens(node);
   std::set<std::string> other_tokens;
-  if (auto done = node.admin().offboard(io::now(), owner); !done) return Fail(done.error());
+  // After kConflict the revocations are signed, and only a successful call awaits their delivery.
+  const auto done = node.admin().offboard(io::now(), owner);
+  if (!done && done.error().code != Errc::kConflict) return Fail(done.error());
 
   for (const std::string& id : open_tokens(node)) tokens.erase(id);
   for (const records::Member& member : members) {
@@ -165,6 +167,7 @@ Response offboard(node::Node& node, const json& body) {
     if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
   }
   return json{{"owner", owner},
+              {"incomplete", done ? json() : json(done.error().text + "; " + done.error().hint)},
               {"nodes", lost_members(members, registry)},
               {"wg_clients", lost_clients},
               {"tokens", tokens},
