@@ -41,6 +41,7 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
     note_exported_store(context, arguments, as_string_view(*bytes), arguments.positional[0]);
   crypto::wipe(*bytes);
   if (!restored) return Fail(restored.error());
+  if (restored->id.is_hub()) note_suspended_tokens(context, arguments);
   note_held_keys(context, arguments, "the state directory");
   if (arguments.json) {
     context.out << dump({{"v", 1}, {"id", restored->id.text()}, {"name", restored->name}}) << "\n";
@@ -53,6 +54,12 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 }
 
 }  // namespace
+
+void note_suspended_tokens(const Context& context, const Arguments& arguments) {
+  print_note(context, arguments,
+             "this hub refuses earlier tokens until an existing node connects; if none will, "
+             "replace them");
+}
 
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path) {

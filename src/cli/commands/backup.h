@@ -8,6 +8,8 @@ std::vector<Command> backup_commands();
 // Says that `holder` contains the root key or an admin key, if the node does.
 void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder);
 
+// Says that a restored hub does not accept its earlier tokens at first.
+void note_suspended_tokens(const Context& context, const Arguments& arguments);
 // Explains the next step if the export `text`, read from `path`, contains the key-value store.
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path);

@@ -99,6 +99,7 @@ Outcome restore(Context& context, const Arguments& arguments) {
     note_exported_store(context, arguments, as_string_view(*bytes), arguments.get("--from"));
   crypto::wipe(*bytes);
   if (!created) return Fail(created.error());
+  if (created->id.is_hub()) note_suspended_tokens(context, arguments);
   return print_summary(context, arguments, *created, "Restored node", "up");
 }
 

@@ -56,10 +56,14 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
   if (resync_until_ > now || !authority.is_hub(self_.id) ||
       (records_.is_new() && !self_.provenance.is_direct))
     return Fail(Rejection{RejectCode::kBusy, "the hub is starting; try again in a few seconds"});
-  if (token[1]->version < restored_at_)
+  if (token[1]->version < restored_at_) {
+    out_.warn_rate_limited(
+        now, next_warning_, "E_NO_NEWCOMERS",
+        "refused a token from before the restore; start an existing node, or replace the token");
     return Fail(Rejection{RejectCode::kBusy,
                           "the hub was restored and may not know that this token is spent; start "
                           "an existing node, or use a new token"});
+  }
   return *enrollment;
 }
 
