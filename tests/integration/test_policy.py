@@ -43,6 +43,7 @@ def test_names_need_approval(hub):
     assert "approved the name hub-a" in applied
     hub.run("policy", "apply", "-", "--confirm", input=OPEN)
     join(hub, "carol")
+    assert "approve the node's name" in hub.call("policy", "apply", "-", "--confirm", input=POLICY).stderr
     problem = "no admin has approved the name carol"
     assert problem in hub.run("policy", "rollback", "--trial", "1h")
     assert "unless an admin confirms it" in hub.run("status")

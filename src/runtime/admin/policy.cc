@@ -86,19 +86,37 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
   }
 }
 
-Result<acl::NetworkPolicy, Error> requested_policy(const node::Node& node, const json& body) {
-  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
+// Runs the tests as if every name were approved, except that those in `strict` really have to be.
+Result<acl::NetworkPolicy, Error> load_tested_policy(const node::Node& node, const json& body,
+                                                     const std::set<std::string>& strict) {
   const auto lookup = [&](const std::string& text) {
     auto found = node.access().find_principal(text);
-    // A node that has taken a name must not be able to make the tests fail.
+    const bool is_unapproved = found && !found->is_name_approved && strict.contains(found->name);
     if (found) found->is_name_approved = true;
     // find_principal() also takes abbreviations, and the addresses of other hosts.
     const bool is_member = found && !found->name.empty() &&
                            (found->name.starts_with(text + " via ") ||
                             acl::PrincipalSelector::parse(text)->matches(*found));
+    if (is_unapproved) found->is_name_approved = false;
     return is_member ? std::optional(*found) : std::nullopt;
   };
   return config::load_policy(string_at(body, "toml"), string_at(body, "file", "-"), lookup);
+}
+
+Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node, const json& body) {
+  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
+  auto policy = load_tested_policy(node, body, {});
+  if (!policy) return policy;
+  std::set<std::string> strict = policy->names();
+  for (const records::Naming& approval : node.admin().plan_approvals(*policy))
+    strict.erase(approval.name);
+  // A node that has taken a name from the policy in effect must not be able to block changes.
+  for (const std::string& name : node.access().network().policy().names()) strict.erase(name);
+  const auto tested = load_tested_policy(node, body, strict);
+  if (tested) return policy;
+  return Fail(Error{
+      tested.error().code, tested.error().text,
+      "approve the node's name with `ginnel nodes set NAME --name NAME`, or revoke the node"});
 }
 
 // A mistyped or negative value must not disable the rollback.
