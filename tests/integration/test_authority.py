@@ -95,7 +95,10 @@ def warns_of_keys(hub):
 def test_audit_log_is_the_same_everywhere_and_has_old_values(net):
     bob = net.start("bob", net.admin.run("invite", "--tag", "role=web"))
     wait_for("the enrollment", lambda: entry(net.admin, "bob").get("state") == "online")
-    for command in ("bob role=db --name db", "db --del role", "db --owner ann --until 2099-06-30"):
+    assert "E_NAME_TAKEN" in net.admin.call("nodes", "set", "bob", "role=x", "--name", "admin").stderr
+    both = json.loads(net.admin.run("nodes", "set", "bob", "role=db", "--name", "db", "--json"))
+    assert (both["former"], both["name"], both["tags"]) == ("bob", "db", {"role": "db"})
+    for command in ("db --del role", "db --owner ann --until 2099-06-30"):
         net.admin.run("nodes", "set", *command.split())
     bob.run("leave", "--forget")
     wait_for("the departure", lambda: "leave db" in net.admin.run("audit"))
@@ -103,7 +106,7 @@ def test_audit_log_is_the_same_everywhere_and_has_old_values(net):
     log = json.loads(net.hub_b.run("audit", "--json"))["records"][-6:]
     assert log[0]["what"].startswith("join bob")
     assert [(row["admin"], c["field"], c["old"], c["new"]) for row in log[1:] for c in row["changes"]] == [
-        ("admin", "tag role", "web", "db"), ("admin", "name", "bob", "db"), ("admin", "tag role", "db", None),
+        ("admin", "name", "bob", "db"), ("admin", "tag role", "web", "db"), ("admin", "tag role", "db", None),
         ("admin", "owner", None, "ann"), ("admin", "end", None, "2099-06-30T23:59:59.000Z"),
         ("(node)", "state", "member", "left")]
     assert "tag role: db -> (none)" in net.hub_a.run("audit")

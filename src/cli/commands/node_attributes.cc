@@ -41,16 +41,24 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
   }
   Json body = {{"peer", arguments.positional[0]}, {"set", *tags}, {"del", arguments.all("--del")}};
   if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
-  const auto change = [&](const char* target, const Render& render) {
-    return print_response(context, arguments, call_as_admin(context, arguments, target, body),
-                          render);
-  };
-  if (changes_attributes) {
-    Outcome done = change("/v1/nodes/tag", render_attributes);
-    if (!done || !arguments.has("--name")) return done;
-  }
+  if (!arguments.has("--name"))
+    return show_as_admin(context, arguments, "/v1/nodes/tag", body, render_attributes);
   body["name"] = arguments.get("--name");
-  return change("/v1/nodes/rename", render_renamed);
+  const auto renamed = call_as_admin(context, arguments, "/v1/nodes/rename", body);
+  if (!renamed || !changes_attributes)
+    return print_response(context, arguments, renamed, render_renamed);
+
+  body["peer"] = string_at(*renamed, "id");
+  auto changed = call_as_admin(context, arguments, "/v1/nodes/tag", body);
+  if (!changed) {
+    Error error = changed.error();
+    error.text = "the node was renamed, but " + error.text;
+    return Fail(std::move(error));
+  }
+  changed->update(*renamed);
+  return print_response(context, arguments, changed, [](const Json& both) {
+    return render_renamed(both) + render_attributes(both);
+  });
 }
 
 }  // namespace
