@@ -499,5 +499,29 @@ TEST_F(HostileGossip, ForgedOrReplayedEventDoesNotPassRules) {
   EXPECT_TRUE(reaches_bob("genuine", alice_->identity, 0s));
 }
 
+TEST_F(HostileGossip, OldQueryCannotBeReplayedEvenWithoutRules) {
+  start_cluster();
+  run_for(2min);
+  const auto mallory = connect_mallory(*bob_);
+  const Directory directory;
+  const Pins pins;
+  const GossipAuthenticator signer(directory, pins, alice_->identity, nullptr);
+  const std::string sender = "alice";
+  std::uint32_t last_id = 0;
+  const auto reaches_bob = [&](Nanoseconds age, Nanoseconds timeout) {
+    auto query = make_query(sender, overlay(alice_->node->self()), ++last_id);
+    query.timeout = timeout;
+    query.signed_at = static_cast<std::uint64_t>((Nanoseconds(wall().ns) - age) / 1s);
+    ByteVector message = encode(query);
+    swim::append_signature(&signer, swim::ClaimType::kQuery, message);
+    send_user_message(*mallory, message);
+    run_for(1s);
+    return !serf_events<swim::serf::QueryReceived>(*bob_).empty();
+  };
+  EXPECT_FALSE(reaches_bob(30min, 1h)) << "from before Bob started";
+  EXPECT_FALSE(reaches_bob(6min, 1s)) << "expired";
+  EXPECT_TRUE(reaches_bob(6min, 1h));
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -9,6 +9,7 @@ constexpr std::string_view kInternalPrefix = "_serf_";  // internal_query.go
 constexpr std::string_view kPing = "_serf_ping";
 constexpr std::string_view kConflict = "_serf_conflict";
 constexpr std::uint32_t kQueryTimeoutMult = 16;  // serf config.go
+constexpr Nanoseconds kQuerySkewMax = 5min;
 
 }  // namespace
 
@@ -55,6 +56,12 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
                          ConstBytes message) {
   if (queries_seen_.contains(query.ltime, query.id)) return;
   const SignedMessage part = split_signature(message);
+  // Anyone can replay a signed query, and queries_seen_ does not survive a restart.
+  if (authenticator() != nullptr && !part.signature.empty()) {
+    const Instant earliest =
+        std::max(started_, now - std::clamp(query.timeout, 0ns, kQueryTimeoutMax));
+    if (query.signed_at < unix_seconds(earliest - kQuerySkewMax)) return void(++dropped_);
+  }
   const bool verified = swim_.admits(query.source_node, query.source) &&
                         swim_.verify(now, {.type = ClaimType::kQuery,
                                            .member = query.source_node,
