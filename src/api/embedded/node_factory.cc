@@ -6,6 +6,7 @@
 #include "api/embedded/embedded_driver.h"
 #include "api/embedded/platform.h"
 #include "api/node_impl.h"
+#include "io/free_port.h"
 #include "io/host.h"
 #include "io/tcp.h"
 #include "runtime/config/policy_file.h"
@@ -70,16 +71,15 @@ Result<runtime::StartupState, Error> prepare(const Options& options,
 
 // Tokens carry a hub's port, so it is chosen once, before the hub first starts.
 Result<Endpoint, Error> pick_hub_port(const Endpoint& any_port) {
-  constexpr int kAttemptsMax = 16;
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    const auto socket = io::UdpSocket::open({.bind = any_port});
+  return io::with_free_port([&](std::uint16_t port) -> Result<Endpoint, Error> {
+    const auto socket = io::UdpSocket::open({.bind = {any_port.address, port}});
     if (!socket) return Fail(socket.error());
     const Endpoint chosen{any_port.address, (*socket)->local().port};
     const Endpoint probe{any_port.address, static_cast<std::uint16_t>(chosen.port + 1)};
     if (probe.port != 0 && io::UdpSocket::open({.bind = probe}) && io::TcpListener::open(chosen))
       return chosen;
-  }
-  return Fail(Error{Errc::kPortBusy, "no two consecutive ports are free", "set Options.listen"});
+    return Fail(Error{Errc::kPortBusy, "no two consecutive ports are free", "set Options.listen"});
+  });
 }
 
 // The addresses that a new node saves in its configuration.

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "base/rng.h"
+#include "io/free_port.h"
 #include "io/network_reader.h"
 #include "io/tcp.h"
 #include "io/testing/udp.h"
@@ -89,6 +90,26 @@ TEST(Sockets, PortsAreExclusive) {
   const auto tcp = TcpListener::open(kAnyLoopbackPort).value();
   tcp->enable_reuse_port();
   EXPECT_EQ(TcpListener::open(tcp->local()).error().code, Errc::kPortBusy);
+}
+
+TEST(FreePort, EscapesAReservedRange) {
+  int next_ephemeral = 49152;
+  EXPECT_TRUE(with_free_port([&](std::uint16_t port) -> Result<void, Error> {
+    if ((port == 0 ? next_ephemeral++ : port) >= 54000) return {};
+    return Fail(Error{Errc::kPortBusy, "reserved", ""});
+  }));
+}
+
+TEST(FreePort, RetriesOnlyBusyPortsAndGivesUp) {
+  for (const Errc code : {Errc::kPortBusy, Errc::kPermission}) {
+    int attempts = 0;
+    const auto result = with_free_port([&](std::uint16_t) -> Result<void, Error> {
+      ++attempts;
+      return Fail(Error{code, "failed", ""});
+    });
+    EXPECT_EQ(result.error().code, code);
+    EXPECT_EQ(attempts > 1, code == Errc::kPortBusy);
+  }
 }
 
 TEST(TcpStream, ReportsARefusedConnection) {

@@ -1,6 +1,7 @@
 #include "runtime/gossip/member_engine.h"
 
 #include "io/clock.h"
+#include "io/free_port.h"
 #include "runtime/gossip/tcp_datagrams.h"
 #include "runtime/gossip/udp_datagrams.h"
 
@@ -11,8 +12,6 @@ namespace {
 constexpr int kSocketBufferBytes = 2 << 20;
 // Limits accepts per event loop iteration, so that timers still run during a flood.
 constexpr int kAcceptsPerTurn = 64;
-// Try several ephemeral ports, because a free UDP port may already be in use for TCP.
-constexpr int kPortTries = 16;
 // Backoff when file descriptors are exhausted, since the listener stays readable and the loop would
 // spin. memberlist waits 5 ms to 1 s.
 constexpr Nanoseconds kAcceptPause = 100ms;
@@ -31,28 +30,26 @@ Error with_bind_hint(Error error) {
 
 // Opens the listener, and a UDP socket on the same port. Returns null if only TCP is used.
 Result<std::unique_ptr<io::UdpSocket>, Error> MemberEngine::open_sockets() {
-  const io::UdpOptions options{.bind = bind_,
-                               .buffer_bytes = kSocketBufferBytes,
-                               .gro = false,
-                               .fragment = true,
-                               .receive_buffer_bytes = receive_buffer_bytes_};
-  for (int tries = 1;; ++tries) {
+  const auto open_port =
+      [this](std::uint16_t port) -> Result<std::unique_ptr<io::UdpSocket>, Error> {
     std::unique_ptr<io::UdpSocket> udp;
-    Endpoint bind = bind_;
+    Endpoint bind{bind_.address, port};
     if (transport_ == TransportKind::kUdp) {
-      auto opened = io::UdpSocket::open(options);
+      auto opened = io::UdpSocket::open({.bind = bind,
+                                         .buffer_bytes = kSocketBufferBytes,
+                                         .gro = false,
+                                         .fragment = true,
+                                         .receive_buffer_bytes = receive_buffer_bytes_});
       if (!opened) return Fail(with_bind_hint(opened.error()));
       udp = *std::move(opened);
       bind.port = udp->local().port;
     }
     auto tcp = io::TcpListener::open(bind);
-    if (!tcp && (bind_.port != 0 || tries == kPortTries)) {
-      return Fail(with_bind_hint(tcp.error()));
-    }
-    if (!tcp) continue;
+    if (!tcp) return Fail(with_bind_hint(tcp.error()));
     tcp_ = *std::move(tcp);
     return udp;
-  }
+  };
+  return bind_.port == 0 ? io::with_free_port(open_port) : open_port(bind_.port);
 }
 
 Result<Endpoint, Error> MemberEngine::open_transport(Endpoint advertised) {
