@@ -175,20 +175,30 @@ def test_memberlist_saves_and_watches(api, workdir):
         assert seen == [("kept", "a", False), ("kept", "b", True)]
 
 
+def test_memberlist_saves_in_a_private_directory(api, workdir):
+    state = f"{workdir}/memberlist"
+    os.mkdir(state)
+    os.chmod(state, 0o777)
+    with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
+        member.metadata.put("k", "v")
+    assert "metadata.db" in os.listdir(state) and os.stat(state).st_mode & 0o777 == 0o700
+
+
 def test_damaged_and_blocked_file_is_reported(api, workdir):
-    log = []
-    with open(f"{workdir}/metadata.db", "wb") as file:
+    log, state = [], f"{workdir}/memberlist"
+    os.mkdir(state)
+    with open(f"{state}/metadata.db", "wb") as file:
         file.write(b"damaged" * 1000)
     with api.Memberlist("a", ANY_PORT, dir=workdir, log=lambda _, text: log.append(text)) as member:
         assert "metadata.db.damaged" in log[0]
         member.metadata.put("first", "v")
-        with connect(workdir) as db:
+        with connect(state) as db:
             db.execute("BEGIN EXCLUSIVE")
             for key, value in (("second", "v"), ("third", "old"), ("third", "new")):
                 with pytest.raises(api.GinnelError, match="in effect, but not saved.*E_FILE"):
                     member.metadata.put(key, value)
             assert any("metadata is not saved" in line for line in log)
-        wait_until_saved(workdir, 3)
+        wait_until_saved(state, 3)
     with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
         assert member.metadata.get("third").text == "new"
 

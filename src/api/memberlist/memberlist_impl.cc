@@ -6,6 +6,7 @@
 #include "io/clock.h"
 #include "io/resolve.h"
 #include "io/signals_blocked.h"
+#include "io/system_error.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/gossip/member_engine.h"
 
@@ -133,7 +134,13 @@ Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
   auto lock = io::LockFile::acquire(directory / kLockFile);
   if (!lock) return Fail(lock.error());
   lock_.emplace(*std::move(lock));
-  return driver_->open_metadata(directory, [this](const std::string& text) {
+  // An existing directory may be open to others, and on Windows SQLite's journal would inherit
+  // that.
+  const auto state = directory / "memberlist";
+  if (auto created = io::make_directory(state, 0700); !created) return created;
+  if (const int failure = io::set_mode(state, 0700); failure != 0 && !io::is_disk_error(failure))
+    return Fail(io::system_error(failure, Errc::kFile, "restrict access to " + state.string()));
+  return driver_->open_metadata(state, [this](const std::string& text) {
     if (log_ && !released_) log_(LogLevel::kError, text);
   });
 }
