@@ -157,6 +157,30 @@ TEST_F(MeshMetadata, PeerKeepsItsWritesOnDiskUntilHubHasThem) {
   EXPECT_TRUE(contents("writer").empty());
 }
 
+TEST_F(MeshMetadata, PeerUndoesOfflineWritesThatAreNoLongerAllowed) {
+  put("writer", "kept");
+  expect_converges("hub");
+  for (const char* name : {"hub", "reader"}) cut("writer", name);
+  ASSERT_TRUE(agent("writer").put(now(), {.name = "denied"}, bytes_of("v")));
+  ASSERT_TRUE(agent("writer").erase(now(), {.name = "kept"}));
+  ASSERT_TRUE(at("hub").admin().tag(now(), "writer", {}, {"job"}));
+  wait(2min);
+  cuts_.clear();
+  for (const char* name : {"writer", "hub"}) expect_converges(name);
+  wait(1min);
+  restart("writer");
+  EXPECT_FALSE(contents("writer").contains("denied"));
+}
+
+TEST_F(MeshMetadata, OfflineWriteSurvivesRenameOfItsWriter) {
+  for (const char* name : {"hub", "reader"}) cut("writer", name);
+  put("writer", "k");
+  ASSERT_TRUE(at("hub").admin().rename(now(), "writer", "author"));
+  wait(2min);
+  cuts_.clear();
+  for (const char* name : {"hub", "reader"}) expect_converges(name);
+}
+
 TEST_F(MeshMetadata, SlowPeerReportsItsClockAndHubIsUnaffected) {
   put("writer", "k");
   expect_converges("hub");

@@ -31,6 +31,25 @@ std::vector<const Entry*> missed_deletions(const Store& store, const Entries& me
   return out;
 }
 
+// Nobody can verify what this member wrote under a former name. Signatures are deterministic, so it
+// recognizes such an entry, and repeats it with the next version, which overrides no later write.
+void sign_again_if_renamed(Instant now, Store& store, std::uint64_t hash,
+                           const Authenticator& signer, const std::string& name) {
+  const Entry* found = store.find(hash);
+  if (found == nullptr || found->version.writer == name ||
+      Key::from_wire(found->key)->space == Keyspace::kMember)
+    return;
+  const Entry entry = *found;
+  Change change = to_change(entry);
+  if (signer.sign(ClaimType::kMetadataEntry, signed_content(change)) != entry.signature) return;
+  change.writer = name;
+  ++change.time;
+  const ByteVector signature = signer.sign(ClaimType::kMetadataEntry, signed_content(change));
+  change.signature = signature;
+  change.verified = true;
+  if (store.apply(now, change) == MergeResult::kApplied) store.add_to_journal(hash);
+}
+
 }  // namespace
 
 void Metadata::handle_timeout(Instant now) {
@@ -206,11 +225,27 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
 void Metadata::handle(Instant now, const Endpoint& from, const Want& message) {
   if (message.keys.empty() && is_trusted(from))
     return send_entries(now, message.from, store_.archived(), Batch::kArchive);
+  const bool is_upload = authenticator() != nullptr && is_trusted(from) && !store_.saves_replica();
+  if (is_upload) {
+    for (const std::uint64_t key : message.keys)
+      sign_again_if_renamed(now, store_, key, *authenticator(), local_name());
+  }
   std::vector<const Entry*> entries;
   for (const std::uint64_t key : message.keys) {
     if (const Entry* entry = store_.find(key)) entries.push_back(entry);
   }
   send_entries(now, message.from, entries);
+  if (!is_upload || !is_synced()) return;
+  // A write that the rules now deny would stay on this peer alone. It has just been offered once
+  // more, so it comes back if the hub allows it after all.
+  for (const std::uint64_t key : message.keys) {
+    const Entry* entry = store_.find(key);
+    if (entry == nullptr || entry->version.writer != local_name() ||
+        authenticator()->allow_local_write(now, *Key::from_wire(entry->key)))
+      continue;
+    store_.remove(key);
+    resynced_ = true;
+  }
 }
 
 // Sends up to kResponseBytesMax in messages of kMessageBytesMax, and sets `more` if entries remain.
