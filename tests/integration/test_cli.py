@@ -119,6 +119,13 @@ def test_typo_in_allow_gets_a_suggestion(alice):
         assert line.endswith("no peer named bbo yet; did you mean bob?\n"), f"{args}: {line}"
 
 
+def test_query_command_gets_the_senders_id(alice):
+    own_id = alice.status()["self"]["id"]
+    with background(alice, "reply", "--query", "who", "--allow", own_id, "--", "printenv", "GINNEL_FROM_ID") as process:
+        wait_for("the response", lambda: own_id in alice.capture("query", "who", "--timeout", "1")[1])
+        process.terminate()
+
+
 def test_peer_resolves_by_name_id_or_address(alice):
     peers = json.loads(alice.capture("peers", "--json")[1])["peers"]
     bob = next(row for row in peers if row["name"] == "bob")

@@ -106,9 +106,10 @@ broker::IncomingQuery parse_query_event(const Json& event) {
 }
 
 // Uses HTTP, because the library cannot attach to a standalone agent.
-Outcome reply_to_queries(Context& context, const Arguments& arguments, std::size_t jobs_max) {
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
+Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api::Client& client,
+                         std::size_t jobs_max) {
+  if (arguments.has("--allow"))
+    return Fail(usage("reply", "--allow needs a node: a standalone agent cannot verify senders"));
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
     Json body = {{"ticket", std::to_string(response.ticket)}};
     put_data(body, response.data);
@@ -126,16 +127,21 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, std::size
       jobs.handle(api::make_query_request(parse_query_event(event), io::now, respond));
     return true;
   };
-  const auto ended = client->stream({"POST", "/v1/events", R"({"follow":true,"last":0})"}, handle);
+  const auto ended = client.stream({"POST", "/v1/events", R"({"follow":true,"last":0})"}, handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }
 
 Outcome run_reply(Context& context, const Arguments& arguments) {
   const auto jobs_max = integer_flag(arguments, "--jobs", {1, kJobsMax});
   if (!jobs_max) return Fail(jobs_max.error());
-  if (arguments.has("--query"))
-    return reply_to_queries(context, arguments,
-                            static_cast<std::size_t>(jobs_max->value_or(kJobsDefault)));
+  const bool is_query = arguments.has("--query");
+  if (is_query) {
+    auto client = connect(context, arguments);
+    if (!client) return Fail(client.error());
+    if (daemon_kind(*client) != DaemonKind::kNode)
+      return reply_to_queries(context, arguments, *client,
+                              static_cast<std::size_t>(jobs_max->value_or(kJobsDefault)));
+  }
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
   const auto allow = allowed_peers(context, arguments);
@@ -147,14 +153,17 @@ Outcome run_reply(Context& context, const Arguments& arguments) {
   apps::AllowedIds allowed(*allow, node);
   ReplyJobs jobs({arguments.positional.begin() + 1, arguments.positional.end()},
                  static_cast<std::size_t>(jobs_max->value_or(kJobsDefault)), context.err);
-  Subscription requests = node.on_request(arguments.positional[0], [&](const Request& request) {
+  const auto handle = [&](const Request& request) {
     PeerInfo sender;  // may be this node, which is not in the peer list
     sender.id = request.from();
     sender.name = request.from_name();
     if (apps::is_allowed(*allow, sender) || allowed.contains(sender.id))
       return jobs.handle(request);
     (void)request.fail(Errc::kDenied);
-  });
+  };
+  const std::string& channel = arguments.positional[0];
+  Subscription requests =
+      is_query ? node.on_query(channel, handle) : node.on_request(channel, handle);
   if (!requests.status()) return Fail(requests.status().error());
   const auto terminated = attachment->wait({{signals->fd(), POLLIN, 0}});
   jobs.stop_accepting();
@@ -196,8 +205,7 @@ std::vector<Command> request_commands() {
        "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in GINNEL_REMAINING, "
        "the seconds left to reply. If it fails, the requester gets its exit status and the last "
        "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, except "
-       "with --query.",
-       {{"--query", "--allow"}}},
+       "on a standalone gossip agent, where GINNEL_FROM_ID is also empty."},
   };
 }
 
