@@ -523,5 +523,30 @@ TEST_F(HostileGossip, OldQueryCannotBeReplayedEvenWithoutRules) {
   EXPECT_TRUE(reaches_bob(6min, 1h));
 }
 
+TEST_F(HostileGossip, EventThatOvertakesItsSendersCertificateIsNotLost) {
+  using swim::serf::UserEvent;
+  start_cluster();
+  hub_->node->access().set_local_rules(
+      {acl::testing::rule(alice_->node->self().id.text(), "*", "event/*")});
+  const Directory directory;
+  const Pins pins;
+  swim::serf::SignedEvent envelope{
+      {}, static_cast<std::uint64_t>(Nanoseconds(wall().ns) / 1s), "carol", {}};
+  const ByteVector signature =
+      GossipAuthenticator(directory, pins, alice_->identity, nullptr)
+          .sign(swim::ClaimType::kEvent, encode(UserEvent{9, "early", envelope.bytes(), false}));
+  envelope.signature = signature;
+  const auto mallory = connect_mallory(*hub_);
+  const auto deliveries = [&] {
+    send_user_message(*mallory, encode(UserEvent{9, "early", envelope.bytes(), false}));
+    run_for(1s);
+    return event_count(*hub_, "early");
+  };
+  EXPECT_EQ(deliveries(), 0u);
+  ASSERT_TRUE(hub_->node->admin().rename(wire_.now(), "alice", "carol"));
+  run_for(3s);
+  EXPECT_EQ(deliveries(), 1u);
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -255,7 +255,7 @@ std::optional<SignedEvent> Serf::verify_event(Instant now, const Endpoint& from,
   const auto envelope = SignedEvent::parse(event.payload);
   if (authenticator() == nullptr || !envelope) return SignedEvent{{}, 0, {}, event.payload};
   if (!authenticator()->is_member(envelope->sender))
-    return SignedEvent{{}, 0, {}, envelope->payload};
+    return SignedEvent{{}, envelope->signed_at, {}, envelope->payload};
   const bool verified = swim_.verify(now, {.type = ClaimType::kEvent,
                                            .member = envelope->sender,
                                            .from = from,
@@ -273,11 +273,20 @@ void Serf::handle_event(Instant now, const Endpoint& from, const UserEvent& even
 bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event) {
   if (events_seen_.contains(event)) return false;
   const auto envelope = verify_event(now, from, event);
-  if (!envelope) ++dropped_;
-  if (!envelope || !events_seen_.add(event)) return false;
+  if (!envelope) {
+    ++dropped_;
+    return false;
+  }
+  const bool is_allowed = may_deliver(
+      now, {ClaimType::kEvent, event.name, envelope->sender, local_name()}, envelope->signed_at);
+  // A recent event may have overtaken its sender's certificate, so a later copy gets another
+  // chance.
+  if (!is_allowed && envelope->sender.empty() &&
+      envelope->signed_at > unix_seconds(now - kSignatureSkewMax))
+    return false;
+  if (!events_seen_.add(event)) return false;
   state_changed_ = true;
-  if (may_deliver(now, {ClaimType::kEvent, event.name, envelope->sender, local_name()},
-                  envelope->signed_at))
+  if (is_allowed)
     emit(EventReceived{std::string(event.name), to_vector(envelope->payload), event.ltime});
   return true;
 }
