@@ -45,8 +45,7 @@ class Metadata:
 
     Writes fail with `Code.CLOCK` if this host's clock is more than five minutes from the other members', and
     with `Code.LIMIT` if keys or tombstones fill the store or this writer's quota. They return once they are on this
-    member's disk, if it has a directory; a peer does not save its own member keys.
-    After `Code.FILE`, a write is in effect but not yet saved.
+    member's disk, if it has a directory. After `Code.FILE`, a write is in effect but not yet saved.
     """
 
     def __init__(self, owner: Node | Memberlist, handle: Callable[[], int]) -> None:
