@@ -132,8 +132,9 @@ TEST(TcpListener, ReopensWhileAConnectionLingers) {
   ASSERT_TRUE(wait_readable(client->fd(), 20s));
   std::byte byte{};
   EXPECT_EQ(client->read({&byte, 1}).status, TcpStream::Status::kEof);
-  client.reset();
   listener.reset();
+  EXPECT_TRUE(TcpListener::open(address));  // half-closed
+  client.reset();
   EXPECT_TRUE(TcpListener::open(address));
 }
 

@@ -104,7 +104,9 @@ std::ptrdiff_t send_stream(int fd, ConstBytes bytes) {
 
 void disable_nagle(int fd) { set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1); }
 
-void reserve_port(int fd) { set_option(fd, SOL_SOCKET, SO_EXCLUSIVEADDRUSE, 1); }
+// By default, no other socket can bind the same address, only a more specific one.
+// SO_EXCLUSIVEADDRUSE would block a restart until all accepted connections have ended.
+void reserve_port(int) {}
 
 // SO_REUSEADDR would let any user take over the port.
 bool share_port(int) { return false; }

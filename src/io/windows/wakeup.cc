@@ -8,7 +8,7 @@ namespace ginnel::io {
 
 Result<Wakeup, Error> Wakeup::make() {
   Fd fd = open_socket(AF_INET, SOCK_DGRAM);
-  if (fd) reserve_port(fd.get());
+  if (fd) set_option(fd.get(), SOL_SOCKET, SO_EXCLUSIVEADDRUSE, 1);
   if (!fd || !bind_socket(fd.get(), AF_INET, {Address::v4(127, 0, 0, 1), 0}) ||
       !connect_socket(fd.get(), local_endpoint(fd.get()))) {
     return Fail(system_error(errno, Errc::kInternal, "create a loopback socket"));
