@@ -4,6 +4,7 @@ if(WIN32)
     windows/security.cc windows/sockets.cc windows/time.cc windows/udp_socket.cc
     windows/wakeup.cc)
   set(platform_libraries advapi32 bcrypt iphlpapi ntdll ws2_32)
+  set(platform_tests windows/faults_test.cc)
   set(testing_sources testing/permissions_windows.cc)
 else()
   set(platform_sources

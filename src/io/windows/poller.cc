@@ -119,8 +119,10 @@ class SelectPoller final : public Poller {
   std::unique_lock<std::mutex> pause_watcher() {
     std::unique_lock lock(mutex_);
     ++pause_requests_;
-    if (is_watching_) interrupt_.notify();
-    changed_.wait(lock, [this] { return !is_watching_; });
+    while (is_watching_) {
+      interrupt_.notify();  // repeated, because a firewall may drop the datagram
+      changed_.wait_for(lock, 100ms);
+    }
     --pause_requests_;
     changed_.notify_all();
     return lock;

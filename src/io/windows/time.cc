@@ -33,9 +33,14 @@ class WaitableTimer final : public Timer {
   void set(std::optional<Instant> deadline) override {
     const std::lock_guard lock(mutex_);
     deadline_ = deadline;
-    notify_or_rearm();
+    has_expired_ = false;
+    notify_and_rearm();
   }
-  void acknowledge() override { expired_.acknowledge(); }
+  void acknowledge() override {
+    const std::lock_guard lock(mutex_);
+    if (has_expired_) deadline_.reset();
+    expired_.acknowledge();
+  }
   int fd() const override { return expired_.fd(); }
 
  private:
@@ -45,15 +50,16 @@ class WaitableTimer final : public Timer {
   static void CALLBACK handle_expiry(void* context, BOOLEAN) {
     auto& self = *static_cast<WaitableTimer*>(context);
     const std::lock_guard lock(self.mutex_);
-    self.notify_or_rearm();
+    self.notify_and_rearm();
   }
 
-  void notify_or_rearm() {
+  void notify_and_rearm() {
     if (!deadline_) return;
     const Instant time = now();
     if (*deadline_ <= time) {
-      deadline_.reset();
-      return expired_.notify();
+      has_expired_ = true;
+      expired_.notify();
+      deadline_ = time + kIntervalMax;  // repeats until acknowledged, in case the datagram is lost
     }
     const Ticks delay = std::chrono::ceil<Ticks>(std::min(*deadline_ - time, kIntervalMax));
     const LARGE_INTEGER relative{.QuadPart = -delay.count()};
@@ -65,6 +71,7 @@ class WaitableTimer final : public Timer {
   HANDLE wait_ = nullptr;
   std::mutex mutex_;
   std::optional<Instant> deadline_;  // guarded by mutex_
+  bool has_expired_ = false;         // guarded by mutex_
 };
 
 }  // namespace

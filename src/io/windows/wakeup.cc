@@ -1,6 +1,7 @@
 // Only sockets can be polled, so a wakeup is a UDP socket that is connected to itself.
 #include "io/wakeup.h"
 
+#include "io/poller.h"
 #include "io/sockets/native.h"
 #include "io/system_error.h"
 
@@ -13,11 +14,23 @@ Result<Wakeup, Error> Wakeup::make() {
       !connect_socket(fd.get(), local_endpoint(fd.get()))) {
     return Fail(system_error(errno, Errc::kInternal, "create a loopback socket"));
   }
-  return Wakeup(std::move(fd));
+  Wakeup wakeup(std::move(fd));
+  wakeup.notify();
+  if (!wait_readable(wakeup.fd(), 5s)) {
+    return Fail(Error{Errc::kInternal, "UDP datagrams to 127.0.0.1 do not arrive",
+                      "allow this program's loopback traffic in the firewall"});
+  }
+  wakeup.acknowledge();
+  return wakeup;
 }
 
-// If the buffer is full, a wakeup is already pending.
-void Wakeup::notify() const { ::send(fd(), "", 1, 0); }
+// If the buffer is full, a wakeup is already pending. If the system is short of memory, none may
+// be.
+void Wakeup::notify() const {
+  while (::send(fd(), "", 1, 0) < 0 && ::WSAGetLastError() == WSAENOBUFS &&
+         !wait_readable(fd(), 0s))
+    ::Sleep(1);
+}
 
 void Wakeup::acknowledge() const {
   constexpr int kReadsMax = 1024;  // the rest causes another wakeup
