@@ -159,7 +159,7 @@ Result<ByteVector, Error> read_file(const fs::path& path, const ReadOptions& opt
   const auto size = regular_size(file);
   if (!size) return reject("not a regular file");
   if (options.secret && !is_private(file)) {
-    return Fail(Error{Errc::kKeyFileMode, path.string() + ": readable by other users",
+    return Fail(Error{Errc::kKeyFileMode, path.string() + ": readable or writable by other users",
                       "remove their access in the file's security properties, or with icacls"});
   }
   if (*size > options.bytes_max)

@@ -31,13 +31,14 @@ class ProcessUser {
 };
 
 bool grants_to_others(ACCESS_ALLOWED_ACE& entry, const ProcessUser& user) {
-  constexpr ACCESS_MASK kRevealing =
-      FILE_READ_DATA | GENERIC_READ | GENERIC_ALL | WRITE_DAC | WRITE_OWNER;
+  constexpr ACCESS_MASK kSensitive = FILE_READ_DATA | FILE_WRITE_DATA | FILE_APPEND_DATA |
+                                     GENERIC_READ | GENERIC_WRITE | GENERIC_ALL | WRITE_DAC |
+                                     WRITE_OWNER;
   const ACE_HEADER& header = entry.Header;
   if (header.AceType == ACCESS_DENIED_ACE_TYPE || (header.AceFlags & INHERIT_ONLY_ACE))
     return false;
   if (header.AceType != ACCESS_ALLOWED_ACE_TYPE) return true;  // such as a conditional entry
-  return (entry.Mask & kRevealing) != 0 && !user.trusts(&entry.SidStart);
+  return (entry.Mask & kSensitive) != 0 && !user.trusts(&entry.SidStart);
 }
 
 }  // namespace

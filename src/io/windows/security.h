@@ -15,8 +15,8 @@ constexpr bool is_private_mode(FileMode mode) { return (mode & 0044) == 0; }
 // execute, as for a directory, its entry is inherited. That protects SQLite's journals.
 LocalMemory make_security_descriptor(FileMode mode);
 
-// Returns true if only the user, the administrators and the system can read the file or grant
-// access to it. `file` needs READ_CONTROL.
+// Returns true if only the user, the administrators and the system can read or write the file, or
+// grant access to it. `file` needs READ_CONTROL.
 bool is_private(const Fd& file);
 
 }  // namespace ginnel::io
