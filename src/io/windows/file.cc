@@ -26,12 +26,12 @@ bool names_directory(const fs::path& path) {
 }
 
 // Virus scanners and indexers open new files briefly, during which they cannot be replaced or
-// deleted. Retries for half a second. Returns 0 or an errno value.
-int retry_while_in_use(const auto& attempt) {
+// deleted. Retries for about `limit_ms`. Returns 0 or an errno value.
+int retry_while_in_use(const auto& attempt, DWORD limit_ms = 500) {
   for (DWORD delay_ms = 1; !attempt(); delay_ms *= 2) {
     const DWORD error = ::GetLastError();
     const bool may_be_in_use = error == ERROR_SHARING_VIOLATION || error == ERROR_ACCESS_DENIED;
-    if (!may_be_in_use || delay_ms > 256) return last_errno();
+    if (!may_be_in_use || delay_ms > limit_ms) return last_errno();
     ::Sleep(delay_ms);
   }
   return 0;
@@ -226,7 +226,9 @@ int set_mode(const fs::path& path, FileMode mode) {
 int rename_file(const fs::path& from, const fs::path& to) {
   if (names_directory(to)) return EISDIR;
   constexpr DWORD kFlags = MOVEFILE_REPLACE_EXISTING | MOVEFILE_WRITE_THROUGH;
-  return retry_while_in_use([&] { return ::MoveFileExW(from.c_str(), to.c_str(), kFlags); });
+  constexpr DWORD kScanMs = 4000;  // `from` has usually just been written
+  return retry_while_in_use([&] { return ::MoveFileExW(from.c_str(), to.c_str(), kFlags); },
+                            kScanMs);
 }
 
 int remove_file(const fs::path& path) {

@@ -117,7 +117,9 @@ bool bind_to_interface(int, InterfaceIndex) {
   return false;
 }
 
-std::optional<std::string> describe_port_owner(int, const Endpoint&) { return std::nullopt; }
+std::optional<std::string> describe_port_owner(int, const Endpoint&) {
+  return "another program or a reserved range (netsh int ip show excludedportrange)";
+}
 
 addrinfo* look_up_host(const std::string& host, const addrinfo& hints) {
   if (host.empty()) return nullptr;  // Windows would return this host's addresses

@@ -59,6 +59,14 @@ Address read_destination(const PacketInfo& info) {
   return {};
 }
 
+// Older systems lack `mtu_option`. With `df_option`, the kernel's path MTU estimate always applies.
+void set_fragmentation(int fd, int level, int mtu_option, int df_option,
+                       const UdpOptions& options) {
+  const bool is_probing = !options.fragment && !options.obey_path_mtu;
+  if (is_probing && set_option(fd, level, mtu_option, int{IP_PMTUDISC_PROBE})) return;
+  set_option(fd, level, df_option, int{!options.fragment});
+}
+
 // Overrides a socket option until the end of the scope, unless `value` is 0.
 class ScopedOption {
  public:
@@ -95,10 +103,10 @@ void UdpSocket::set_options(const UdpOptions& options) {
     // First, because an IPv6-only socket rejects the IPv4 options.
     set_option(fd(), IPPROTO_IPV6, IPV6_V6ONLY, int{options.bind.address != Address{}});
     set_option(fd(), IPPROTO_IPV6, IPV6_PKTINFO, 1);
-    set_option(fd(), IPPROTO_IPV6, IPV6_DONTFRAG, int{!options.fragment});
+    set_fragmentation(fd(), IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_DONTFRAG, options);
   }
   set_option(fd(), IPPROTO_IP, IP_PKTINFO, 1);
-  set_option(fd(), IPPROTO_IP, IP_DONTFRAGMENT, int{!options.fragment});
+  set_fragmentation(fd(), IPPROTO_IP, IP_MTU_DISCOVER, IP_DONTFRAGMENT, options);
   for (const DWORD report : kIcmpReports) {
     BOOL enable = FALSE;
     DWORD size = 0;
