@@ -25,7 +25,8 @@ CONDA = BUILD / "mingw/conda"
 TARGET = "x86_64-w64-mingw32"
 NON_ASCII = "Zoë 日本 🙂"  # fits no legacy code page
 # Python includes vcruntime140. The others are part of Windows.
-SYSTEM_DLLS = r"(advapi32|api-ms-win-.*|bcrypt|crypt32|iphlpapi|kernel32|msvcrt|mswsock|ole32|shell32|user32|vcruntime140|ws2_32)\.dll"
+SYSTEM_DLLS = (r"(advapi32|api-ms-win-.*|bcrypt|crypt32|iphlpapi|kernel32|msvcrt|mswsock|ntdll|ole32|shell32|user32|"
+               r"vcruntime140|ws2_32)\.dll")
 
 
 def windows_path(path):
