@@ -38,6 +38,15 @@ NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
 
+// Returns true if the host may have traffic that would leak or stop with userspace networking.
+bool relies_on_tun(const runtime::Engine& engine) {
+  const config::Config& config = engine.config();
+  const auto device = engine.startup_state().store.get(kDeviceState);
+  return !device || device->has_value() || config.routes.kill_switch ||
+         !config.routes.advertise.empty() || !accept_rules(engine).empty() ||
+         !config.wireguard_peers.empty();
+}
+
 // Keeps what the TUN device, routes, the firewall and port 443 require. If root runs
 // another user's node, it must also be able to access that user's files and preserve their
 // ownership.
@@ -178,10 +187,10 @@ Result<void, Error> Daemon::open_tun() {
     (void)persistent.release(DeviceRemoval::kAlways);
     return {};
   }
-  if (config.tun.require_firewall && !is_nft_installed()) {
-    (void)persistent.release(DeviceRemoval::kAlways);
-    return on_tun_unavailable(
-        {Errc::kNoTun, "nft is not installed", "install nftables, and run as root"});
+  if (config.tun.require_firewall && !is_nft_installed() && !relies_on_tun(engine_)) {
+    return on_tun_unavailable({Errc::kNoTun, "nft is not installed",
+                               "install nftables, and run as root; to run unprotected: ginnel "
+                               "config set tun.require_firewall false"});
   }
   TunLinkOptions options;
   if (!node().self().is_ephemeral) options.persistence = persistent;

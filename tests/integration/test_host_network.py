@@ -263,6 +263,16 @@ def test_limited_nftables(lab, has_nft):
     assert not lab.hub.ns.run("nft", "list ruleset")
 
 
+def test_missing_nft_does_not_take_the_device_away(lab):
+    lab.hub.stop()
+    with mount_namespace():
+        call("mount", "-t", "tmpfs", "none", "/usr/sbin")
+        with pytest.raises(NodeFailed, match="exited"):
+            lab.hub.up()
+    assert "cannot protect the overlay" in Path(lab.hub.log).read_text()
+    assert "ginnel0" in lab.hub.ns.run("ip", "link")
+
+
 def test_firewall_precedes_the_addresses(lab):
     real, spy, seen = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "spy-nft", lab.dir / "addresses"
     spy.write_text(f'#!/bin/sh\n[ -e {seen} ] || {shutil.which("ip")} address > {seen}\nexec {real} "$@"\n')
