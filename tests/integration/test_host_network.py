@@ -4,6 +4,9 @@ import re
 import select
 import shutil
 import socket
+import socketserver
+import subprocess
+import threading
 from pathlib import Path
 
 import pytest
@@ -420,6 +423,30 @@ def test_kill_switch(lab):
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
     assert not laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
+
+
+def test_service_holds_the_tables(lab):
+    laptop, holders = lab.laptop, []
+
+    def start_holder(connection, *_):  # as ginnel-nft.socket does
+        holders.append(laptop.start("up", "--hold-table", stdout=subprocess.DEVNULL, stderr=connection))
+        connection.close()
+        lab.stack.enter_context(holders[-1])
+        lab.stack.callback(holders[-1].kill)
+
+    path = laptop.environment["NFT_HOLDER_SOCKET"] = str(lab.dir / "nft.sock")
+    server = lab.stack.enter_context(socketserver.UnixStreamServer(path, start_holder))
+    threading.Thread(target=server.serve_forever).start()
+    lab.stack.callback(server.shutdown)
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.up()
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    lab.assert_blocked_after_flush()
+    assert any(holder.poll() is None for holder in holders)
+    laptop.cli("down", "--unblock")
+    wait_for("the holders exit", lambda: all(holder.poll() is not None for holder in holders))
 
 
 def test_kill_switch_keeps_only_incoming_connections(lab):

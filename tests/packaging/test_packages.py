@@ -110,6 +110,7 @@ bob$ cat /run/probe
 blocked
 bob$ kill -9 $(systemctl show -P MainPID ginnel) && systemctl restart nftables && ! {PING_INTERNET}
 bob$ systemctl stop ginnel && systemctl restart nftables && ! {PING_INTERNET}
+bob$ ! grep -s /ginnel.service /proc/[0-9]*/cgroup | grep .
 bob$ systemctl disable --now probe nftables && systemctl start ginnel && ginnel route rm 0.0.0.0/0
 bob$ ginnel config set routes.kill_switch false && ginnel config reload && {PING_INTERNET}
 """

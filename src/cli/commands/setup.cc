@@ -11,6 +11,7 @@
 #include "cli/render.h"
 #include "cli/tag_args.h"
 #include "crypto/keys.h"
+#include "daemon/host_network/nftables.h"
 #include "daemon/kill_switch.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
@@ -402,6 +403,7 @@ Outcome apply_kill_switch(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_up(Context& context, const Arguments& arguments) {
+  if (arguments.has("--hold-table")) return Fail(daemon::exec_table_holder());
   if (arguments.has("--block-only")) return apply_kill_switch(context, arguments);
   daemon::DaemonOptions options{state_paths(context, arguments),
                                 [&] { print_changed(context, arguments, true); }};
@@ -505,7 +507,8 @@ std::vector<Command> setup_commands() {
        {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
        {{"Run",
          {{"--foreground", "", "run in the foreground and log to stderr"},
-          {"--block-only", "", "only apply routes.kill_switch, as during boot"}}},
+          {"--block-only", "", "only apply routes.kill_switch, as during boot"},
+          {"--hold-table", "", "for internal use by ginnel-nft.socket"}}},
         token,
         {"Identity", {name, no_tun}},
         hub},

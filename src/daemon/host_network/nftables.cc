@@ -7,11 +7,13 @@
 #include <linux/netfilter/nfnetlink.h>
 
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
 #include <csignal>
+#include <cstdlib>
 #include <thread>
 
 #include "base/reader.h"
@@ -168,19 +170,29 @@ Result<void, Error> stop_holder(const std::string& table, std::uint32_t port) {
   return {};
 }
 
-// Returns the holder's port.
-std::optional<std::uint32_t> start_holder(const std::string& table, const std::string& body) {
+struct HolderInput {
+  io::Fd socket;
+  std::uint32_t port = 0;
+};
+
+std::optional<HolderInput> open_holder_input() {
   io::Fd input(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
   sockaddr_nl address{AF_NETLINK, 0, 0, 0};
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
   socklen_t size = sizeof address;
   if (::bind(input.get(), generic, size) != 0 || ::getsockname(input.get(), generic, &size) != 0)
     return std::nullopt;
-  auto child = spawn_nft("--interactive", &input);
+  return HolderInput{std::move(input), address.nl_pid};
+}
+
+std::optional<std::uint32_t> spawn_holder(const std::string& table, const std::string& body) {
+  auto input = open_holder_input();
+  if (!input) return std::nullopt;
+  auto child = spawn_nft("--interactive", &input->socket);
   if (!child) return std::nullopt;
   child->wait();
-  input.close();
-  const std::uint32_t port = address.nl_pid;
+  input->socket.close();
+  const std::uint32_t port = input->port;
   if (send_to_holder(port, owned_table_commands(copy_name(table, port), body)) &&
       child->exchange("", kEndOutput, kNftTimeoutMs) && count_rules(copy_name(table, port)) > 0)
     return port;
@@ -188,7 +200,58 @@ std::optional<std::uint32_t> start_holder(const std::string& table, const std::s
   return std::nullopt;
 }
 
+// Fails as soon as the holder exits or reports an error on `errors`.
+bool wait_for_copy(const std::string& name, const io::Fd& errors) {
+  std::string text;
+  for (int waited_ms = 0; count_rules(name) == 0; ++waited_ms) {
+    std::array<char, 256> buffer;
+    const ssize_t size = ::recv(errors.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+    if (size > 0) text.append(buffer.data(), static_cast<std::size_t>(size));
+    if (size == 0 || text.find("Error") != text.npos || waited_ms == kNftTimeoutMs) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
+
+// The service at `path` runs exec_table_holder() for each connection.
+std::optional<std::uint32_t> request_holder(std::string_view path, const std::string& table,
+                                            const std::string& body) {
+  const io::Fd service(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const timeval timeout{kNftTimeoutMs / 1000, 0};
+  ::setsockopt(service.get(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+  sockaddr_un address{AF_UNIX, ""};
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  std::uint32_t port = 0;
+  if (::connect(service.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 ||
+      ::recv(service.get(), &port, sizeof port, MSG_WAITALL) != ssize_t{sizeof port})
+    return std::nullopt;
+  const std::string name = copy_name(table, port);
+  if (send_to_holder(port, owned_table_commands(name, body)) && wait_for_copy(name, service))
+    return port;
+  (void)stop_holder(table, port);
+  return std::nullopt;
+}
+
+// Returns the holder's port. systemd kills the daemon's own children when the daemon ends.
+std::optional<std::uint32_t> start_holder(const std::string& table, const std::string& body) {
+  if (const char* path = std::getenv("NFT_HOLDER_SOCKET")) {
+    if (const auto port = request_holder(path, table, body)) return port;
+  }
+  return spawn_holder(table, body);
+}
+
 }  // namespace
+
+Error exec_table_holder() {
+  const auto input = open_holder_input();
+  if (input && ::dup2(input->socket.get(), STDIN_FILENO) == STDIN_FILENO &&
+      ::write(STDERR_FILENO, &input->port, sizeof input->port) > 0) {
+    const char* const environment[] = {"HOME=/dev/null", nullptr};  // no history file
+    for (const char* program : kNftPaths)
+      ::execle(program, program, "--interactive", static_cast<char*>(nullptr), environment);
+  }
+  return {Errc::kPermission, "cannot run nft", "apt install nftables"};
+}
 
 Result<void, Error> PersistentTable::load(const std::string& body) {
   if (!body_ && !has_rules()) body_.emplace();

@@ -75,6 +75,10 @@ class OwnedTable {
   NftCounters earlier_drops_;
 };
 
+// Turns this process into the nft process for a PersistentTable's copy. Standard error must be the
+// daemon's connection to ginnel-nft.socket. Returns only on failure.
+Error exec_table_holder();
+
 bool is_nft_installed();
 // Returns the packet counts of a table's named counters.
 NftCounters read_counters(const std::string& table);
