@@ -425,6 +425,20 @@ def test_kill_switch(lab):
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
 
+def test_failed_holder_keeps_the_previous_one(lab):
+    real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
+    fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real} "$@"\n')
+    fake.chmod(0o755)
+    lab.laptop.cli("config", "set", "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    lab.laptop.stop()
+    with mount_namespace():
+        call("mount", "--bind", str(fake), "/usr/sbin/nft")
+        with pytest.raises(NodeFailed, match="exited"):
+            lab.laptop.up()
+    lab.assert_blocked_after_flush()
+
+
 def test_service_holds_the_tables(lab):
     laptop, holders = lab.laptop, []
 

@@ -275,10 +275,15 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
 
 Result<void, Error> PersistentTable::replace_copy(const std::string& body) {
   const std::vector<std::uint32_t> previous = find_holders(name_);
-  holder_.reset();
-  // Best effort, for the sake of old kernels. No process outlives the first one of a container.
+  // No process outlives the first one of a container.
   if (copy_ == Copy::kHeld && !body.empty() && ::getpid() != 1) {
-    holder_ = start_holder(name_, body);
+    const auto started = start_holder(name_, body);
+    // Old kernels support no copy, but an earlier one shows that this kernel does.
+    if (!started && (holder_ || !previous.empty()))
+      return Fail(nft_error("cannot protect the table " + name_ + " from a flush"));
+    holder_ = started;
+  } else {
+    holder_.reset();
   }
   Result<void, Error> out;
   for (const std::uint32_t port : previous) {
