@@ -10,6 +10,8 @@ namespace {
 
 // The time that a starting node gets to learn the policy and the routers.
 constexpr Nanoseconds kRouteSettleTime = 10s;
+// State key for `had_assigned_exit_`.
+constexpr std::string_view kHadExitState = "had-exit";
 
 bool needs_router(const runtime::Engine& engine, const Prefix& range) {
   const auto is_own = [&](const AdvertisedRoute& own) {
@@ -52,11 +54,21 @@ std::vector<Error> unserved_assignments(const runtime::Engine& engine, bool has_
 void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime, bool has_tun) {
   const config::Config::Routes& routes = engine.config().routes;
   const bool has_exit = uses_exit(engine);
-  had_assigned_exit_ = (had_assigned_exit_ || has_exit) && routes.kill_switch &&
-                       std::ranges::none_of(routes.accept, &AcceptRule::is_for_exit);
+  const store::StateStore& state = engine.startup_state().store;
+  if (!had_assigned_exit_.has_value()) {
+    const auto saved = state.get(kHadExitState);
+    had_assigned_exit_ = saved && *saved && as_string_view(**saved) == "yes";
+  }
+  const bool expects_exit = (*had_assigned_exit_ || has_exit) && routes.kill_switch &&
+                            std::ranges::none_of(routes.accept, &AcceptRule::is_for_exit);
+  if (expects_exit != *had_assigned_exit_) {
+    had_assigned_exit_ = expects_exit;
+    const std::string value = expects_exit ? "yes" : "no";
+    (void)state.put(kHadExitState, bytes_of(value));  // best effort
+  }
   std::vector<Error> found;
   if (uptime >= kRouteSettleTime) found = unserved_assignments(engine, has_tun);
-  if (had_assigned_exit_ && !has_exit) {
+  if (expects_exit && !has_exit) {
     found.push_back({Errc::kUnreachable,
                      "routes.kill_switch is set, but no exit node is selected, so internet "
                      "traffic leaves directly",

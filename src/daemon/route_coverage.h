@@ -12,7 +12,7 @@ class RouteCoverage {
   const std::vector<Error>& problems() const { return problems_; }
 
  private:
-  bool had_assigned_exit_ = false;  // since the kill switch was turned on
+  std::optional<bool> had_assigned_exit_;  // since the kill switch was turned on; persistent
   std::vector<Error> problems_;
 };
 

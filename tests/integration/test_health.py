@@ -217,3 +217,6 @@ def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
     assign("10.2.0.0/24")
     wait_for_warning("traffic leaves directly")
     wait_for("the warning is logged", lambda: "traffic leaves directly" in Path(client.log).read_text())
+    client.stop()
+    client.up()
+    wait_for("a restart keeps the warning", lambda: "traffic leaves directly" in str(client.status()["health"]))
