@@ -479,6 +479,8 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
     laptop = lab.laptop
     lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
     outgoing = [connect(laptop.ns, lab.web, address) for address in 2 * WEB]
+    with laptop.ns.entered():  # a loopback listener must not exempt its port
+        lab.stack.enter_context(socket.create_server(("127.0.0.1", outgoing[1][0].getsockname()[1])))
     incoming = [connect(lab.web, laptop.ns, LAPTOP[1])]
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)

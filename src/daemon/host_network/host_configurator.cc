@@ -1,9 +1,7 @@
 #include "daemon/host_network/host_configurator.h"
 
-#include <fstream>
-#include <sstream>
-
 #include "base/reader.h"
+#include "io/linux/port_owner.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -13,25 +11,6 @@ constexpr Nanoseconds kNftRetryInterval = 10s;
 
 std::uint32_t routing_table_for(std::uint32_t hash) {
   return io::kFirstOverlayTable + hash % (io::kOverlayTables / 2) * 2;
-}
-
-// proc_net(5): "sl ADDRESS:PORT rem_address st", in hexadecimal, with the listeners first.
-std::set<std::uint16_t> listening_tcp_ports() {
-  constexpr std::string_view kListenState = "0A";
-  std::set<std::uint16_t> out;
-  for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream file(path);
-    std::string line, slot, local, remote, state;
-    std::getline(file, line);  // the header
-    while (std::getline(file, line)) {
-      std::istringstream(line) >> slot >> local >> remote >> state;
-      if (state != kListenState) break;
-      std::uint16_t port = 0;
-      if (std::istringstream(local.substr(local.find(':') + 1)) >> std::hex >> port)
-        out.insert(port);
-    }
-  }
-  return out;
 }
 
 }  // namespace
@@ -53,7 +32,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
   journal_.set_kill_switch(options.kill_switch);
   if (options.kill_switch) {
-    if (!server_ports_) server_ports_ = listening_tcp_ports();
+    if (!server_ports_) server_ports_ = io::exposed_tcp_ports();
     firewall.server_ports = *server_ports_;
   } else {
     server_ports_.reset();
@@ -144,7 +123,7 @@ Result<void, Error> engage_kill_switch(const std::filesystem::path& state_direct
   if (is_from_daemon && HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
-  firewall.server_ports = listening_tcp_ports();
+  firewall.server_ports = io::exposed_tcp_ports();
   firewall.host = HostLayout::analyze(network, firewall.scope);
   // The journal comes second, so that a failure leaves an earlier one as it is.
   if (auto done = table.load(firewall.kill_switch_table()); !done) return done;

@@ -47,29 +47,37 @@ bool bind_conflicts(const Endpoint& bound, const Endpoint& requested) {
           requested.address.is_unspecified());
 }
 
-// proc(5): "sl local_address rem_address st queues timer retrnsmt uid timeout inode".
-void collect_inodes(const std::string& table, const Endpoint& requested,
-                    std::vector<std::string>& inodes) {
-  std::ifstream in(table);
-  std::string line;
-  std::getline(in, line);  // skip the header
-  while (std::getline(in, line)) {
-    std::istringstream fields(line);
-    std::string sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode;
-    fields >> sl >> local >> remote >> state >> queues >> timer >> retransmits >> uid >> timeout >>
-        inode;
-    const auto bound = parse_local(local);
-    if (bound && bind_conflicts(*bound, requested) && inode != "0") inodes.push_back(inode);
-  }
-}
+struct SocketEntry {
+  Endpoint local;
+  std::string state, inode;
+};
 
-std::vector<std::string> conflicting_inodes(Transport transport, const Endpoint& local) {
+// proc(5): "sl local_address rem_address st queues timer retrnsmt uid timeout inode".
+std::vector<SocketEntry> read_socket_tables(Transport transport) {
   // thread-self, not self: a thread may be in its own network namespace.
   const std::string table =
       std::string("/proc/thread-self/net/") + (transport == Transport::kUdp ? "udp" : "tcp");
+  std::vector<SocketEntry> out;
+  for (const char* suffix : {"", "6"}) {
+    std::ifstream in(table + suffix);
+    std::string line;
+    std::getline(in, line);  // skip the header
+    while (std::getline(in, line)) {
+      std::istringstream fields(line);
+      std::string sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode;
+      fields >> sl >> local >> remote >> state >> queues >> timer >> retransmits >> uid >>
+          timeout >> inode;
+      if (const auto bound = parse_local(local)) out.push_back({*bound, state, inode});
+    }
+  }
+  return out;
+}
+
+std::vector<std::string> conflicting_inodes(Transport transport, const Endpoint& local) {
   std::vector<std::string> inodes;
-  collect_inodes(table, local, inodes);
-  collect_inodes(table + "6", local, inodes);
+  for (const SocketEntry& entry : read_socket_tables(transport)) {
+    if (bind_conflicts(entry.local, local) && entry.inode != "0") inodes.push_back(entry.inode);
+  }
   return inodes;
 }
 
@@ -104,6 +112,16 @@ std::string PortOwner::text() const { return program + " (pid " + std::to_string
 
 bool is_port_bound(Transport transport, const Endpoint& local) {
   return !conflicting_inodes(transport, local).empty();
+}
+
+std::set<std::uint16_t> exposed_tcp_ports() {
+  constexpr std::string_view kListenState = "0A";
+  std::set<std::uint16_t> out;
+  for (const SocketEntry& entry : read_socket_tables(Transport::kTcp)) {
+    if (entry.state == kListenState && !entry.local.address.is_loopback())
+      out.insert(entry.local.port);
+  }
+  return out;
 }
 
 std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/address.h"
@@ -25,5 +26,7 @@ struct PortOwner {
 std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local);
 // Whether a socket of any user conflicts with binding `local`. Scans no processes.
 bool is_port_bound(Transport transport, const Endpoint& local);
+// The ports of all TCP listeners, except those on loopback addresses.
+std::set<std::uint16_t> exposed_tcp_ports();
 
 }  // namespace ginnel::io
