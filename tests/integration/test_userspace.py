@@ -279,6 +279,11 @@ def test_nc_reports_a_reset_after_the_end_of_its_input(lab, is_reset):
             assert (nc.wait(TIMEOUT) != 0) == is_reset, node.name
 
 
+def test_serve_does_not_expose_the_proxy(lab):
+    with pytest.raises(NodeFailed, match="no authentication"):
+        lab.office.cli("serve", str(PROXY))
+
+
 def test_proxy_serves_only_loopback_clients(lab):
     with lab.office.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as client:
         client.settimeout(TIMEOUT)

@@ -16,6 +16,7 @@
 #include "io/clock.h"
 #include "io/linux/descriptor_limit.h"
 #include "io/resolve.h"
+#include "runtime/config_file.h"
 
 namespace ginnel::cli {
 namespace {
@@ -119,6 +120,16 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   return state.run(context);
 }
 
+// Guards against a mistake. A user who cannot read the configuration is not stopped.
+bool is_own_proxy(const Context& context, const Arguments& arguments, const Endpoint& target) {
+  const auto file = runtime::read_config_file(state_paths(context, arguments).config_file,
+                                              context.get_environment);
+  if (!file) return false;
+  const auto& proxy = file->loaded.config.proxy.listen;
+  return proxy && proxy->port == target.port &&
+         (proxy->address == target.address || target.address.is_unspecified());
+}
+
 Outcome run_serve(Context& context, const Arguments& arguments) {
   const std::uint16_t port = parse_port(arguments.positional[0]).value_or(0);
   if (port == 0)
@@ -131,6 +142,8 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
     }
     to = found.front();
   }
+  if (is_own_proxy(context, arguments, to))
+    return Fail(usage("serve", to.text() + " is proxy.listen, which has no authentication"));
   auto running = start_forward_runtime(context, arguments);
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
