@@ -67,6 +67,10 @@ REPLACED_HOSTS = """
 bob$ systemctl show -P MainPID ginnel > daemon.pid
 bob$ echo 127.0.0.1 localhost > /etc/hosts.new && mv /etc/hosts.new /etc/hosts
 bob$ getent hosts alice   # after a moment
+bob$ ginnel config set dns.names off && ginnel config reload
+bob$ echo 127.0.0.1 localhost > /etc/hosts.new && mv /etc/hosts.new /etc/hosts
+bob$ ginnel config set dns.names auto && ginnel config reload
+bob$ getent hosts alice   # after a moment
 bob$ systemctl show -P MainPID ginnel | diff daemon.pid -
 """
 ROUTES = """

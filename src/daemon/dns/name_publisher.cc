@@ -89,6 +89,7 @@ Result<void, Error> NamePublisher::set_link(SplitDns& resolved, const DnsServer&
 void NamePublisher::open_hosts() {
   if (has_split_domains_) spdlog::warn("names: {}", kNoSplitDnsInHosts);
   hosts_.emplace(kHostsPath, options_.id);
+  hosts_->request_access();
   auto watch = io::FileWatch::open(kHostsPath);
   if (!watch) return warn(watch.error());
   hosts_watch_ = *std::move(watch);
@@ -189,7 +190,7 @@ void NamePublisher::handle_write_result(const Result<void, Error>& done) {
 
 void NamePublisher::schedule_reconcile() {
   if (std::exchange(reconcile_pending_, true)) return;
-  if (written_) hosts_->request_access();
+  if (hosts_) hosts_->request_access();
   loop_.set(alarm_, io::now() + kDebounceDelay);
 }
 
@@ -222,8 +223,8 @@ void NamePublisher::reconcile() {
   }
   while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
   loop_.set(alarm_, earlier(now + kReconcileInterval, reconciler_.next_timeout()));
-  publish();                               // other hosts entries may have changed
-  if (written_) hosts_->request_access();  // for the next attempt
+  publish();                             // other hosts entries may have changed
+  if (hosts_) hosts_->request_access();  // for the next attempt
 }
 
 }  // namespace ginnel::daemon
