@@ -531,6 +531,7 @@ DaemonInfo Daemon::status_info() const {
     out.conflicts.push_back(*std::move(names));
   if (names_) out.names_error = names_->resolution_error();
   if (!out.names_error && has_dns_server()) out.names_error = overlay_dns_.resolver_error();
+  if (!out.names_error && names_) out.names_error = names_->split_domain_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();

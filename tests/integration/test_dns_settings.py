@@ -186,6 +186,8 @@ def test_hosts_file(lab):
     assert f"hub.{DOMAIN}" in getent(hub.addresses[0]), "an alias must not take over the reverse lookup"
     shown = laptop.cli("policy", "show")
     assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
+    wait_for("the hub learns of it",
+             lambda: "split domains need" in str(hub.json("nodes", "--name", laptop.name)["nodes"][0]["health"]))
 
     with pytest.raises(NodeFailed, match="E_DENIED"):
         laptop.cli("policy", "apply", "-")
@@ -196,6 +198,7 @@ def test_hosts_file(lab):
     assert result["changed"] and result["warnings"] == [
         "hub hides the member of the same name", "hub points to typo, which is not a known member or record"]
     wait_for("removed records disappear", lambda: not getent("git.example.com"))
+    assert "split domains need" not in str(laptop.status()["health"])
 
     hub.stop()
     with open(hub.hosts, "a", encoding="ascii") as file:

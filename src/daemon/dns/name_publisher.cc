@@ -87,7 +87,7 @@ Result<void, Error> NamePublisher::set_link(SplitDns& resolved, const DnsServer&
 }
 
 void NamePublisher::open_hosts() {
-  if (has_split_domains_) spdlog::warn("names: {}", kNoSplitDnsInHosts);
+  if (!split_domains_.empty()) spdlog::warn("names: {}", kNoSplitDnsInHosts);
   hosts_.emplace(kHostsPath, options_.id);
   hosts_->request_access();
   auto watch = io::FileWatch::open(kHostsPath);
@@ -99,8 +99,8 @@ void NamePublisher::open_hosts() {
 }
 
 void NamePublisher::set(NameTable::Sources sources) {
-  const bool had_split_domains = std::exchange(has_split_domains_, !sources.settings.split.empty());
-  if (hosts_ && has_split_domains_ && !had_split_domains)
+  const bool had_split_domains = !std::exchange(split_domains_, sources.settings.split).empty();
+  if (hosts_ && !split_domains_.empty() && !had_split_domains)
     spdlog::warn("names: {}", kNoSplitDnsInHosts);
   const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
   names_ = table_.names();
@@ -175,6 +175,17 @@ std::optional<Error> NamePublisher::resolution_error() const {
     hint = "make /etc/hosts writable for the daemon, or set dns.names = \"off\"";
   }
   return Error{Errc::kUnreachable, failure, hint};
+}
+
+std::optional<Error> NamePublisher::split_domain_error() const {
+  if (!hosts_ || split_domains_.empty()) return std::nullopt;
+  const std::vector<Endpoint> servers = read_resolv_conf("/etc/resolv.conf");
+  for (const auto& [domain, resolvers] : split_domains_) {
+    if (!servers.empty() && std::ranges::count(resolvers, servers.front()) > 0) continue;
+    return Error{Errc::kUnreachable, domain + ": " + kNoSplitDnsInHosts,
+                 "install systemd-resolved, and restart the node"};
+  }
+  return std::nullopt;
 }
 
 // Warns about a failed write only if an earlier write succeeded; `ginnel doctor` reports a file

@@ -49,6 +49,8 @@ class NamePublisher {
   // Set while this node's own name, or one from the policy, does not resolve through the system
   // resolver.
   std::optional<Error> resolution_error() const;
+  // Set while the host sends the queries for a split domain to another server than its resolvers.
+  std::optional<Error> split_domain_error() const;
   // Null when using /etc/hosts.
   const DnsServer* server() const { return server_.get(); }
   // Describes a persistent failure to publish names. Empty if healthy.
@@ -77,7 +79,7 @@ class NamePublisher {
   ResolverProbe probe_;  // for this node's name
   ResolverProbe settings_probe_;
   NameTable::Names names_;  // the candidates for short names
-  bool has_split_domains_ = false;
+  decltype(wire::DnsSettings::split) split_domains_;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_
   std::unique_ptr<SplitDns> resolved_;  // null when using /etc/hosts
   bool resolved_was_down_ = false;      // at the last check
