@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          description: "Run `ginnel status` on that host. If the node is running, check http.listen and http.public."
+          description: "Run `ginnel status` on that host. If the node is running, check http.listen and http.public_metrics."
       - alert: GinnelHubDown
         expr: ginnel_hub_up == 0
         for: 30s

@@ -188,6 +188,7 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"http.public",
                    "Let anyone who reaches http.listen read the web UI and /metrics. The policy "
                    "and the audit log still need the URL from `ginnel status --ui`."},
+    KeyDescription{"http.public_metrics", "Let anyone who reaches http.listen read /metrics."},
     KeyDescription{
         "http.names",
         "Hostnames allowed in the web UI's URL, in addition to localhost and the node's own."},

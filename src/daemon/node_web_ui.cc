@@ -96,7 +96,7 @@ void NodeWebUi::configure() {
 
 web_ui::AccessPolicy NodeWebUi::configured_policy() const {
   const config::Config::Http& http = engine_.config().http;
-  web_ui::AccessPolicy out{http.is_public, http.names, policy_.token};
+  web_ui::AccessPolicy out{http.is_public, http.names, policy_.token, http.has_public_metrics};
   if (http.listen && !http.listen->address.is_loopback()) {
     const std::string& name = engine_.node().self().name;
     const std::string& network = engine_.startup_state().identity.enrollment.network_name;

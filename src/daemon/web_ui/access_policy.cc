@@ -49,6 +49,7 @@ Result<std::string, Rejection> AccessPolicy::check(const local_api::Request& req
   const bool is_admin =
       !token.empty() && crypto::equal_constant_time(bytes_of(given), bytes_of(token));
   if (is_admin || (is_public && !is_admin_path(path))) return path;
+  if (has_public_metrics && path == "/metrics") return path;
   return Fail(
       Rejection{403,
                 "Open the URL that `sudo ginnel status --ui` prints.\n"

@@ -25,6 +25,7 @@ struct AccessPolicy {
   bool is_public = false;            // only the admins' documents need the token
   std::vector<std::string> names{};  // allowed Host values, besides IPs and localhost
   std::string token{};               // if empty, nobody is an admin
+  bool has_public_metrics = false;
 
   // Returns the path of an allowed request, without token and query.
   Result<std::string, Rejection> check(const local_api::Request& request) const;

@@ -36,5 +36,13 @@ TEST(WebAccessPolicy, OnlyTheExactTokenMakesAnAdmin) {
   EXPECT_EQ(status_for({}, "localhost", "/t//v1/audit"), 403);
 }
 
+TEST(WebAccessPolicy, PublicMetricsOpenNothingElse) {
+  const AccessPolicy policy{.has_public_metrics = true};
+  EXPECT_EQ(status_for(policy, "localhost", "/metrics?x"), 200);
+  for (const char* path : {"/", "/v1/status", "/v1/audit", "/metrics/../v1/status"}) {
+    EXPECT_EQ(status_for(policy, "localhost", path), 403) << path;
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::web_ui

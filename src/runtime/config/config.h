@@ -159,6 +159,7 @@ struct Config {
     bool enable = true;
     std::optional<Endpoint> listen;  // default: first free port of a range, on loopback
     bool is_public = false;          // status and metrics need no token
+    bool has_public_metrics = false;
     std::vector<std::string> names;  // additional allowed host names
   } http;
   struct Log {

@@ -20,6 +20,11 @@ inline std::optional<std::string> set_http_public(Config& c, const Value& v) {
   return std::nullopt;
 }
 
+inline std::optional<std::string> set_http_public_metrics(Config& c, const Value& v) {
+  c.http.has_public_metrics = v.boolean;
+  return std::nullopt;
+}
+
 inline std::optional<std::string> set_http_names(Config& c, const Value& v) {
   for (const Value& item : v.items) {
     const auto name = HostPort::parse(item.text);

@@ -49,6 +49,7 @@ constexpr std::array kReloadableKeys = {
         [](Config& c, const Config& f) { c.punch.probes_per_second = f.punch.probes_per_second; }},
     ReloadableKey{"http.listen", [](Config& c, const Config& f) { c.http = f.http; }},
     ReloadableKey{"http.public", [](Config& c, const Config& f) { c.http = f.http; }},
+    ReloadableKey{"http.public_metrics", [](Config& c, const Config& f) { c.http = f.http; }},
     ReloadableKey{"http.names", [](Config& c, const Config& f) { c.http = f.http; }},
     ReloadableKey{"link.overhead_max",
                   [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},

@@ -416,6 +416,7 @@ constexpr std::array kKeys = {
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
     Key{"http.public", KeyType::kBoolean, "false", set_http_public},
+    Key{"http.public_metrics", KeyType::kBoolean, "false", set_http_public_metrics},
     Key{"http.names", KeyType::kStringList, "[]", set_http_names},
     Key{"log.level", KeyType::kString, "\"info\"", set_log_level},
     Key{"log.format", KeyType::kString, "\"auto\"", set_log_format},
