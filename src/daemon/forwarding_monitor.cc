@@ -66,8 +66,8 @@ acl::Flow flow_of_key(ConstBytes key, std::size_t address_bytes) {
 std::vector<acl::Flow> flows_dropped_by_host(const std::string& table) {
   constexpr std::size_t kFlowsMax = 32;  // a port scan yields many more
   std::vector<acl::Flow> out;
-  for (const bool v4 : {true, false}) {
-    const std::string set = v4 ? "flows4" : "flows6";
+  for (const std::string set : {"flows4", "flows6", "datagrams4", "datagrams6"}) {
+    const bool v4 = set.ends_with('4');
     std::set<ByteVector> keys = read_set(table, set + "_before");
     // A dump can skip entries while the set changes, so a second one must agree.
     for (int i = 0; i < 2 && !keys.empty(); ++i) {

@@ -456,22 +456,26 @@ void TableWriter::record_flows(const std::string& side) {
   chain("flows" + side);
   rule("tcp flags & syn == 0 accept");
   for (const bool v4 : {true, false}) {
-    const char* set = v4 ? "flows4" : "flows6";
-    declarations_ += fmt::format(
-        "set {0}{1} {{ type {2} . {2} . inet_proto . inet_service; flags dynamic,timeout; {3}; "
-        "}}\n",
-        set, side, v4 ? "ipv4_addr" : "ipv6_addr",
-        is_after ? "timeout 4s; size 8192" : "timeout 3s; size 1024");
-    const auto record = [&](const char* packets, const char* port) {
+    // The replies of a busy UDP server can fill a set, which must not hide other protocols.
+    const char* udp = v4 ? "datagrams4" : "datagrams6";
+    const char* others = v4 ? "flows4" : "flows6";
+    for (const char* set : {udp, others}) {
+      declarations_ += fmt::format(
+          "set {0}{1} {{ type {2} . {2} . inet_proto . inet_service; flags dynamic,timeout; {3}; "
+          "}}\n",
+          set, side, v4 ? "ipv4_addr" : "ipv6_addr",
+          is_after ? "timeout 4s; size 8192" : "timeout 3s; size 1024");
+    }
+    const auto record = [&](const char* set, const char* packets, const char* port) {
       const std::string key =
           fmt::format("{0} saddr . {0} daddr . meta l4proto . {1}", v4 ? "ip" : "ip6", port);
       const std::string is_known = is_after ? fmt::format("{} @{}_before", key, set) : "";
       rule("{} {} update @{}{} {{ {} }} accept", packets, is_known, set, side, key);
     };
-    record("meta l4proto udp", "th dport");
-    record("tcp flags & ack == 0", "th dport");
-    record("tcp flags & ack != 0", "th dport & 0");
-    record("meta l4proto != { tcp, udp }", "th dport & 0");
+    record(udp, "meta l4proto udp", "th dport");
+    record(others, "tcp flags & ack == 0", "th dport");
+    record(others, "tcp flags & ack != 0", "th dport & 0");
+    record(others, "meta l4proto != { tcp, udp }", "th dport & 0");
   }
 }
 

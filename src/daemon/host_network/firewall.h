@@ -44,6 +44,7 @@ struct Firewall {
   // addresses, protocol and destination port of one that passed. In all tables, drop_REASON counts
   // dropped packets. The sets flows4_before, flows4_after and their IPv6 counterparts hold the
   // recent flows between the tunnel and the host itself, as source . destination . protocol . port.
+  // UDP flows are in datagrams4_before and so on.
   std::string main_table() const;
   // Blocks the forwarding that the host did not already allow. Empty if there is none.
   std::string forwarding_table() const;
