@@ -88,4 +88,8 @@ void ControlSocket::handle(const node::Event& event) {
   if (api_) api_->handle(event);
 }
 
+std::size_t ControlSocket::drops() const {
+  return (server_ ? server_->drops() : 0) + (api_ ? api_->evictions() : 0);
+}
+
 }  // namespace ginnel::daemon

@@ -29,6 +29,8 @@ class ControlSocket {
   // Handles an in-process request.
   void handle_request(const local_api::Request& request, const local_api::Responder& responder,
                       ApiRole role = ApiRole::kApplication);
+  // Counts the clients and streamed lines that a limit has dropped.
+  std::size_t drops() const;
 
  private:
   Result<void, Error> listen();

@@ -32,6 +32,7 @@ class ApiRouter {
   void handle_request(ApiRole role, const local_api::Request& request,
                       const local_api::Responder& responder);
   void handle(const node::Event& event);
+  std::size_t evictions() const { return attach_.evictions(); }
 
  private:
   using json = nlohmann::json;

@@ -101,6 +101,7 @@ void AttachApi::flush() {
 }
 
 void AttachApi::evict(Handle client) {
+  ++evictions_;
   spdlog::warn("disconnecting a stalled program of user {} [E_LIMIT]", client->uid);
   drop(client);
 }

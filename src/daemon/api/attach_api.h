@@ -27,6 +27,7 @@ class AttachApi {
   // Returns false if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,
                       const local_api::Responder& responder);
+  std::size_t evictions() const { return evictions_; }
 
  private:
   struct Attached {
@@ -53,6 +54,7 @@ class AttachApi {
   std::list<Attached> clients_;
   PerPeerQuota<uid_t> quota_{{.total = kClientsMax, .per_owner = kClientsPerUserMax}};
   std::size_t enqueued_bytes_ = 0;  // since the last flush()
+  std::size_t evictions_ = 0;
   bool is_flush_scheduled_ = false;
 };
 

@@ -108,6 +108,7 @@ bool Call::write_line(std::string line) {
   line += '\n';
   if (missed_lines_ > 0 || !try_reserve(line.size())) {
     ++missed_lines_;
+    ++service_->drops;
     return false;
   }
   post_line(std::move(line));

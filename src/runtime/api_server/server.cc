@@ -52,6 +52,8 @@ class AcceptingServer : public Server {
 
   ~AcceptingServer() override { stop_thread(); }
 
+  std::size_t drops() const override { return service_->drops; }
+
  protected:
   typename Protocol::acceptor& acceptor() { return acceptor_; }
   void run() {
@@ -95,6 +97,7 @@ class AcceptingServer : public Server {
   }
 
   void evict_connection() {
+    ++service_->drops;
     std::map<std::uint32_t, std::vector<std::shared_ptr<Connection>>> by_user;
     for (const auto& weak : open_) {
       if (const auto connection = weak.lock()) by_user[connection->uid()].push_back(connection);

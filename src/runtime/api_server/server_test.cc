@@ -312,6 +312,7 @@ TEST_F(ApiServerTest, EvictsLongestIdleConnection) {
   for (std::size_t i = 0; i < kConnectionsMax; ++i) held.push_back(connect_raw());
   EXPECT_TRUE(client().call({"GET", "/"}));
   EXPECT_EQ(read_all(held.front()), "");
+  EXPECT_EQ(server_->drops(), 1U);
   ASSERT_GT(write(held.back(), "GET / HTTP/1.0\r\n\r\n", 18), 0);
   EXPECT_THAT(read_all(held.back()), testing::HasSubstr("200 OK"));
   for (const int fd : held) close(fd);

@@ -20,6 +20,7 @@ class Service : public std::enable_shared_from_this<Service> {
   ServerOptions options;
   // Bytes buffered across all streams.
   std::atomic<std::size_t> unread_bytes = 0;
+  std::atomic<std::size_t> drops = 0;  // see Server::drops()
 
   // Calls connection->grant_permit() once fewer than kLargeRequestsMax permits are in use. Server
   // thread only, but a permit may be released on any thread.
