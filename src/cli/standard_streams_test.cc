@@ -39,7 +39,7 @@ TEST(StandardStreams, HandlesNonBlockingPipe) {
   ::close(pipe[0]);
 }
 
-TEST(StandardStreams, ReportsDroppedMessagesWithoutANewOne) {
+TEST(StandardStreams, ReportsDroppedMessagesWithoutFurtherOutput) {
   int pipe[2];
   ASSERT_EQ(::pipe2(pipe, O_NONBLOCK), 0);
   LossyOutputBuffer buffer(pipe[1]);
