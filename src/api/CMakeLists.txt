@@ -1,7 +1,8 @@
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker
   SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
-    broker/endpoints.cc broker/watch_broker.cc
+    broker/endpoints.cc broker/endpoints_parse.cc
+    broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)
 
 # The public Node, independent of how it is driven. Sans-I/O.

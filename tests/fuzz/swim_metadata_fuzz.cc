@@ -19,7 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   config.advertise = {Address::v4(0x7f000001), kDefaultPort};
   Swim swim(config, Rng::from_seed(1));
   metadata::Metadata metadata(swim, Rng::from_seed(2));
-  metadata.restore({}, {{"row", to_vector(input)}});
+  using enum metadata::Persistence;
+  metadata.restore({}, {{"row", to_vector(input)}}, input.size() % 2 ? kJournal : kReplica);
   metadata.start({});
   metadata.handle({}, UserMessage{to_vector(input), false, config.advertise});
   metadata.handle_timeout(Instant{} + 20s);

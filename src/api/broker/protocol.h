@@ -1,5 +1,5 @@
 // The commands and notifications between a Client and the Broker. Inside one process they are
-// passed as values. On the daemon's socket, each is one frame (docs/reference/local-api.md):
+// passed as values. On the daemon's socket, each is one frame:
 //
 //   0  length u32le (of the rest)    4  type u8 (index in the variant)    5  fields, in order
 //
