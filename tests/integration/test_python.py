@@ -25,7 +25,8 @@ ANY_PORT = "127.0.0.1:0"
 @pytest.fixture(scope="module")
 def origin(api, module_workdir):
     """An embedded hub."""
-    with api.Node.create("origin", f"{module_workdir}/origin", ANY_PORT, network="lab", control_socket=True) as node:
+    with api.Node.create("origin", f"{module_workdir}/origin", ANY_PORT, network="lab",
+                         control_socket=sys.platform == "linux") as node:
         yield node
 
 
