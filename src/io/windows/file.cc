@@ -219,6 +219,9 @@ int set_mode(const fs::path& path, FileMode mode) {
                               DACL_SECURITY_INFORMATION | PROTECTED_DACL_SECURITY_INFORMATION,
                               nullptr, nullptr, list, nullptr);
   if (status != ERROR_SUCCESS) return errno_from_native(static_cast<int>(status));
+  // That call also updates a directory's contents, but under Wine it keeps the inherited entries.
+  if (!::SetFileSecurityW(path.c_str(), DACL_SECURITY_INFORMATION, descriptor.get()))
+    return last_errno();
   // Another owner could change the list again.
   return !is_private_mode(mode) || is_private(file) ? 0 : EACCES;
 }
