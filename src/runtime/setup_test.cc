@@ -56,7 +56,9 @@ TEST_F(Setup, InitCreatesHubWithValidCertificate) {
   const NodeSummary created = init().value();
   EXPECT_TRUE(created.id.is_hub());
   EXPECT_EQ(created.name, "hub-a");
-  EXPECT_THAT(created.network, testing::MatchesRegex("[a-z]+-[a-z]+"));
+  // GoogleTest has no character sets on Windows.
+  EXPECT_THAT(created.network, testing::MatchesRegex("\\w+-\\w+"));
+  EXPECT_EQ(created.network.find_first_not_of("abcdefghijklmnopqrstuvwxyz-"), std::string::npos);
   ASSERT_EQ(created.addresses.size(), 2u);
   EXPECT_THAT(created.addresses[0], testing::StartsWith("10."));
   const auto state = load_startup_state(paths_, no_environment);

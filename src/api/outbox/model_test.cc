@@ -443,8 +443,9 @@ TEST(OutboxModel, IdsStayUniqueAfterARestoreOrDeletion) {
   model.open();
   ASSERT_TRUE(model.send("a", 10));
   EXPECT_EQ(model.pending(), 20u);
+  model.crash();
   std::filesystem::remove(model.file.path());
-  model.restart();
+  model.open();
   ASSERT_TRUE(model.send("a", 10));
   EXPECT_EQ(model.records.size(), 40u);
 }
