@@ -203,7 +203,7 @@ def test_node_behind_a_nat(python, api, ginnel, workdir, exit_stack, nat, path):
     wait_for_path(path)
     guest.assert_success()
 
-    # Wine stores access control lists as file modes.
+    # Wine stores access control lists as file modes, and gives the owner's rights to its group too.
     keys = list(directory.rglob("*.key"))
-    assert keys and [key for key in keys if key.stat().st_mode & 0o077] == []
+    assert keys and [key for key in keys if key.stat().st_mode & 0o007] == []
     assert os.listdir(workdir) == [NON_ASCII]
