@@ -35,6 +35,10 @@ bool is_listener_taken(const Config& c, const Endpoint& local) {
          std::ranges::count(c.ports.forward, local, &PortForward::local) > 0;
 }
 
+bool reaches_listener(const Endpoint& target, const Endpoint& local) {
+  return target == local || (target.port == local.port && target.address.is_unspecified());
+}
+
 }  // namespace
 
 std::optional<std::string> set_served_ports(Config& c, const Value& v) {
@@ -44,6 +48,8 @@ std::optional<std::string> set_served_ports(Config& c, const Value& v) {
     const auto served = parse_tcp_endpoint("127.0.0.1:" + port);
     const auto target = parse_tcp_endpoint(to.value_or(port));
     if (!served || !target) return R"(must contain "PORT", "PORT to PORT" or "PORT to ADDR:PORT")";
+    if (c.proxy.listen && reaches_listener(*target, *c.proxy.listen))
+      return "exposes proxy.listen to peers, and the proxy has no authentication";
     if (!c.ports.serve.emplace(served->port, *target).second)
       return "lists port " + port + " twice";
   }
@@ -73,7 +79,7 @@ std::optional<std::string> set_proxy_listen(Config& c, const Value& v) {
     return R"(must be "off", a port, or a loopback address and port such as "[::1]:1080")";
   if (is_listener_taken(c, *local)) return "is already used by ports.forward";
   for (const auto& [port, target] : c.ports.serve) {
-    if (target == *local || (target.port == local->port && target.address.is_unspecified()))
+    if (reaches_listener(target, *local))
       return "is exposed to peers by ports.serve, and the proxy has no authentication";
   }
   c.proxy.listen = local;
