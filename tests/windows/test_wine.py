@@ -73,7 +73,7 @@ def python(module_workdir):
     command = ["env", f"PYTHONPATH={site};{windows_path(TESTS_DIR)}", f"WINEPATH={windows_path(CONDA / 'Library/bin')}",
                "wine", CONDA / "python.exe"]
     with wine_server():
-        run(*command, "-m", "pip", "install", "--quiet", "--no-index", "--target", site,
+        run(*command, "-m", "pip", "install", "--quiet", "--no-compile", "--no-index", "--target", site,
             windows_path(package("*-win_amd64.whl")))
     return command
 
