@@ -58,7 +58,7 @@ Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::pa
   auto bytes = io::read_file(path, {.bytes_max = 4096, .secret = true});
   if (!bytes) return Fail(bytes.error());
   std::string_view line = as_string_view(*bytes);
-  line = line.substr(0, line.find('\n'));
+  line = line.substr(0, line.find_first_of("\r\n"));
   auto key = crypto::from_base64(line);
   crypto::wipe(*bytes);
   auto out = key ? crypto::PresharedKey::from(*key) : std::nullopt;

@@ -1,5 +1,7 @@
 #include "runtime/engine/state_loader.h"
 
+#include "io/file.h"
+
 namespace ginnel::runtime {
 namespace {
 
@@ -15,8 +17,8 @@ Error hub_state_error(Error error, const std::string& alternative) {
 std::string preserve_damaged(const store::Database& database) {
   const std::string copy = database.path().string() + ".damaged";
   std::error_code error;
-  std::filesystem::copy_file(database.path(), copy,
-                             std::filesystem::copy_options::overwrite_existing, error);
+  io::remove_file(copy);  // MinGW's copy_file() cannot overwrite
+  std::filesystem::copy_file(database.path(), copy, error);
   return error ? "" : "; a copy was saved as " + copy;
 }
 
