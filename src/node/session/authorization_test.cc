@@ -15,7 +15,7 @@ namespace {
 
 std::string read_document(const std::string& name) {
   const auto path = std::filesystem::path(GINNEL_SOURCE_DIR) / name;
-  return ginnel::testing::read_text_file(path.lexically_normal());
+  return ginnel::testing::read_text_file(path.lexically_normal().string());
 }
 
 // The wording used in the documentation tables.
