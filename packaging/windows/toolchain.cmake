@@ -16,3 +16,5 @@ set(ENV{PKG_CONFIG_PATH} "")
 # The compiler's runtime is linked statically, so it cannot conflict with an application's.
 set(CMAKE_EXE_LINKER_FLAGS_INIT -static)
 set(CMAKE_SHARED_LINKER_FLAGS_INIT -static)
+# GNU ld needs minutes for the larger tests.
+string(APPEND CMAKE_EXE_LINKER_FLAGS_INIT " -B${CMAKE_CURRENT_LIST_DIR}/lld")

@@ -22,10 +22,9 @@ std::uint64_t allocations() { return count.load(std::memory_order_relaxed); }
 
 // The linker redirects the program's own calls, including operator new's, but not libcrypto's.
 extern "C" {
-void* __real_malloc(std::size_t size);
 void* __wrap_malloc(std::size_t size) {
   count.fetch_add(1, std::memory_order_relaxed);
-  return __real_malloc(size);
+  return calloc(1, size);  // with LLD, __real_malloc would call this function again
 }
 }
 
