@@ -721,7 +721,7 @@ TEST_F(CommandTest, ConfigErrorsExitWith7) {
                                                     {"[tun]\nmtu = 1\n", "E_CONFIG_VALUE"}};
   for (const auto& [text, code] : texts) {
     write("ginnel.toml", text);
-    for (const char* command : {"check", "show"}) {
+    for (const char* command : {"check", "get"}) {
       const RunResult result = ginnel({"config", command});
       EXPECT_EQ(result.exit, 7);
       EXPECT_THAT(result.err, HasSubstr("[" + code + "]"));
