@@ -74,8 +74,14 @@ void NodeReaper::reclaim_for(Instant now, const PeerRecord& claimant) {
 }
 
 void NodeReaper::release_ephemeral(Instant now, const Id& id, const std::string& name) {
+  // A node that was renamed, or lost its suffix, also has gossip state under its earlier name.
+  std::set<std::string> names{name};
+  if (const Pins::Entry* pin = pins_.find(id))
+    names.insert({pin->enrolled_name, records::with_suffix(pin->enrolled_name, id)});
   pins_.release(id);
-  if (!pins_.holder_of_name(name)) cluster_.forget(now, name);
+  for (const std::string& used : names) {
+    if (!pins_.holder_of_name(used)) cluster_.forget(now, used);
+  }
   released_.insert(id);
 }
 
