@@ -122,7 +122,7 @@ def test_typo_in_allow_gets_a_suggestion(alice):
 def test_query_command_gets_the_senders_id(alice):
     own_id = alice.status()["self"]["id"]
     with background(alice, "reply", "--query", "who", "--allow", own_id, "--", "printenv", "GINNEL_FROM_ID") as process:
-        wait_for("the response", lambda: own_id in alice.capture("query", "who", "--timeout", "1")[1])
+        wait_for("the response", lambda: own_id.encode() in alice.capture("query", "who", "--timeout", "1")[1])
         process.terminate()
 
 
