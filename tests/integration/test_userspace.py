@@ -481,8 +481,9 @@ def test_route_commands_report_changes(lab):
 
 
 def test_busy_port_is_reported(lab):
-    configure(lab.twin, "proxy.listen", str(WEB))
-    wait_for("the problem is reported", lambda: "E_PORT_BUSY" in lab.twin.cli("status", "--json"))
+    with listen(lab.twin.ns, port=0) as busy:
+        configure(lab.twin, "proxy.listen", str(busy.getsockname()[1]))
+        wait_for("the problem is reported", lambda: "E_PORT_BUSY" in lab.twin.cli("status", "--json"))
     configure(lab.twin, "proxy.listen", str(PROXY))
     wait_for("the problem clears", lambda: "E_PORT_BUSY" not in lab.twin.cli("status", "--json"))
     assert curl(lab.twin, "box", *SOCKS) == "box"
