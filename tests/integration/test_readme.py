@@ -37,6 +37,7 @@ exec sleep infinity
 
 EXEMPT = {
     "./dev demo": "covered by demo_nat and tests/packaging/quick_start.sh",
+    "python3 -m venv": "covered by tests/packaging/wheel.sh",
     "$ ginnel --dir alice ping": "an excerpt of the demo's output",
     "node.on_request(": "an excerpt; test_examples.py makes the same calls",
     "include(FetchContent)": "covered by tests/packaging/library.sh",
