@@ -67,6 +67,7 @@ class Machine:
                        for name in ("ginnel.service.in", "hardening.conf"))
         unit = unit.replace("@CMAKE_INSTALL_FULL_BINDIR@/", "")
         settings = dict(re.findall(r"^(\w+)=(.*)", unit, re.M))
+        settings["Environment"] = " ".join(re.findall(r"^Environment=(.*)", unit, re.M))
         self.run("install -d -o {User} /run/{RuntimeDirectory}".format(**settings))
         for line in re.findall(r"^ExecStartPre=-\+(.*)", unit, re.M):
             self.call(line)
