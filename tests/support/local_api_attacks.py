@@ -195,6 +195,7 @@ class Attacks:
 
     def attack_unread_streams(self):
         """300 unread response streams during 100 MB of messages"""
+        sender = frames.upgrade(self.sockets.open())  # first, or it could be evicted like the others
         connections = [self.sockets.open() for _ in range(300)]
         for number, connection in enumerate(connections):
             route = ("events", "log")[number % 2]
@@ -202,7 +203,7 @@ class Attacks:
                 connection.sendall(request(route, {"follow": True, "event": "path"}))
             except OSError:
                 pass  # evicted by a newer connection
-        with frames.upgrade(self.sockets.open()) as sender:
+        with sender:
             for _ in range(1000):
                 sender.sendall(frames.call(frames.ACKED, self.peer, "c", b"x" * 100_000, 1000))
         close(connections)
