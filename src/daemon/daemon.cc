@@ -350,6 +350,7 @@ const DropLog& Daemon::sample_drops() {
   if (routes_) counts.merge(routes_->firewall_drops());
   for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
   if (control_) counts["local_api_limit"] = control_->drops();
+  if (web_ui_) counts["http_limit"] = web_ui_->drops();
   const auto add_dns = [&](const DnsServer& server) {
     counts["dns_limit"] += server.drops().over_limit;
     counts["dns_client"] += server.drops().not_a_client;

@@ -21,6 +21,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"tcp_limit",
      "a TCP path is saturated, or an unauthenticated connection was invalid or over a limit"},
     {"local_api_limit", "the control socket had too many clients, or one read too slowly"},
+    {"http_limit", "the web UI had too many clients, or one read too slowly"},
     {"dns_limit", "too many DNS queries were pending"},
     {"dns_client", "the sender may not use this node's DNS server"},
     {"dns_malformed", "it was not a DNS query"},

@@ -22,6 +22,7 @@ class NodeWebUi {
   void describe(DaemonInfo& info) const;
   // Contains the token, so it is for admins only. Errors: kUsage, or the listen error.
   Result<std::string, Error> admin_url() const;
+  std::size_t drops() const { return server_.drops(); }
 
  private:
   web_ui::AccessPolicy configured_policy() const;

@@ -197,6 +197,10 @@ def test_listen_addresses(alice):
 
 
 def test_slow_clients(alice):
+    def drops():
+        with request(address, "/metrics") as response:
+            return int(re.search(rb'reason="http_limit"} (\d+)', response.read())[1])
+
     address = http_address(alice)
     host, port = address.split(":")
     with contextlib.ExitStack() as stack:
@@ -204,9 +208,12 @@ def test_slow_clients(alice):
             with contextlib.suppress(ConnectionError):
                 stack.enter_context(socket.create_connection((host, port))).send(b"GET / HT")
         assert request(address, "/metrics").status == 200, "stalled clients do not block others"
+    evictions = drops()
+    assert evictions > 0
     with contextlib.ExitStack() as stack:
         statuses = [stack.enter_context(request(address, "/v1/live")).status for _ in range(17)]
         assert statuses == [200] * 16 + [503], "the number of event streams is limited"
+        assert drops() > evictions
     assert wait_until(lambda: request(address, "/v1/live").status == 200), "closed streams free their slots"
 
 

@@ -17,6 +17,7 @@ bool AttachApi::handle_request(const local_api::Request& request, const nlohmann
     responder.fail({Errc::kVersion, "the library and the daemon are incompatible",
                     "install the same version of both"});
   } else if (!quota_.has_capacity(request.uid)) {
+    responder.count_drop();
     responder.fail({Errc::kLimit, "too many attached programs (limit 256, and 128 per user)",
                     "share one Node within each program"});
   } else {
@@ -30,7 +31,10 @@ bool AttachApi::handle_request(const local_api::Request& request, const nlohmann
 }
 
 void AttachApi::adopt(io::Fd socket, uid_t uid) {
-  if (!quota_.has_capacity(uid)) return;
+  if (!quota_.has_capacity(uid)) {
+    ++evictions_;
+    return;
+  }
   quota_.add(uid);
   const Handle client =
       clients_.insert(clients_.end(), Attached{local_api::BufferedSocket(std::move(socket)), uid});

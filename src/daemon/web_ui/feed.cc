@@ -11,7 +11,9 @@ namespace {
 // Disconnects a viewer that falls too far behind. The browser reconnects and gets the full state.
 void send_event(const local_api::Responder& viewer, const std::string& name,
                 const std::string& document) {
-  if (!viewer.try_write_line("event: " + name + "\ndata: " + document + "\n")) viewer.finish();
+  if (viewer.try_write_line("event: " + name + "\ndata: " + document + "\n")) return;
+  if (!viewer.cancelled()) viewer.count_drop();
+  viewer.finish();
 }
 
 // Removes the application payload from an event or query, because read-only viewers must not see

@@ -41,6 +41,11 @@ local_api::ServerOptions server_options() {
                       {"X-Accel-Buffering", "no"}}};  // disables nginx buffering
 }
 
+void reject_over_limit(const local_api::Responder& client, std::string text) {
+  client.count_drop();
+  client.respond(503, std::move(text), kPlainText);
+}
+
 }  // namespace
 
 WebServer::WebServer(io::EventLoop& loop, local_api::Handler fetch)
@@ -72,14 +77,18 @@ Result<void, Error> WebServer::listen(const Endpoint& endpoint, const AccessPoli
   return {};
 }
 
+void WebServer::close() {
+  earlier_drops_ = drops();
+  server_.reset();
+}
+
 void WebServer::route(std::string path, const local_api::Responder& client) {
   if (path == "/") path = "/index.html";
   for (const File& file : files()) {
     if (file.path == path) return client.respond(200, std::string(file.bytes), file.type);
   }
   if (!is_served(path)) return client.respond(404, "Not found. Try / or /metrics.\n", kPlainText);
-  if (backlog_ >= kWaitingMax)
-    return client.respond(503, "Too many pending requests.\n", kPlainText);
+  if (backlog_ >= kWaitingMax) return reject_over_limit(client, "Too many pending requests.\n");
   ++backlog_;
   loop_.post_unbounded([this, request = QueuedRequest{std::move(path), client}] {
     waiting_.push_back(request);
@@ -101,8 +110,7 @@ void WebServer::serve_next() {
 void WebServer::serve(const QueuedRequest& request) {
   const auto& [path, client] = request;
   if (path != kLive) return fetch_({"GET", path}, client);
-  if (!feed_.add(client))
-    return client.respond(503, "Too many open web UI sessions.\n", kPlainText);
+  if (!feed_.add(client)) return reject_over_limit(client, "Too many open web UI sessions.\n");
   // The UI computes ages from the node's clock, since the browser's may differ.
   (void)client.try_write_line("event: clock\ndata: \"" + rfc3339(io::wall()) + "\"\n");
   if (!has_viewers_) tick();

@@ -24,7 +24,9 @@ class WebServer {
   // Closes any existing listener first. Errors: as Server::listen_http().
   Result<void, Error> listen(const Endpoint& endpoint, const AccessPolicy& policy);
   // Closes all connections.
-  void close() { server_.reset(); }
+  void close();
+  // See Server::drops(). Includes earlier listeners.
+  std::size_t drops() const { return earlier_drops_ + (server_ ? server_->drops() : 0); }
 
  private:
   struct QueuedRequest {
@@ -45,6 +47,7 @@ class WebServer {
   Instant throttled_until_{};
   std::deque<QueuedRequest> waiting_;
   std::atomic<std::size_t> backlog_ = 0;  // posted to the loop, or in waiting_
+  std::size_t earlier_drops_ = 0;
   std::unique_ptr<local_api::Server> server_;
 };
 

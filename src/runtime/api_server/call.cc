@@ -108,7 +108,7 @@ bool Call::write_line(std::string line) {
   line += '\n';
   if (missed_lines_ > 0 || !try_reserve(line.size())) {
     ++missed_lines_;
-    ++service_->drops;
+    count_drop();
     return false;
   }
   post_line(std::move(line));
@@ -134,6 +134,8 @@ void Call::finish() {
   phase_ = Phase::kDone;
   post([](Connection& c) { c.end_stream(); });
 }
+
+void Call::count_drop() { ++service_->drops; }
 
 void Call::on_cancelled(std::function<void()> handler) {
   {

@@ -24,6 +24,7 @@ class Call : public Exchange {
   bool write_line(std::string line) override;
   bool try_write_line(std::string line) override;
   void finish() override;
+  void count_drop() override;
   bool cancelled() const override { return cancelled_; }
   void on_cancelled(std::function<void()> handler) override;
 

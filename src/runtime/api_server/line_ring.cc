@@ -57,13 +57,19 @@ void LineRing::stream(const Responder& responder, const StreamOptions& options) 
   std::uint64_t id = 0;
   {
     const std::lock_guard lock(shared_->mutex);
+    if (options.follow && shared_->followers.size() >= kFollowersMax) {
+      responder.count_drop();
+      return responder.fail({Errc::kLimit,
+                             "too many followers (limit " + std::to_string(kFollowersMax) + ")",
+                             "stop another follower"});
+    }
     const auto& history = shared_->history;
     for (std::size_t i = history.size() - std::min(options.last, history.size());
          i < history.size(); ++i) {
       if (!responder.write_line(history[i].text)) return;
     }
     responder.begin();
-    if (!options.follow || shared_->followers.size() >= kFollowersMax) return responder.finish();
+    if (!options.follow) return responder.finish();
     id = shared_->next_id++;
     shared_->followers.emplace(id, responder);
   }

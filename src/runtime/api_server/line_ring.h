@@ -18,7 +18,7 @@ class LineRing {
   // At either limit, the source using more than half loses its oldest lines.
   static constexpr std::size_t kLinesMax = 1000;
   static constexpr std::size_t kBytesMax = std::size_t{512} << 10;
-  // Further readers get the history but cannot follow.
+  // Further followers are rejected with kLimit.
   static constexpr std::size_t kFollowersMax = 64;
 
   LineRing();

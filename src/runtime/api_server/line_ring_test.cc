@@ -10,7 +10,8 @@ namespace {
 class RecordingExchange : public Exchange {
  public:
   void note(std::string) override {}
-  void respond(int, std::string, std::string_view) override {}
+  void respond(int, std::string body, std::string_view) override { response = std::move(body); }
+  void count_drop() override { ++drops; }
   void begin() override { started = true; }
   bool write_line(std::string line) override {
     if (disconnected) return false;
@@ -24,6 +25,8 @@ class RecordingExchange : public Exchange {
 
   std::vector<std::string> lines;
   std::function<void()> cancel;
+  std::string response;
+  int drops = 0;
   bool started = false;
   bool finished = false;
   bool disconnected = false;
@@ -98,7 +101,9 @@ TEST(LineRing, LimitsFollowers) {
     ring.stream(Responder(readers.back()), {.follow = true});
   }
   EXPECT_FALSE(readers.front()->finished);
-  EXPECT_TRUE(readers.back()->finished);
+  EXPECT_FALSE(readers.back()->started);
+  EXPECT_NE(readers.back()->response.find("E_LIMIT"), std::string::npos);
+  EXPECT_EQ(readers.back()->drops, 1);
 }
 TEST(LineRing, FinishEndsEveryFollower) {
   const LineRing ring;

@@ -42,6 +42,7 @@ class Exchange {
   virtual bool write_line(std::string line) = 0;
   virtual bool try_write_line(std::string line) = 0;
   virtual void finish() = 0;
+  virtual void count_drop() {}
   virtual bool cancelled() const = 0;
   virtual void on_cancelled(std::function<void()> handler) = 0;
 };
@@ -79,6 +80,8 @@ class Responder {
   bool try_write_line(std::string line) const { return exchange_->try_write_line(std::move(line)); }
   // Ends the stream.
   void finish() const { exchange_->finish(); }
+  // Adds to Server::drops(). Call it when a limit rejects the request or ends its stream.
+  void count_drop() const { exchange_->count_drop(); }
 
   // Returns true if the client disconnected before the response was complete.
   bool cancelled() const { return exchange_->cancelled(); }

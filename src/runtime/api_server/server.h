@@ -65,7 +65,8 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  // Counts the evicted connections and the lines that slow clients missed. Thread-safe.
+  // Counts evicted connections, requests over a limit and lines that slow clients missed.
+  // Thread-safe.
   virtual std::size_t drops() const = 0;
 
  protected:
