@@ -447,6 +447,7 @@ std::vector<Error> RouteManager::forwarding_problems(
 std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
   std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
+  if (outcome_.flush_protection) out.push_back(*outcome_.flush_protection);
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(overlay_overlap_error(address, firewall_.host));

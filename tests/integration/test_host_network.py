@@ -439,6 +439,25 @@ def test_failed_holder_keeps_the_previous_one(lab):
     lab.assert_blocked_after_flush()
 
 
+def test_missing_flush_protection_is_reported(lab):
+    def reports(what):
+        return any(f"would remove {what}" in problem["text"] for problem in problems(laptop))
+
+    laptop = lab.laptop
+    laptop.environment["NFT_HOLDER_SOCKET"] = str(lab.dir / "missing.sock")
+    laptop.stop()
+    laptop.up()
+    wait_for("the address guard is reported", lambda: reports("Ginnel's firewall rules"))
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    wait_for("the kill switch is reported", lambda: reports("the kill switch"))
+    assert_reaches(laptop.ns, *WEB)
+    del laptop.environment["NFT_HOLDER_SOCKET"]
+    laptop.stop()
+    laptop.up()
+    assert not reports("")
+
+
 def test_service_holds_the_tables(lab):
     laptop, holders = lab.laptop, []
 

@@ -47,6 +47,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
     if (const auto done = guard_.load(firewall.guard_table()); !done) out.firewall = done.error();
   }
   if (!out.firewall) {
+    out.flush_protection = flush_protection_failure();
     if (const auto done = router_.enable(firewall, interfaces); !done)
       out.forwarding = done.error();
   }
@@ -80,6 +81,19 @@ Result<void, Error> HostConfigurator::load_main_table(Instant now, const std::st
   }
   if (!done) failure_ = Failure{body, now + kNftRetryInterval, done.error()};
   return done;
+}
+
+// Where no table can be owned, only a user who asked for the kill switch needs to know.
+std::optional<Error> HostConfigurator::flush_protection_failure() const {
+  const bool lacks_other_copy = forwarding_.lacks_copy() || guard_.lacks_copy();
+  if (!kill_switch_.lacks_copy() && (uses_fallback_ || !lacks_other_copy)) return std::nullopt;
+  const std::string what =
+      kill_switch_.lacks_copy() ? "the kill switch" : "Ginnel's firewall rules";
+  return Error{Errc::kPermission,
+               "`nft flush ruleset` would remove " + what + " while the daemon is down",
+               uses_fallback_ ? "upgrade to Linux 5.12 and nftables 1.0 or later"
+                              : "check `systemctl status ginnel-nft.socket` and `nft "
+                                "--interactive`, then restart the daemon"};
 }
 
 // Best effort: it matters only with strict rp_filter, and a container cannot change it.

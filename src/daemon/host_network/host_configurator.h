@@ -12,7 +12,7 @@ namespace ginnel::daemon {
 class HostConfigurator {
  public:
   struct Outcome {
-    std::optional<Error> firewall, forwarding, routes;
+    std::optional<Error> firewall, forwarding, routes, flush_protection;
     std::string drift;  // describes what had to be restored, if anything
   };
 
@@ -41,6 +41,7 @@ class HostConfigurator {
   };
 
   Result<void, Error> load_main_table(Instant now, const std::string& body);
+  std::optional<Error> flush_protection_failure() const;
   void use_marks_for_reverse_paths(const HostLayout& host,
                                    std::span<const io::Interface> interfaces);
   void loosen_reverse_paths(const HostLayout& host);

@@ -232,14 +232,6 @@ std::optional<std::uint32_t> request_holder(std::string_view path, const std::st
   return std::nullopt;
 }
 
-// Returns the holder's port. systemd kills the daemon's own children when the daemon ends.
-std::optional<std::uint32_t> start_holder(const std::string& table, const std::string& body) {
-  if (const char* path = std::getenv("NFT_HOLDER_SOCKET")) {
-    if (const auto port = request_holder(path, table, body)) return port;
-  }
-  return spawn_holder(table, body);
-}
-
 }  // namespace
 
 Error exec_table_holder() {
@@ -277,13 +269,18 @@ Result<void, Error> PersistentTable::replace_copy(const std::string& body) {
   const std::vector<std::uint32_t> previous = find_holders(name_);
   // No process outlives the first one of a container.
   if (copy_ == Copy::kHeld && !body.empty() && ::getpid() != 1) {
-    const auto started = start_holder(name_, body);
+    const char* service = std::getenv("NFT_HOLDER_SOCKET");
+    auto started = service ? request_holder(service, name_, body) : spawn_holder(name_, body);
+    lacks_copy_ = !started;
+    // systemd kills a child along with the daemon, but until then it can replace an outdated copy.
+    if (!started && service) started = spawn_holder(name_, body);
     // Old kernels support no copy, but an earlier one shows that this kernel does.
     if (!started && (holder_ || !previous.empty()))
       return Fail(nft_error("cannot protect the table " + name_ + " from a flush"));
     holder_ = started;
   } else {
     holder_.reset();
+    lacks_copy_ = false;
   }
   Result<void, Error> out;
   for (const std::uint32_t port : previous) {
@@ -295,7 +292,7 @@ Result<void, Error> PersistentTable::replace_copy(const std::string& body) {
 
 NftCounters PersistentTable::counters() const {
   NftCounters out = read_counters(name_);
-  for (const std::uint32_t port : find_holders(name_)) {
+  for (const std::uint32_t port : holder_ ? std::vector{*holder_} : find_holders(name_)) {
     for (const auto& [name, packets] : read_counters(copy_name(name_, port))) out[name] += packets;
   }
   return out;

@@ -30,6 +30,8 @@ class PersistentTable {
   Result<void, Error> load(const std::string& body);
   // Returns true if another program deleted the table or its copy, or added or deleted rules.
   bool is_damaged() const;
+  // Returns true if the table should have a copy that outlives this process, but has none.
+  bool lacks_copy() const { return lacks_copy_; }
   // These two include the copy.
   bool has_rules() const;
   NftCounters counters() const;
@@ -44,6 +46,7 @@ class PersistentTable {
   Copy copy_;
   std::optional<std::uint32_t> holder_;  // the netlink port of the copy's process
   std::optional<std::string> body_;      // unknown at first
+  bool lacks_copy_ = false;
   std::size_t rules_ = 0;
   NftCounters earlier_drops_;
 };
