@@ -1,5 +1,8 @@
 #include "daemon/route_manager.h"
 
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
+
 #include "base/host_port.h"
 #include "base/internet.h"
 #include "daemon/recovery_traffic.h"
@@ -338,6 +341,14 @@ std::vector<Error> RouteManager::side_effects() const {
     out.push_back({Errc::kAddressInUse,
                    range.text() + " is routed into the tunnel instead of " + interface,
                    "to reach it directly, add it to routes.local"});
+  }
+  if (const auto& ports = firewall_.earlier_ports.udp_clients; !ports.empty()) {
+    out.push_back(
+        {Errc::kAddressInUse,
+         fmt::format("the kill switch confines these UDP ports to the tunnel and the LAN: {}",
+                     fmt::join(ports, ", ")),
+         "if one belongs to a server, add it to net.ipv4.ip_local_reserved_ports and restart the "
+         "daemon"});
   }
   for (const std::string& interface : host_.loosened_interfaces()) {
     out.push_back(

@@ -1,4 +1,5 @@
 """Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN."""
+import contextlib
 import json
 import re
 import select
@@ -508,6 +509,44 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
         assert carries(server, client)  # connection tracking now takes the server for the client
     assert not any(carries(client, server, 0.1) for client, server in outgoing)
     assert all(carries(server, client) for client, server in incoming)
+
+
+def test_kill_switch_stops_earlier_udp_flows(lab):
+    def open_flow(local_address, remote_address, port=0, connect=False):
+        local, remote = (lab.stack.enter_context(ns.socket(family_of(local_address), socket.SOCK_DGRAM))
+                         for ns in (lab.laptop.ns, lab.web))
+        local.bind((local_address, port))
+        remote.bind((remote_address, 0))
+        local.settimeout(TIMEOUT)
+        remote.settimeout(TIMEOUT)
+        if connect:
+            local.connect(remote.getsockname())
+        return local, remote
+
+    def is_answered(local, remote, timeout):
+        remote.send(b"x")
+        with contextlib.suppress(PermissionError):
+            local.sendto(*local.recvfrom(1))
+        return bool(select.select([remote], [], [], timeout)[0])
+
+    lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
+    lab.laptop.ns.sysctl({"net/ipv4/ip_local_reserved_ports": "51820,60000-60010"})
+    outgoing = [open_flow(*addresses, port, connect) for addresses in zip(LAPTOP, WEB)
+                for port, connect in ((0, False), (0, True), (4500, True))]
+    for local, remote in outgoing:
+        local.sendto(b"x", remote.getsockname())
+        remote.connect(remote.recvfrom(1)[1])
+    incoming = [open_flow(LAPTOP[1], WEB[1], port) for port in (1194, 51820, 60001)]
+    configure(lab.laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    incoming.append(open_flow(LAPTOP[1], WEB[1], 1195))
+    for local, remote in incoming:
+        remote.connect(local.getsockname())
+    assert not any(is_answered(*flow, 0.1) for flow in outgoing)
+    assert all(is_answered(*flow, TIMEOUT) for flow in incoming)
+    wait_for("the ports are logged", lambda: "and the LAN: 4500, " in lab.laptop.cli("log").stdout)
+    lab.laptop.kill()
+    assert not any(is_answered(*flow, 0.1) for flow in outgoing)
 
 
 def test_ipv6_forwarding_stays_on_only_for_other_programs(lab):

@@ -1,6 +1,7 @@
 #include "daemon/host_network/firewall.h"
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <sstream>
 
@@ -267,18 +268,15 @@ void TableWriter::block_dns(Lifetime lifetime) {
   }
 }
 
-// Stops outgoing connections that predate the kill switch. Connection tracking takes their
-// direction from whichever packet it sees first, so only the port tells them from incoming ones.
+// Stops outgoing connections that predate the kill switch; see EarlierPorts.
 void TableWriter::only_accepted_tcp() {
   chain("own_tcp");
   rule("ct direction reply tcp flags & (syn | ack) == syn | ack ct mark set ct mark | {}",
        kAcceptedBit);
   rule("ct mark & {} != 0 accept", kAcceptedBit);
   rule("ct direction reply tcp flags & rst == rst accept");
-  std::string ports;
-  for (const std::uint16_t port : firewall_.server_ports)
-    ports += (ports.empty() ? "" : ", ") + std::to_string(port);
-  if (!ports.empty()) rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} accept", ports);
+  if (const auto& ports = firewall_.earlier_ports.tcp_servers; !ports.empty())
+    rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} accept", fmt::join(ports, ", "));
   rule("{}", drop("exit_leak"));
 }
 
@@ -287,7 +285,11 @@ void TableWriter::egress_with_exit(Lifetime lifetime) {
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
   from(firewall_.own, drop("exit_leak"));
-  if (lifetime == Lifetime::kPersistent) rule("meta l4proto tcp fib saddr type local goto own_tcp");
+  if (lifetime == Lifetime::kPersistent) {
+    rule("meta l4proto tcp fib saddr type local goto own_tcp");
+    if (const auto& ports = firewall_.earlier_ports.udp_clients; !ports.empty())
+      rule("udp sport {{ {} }} fib saddr type local {}", fmt::join(ports, ", "), drop("exit_leak"));
+  }
   rule("ct direction reply accept");
   // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
   // session in which the exit node was selected.

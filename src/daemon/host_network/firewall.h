@@ -25,6 +25,12 @@ struct RecoveryTraffic {
   Ranges stranded;              // the accepted subnets whose servers may be contacted directly
 };
 
+// The ports in use when the kill switch was turned on. Connection tracking takes the direction of
+// an earlier flow from whichever packet it sees first, so only its port shows that it is outgoing.
+struct EarlierPorts {
+  std::set<std::uint16_t> tcp_servers, udp_clients;
+};
+
 struct Firewall {
   TunnelScope scope;
   HostLayout host;
@@ -35,7 +41,7 @@ struct Firewall {
   std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   RecoveryTraffic recovery;
-  std::set<std::uint16_t> server_ports;  // the TCP listeners when the kill switch was turned on
+  EarlierPorts earlier_ports;
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to

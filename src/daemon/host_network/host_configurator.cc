@@ -13,6 +13,8 @@ std::uint32_t routing_table_for(std::uint32_t hash) {
   return io::kFirstOverlayTable + hash % (io::kOverlayTables / 2) * 2;
 }
 
+EarlierPorts ports_in_use() { return {io::exposed_tcp_ports(), io::udp_client_ports()}; }
+
 }  // namespace
 
 HostConfigurator::HostConfigurator(const std::filesystem::path& state_directory,
@@ -31,15 +33,17 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   routes_.plan(firewall.scope, firewall.host, options);
   if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
   journal_.set_kill_switch(options.kill_switch);
-  if (options.kill_switch) {
-    if (!server_ports_) server_ports_ = io::exposed_tcp_ports();
-    firewall.server_ports = *server_ports_;
-  } else {
-    server_ports_.reset();
-  }
 
+  const auto main_table = load_main_table(now, firewall.main_table());
+  // The main table blocks new flows, so none can start after this snapshot.
+  if (!options.kill_switch || !firewall.scope.uses_exit) {
+    earlier_ports_.reset();
+  } else if (!earlier_ports_) {
+    earlier_ports_ = ports_in_use();
+  }
+  firewall.earlier_ports = earlier_ports_.value_or(EarlierPorts());
   for (const auto& loaded :
-       {load_main_table(now, firewall.main_table()), forwarding_.load(firewall.forwarding_table()),
+       {main_table, forwarding_.load(firewall.forwarding_table()),
         kill_switch_.load(options.kill_switch ? firewall.kill_switch_table() : "")}) {
     if (!loaded) out.firewall = loaded.error();
   }
@@ -137,7 +141,7 @@ Result<void, Error> engage_kill_switch(const std::filesystem::path& state_direct
   if (is_from_daemon && HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
-  firewall.server_ports = io::exposed_tcp_ports();
+  firewall.earlier_ports = ports_in_use();
   firewall.host = HostLayout::analyze(network, firewall.scope);
   // The journal comes second, so that a failure leaves an earlier one as it is.
   if (auto done = table.load(firewall.kill_switch_table()); !done) return done;

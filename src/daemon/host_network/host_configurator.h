@@ -22,7 +22,7 @@ class HostConfigurator {
                    std::string guard_table);
 
   // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded` and
-  // `firewall.server_ports`.
+  // `firewall.earlier_ports`.
   Outcome apply(Instant now, Firewall& firewall, std::span<const io::Interface> interfaces,
                 HostRoutes::Options options);
   std::string main_table_name() const {
@@ -56,7 +56,7 @@ class HostConfigurator {
   PersistentTable kill_switch_{journal_.kill_switch_table()};
   PersistentTable guard_;
   std::set<std::string> loosened_;
-  std::optional<std::set<std::uint16_t>> server_ports_;  // set while the kill switch is on
+  std::optional<EarlierPorts> earlier_ports_;  // set while the kill switch blocks the internet
   bool uses_fallback_ = false;
   std::optional<Failure> failure_;
 };
