@@ -8,7 +8,11 @@ class Tap final : public local_api::Exchange {
   Tap(std::optional<local_api::Responder> client, DocumentSink sink)
       : client_(std::move(client)), sink_(std::move(sink)) {}
 
-  void respond(int, std::string body, std::string_view) override { sink_(std::move(body)); }
+  void respond(int, std::string body, std::string_view) override {
+    // A client expects a stream, so this is an error. Its browser will reconnect.
+    if (client_) return client_->finish();
+    sink_(std::move(body));
+  }
   bool write_line(std::string line) override {
     sink_(std::move(line));
     return !cancelled();
@@ -16,6 +20,9 @@ class Tap final : public local_api::Exchange {
   bool try_write_line(std::string line) override { return write_line(std::move(line)); }
   void finish() override {
     if (client_) client_->finish();
+  }
+  void count_drop() override {
+    if (client_) client_->count_drop();
   }
   bool cancelled() const override { return client_ && client_->cancelled(); }
   void on_cancelled(std::function<void()> handler) override {

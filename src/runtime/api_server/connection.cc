@@ -255,6 +255,7 @@ void Connection::set_deadline(std::chrono::milliseconds after) {
 }
 
 void Connection::on_deadline() {
+  if (phase_ != Phase::kIdle && phase_ != Phase::kClosed) ++service_->drops;
   if (!std::exchange(awaiting_permit_, false)) return close();
   reject(503, Errc::kWouldBlock, "too many concurrent large requests");
 }
