@@ -442,7 +442,7 @@ def test_failed_holder_keeps_the_previous_one(lab):
 
 def test_missing_flush_protection_is_reported(lab):
     def reports(what):
-        return any(f"would remove {what}" in problem["text"] for problem in problems(laptop))
+        return any(f"would remove {what}" in problem["text"] for problem in laptop.status()["health"])
 
     laptop = lab.laptop
     laptop.environment["NFT_HOLDER_SOCKET"] = str(lab.dir / "missing.sock")
@@ -539,14 +539,16 @@ def test_kill_switch_stops_earlier_udp_flows(lab):
     incoming = [open_flow(LAPTOP[1], WEB[1], port) for port in (1194, 51820, 60001)]
     configure(lab.laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
-    incoming.append(open_flow(LAPTOP[1], WEB[1], 1195))
+    incoming.append(open_flow(LAPTOP[1], WEB[1]))
     for local, remote in incoming:
         remote.connect(local.getsockname())
     assert not any(is_answered(*flow, 0.1) for flow in outgoing)
     assert all(is_answered(*flow, TIMEOUT) for flow in incoming)
     wait_for("the ports are logged", lambda: "and the LAN: 4500, " in lab.laptop.cli("log").stdout)
-    lab.laptop.kill()
-    assert not any(is_answered(*flow, 0.1) for flow in outgoing)
+    for step in (lab.laptop.kill, lab.laptop.up):
+        step()
+        assert not any(is_answered(*flow, 0.1) for flow in outgoing)
+        assert all(is_answered(*flow, TIMEOUT) for flow in incoming)
 
 
 def test_ipv6_forwarding_stays_on_only_for_other_programs(lab):

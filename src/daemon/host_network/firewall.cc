@@ -130,6 +130,7 @@ class TableWriter {
   void from_guest();
   void egress_with_exit(Lifetime lifetime);
   void only_accepted_tcp();
+  void stop_earlier_flows();
   void block_dns(Lifetime lifetime);
   void count(const std::string& side, int priority);
   void redirect_dns(const char* egress_interface);
@@ -270,14 +271,26 @@ void TableWriter::block_dns(Lifetime lifetime) {
 
 // Stops outgoing connections that predate the kill switch; see EarlierPorts.
 void TableWriter::only_accepted_tcp() {
-  chain("own_tcp");
+  chain("accepted_tcp");
   rule("ct direction reply tcp flags & (syn | ack) == syn | ack ct mark set ct mark | {}",
        kAcceptedBit);
   rule("ct mark & {} != 0 accept", kAcceptedBit);
   rule("ct direction reply tcp flags & rst == rst accept");
   if (const auto& ports = firewall_.earlier_ports.tcp_servers; !ports.empty())
-    rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} accept", fmt::join(ports, ", "));
+    rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} fib saddr type local accept",
+         fmt::join(ports, ", "));
   rule("{}", drop("exit_leak"));
+}
+
+// NAT shows that a connection has been tracked from its start.
+void TableWriter::stop_earlier_flows() {
+  rule("ct direction reply ct status snat,dnat accept");
+  rule("meta l4proto tcp goto accepted_tcp");
+  const auto& ports = firewall_.earlier_ports.udp_clients;
+  if (ports.empty()) return;
+  declarations_ += fmt::format("set {} {{ type inet_service; elements = {{ {} }}; }}\n",
+                               kUdpClientsSet, fmt::join(ports, ", "));
+  rule("udp sport @{} fib saddr type local {}", kUdpClientsSet, drop("exit_leak"));
 }
 
 void TableWriter::egress_with_exit(Lifetime lifetime) {
@@ -285,11 +298,7 @@ void TableWriter::egress_with_exit(Lifetime lifetime) {
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
   from(firewall_.own, drop("exit_leak"));
-  if (lifetime == Lifetime::kPersistent) {
-    rule("meta l4proto tcp fib saddr type local goto own_tcp");
-    if (const auto& ports = firewall_.earlier_ports.udp_clients; !ports.empty())
-      rule("udp sport {{ {} }} fib saddr type local {}", fmt::join(ports, ", "), drop("exit_leak"));
-  }
+  if (lifetime == Lifetime::kPersistent) stop_earlier_flows();
   rule("ct direction reply accept");
   // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
   // session in which the exit node was selected.

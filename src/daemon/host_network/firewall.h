@@ -12,6 +12,10 @@ inline constexpr std::uint16_t kProbePort = 9;
 
 // Exists in a kill switch table that lets NTP through.
 inline constexpr const char* kTimeCounter = "time_requests";
+// Exists in one that blocks the internet.
+inline constexpr const char* kExitLeakCounter = "drop_exit_leak";
+// Holds EarlierPorts::udp_clients, if there are any.
+inline constexpr const char* kUdpClientsSet = "udp_clients";
 
 // The interfaces from which the host forwards only because this node enabled it.
 struct GuardedInterfaces {

@@ -13,7 +13,16 @@ std::uint32_t routing_table_for(std::uint32_t hash) {
   return io::kFirstOverlayTable + hash % (io::kOverlayTables / 2) * 2;
 }
 
-EarlierPorts ports_in_use() { return {io::exposed_tcp_ports(), io::udp_client_ports()}; }
+EarlierPorts find_earlier_ports(const std::string& kill_switch_table) {
+  EarlierPorts out{io::exposed_tcp_ports(), io::udp_client_ports()};
+  std::set<std::uint16_t> known;
+  for (const ByteVector& key : read_set(kill_switch_table, kUdpClientsSet))
+    known.insert(Reader(key).u16be());
+  // A socket that was opened behind the block has no flow that bypasses it.
+  if (read_counters(kill_switch_table).contains(kExitLeakCounter))
+    std::erase_if(out.udp_clients, [&](std::uint16_t port) { return !known.contains(port); });
+  return out;
+}
 
 }  // namespace
 
@@ -39,7 +48,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   if (!options.kill_switch || !firewall.scope.uses_exit) {
     earlier_ports_.reset();
   } else if (!earlier_ports_) {
-    earlier_ports_ = ports_in_use();
+    earlier_ports_ = find_earlier_ports(kill_switch_.name());
   }
   firewall.earlier_ports = earlier_ports_.value_or(EarlierPorts());
   for (const auto& loaded :
@@ -141,7 +150,7 @@ Result<void, Error> engage_kill_switch(const std::filesystem::path& state_direct
   if (is_from_daemon && HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
-  firewall.earlier_ports = ports_in_use();
+  firewall.earlier_ports = find_earlier_ports(table.name());
   firewall.host = HostLayout::analyze(network, firewall.scope);
   // The journal comes second, so that a failure leaves an earlier one as it is.
   if (auto done = table.load(firewall.kill_switch_table()); !done) return done;
