@@ -14,7 +14,7 @@ from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, 
 from ._message import Request, Subscription
 from ._metadata import Metadata
 from ._native import lib
-from ._query import QueryResult, query_callback, run_query
+from ._query import Members, QueryResult, query_callback, run_query
 
 _running: weakref.WeakSet[Memberlist] = weakref.WeakSet()
 
@@ -194,7 +194,7 @@ class Memberlist:
         self._wait(lib.ginnel_memberlist_ping, c_string(name), rtt)
         return rtt.value
 
-    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
               tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
         """Like `Node.query()`. Fails with `Code.WRONG_APP` if the app is `none`."""
         return run_interruptibly(lambda: run_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout,

@@ -22,7 +22,7 @@ from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, 
 from ._native import lib
 from ._outbox import Expired, Outbox, report_to
 from ._metadata import Metadata
-from ._query import QueryResult, query_callback, run_query
+from ._query import Members, QueryResult, query_callback, run_query
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -401,12 +401,13 @@ class Node:
         function = c_callback(_native.RequestFn, dispatch)
         return self._subscribe(lib.ginnel_on_request, function, c_string(channel))
 
-    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
               tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
         """Sends a gossip query of up to about 700 bytes, and collects responses until `timeout` or `max_responses`.
 
-        It goes to all members, including this one, or to those in `members` whose member tags contain the RE2
+        It goes to all members, including this one, or to those named in `members` whose member tags contain the RE2
         patterns in `tags`. Delivery is best effort. Access rules apply as `query/NAME`, but every member can read it.
+        Gossip takes several rounds, so allow a few seconds.
         """
         return self._blocking(lambda: run_query(lib.ginnel_query, self._checked_handle(), name, data, timeout,
                                                 members, tags, max_responses))

@@ -11,6 +11,8 @@ from ._call import (CFunction, Data, c_callback, c_string, check, decode, millis
                     to_string_array)
 from ._message import Request
 
+Members = str | Iterable[str] | None
+
 
 class QueryResult(NamedTuple):
     """What `Node.query()` has collected, in the order of arrival.
@@ -23,9 +25,14 @@ class QueryResult(NamedTuple):
     responses: dict[str, bytes]
 
 
-def run_query(function: CFunction, handle: int, name: str, data: Data, timeout: float, members: str | Iterable[str],
+def run_query(function: CFunction, handle: int, name: str, data: Data, timeout: float, members: Members,
               tags: Mapping[str, str] | None, max_responses: int) -> QueryResult:
+    if timeout <= 0 or max_responses < 0:
+        raise ValueError("timeout must be positive, and max_responses must not be negative")
     result, raw = QueryResult([], {}), to_bytes(data)
+    names = [members] if isinstance(members, str) else list(members or ())
+    if members is not None and not names:
+        return result  # to the C API, an empty list means all members
 
     def add(member: bytes, is_ack: int, payload: int, size: int) -> None:
         if is_ack:
@@ -33,8 +40,7 @@ def run_query(function: CFunction, handle: int, name: str, data: Data, timeout: 
         else:
             result.responses[decode(member)] = c.string_at(payload, size)
 
-    options = _native.QueryOptions(c.sizeof(_native.QueryOptions), milliseconds(timeout) or 1,
-                                   to_string_array([members] if isinstance(members, str) else members),
+    options = _native.QueryOptions(c.sizeof(_native.QueryOptions), milliseconds(timeout), to_string_array(names),
                                    to_string_array(itertools.chain(*(tags or {}).items())), max_responses)
     check(function, handle, c_string(name), raw, len(raw), options, c_callback(_native.ResponseFn, add), None)
     return result

@@ -29,7 +29,7 @@ from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_b
 from ._lock import Lock
 from ._message import Message, Request, Subscription
 from ._metadata import Value
-from ._query import QueryResult
+from ._query import Members, QueryResult
 from ._stream import CHUNK_BYTES
 from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -214,7 +214,7 @@ class Node:
         receiver._spawn(receiver.run(respond))
         return receiver
 
-    async def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: str | Iterable[str] = (),
+    async def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
                     tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
         """See `ginnel.Node.query()`."""
         return await in_thread(

@@ -87,6 +87,34 @@ def test_queries_and_endpoints(origin, peer, run_async):
     assert not run_async(test)
 
 
+def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
+    async def test(node):
+        started = asyncio.Event()
+
+        async def slow(_):
+            started.set()
+            await asyncio.sleep(0.5)
+            return "done"
+
+        worker = await api.aio.Node.join(origin.invite(), "closing", f"{workdir}/closing")
+        worker.on_query("slow", slow)
+        while not started.is_set():  # queries are best effort
+            query = asyncio.create_task(node.query("slow", timeout=10, max_responses=1))
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(started.wait(), 5)
+        await worker.close(TIMEOUT)
+        assert (await query).responses == {"closing": b"done"}
+
+    assert not run_async(test)
+
+
+def test_query_arguments(origin):
+    assert origin.query("restart", members=[]) == ([], {})
+    for arguments in ({"timeout": 0}, {"timeout": -1}, {"max_responses": -1}):
+        with pytest.raises(ValueError):
+            origin.query("restart", **arguments)
+
+
 def test_control_socket(ginnel, origin, peer, module_workdir):
     cli = Daemon(ginnel, f"{module_workdir}/origin")
     status = cli.status()

@@ -199,9 +199,12 @@ bool Client::drain(Nanoseconds timeout) {
 
 SendQueue::Failures Client::close(Instant deadline) {
   const auto remaining = [&] { return deadline - executor_->now(); };
-  const auto is_settled = [&] { return in_->is_settled() && executor_->is_idle(); };
+  const auto is_settled = [&] {
+    return in_->is_settled() && executor_->is_idle() && !watches_->has_open_queries();
+  };
   streams_->stop_listening();
   in_->withdraw(broker::Topic::Kind::kRequests);
+  watches_->withdraw_queries();
   // Keep receiving messages at first, or two nodes that close at once would wait for each other.
   out_->wait_settled(remaining() / 3);
   in_->withdraw(broker::Topic::Kind::kMessages);

@@ -28,20 +28,49 @@ Subscription WatchTable::watch_queries(std::string_view pattern,
       Listener<Request>::make(executor_, [handler = std::move(handler)](const Request& query) {
         if (query.remaining() > 0ns) handler(query);
       });
-  const auto now = [executor = executor_] { return executor->now(); };
-  const auto respond = [executor = executor_,
-                        out = out_](broker::Respond response) -> Result<void, Error> {
-    if (executor->is_muted()) return Fail(node_closed_error());
-    out->push(std::move(response));
-    return {};
-  };
-  const auto post = [listener, now, respond](const Value& value) {
-    if (const auto* query = std::get_if<broker::IncomingQuery>(&value))
-      listener->post(kWeight, make_query_request(*query, now, respond));
+  const auto post = [this, listener](const Value& value) {
+    const auto* query = std::get_if<broker::IncomingQuery>(&value);
+    if (query && accepts_queries_) listener->post(kWeight, open_query(*query));
   };
   return add(
       {{.kind = Kind::kQueries, .prefix = std::string(pattern)}, post},
       [listener] { listener->close(); }, listener->missed());
+}
+
+Request WatchTable::open_query(const broker::IncomingQuery& query) {
+  const auto open = std::make_shared<OpenQuery>();
+  open->deadline = query.deadline;
+  prune_queries();
+  queries_.push_back(open);
+  const auto respond = [executor = executor_, out = out_, connection = out_->connection(),
+                        open](broker::Respond response) -> Result<void, Error> {
+    if (executor->is_muted()) return Fail(node_closed_error());
+    const bool is_connected = out->connection() == connection;
+    out->push(std::move(response), connection);
+    open->is_answered = true;
+    if (!is_connected)
+      return Fail(Error{Errc::kClosed, "the node that got the query has stopped", ""});
+    return {};
+  };
+  return make_query_request(query, [executor = executor_] { return executor->now(); }, respond);
+}
+
+void WatchTable::prune_queries() {
+  std::erase_if(queries_, [now = executor_->now()](const std::weak_ptr<OpenQuery>& weak) {
+    const auto query = weak.lock();
+    return !query || query->is_answered || query->deadline <= now;
+  });
+}
+
+void WatchTable::withdraw_queries() {
+  const std::lock_guard lock(mutex_);
+  accepts_queries_ = false;
+}
+
+bool WatchTable::has_open_queries() {
+  const std::lock_guard lock(mutex_);
+  prune_queries();
+  return !queries_.empty();
 }
 
 Subscription WatchTable::add(Entry entry, std::function<void()> close,

@@ -3,6 +3,7 @@
 #pragma once
 #include <ginnel/message.h>
 
+#include <atomic>
 #include <set>
 
 #include "api/client/send_queue.h"
@@ -21,6 +22,10 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
   Subscription watch_events(Kind kind, Listener<Value>::Handler handler);
   Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
+  // Discards further queries.
+  void withdraw_queries();
+  // Returns true while the application holds a query that it can still answer.
+  bool has_open_queries();
 
   // --- I/O thread
 
@@ -41,6 +46,15 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
     bool record_change(const Value& value);
   };
 
+  // Owned by the copies of its Request.
+  struct OpenQuery {
+    Instant deadline;
+    std::atomic<bool> is_answered = false;
+  };
+
+  // These two need the mutex.
+  Request open_query(const broker::IncomingQuery& query);
+  void prune_queries();
   Subscription add(Entry entry, std::function<void()> close,
                    std::shared_ptr<const Subscription::Count> missed);
   void remove(std::uint64_t watch);
@@ -50,6 +64,8 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
   std::mutex mutex_;
   std::map<std::uint64_t, Entry> entries_;
   std::uint64_t last_watch_ = 0;
+  bool accepts_queries_ = true;
+  std::vector<std::weak_ptr<OpenQuery>> queries_;
 };
 
 }  // namespace ginnel::api

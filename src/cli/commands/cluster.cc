@@ -135,7 +135,7 @@ std::vector<Command> cluster_commands() {
        run_event},
       {"query",
        "NAME [DATA|-]",
-       "Send a query to a serf cluster",
+       "Send a query to all members",
        {"ginnel query uptime", "ginnel query load --node web-1 --timeout 5"},
        {{"Query",
          {{"--timeout", "S", "collect responses for S seconds", "serf's default"},
