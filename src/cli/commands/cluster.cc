@@ -125,7 +125,7 @@ std::vector<Command> cluster_commands() {
        run_tags},
       {"event",
        "NAME [DATA|-]",
-       "Broadcast an event to a serf cluster",
+       "Broadcast an event to all members",
        {"ginnel event deploy v1.2", "ginnel event deploy --no-coalesce"},
        {{"Event",
          {{"--no-coalesce", "", "deliver every event, not just the latest with this name"}}}},
