@@ -498,14 +498,17 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
 
     laptop = lab.laptop
     lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
-    outgoing = [connect(laptop.ns, lab.web, address) for address in 2 * WEB]
+    laptop.ns.sysctl(FORWARDING)
+    guest = lab.attach(laptop, 17)  # routed without NAT
+    lab.cafe.ip([f"route add {CONTAINER[0]} via {LAPTOP[0]}"])
+    outgoing = [connect(guest, lab.web, WEB[0]), *(connect(laptop.ns, lab.web, address) for address in 2 * WEB)]
     with laptop.ns.entered():  # a loopback listener must not exempt its port
-        lab.stack.enter_context(socket.create_server(("127.0.0.1", outgoing[1][0].getsockname()[1])))
+        lab.stack.enter_context(socket.create_server(("127.0.0.1", outgoing[2][0].getsockname()[1])))
     incoming = [connect(lab.web, laptop.ns, LAPTOP[1])]
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
     incoming.append(connect(lab.web, laptop.ns, LAPTOP[1]))
-    for client, server in outgoing[:2]:
+    for client, server in outgoing[:3]:
         assert carries(server, client)  # connection tracking now takes the server for the client
     assert not any(carries(client, server, 0.1) for client, server in outgoing)
     assert all(carries(server, client) for client, server in incoming)
@@ -544,7 +547,7 @@ def test_kill_switch_stops_earlier_udp_flows(lab):
         remote.connect(local.getsockname())
     assert not any(is_answered(*flow, 0.1) for flow in outgoing)
     assert all(is_answered(*flow, TIMEOUT) for flow in incoming)
-    wait_for("the ports are logged", lambda: "and the LAN: 4500, " in lab.laptop.cli("log").stdout)
+    wait_for("the ports are logged", lambda: "and the LAN: 4500, " in lab.laptop.cli("log"))
     for step in (lab.laptop.kill, lab.laptop.up):
         step()
         assert not any(is_answered(*flow, 0.1) for flow in outgoing)
