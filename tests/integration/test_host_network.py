@@ -507,7 +507,7 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
     incoming = [connect(lab.web, laptop.ns, LAPTOP[1])]
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
-    incoming.append(connect(lab.web, laptop.ns, LAPTOP[1]))
+    incoming += [connect(lab.web, laptop.ns, LAPTOP[1]), connect(lab.cafe, guest, CONTAINER[0])]
     for client, server in outgoing[:3]:
         assert carries(server, client)  # connection tracking now takes the server for the client
     assert not any(carries(client, server, 0.1) for client, server in outgoing)

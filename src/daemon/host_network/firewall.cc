@@ -240,7 +240,14 @@ void TableWriter::egress(Lifetime lifetime) {
   rule("oif {} accept", tun_);
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
   if (scope_.subnets.empty() && !scope_.uses_exit) return;
-  rule("{} accept", is_underlay_packet());
+  if (lifetime == Lifetime::kPersistent && scope_.uses_exit) {
+    // reply_marks() also marks a routed guest's TCP, which must pass stop_earlier_flows().
+    for (const char* others :
+         {"meta l4proto != tcp", "ct status snat,dnat", "fib saddr type local"})
+      rule("{} {} accept", is_underlay_packet(), others);
+  } else {
+    rule("{} accept", is_underlay_packet());
+  }
   rule("oif lo accept");
   rule("icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept");
   rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} accept");  // DHCP
