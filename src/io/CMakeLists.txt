@@ -1,7 +1,7 @@
 if(WIN32)
   set(platform_sources
-    windows/errors.cc windows/file.cc windows/network.cc windows/poller.cc windows/process.cc
-    windows/security.cc windows/sockets.cc windows/time.cc windows/udp_socket.cc
+    windows/errors.cc windows/file.cc windows/network.cc windows/path.cc windows/poller.cc
+    windows/process.cc windows/security.cc windows/sockets.cc windows/time.cc windows/udp_socket.cc
     windows/wakeup.cc)
   set(platform_libraries advapi32 bcrypt iphlpapi ntdll ws2_32)
   set(platform_tests windows/faults_test.cc)
@@ -10,10 +10,11 @@ else()
   set(platform_sources
     linux/child_process.cc linux/clock.cc linux/disk.cc linux/entropy.cc linux/file.cc
     linux/file_watch.cc linux/fork_guard.cc linux/local_socket.cc linux/netlink.cc
-    linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc linux/poller.cc
-    linux/port_owner.cc linux/privileges.cc linux/process.cc linux/process_identity.cc
-    linux/routing_rule.cc linux/signals.cc linux/sockets.cc linux/subreaper.cc linux/timer.cc
-    linux/tun.cc linux/udp_control.cc linux/udp_socket.cc linux/wakeup.cc)
+    linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc linux/path.cc
+    linux/poller.cc linux/port_owner.cc linux/privileges.cc linux/process.cc
+    linux/process_identity.cc linux/routing_rule.cc linux/signals.cc linux/sockets.cc
+    linux/subreaper.cc linux/timer.cc linux/tun.cc linux/udp_control.cc linux/udp_socket.cc
+    linux/wakeup.cc)
   set(platform_tests
     linux/allocations_test.cc linux/child_process_test.cc linux/disk_test.cc linux/file_test.cc
     linux/file_watch_test.cc linux/netlink_test.cc linux/process_identity_test.cc

@@ -96,14 +96,14 @@ def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
             await asyncio.sleep(0.5)
             return "done"
 
-        worker = await api.aio.Node.join(origin.invite(), "closing", f"{workdir}/closing")
+        worker = await api.aio.Node.join(origin.invite(), "draining", f"{workdir}/draining")
         worker.on_query("slow", slow)
         while not started.is_set():  # queries are best effort
             query = asyncio.create_task(node.query("slow", timeout=10, max_responses=1))
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(started.wait(), 5)
         await worker.close(TIMEOUT)
-        assert (await query).responses == {"closing": b"done"}
+        assert (await query).responses == {"draining": b"done"}
 
     assert not run_async(test)
 
@@ -113,6 +113,18 @@ def test_query_arguments(origin):
     for arguments in ({"timeout": 0}, {"timeout": -1}, {"max_responses": -1}):
         with pytest.raises(ValueError):
             origin.query("restart", **arguments)
+
+
+def test_relative_directory_survives_chdir(api, workdir, monkeypatch):
+    os.mkdir(f"{workdir}/elsewhere")
+    monkeypatch.chdir(workdir)
+    with api.Node.create("mover", "node", ANY_PORT) as node:
+        os.chdir("elsewhere")
+        node.invite()
+        node.kv.put("key", "value")
+    assert not os.listdir()
+    with api.Node.open(dir=f"{workdir}/node") as node:
+        assert node.kv.get("key").text == "value"
 
 
 def test_control_socket(ginnel, origin, peer, module_workdir):

@@ -43,6 +43,14 @@ def test_key_files_are_private(origin, workdir):
     assert [key for key in keys if not is_private(key)] == []
 
 
+def test_path_with_two_leading_backslashes(api, workdir):
+    directory = Path(workdir, "extended").resolve()
+    with api.Node.create("origin", rf"\\?\{directory}", ANY_PORT) as node, node.open_outbox() as outbox:
+        outbox.send("later", "chat", "hello")
+    with api.Node.open(dir=directory) as node, node.open_outbox() as outbox:
+        assert outbox.pending == 1
+
+
 def test_attach_explains_that_there_is_no_daemon(api):
     with pytest.raises(api.GinnelError, match="Windows"):
         api.Node.attach()

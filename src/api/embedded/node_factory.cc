@@ -8,6 +8,7 @@
 #include "api/node_impl.h"
 #include "io/free_port.h"
 #include "io/host.h"
+#include "io/path.h"
 #include "io/tcp.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/values.h"
@@ -39,7 +40,9 @@ Result<store::StatePaths, Error> state_paths(const Options& options) {
   auto dir = options.dir.empty() ? api::default_parent_directory() : io::parse_path(options.dir);
   if (!dir) return Fail(dir.error());
   if (options.dir.empty()) *dir /= effective_name(options);
-  return store::resolve_state_paths({.dir = dir->string()});
+  const auto absolute = io::absolute_path(*dir);  // the application may call chdir()
+  if (!absolute) return Fail(absolute.error());
+  return store::resolve_state_paths({.dir = absolute->string()});
 }
 
 Result<std::optional<Endpoint>, Error> parse_listen(const Options& options) {
@@ -176,8 +179,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   }
   if (options.log) (*driver)->open_log(options.log);
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
-  if (std::error_code ignored; !is_ephemeral)
-    backend->set_directory(std::filesystem::absolute(paths.state, ignored).parent_path().string());
+  if (!is_ephemeral) backend->set_directory(paths.state.parent_path().string());
   backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax));
   return Node(std::move(backend));
 }

@@ -4,6 +4,7 @@
 #include "api/memberlist/transport_driver.h"
 #include "base/printable.h"
 #include "io/clock.h"
+#include "io/path.h"
 #include "io/resolve.h"
 #include "io/signals_blocked.h"
 #include "io/system_error.h"
@@ -126,10 +127,9 @@ Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
   if (path.empty()) return {};
   const auto parsed = io::parse_path(path);
   if (!parsed) return Fail(parsed.error());
-  std::error_code error;
-  const auto directory =
-      std::filesystem::absolute(*parsed, error);  // the application may call chdir()
-  if (error) return Fail(Error{Errc::kFile, path + ": " + error.message(), ""});
+  const auto absolute = io::absolute_path(*parsed);  // the application may call chdir()
+  if (!absolute) return Fail(absolute.error());
+  const std::filesystem::path& directory = *absolute;
   if (auto created = io::make_directory(directory, 0700); !created) return created;
   auto lock = io::LockFile::acquire(directory / kLockFile);
   if (!lock) return Fail(lock.error());

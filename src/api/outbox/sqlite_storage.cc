@@ -1,6 +1,7 @@
 #include "api/outbox/sqlite_storage.h"
 
 #include "crypto/siphash.h"
+#include "io/path.h"
 
 namespace ginnel::outbox {
 namespace {
@@ -56,12 +57,9 @@ Result<void, Error> create_if_missing(const std::filesystem::path& path) {
 
 Result<std::unique_ptr<SqliteStorage>, Error> SqliteStorage::open(
     const std::filesystem::path& path) {
-  std::error_code error;
-  auto file = std::filesystem::absolute(path, error);
-  if (!error) file = std::filesystem::weakly_canonical(file, error);
-  if (error)
-    return Fail(io::system_error(error.default_error_condition().value(), Errc::kFile,
-                                 "open " + path.string()));
+  const auto canonical = io::canonical_path(path);
+  if (!canonical) return Fail(canonical.error());
+  const std::filesystem::path& file = *canonical;
   // A process loses SQLite's own lock if it closes any descriptor of the file, as a backup does.
   auto lock = io::LockFile::acquire(file.string() + "-lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) {
