@@ -36,6 +36,8 @@ from ._query import QueryResult
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
+__version__ = version()
+
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
