@@ -142,8 +142,9 @@ def test_many_subscriptions_do_not_multiply_the_daemons_memory(shared_hub, exit_
     client.sendall(send("copies", sized(bytes(1 << 20))))
     while client.recv(1 << 20):
         pass
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    assert int(status.split("VmHWM:")[1].split()[0]) < 1 << 20, "KiB"
+    proc = pathlib.Path(f"/proc/{node.process.pid}")
+    if "libtsan" not in (proc / "maps").read_text():  # its shadow memory is several times the daemon's own
+        assert int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) < 1 << 20, "KiB"
 
 
 def test_half_closed_client_does_not_make_the_daemon_spin(shared_hub, exit_stack):
