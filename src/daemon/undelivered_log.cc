@@ -19,7 +19,8 @@ std::optional<std::string> UndeliveredLog::line(Instant now, const std::string& 
   const std::size_t count = std::exchange(entry.suppressed, 0);
   entry.next_log_at = now + kLogInterval;
   std::string out = count == 1 ? "a message to " : std::to_string(count) + " messages to ";
-  out += peer + (message.sent ? " may not have arrived" : " could not be sent");
+  out += peer.empty() ? "subscribers" : peer;
+  out += message.sent ? " may not have arrived" : " could not be sent";
   if (count > 1) out += " (latest shown)";
   return out + ": " + message.error.text + " [" + std::string(code_name(message.error.code)) +
          "]; channel " + message.channel;
