@@ -2,21 +2,21 @@ add_compile_options(${GINNEL_TEST_CODE_FLAGS})
 
 # The deterministic network simulator: links, NATs and faults. It must not depend on io.
 ginnel_module(sim_world
-  SOURCES delivery_checker.cc drop.cc fabric.cc fault_injector.cc fault_plan.cc link.cc machine.cc
-    nat_box.cc nat_classifier.cc nat_config.cc site_builder.cc test_hosts.cc topology.cc trace.cc
-    world.cc
+  SOURCES checkers/delivery_checker.cc world/drop.cc world/fabric.cc chaos/fault_injector.cc chaos/fault_plan.cc world/link.cc world/machine.cc
+    world/nat/nat_box.cc world/nat/nat_classifier.cc world/nat/nat_config.cc world/site_builder.cc world/test_hosts.cc world/topology.cc world/trace.cc
+    world/world.cc
   DEPS ginnel_base
-  TESTS delivery_checker_test.cc event_queue_test.cc fault_test.cc link_test.cc nat_box_test.cc
-    nat_preset_test.cc punch_test.cc topology_test.cc world_test.cc)
+  TESTS checkers/delivery_checker_test.cc world/event_queue_test.cc chaos/fault_test.cc world/link_test.cc world/nat/nat_box_test.cc
+    world/nat/nat_preset_test.cc world/nat/punch_test.cc world/topology_test.cc world/world_test.cc)
 
 # Full nodes on the simulated network.
 ginnel_module(sim_nodes
-  SOURCES chaos.cc network.cc node_host.cc node_schedule.cc nonce_checker.cc request_checker.cc
-    stalls.cc stream_traffic.cc traffic.cc virtual_dataplane.cc mesh/idle_mesh.cc
-    scale/hub_scale.cc search_sockets.cc takeover_monitor.cc
+  SOURCES chaos/chaos.cc nodes/network.cc nodes/node_host.cc scenarios/node_schedule.cc checkers/nonce_checker.cc checkers/request_checker.cc
+    scenarios/stalls.cc chaos/stream_traffic.cc chaos/traffic.cc nodes/virtual_dataplane.cc mesh/idle_mesh.cc
+    scale/hub_scale.cc nodes/search_sockets.cc chaos/takeover_monitor.cc
   DEPS ginnel::sim_world ginnel::node
-  TESTS load_test.cc node_schedule_test.cc request_checker_test.cc resume_test.cc stall_test.cc
-    stream_test.cc stream_traffic_test.cc whole_node_test.cc mesh/mesh_test.cc
+  TESTS scenarios/load_test.cc scenarios/node_schedule_test.cc checkers/request_checker_test.cc scenarios/resume_test.cc scenarios/stall_test.cc
+    scenarios/stream_test.cc chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc
     mesh/idle_test.cc scale/hub_scale_test.cc)
 
 # The public simulator (include/ginnel/sim.h), for testing applications.
@@ -32,7 +32,7 @@ if(NOT GINNEL_BUILD_TESTS AND NOT GINNEL_BUILD_BENCHMARKS)
 endif()
 
 # Measures the simulator's events per second.
-add_executable(sim_throughput throughput.cc)
+add_executable(sim_throughput world/throughput.cc)
 target_link_libraries(sim_throughput PRIVATE ginnel_sim_world)
 
 add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
@@ -64,12 +64,12 @@ ginnel_module(sim_election
   SOURCES election/election_checker.cc election/election_faults.cc election/election_sim.cc
   DEPS ginnel::node
   TESTS election/election_sim_test.cc)
-add_executable(ginnel-sim-election election/ginnel_sim_election.cc crypto_memo.cc)
+add_executable(ginnel-sim-election election/ginnel_sim_election.cc nodes/crypto_memo.cc)
 target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim_world)
 
 # TCP through a tunnel with link repair, over lossy links.
 ginnel_module(sim_links
-  SOURCES link_trace.cc links/link_experiment.cc links/lossy_link.cc links/node_tunnel.cc
+  SOURCES world/link_trace.cc links/link_experiment.cc links/lossy_link.cc links/node_tunnel.cc
     links/schedule.cc links/score.cc links/tcp_flow.cc links/tunnel.cc
   DEPS ginnel::sim_nodes ginnel::congestion ginnel::tunnel_arq
   TESTS links/links_test.cc)
@@ -79,7 +79,7 @@ add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)
 
 # Seeded fault injection for `./dev sim`, with a short run in CTest.
-add_executable(ginnel-sim ginnel_sim.cc crypto_memo.cc)
+add_executable(ginnel-sim chaos/ginnel_sim.cc nodes/crypto_memo.cc)
 target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes)
 foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
                  crypto_sign_ed25519_verify_detached)

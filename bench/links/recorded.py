@@ -2,7 +2,7 @@
 """Compares transports on recorded links.
 
 --traces has mahimahi rate files named NAME.down or NAME.rate, with optional NAME.up and NAME.delay
-(see sim/link_trace.h). Every transport downloads from the hub over the same section of a trace. The
+(see sim/world/link_trace.h). Every transport downloads from the hub over the same section of a trace. The
 section starts in the middle, because the first half is the simulator's tuning set.
 """
 import itertools

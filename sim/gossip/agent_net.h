@@ -14,7 +14,7 @@
 
 #include "base/drain.h"
 #include "proto/swim/agent.h"
-#include "sim/event_queue.h"
+#include "sim/world/event_queue.h"
 
 namespace ginnel::sim {
 

@@ -15,7 +15,7 @@
 
 #include "base/drain.h"
 #include "proto/swim/swim.h"
-#include "sim/event_queue.h"
+#include "sim/world/event_queue.h"
 
 namespace ginnel::sim {
 

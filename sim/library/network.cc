@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "node/identity/bootstrap.h"
 #include "sim/library/world_driver.h"
-#include "sim/site_builder.h"
+#include "sim/world/site_builder.h"
 
 namespace ginnel::sim::library {
 namespace {

@@ -4,8 +4,8 @@
 // stepped.
 #pragma once
 #include "api/driver.h"
-#include "sim/node_host.h"
-#include "sim/world.h"
+#include "sim/nodes/node_host.h"
+#include "sim/world/world.h"
 
 namespace ginnel::sim {
 

@@ -6,7 +6,7 @@
 #include "sim/links/link_experiment.h"
 #include "sim/links/schedule.h"
 #include "sim/links/score.h"
-#include "sim/node_schedule.h"
+#include "sim/scenarios/node_schedule.h"
 
 namespace ginnel::sim::links {
 namespace {

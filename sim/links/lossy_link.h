@@ -9,7 +9,7 @@
 
 #include "base/instant.h"
 #include "base/rng.h"
-#include "sim/link_trace.h"
+#include "sim/world/link_trace.h"
 
 namespace ginnel::sim::links {
 

@@ -1,6 +1,6 @@
 #include "sim/links/node_tunnel.h"
 
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim::links {
 namespace {

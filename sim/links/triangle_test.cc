@@ -5,7 +5,7 @@
 
 #include "dataplane/testing/packets.h"
 #include "sim/links/tcp_flow.h"
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim::links {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "dataplane/testing/packets.h"
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

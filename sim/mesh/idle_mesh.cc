@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/mesh/idle_mesh.h"
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

@@ -1,7 +1,7 @@
 // Gossip membership among full nodes behind NATs.
 #include <gtest/gtest.h>
 
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

@@ -1,7 +1,7 @@
 // A hub and peers behind NATs, for measuring NAT traversal. Each site is 5 to 40 ms from the
 // internet, depending on the seed.
 #pragma once
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/testing/heap.h"
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

@@ -37,14 +37,14 @@ ginnel_module(node
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
        ginnel::port_search ginnel::records ginnel::kv
-  TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc enrollment_error_test.cc
-    eviction_test.cc far_hub_test.cc forward_compatibility_test.cc forwarding_control_test.cc
-    hostile_hub_test.cc
-    hostile_member_test.cc hub_faults_test.cc hub_moves_test.cc incarnation_test.cc
-    link_repair_test.cc locks_test.cc master_election_test.cc member_limits_test.cc
-    multi_hub_test.cc node_host_test.cc node_test.cc per_peer_quota_test.cc registry_test.cc
-    relay_rate_test.cc relay_selection_test.cc requests_test.cc secret_network_test.cc
-    streams_test.cc to_master_test.cc undelivered_test.cc wg_client_test.cc acl/acl_enforcer_test.cc
+  TESTS tests/security/attack_test.cc tests/security/claimed_key_test.cc tests/connectivity/connection_policy_test.cc tests/hubs/enrollment_error_test.cc
+    tests/security/eviction_test.cc tests/hubs/far_hub_test.cc tests/forward_compatibility_test.cc tests/connectivity/forwarding_control_test.cc
+    tests/security/hostile_hub_test.cc
+    tests/security/hostile_member_test.cc tests/hubs/hub_faults_test.cc tests/hubs/hub_moves_test.cc tests/security/incarnation_test.cc
+    tests/connectivity/link_repair_test.cc tests/hubs/locks_test.cc tests/hubs/master_election_test.cc tests/security/member_limits_test.cc
+    tests/hubs/multi_hub_test.cc tests/node_host_test.cc tests/node_test.cc tests/security/per_peer_quota_test.cc tests/hubs/registry_test.cc
+    tests/connectivity/relay_rate_test.cc tests/connectivity/relay_selection_test.cc tests/messaging/requests_test.cc tests/hubs/secret_network_test.cc
+    tests/messaging/streams_test.cc tests/messaging/to_master_test.cc tests/messaging/undelivered_test.cc tests/connectivity/wg_client_test.cc acl/acl_enforcer_test.cc
     certificate/certificate_manager_test.cc certificate/deregister_retry_test.cc
     core/directory_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
     endpoints/source_selector_test.cc forwarding/connector_test.cc gossip/cluster_test.cc
@@ -64,9 +64,9 @@ ginnel_module(node
     wg_clients/wg_client_manager_test.cc)
 ginnel_test(node_health_test SOURCES health/health_reports_test.cc DEPS ginnel_node)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
-ginnel_test(node_without_hubs_test SOURCES without_hubs_test.cc DEPS ginnel_node)
-ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
-ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
+ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ginnel_node)
+ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ginnel_node)
+ginnel_test(node_lifecycle_test SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.

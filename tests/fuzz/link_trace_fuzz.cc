@@ -1,5 +1,5 @@
 #include "base/assert.h"
-#include "sim/link_trace.h"
+#include "sim/world/link_trace.h"
 
 // A trace that parses must keep packets in order and never send one back in time.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -22,7 +22,7 @@ add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/ins
 target_link_libraries(hostile_flood PRIVATE ginnel_runtime)
 set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
-add_executable(page_crowd programs/crowd.cc ${PROJECT_SOURCE_DIR}/sim/crypto_memo.cc)
+add_executable(page_crowd programs/crowd.cc ${PROJECT_SOURCE_DIR}/sim/nodes/crypto_memo.cc)
 target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon)
 ginnel_disable_optimization(page_crowd)
 foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base

@@ -1,6 +1,6 @@
 """Ephemeral nodes, replacement, removal and readmission from the command line.
 
-src/node/lifecycle_test.cc covers what takes minutes or months.
+src/node/tests/hubs/lifecycle_test.cc covers what takes minutes or months.
 """
 import json
 import os

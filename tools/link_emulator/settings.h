@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "sim/link_trace.h"
+#include "sim/world/link_trace.h"
 
 namespace ginnel::emulator {
 

@@ -5,7 +5,7 @@
 #include "daemon/api/map_api.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/documents.h"
-#include "sim/network.h"
+#include "sim/nodes/network.h"
 
 namespace ginnel::sim {
 namespace {

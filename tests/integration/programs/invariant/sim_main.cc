@@ -6,8 +6,8 @@
 #include <sstream>
 
 #include "node/identity/bootstrap.h"
-#include "sim/node_host.h"
-#include "sim/site_builder.h"
+#include "sim/nodes/node_host.h"
+#include "sim/world/site_builder.h"
 #include "sim_process.h"
 
 namespace ginnel::invariant {

@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "api/node_impl.h"
-#include "sim/node_host.h"
+#include "sim/nodes/node_host.h"
 
 namespace ginnel::invariant {
 namespace {

@@ -9,7 +9,7 @@
 #include <deque>
 
 #include "api/inline_executor.h"
-#include "sim/world.h"
+#include "sim/world/world.h"
 #include "worker.h"
 
 namespace ginnel::invariant {

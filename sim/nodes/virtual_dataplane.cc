@@ -1,0 +1,161 @@
+#include "sim/nodes/virtual_dataplane.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/timers.h"
+
+namespace ginnel::sim {
+namespace {
+
+constexpr double kDelayProbability = 0.125;
+
+}  // namespace
+
+class VirtualDataplane::Sink {
+ public:
+  Sink(VirtualDataplane& dataplane, Instant now) : dataplane_(dataplane), now_(now) {}
+
+  void change_relay(const dataplane::RelayChange& change) { dataplane_.relay_.apply(change); }
+  void publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
+    dataplane_.tables_.publish(std::move(table));
+  }
+  void retire(std::unique_ptr<wireguard::KeyPair> pair) {
+    dataplane_.tables_.retire(std::move(pair));
+  }
+  bool inject(const dataplane::RxEvent& early) {
+    dataplane_.receiver_.handle_unwrapped(now_, *dataplane_.reader_.enter(), early.from,
+                                          early.local, early.bytes, dataplane_.output_);
+    dataplane_.process_output(now_);
+    dataplane_.reader_.leave();
+    return true;
+  }
+
+ private:
+  VirtualDataplane& dataplane_;
+  Instant now_;
+};
+
+VirtualDataplane::VirtualDataplane(node::Node& node, Rng rng)
+    : node_(node),
+      control_(node),
+      rng_(std::move(rng)),
+      reader_(tables_.add_reader()),
+      relay_(node::ForwardingControl::relay_capacity(node),
+             node::ForwardingControl::relay_rate(node)) {}
+
+// --- Data plane threads
+
+void VirtualDataplane::handle_datagram(Instant now, const Endpoint& from, const Address& local,
+                                       Bytes bytes) {
+  const dataplane::ReceivedBatch received{.from = from, .local = local, .bytes = bytes};
+  for (std::size_t offset = 0; offset < bytes.size();) {
+    offset += receiver_.handle(now, *reader_.enter(), received, offset, output_);
+    process_output(now);
+  }
+  reader_.leave();
+}
+
+// Packets are processed singly, so none are coalesced and stripping the virtio header suffices.
+void VirtualDataplane::process_output(Instant now) {
+  const std::size_t writes = output_.tun.finish();
+  for (std::size_t i = 0; i < writes; ++i) {
+    ByteVector write;
+    for (const ConstBytes part : output_.tun.parts(i)) {
+      write.insert(write.end(), part.begin(), part.end());
+    }
+    GINNEL_ASSERT(dataplane::VnetHeader::parse(write).gso_type == dataplane::VnetHeader::kGsoNone);
+    tun_.push_back(to_vector(ConstBytes(write).subspan(dataplane::kVnetHeaderBytes)));
+  }
+  for (const dataplane::RelayedBatch& relayed : output_.relayed) {
+    send(relayed.to, relayed.source, relayed.bytes, relayed.segment_size);
+  }
+  for (const dataplane::RxEvent& item : output_.control)
+    enqueue_for_control(now, &item, item.bytes);
+  output_.clear();
+}
+
+void VirtualDataplane::handle_tun_packet(Instant now, ConstBytes packet) {
+  ByteVector read(dataplane::kVnetHeaderBytes);
+  read.insert(read.end(), packet.begin(), packet.end());
+  const dataplane::ForwardingTable& table = *reader_.enter();
+  dataplane::PushResult pushed = transmitter_.push(now, table, read, batch_);
+  while (pushed.outcome == dataplane::Outcome::kFull) {
+    send_sealed();
+    pushed = transmitter_.push(now, table, read, batch_);
+  }
+  reader_.leave();
+  send_sealed();
+  if (pushed.outcome == dataplane::Outcome::kToControl) enqueue_for_control(now, nullptr, packet);
+  if (!pushed.icmp_error.empty()) {
+    tun_.push_back(to_vector(pushed.icmp_error.subspan(dataplane::kVnetHeaderBytes)));
+  }
+}
+
+void VirtualDataplane::send_sealed() {
+  for (const dataplane::SealedMessage& message : batch_.messages()) {
+    send(message.to, message.source, message.bytes, message.segment_size);
+  }
+  batch_.clear();
+}
+
+void VirtualDataplane::send(const Endpoint& to, const Address& source, ConstBytes bytes,
+                            std::size_t segment_size) {
+  while (!bytes.empty() && datagrams_.size() < kDatagramsMax) {
+    const std::size_t size = std::min(segment_size, bytes.size());
+    datagrams_.push_back({to, source, to_vector(bytes.first(size))});
+    bytes = bytes.subspan(size);
+  }
+}
+
+void VirtualDataplane::enqueue_for_control(Instant now, const dataplane::RxEvent* message,
+                                           ConstBytes bytes) {
+  if (control_queue_.size() == kControlQueueMax) return;
+  Instant due = now;
+  if (rng_.chance(kDelayProbability)) due = due + rng_.between(0ns, kControlDelayMax);
+  if (!control_queue_.empty()) due = std::max(due, control_queue_.back().due);
+  control_queue_.push_back(
+      {due, message ? std::optional(*message) : std::nullopt, to_vector(bytes)});
+}
+
+// --- Control thread
+
+void VirtualDataplane::deliver_to_control(Instant now) {
+  while (!control_queue_.empty() && control_queue_.front().due <= now) {
+    ControlItem item = *pop_front(control_queue_);
+    if (!item.message) {
+      node_.handle_tun_packet(now, item.bytes);
+      continue;
+    }
+    item.message->bytes = item.bytes;
+    control_.handle_report(now, *item.message);
+    needs_publish_ |= item.message->kind == dataplane::RxEvent::Kind::kUnknownIndex;
+  }
+}
+
+bool VirtualDataplane::handle(node::Event& event) {
+  const bool consumed = control_.handle(event);
+  needs_publish_ |= consumed;
+  return consumed;
+}
+
+void VirtualDataplane::publish(Instant now) {
+  if (!needs_publish_) return;
+  if (!publish_at_) {
+    publish_at_ = rng_.chance(kDelayProbability) ? now + rng_.between(0ns, kPublishDelayMax) : now;
+  }
+  if (*publish_at_ > now) return;
+  publish_at_.reset();
+  needs_publish_ = false;
+  Sink sink(*this, now);
+  control_.publish(sink);
+  tables_.collect();
+  GINNEL_ASSERT(tables_.retired() == 0);
+}
+
+std::optional<Instant> VirtualDataplane::next_timeout() const {
+  return earlier(publish_at_,
+                 control_queue_.empty() ? std::nullopt : std::optional(control_queue_.front().due));
+}
+
+}  // namespace ginnel::sim
