@@ -10,8 +10,8 @@
 /// (ginnel::Error throws ginnel::BadResult), and aborts otherwise.
 #pragma once
 #include <cstdlib>
+#include <optional>
 #include <utility>
-#include <variant>
 
 namespace ginnel {
 
@@ -46,33 +46,42 @@ class [[nodiscard]] Result {
   using error_type = E;  ///< The type held on failure.
 
   /// Constructs a successful result.
-  constexpr Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
+  constexpr Result(T value) : value_(std::in_place, std::move(value)) {}
   /// Constructs a failed result.
   template <class G>
-  constexpr Result(Fail<G> fail) : state_(std::in_place_index<1>, std::move(fail).error()) {}
+  constexpr Result(Fail<G> fail) : error_(std::in_place, std::move(fail).error()) {}
 
   /// Returns true on success.
-  constexpr bool has_value() const { return state_.index() == 0; }
+  constexpr bool has_value() const { return value_.has_value(); }
   /// Same as has_value().
   constexpr explicit operator bool() const { return has_value(); }
   /// Returns the value. Throws or aborts on an error.
-  constexpr T& value() & { return checked(), std::get<0>(state_); }
+  constexpr T& value() & {
+    require_value();
+    return *value_;
+  }
   /// Returns the value. Throws or aborts on an error.
-  constexpr const T& value() const& { return checked(), std::get<0>(state_); }
+  constexpr const T& value() const& {
+    require_value();
+    return *value_;
+  }
   /// Moves the value out. Throws or aborts on an error.
-  constexpr T&& value() && { return checked(), std::get<0>(std::move(state_)); }
+  constexpr T&& value() && {
+    require_value();
+    return std::move(*value_);
+  }
   /// Accesses the value. Requires has_value().
-  constexpr T& operator*() & { return *std::get_if<0>(&state_); }
+  constexpr T& operator*() & { return *value_; }
   /// Accesses the value. Requires has_value().
-  constexpr const T& operator*() const& { return *std::get_if<0>(&state_); }
+  constexpr const T& operator*() const& { return *value_; }
   /// Moves the value out. Requires has_value().
-  constexpr T&& operator*() && { return std::move(*std::get_if<0>(&state_)); }
+  constexpr T&& operator*() && { return std::move(*value_); }
   /// Accesses the value. Requires has_value().
-  constexpr T* operator->() { return std::get_if<0>(&state_); }
+  constexpr T* operator->() { return &*value_; }
   /// Accesses the value. Requires has_value().
-  constexpr const T* operator->() const { return std::get_if<0>(&state_); }
+  constexpr const T* operator->() const { return &*value_; }
   /// Returns the error. Requires that has_value() is false.
-  constexpr const E& error() const { return *std::get_if<1>(&state_); }
+  constexpr const E& error() const { return *error_; }
   /// Returns the value, or `fallback` on an error.
   template <class U>
   constexpr T value_or(U&& fallback) const& {
@@ -80,10 +89,12 @@ class [[nodiscard]] Result {
   }
 
  private:
-  constexpr void checked() const {
+  constexpr void require_value() const {
     if (!has_value()) detail::raise_bad_result(error());
   }
-  std::variant<T, E> state_;
+  // Exactly one is set. A std::variant for each T would take much longer to compile.
+  std::optional<T> value_;
+  std::optional<E> error_;
 };
 
 /// The result of an operation that returns no value.
@@ -96,10 +107,10 @@ class [[nodiscard]] Result<void, E> {
   constexpr Result() = default;
   /// Constructs a failed result.
   template <class G>
-  constexpr Result(Fail<G> fail) : state_(std::in_place_index<1>, std::move(fail).error()) {}
+  constexpr Result(Fail<G> fail) : error_(std::in_place, std::move(fail).error()) {}
 
   /// Returns true on success.
-  constexpr bool has_value() const { return state_.index() == 0; }
+  constexpr bool has_value() const { return !error_.has_value(); }
   /// Same as has_value().
   constexpr explicit operator bool() const { return has_value(); }
   /// Throws or aborts on an error.
@@ -107,10 +118,10 @@ class [[nodiscard]] Result<void, E> {
     if (!has_value()) detail::raise_bad_result(error());
   }
   /// Returns the error. Requires that has_value() is false.
-  constexpr const E& error() const { return *std::get_if<1>(&state_); }
+  constexpr const E& error() const { return *error_; }
 
  private:
-  std::variant<std::monostate, E> state_;
+  std::optional<E> error_;
 };
 
 }  // namespace ginnel

@@ -2,6 +2,7 @@
 // from the library to its node, and from there to a hub. See docs/design/kv.md.
 #pragma once
 #include <ginnel/error.h>
+#include <variant>
 
 #include "proto/records/bodies.h"
 

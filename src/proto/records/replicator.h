@@ -11,6 +11,7 @@
 // record that one withholds arrives over any other.
 #pragma once
 #include <list>
+#include <variant>
 #include "base/token_bucket.h"
 #include "proto/records/authority.h"
 

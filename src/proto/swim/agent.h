@@ -9,6 +9,7 @@
 //
 // Not thread-safe.
 #pragma once
+#include <variant>
 #include "proto/swim/metadata/metadata.h"
 #include "proto/swim/serf/serf.h"
 

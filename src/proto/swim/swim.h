@@ -12,6 +12,7 @@
 // thread-safe.
 #pragma once
 #include <functional>
+#include <variant>
 
 #include "base/address.h"
 #include "base/core.h"
