@@ -99,7 +99,8 @@ if(GINNEL_SANITIZE)
   endif()
 endif()
 if(GINNEL_FUZZ)
-  # The profile counters are for tools/coverage.
-  add_compile_options(-fsanitize=fuzzer-no-link -fprofile-instr-generate -fcoverage-mapping)
-  add_link_options(-fprofile-instr-generate)
+  add_compile_options(-fsanitize=fuzzer-no-link)
+  # Tracing comparisons helps a fuzzer through parsers. It only slows other code down.
+  set(GINNEL_NON_PARSER_FLAGS -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth)
+  list(APPEND GINNEL_TEST_CODE_FLAGS ${GINNEL_NON_PARSER_FLAGS})
 endif()

@@ -1,8 +1,41 @@
 # Helpers that declare modules, libraries and tests.
 
+# There are three kinds of code, which differ in optimization and in their precompiled headers:
+#   hot    handles packets and messages, or runs in the simulator
+#   cold   the rest of the product; optimizing it fully would only lengthen the build
+#   test   tests, which spend their time in the code that they call
+set(ginnel_unoptimized -O0 -Wp,-U_FORTIFY_SOURCE -fno-function-sections)
+set(ginnel_hot_options "")
+set(ginnel_cold_options $<$<CONFIG:Release>:-Os> "$<$<CONFIG:Debug>:${ginnel_unoptimized}>")
+set(ginnel_test_options ${ginnel_unoptimized} ${GINNEL_TEST_CODE_FLAGS})
+
+# Precompiled headers pay off with Clang, which also stores their template instantiations.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
+  add_compile_options(-fPIC -pthread)  # must be equal in a precompiled header and its users
+  file(CONFIGURE OUTPUT empty.cc CONTENT "")
+  foreach(kind hot cold test)
+    add_library(pch_${kind} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
+    target_compile_options(pch_${kind} PRIVATE ${ginnel_${kind}_options})
+    target_precompile_headers(pch_${kind} PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
+      <cmath> <condition_variable> <deque> <filesystem> <functional> <list> <map> <memory> <mutex>
+      <optional> <set> <span> <string> <thread> <unordered_map> <variant> <vector>)
+  endforeach()
+  target_precompile_headers(pch_cold PRIVATE <nlohmann/json.hpp>)
+  target_precompile_headers(pch_test PRIVATE <gmock/gmock.h>)
+  target_link_libraries(pch_cold PRIVATE nlohmann_json::nlohmann_json)
+  target_link_libraries(pch_test PRIVATE GTest::gmock)
+endif()
+
+# ginnel_compile_as(hot|cold|test TARGET)
+function(ginnel_compile_as kind target)
+  target_compile_options(${target} PRIVATE ${ginnel_${kind}_options})
+  if(TARGET pch_${kind})
+    target_precompile_headers(${target} REUSE_FROM pch_${kind})
+  endif()
+endfunction()
+
 # ginnel_module(NAME [COLD] SOURCES ... [DEPS ...] [TESTS ...] [TEST_DEPS ...])
 # Adds the static library ginnel_NAME (alias ginnel::NAME) and the unit test NAME_test.
-# COLD marks code outside the packet path, which is optimized less to shorten the build.
 function(ginnel_module name)
   cmake_parse_arguments(ARG "COLD" "" "SOURCES;DEPS;TESTS;TEST_DEPS" ${ARGN})
   add_library(ginnel_${name} STATIC ${ARG_SOURCES})
@@ -13,7 +46,9 @@ function(ginnel_module name)
   target_include_directories(ginnel_${name} INTERFACE
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   if(ARG_COLD)
-    target_compile_options(ginnel_${name} PRIVATE $<$<CONFIG:Release>:-Os>)
+    ginnel_compile_as(cold ginnel_${name})
+  else()
+    ginnel_compile_as(hot ginnel_${name})
   endif()
   if(ARG_TESTS)
     ginnel_test(${name}_test SOURCES ${ARG_TESTS} DEPS ginnel_${name} ${ARG_TEST_DEPS})
@@ -50,20 +85,10 @@ if(GINNEL_BUILD_TESTS)
   add_custom_target(unit_tests)  # everything that the tests labeled `unit` need
 endif()
 
-# The modules whose unit tests also run in the fuzz preset, under its sanitizers.
-set(GINNEL_SANITIZED_TESTS base channels congestion crypto dataplane fec http kcp kcpgo path
-  port_search recovery relay stun swim tcp_fallback tunnel_arq wire wireguard)
-
-# Test code gains nothing from optimization and compiles much faster without it.
-function(ginnel_disable_optimization target)
-  target_compile_options(${target} PRIVATE -O0 -U_FORTIFY_SOURCE -fno-function-sections)
-endfunction()
-
 # ginnel_test(NAME SOURCES ... DEPS ...)
 # Adds a GoogleTest program. The macro GINNEL_TESTDATA is the testdata directory next to it.
 function(ginnel_test name)
-  string(REGEX REPLACE "_test$" "" module ${name})
-  if(NOT GINNEL_BUILD_TESTS OR (GINNEL_FUZZ AND NOT module IN_LIST GINNEL_SANITIZED_TESTS))
+  if(NOT GINNEL_BUILD_TESTS)
     return()
   endif()
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
@@ -74,11 +99,7 @@ function(ginnel_test name)
     target_compile_definitions(${name} PRIVATE
       GINNEL_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   endif()
-  ginnel_disable_optimization(${name})
-  target_compile_options(${name} PRIVATE ${GINNEL_TEST_CODE_FLAGS})
-  if(GINNEL_FUZZ)
-    target_compile_options(${name} PRIVATE -fno-profile-instr-generate -fno-coverage-mapping)
-  endif()
+  ginnel_compile_as(test ${name})
   set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 24
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)

@@ -2,6 +2,9 @@
 function(ginnel_example name source library)
   add_executable(example_${name} ${source})
   target_link_libraries(example_${name} PRIVATE ${library})
+  if(source MATCHES "[.]cc$")
+    ginnel_compile_as(cold example_${name})
+  endif()
   set_target_properties(example_${name} PROPERTIES OUTPUT_NAME ${name} UNITY_BUILD OFF
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)
 endfunction()

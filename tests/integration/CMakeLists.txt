@@ -4,16 +4,16 @@ target_link_libraries(checker PRIVATE ginnel::ginnel)
 
 add_executable(conformance programs/conformance.cc)
 target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
-ginnel_disable_optimization(conformance)
+ginnel_compile_as(test conformance)
 
 add_executable(invariant_worker programs/invariant/worker.cc programs/invariant/worker_main.cc)
 target_link_libraries(invariant_worker PRIVATE ginnel::ginnel)
-ginnel_disable_optimization(invariant_worker)
+ginnel_compile_as(test invariant_worker)
 
 add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
   programs/invariant/worker.cc)
 target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox)
-ginnel_disable_optimization(invariant_sim)
+ginnel_compile_as(test invariant_sim)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 
@@ -24,7 +24,7 @@ set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJEC
 
 add_executable(page_crowd programs/crowd.cc ${PROJECT_SOURCE_DIR}/sim/nodes/crypto_memo.cc)
 target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon)
-ginnel_disable_optimization(page_crowd)
+ginnel_compile_as(test page_crowd)
 foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
                  crypto_sign_ed25519_verify_detached)
   target_link_options(page_crowd PRIVATE -Wl,--wrap=${function})
