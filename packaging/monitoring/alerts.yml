@@ -37,7 +37,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} packet loss to {{ $labels.peer }}"
-          description: "Run `ginnel bench {{ $labels.peer }}` to measure the throughput of the path."
+          description: "Run `ginnel why {{ $labels.peer }}` for details, and measure the throughput with iperf3."
       # Idle pairs use a relay by design, so alert only on sustained traffic.
       - alert: GinnelTrafficRelayed
         expr: >-

@@ -28,10 +28,10 @@ ginnel_module(cli COLD
   SOURCES allow_list.cc attachment.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
     filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc input.cc known_peers.cc
     lock_guard.cc lock_holder.cc message_writer.cc no_daemon.cc other_networks.cc parse.cc progress.cc
-    qr_code.cc render.cc render_bench.cc render_host.cc reply_jobs.cc
+    qr_code.cc render.cc render_host.cc reply_jobs.cc
     run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     admin_call.cc commands/admin_keys.cc
-    commands/policy.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
+    commands/policy.cc commands/admin.cc commands/backup.cc commands/cluster.cc
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
@@ -42,7 +42,7 @@ ginnel_module(cli COLD
     top/top_view.cc commands/ip.cc commands/nc.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version
   TESTS bugreport_test.cc commands_test.cc completion_test.cc document_test.cc filter_test.cc
-    help_test.cc parse_test.cc progress_test.cc render_bench_test.cc render_test.cc
+    help_test.cc parse_test.cc progress_test.cc render_test.cc
     standard_streams_test.cc top/top_view_test.cc)
 target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 ${GINNEL_QRCODEGEN_LIBRARY})
 target_include_directories(ginnel_cli SYSTEM PRIVATE ${GINNEL_QRCODEGEN_INCLUDE_DIR})

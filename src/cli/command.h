@@ -94,7 +94,6 @@ Command ip_command();     // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();
-Command bench_command();                 // in connectivity_commands()
 std::vector<Command> policy_commands();  // in connectivity_commands()
 std::vector<Command> diagnostic_commands();
 std::vector<Command> messaging_commands();

@@ -136,7 +136,6 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kRefused,
               "The peer serves this port but refused the connection: the target program is not "
               "running, `serve --allow` excludes this node, or too many streams are open. From "
-              "`bench`: the peer is running another benchmark or has reached its rate limit. From "
               "`req`: the responder is overloaded and did not run the request."},
     Paragraph{Errc::kWouldBlock,
               "The send window is full because the peer is consuming messages too slowly. Nothing "

@@ -74,9 +74,9 @@ constexpr std::array kTopics = {
           "so it is imprecise on a node that mostly receives. While repair is off, LOSS\n"
           "is measured by the node's background pings. Losses expire after two minutes.\n\n"
           "Once about 15000 packets have arrived without loss, repair waits a minute and\n"
-          "then turns off. `ginnel bench` also turns it off briefly.\n\n"
+          "then turns off.\n\n"
           "  ginnel why PEER    show loss, recovered packets and why repair is on\n"
-          "  ginnel bench PEER  measure the link with and without repair\n\n"
+          "  iperf3 -c PEER     measure throughput (run `iperf3 -s` on the peer)\n\n"
           "To reduce latency, repair also sends redundant data, up to link.overhead_max.\n"
           "Retransmissions do not count toward this limit. Small packets get an extra\n"
           "10 KB/s, or 30 KB/s under burst loss unless you have lowered the limit.\n"},

@@ -4,7 +4,7 @@ ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
-    overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc api/bench_api.cc
+    overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
     api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
@@ -15,9 +15,7 @@ ginnel_module(daemon COLD
     diagnostics/leftovers.cc diagnostics/netcheck.cc
     diagnostics/node_facts.cc diagnostics/survey.cc diagnostics/tcp_survey.cc
     gossip_agent/gossip_api.cc gossip_agent/key_file.cc gossip_agent/member.cc
-    gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
-    link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
-    link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
+    gossip_agent/metrics.cc log/log.cc
     drop_log.cc forwarding_monitor.cc forwarding_plane.cc
     api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
@@ -29,7 +27,6 @@ ginnel_module(daemon COLD
   TESTS client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
-    link_bench/message_test.cc link_bench/plan_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")

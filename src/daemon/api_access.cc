@@ -21,9 +21,9 @@ constexpr std::string_view kReadOnlyCalls[] = {
     "POST /v1/policy/test", "POST /v1/master/watch", "POST /v1/wait",   "POST /v1/policy/diff",
     "GET /v1/resolve/"};
 constexpr std::string_view kApplicationCalls[] = {
-    "POST /v1/attach",  "POST /v1/bench",     "POST /v1/connect", "POST /v1/event",
-    "POST /v1/events",  "POST /v1/metadata/", "POST /v1/ping",    "POST /v1/query",
-    "POST /v1/respond", "POST /v1/served",    "POST /v1/tags"};
+    "POST /v1/attach",    "POST /v1/connect", "POST /v1/event", "POST /v1/events",
+    "POST /v1/metadata/", "POST /v1/ping",    "POST /v1/query", "POST /v1/respond",
+    "POST /v1/served",    "POST /v1/tags"};
 
 // These identify the object of an admin action. Other fields may hold secrets.
 constexpr const char* kAuditedFields[] = {"peer", "name", "id", "range", "via", "owner"};

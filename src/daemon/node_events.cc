@@ -100,12 +100,11 @@ std::string repair_summary(const RepairInfo& repair) {
 
 Document repair_event(const PeerInfo& peer, NodeEvents::Time at) {
   const RepairInfo& repair = peer.repair;
-  const char* const off = repair.is_paused ? " are not retransmitted while `ginnel bench` runs"
-                                           : " are no longer retransmitted";
   const std::string text =
-      repair.is_on ? percent_text(repair.loss) + " of packets to " + peer.name +
-                         " were lost on the link or in a full queue; link repair enabled"
-                   : "packets to " + peer.name + off + repair_summary(repair);
+      repair.is_on
+          ? percent_text(repair.loss) + " of packets to " + peer.name +
+                " were lost on the link or in a full queue; link repair enabled"
+          : "packets to " + peer.name + " are no longer retransmitted" + repair_summary(repair);
   Document out = event_header(repair.is_on ? "repair_on" : "repair_off", "info", "", text, at);
   out["peer"] = peer_ref_json(peer);
   return out;

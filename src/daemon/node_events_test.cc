@@ -76,11 +76,6 @@ TEST(NodeEvents, LinkRepairEventsIncludeStats) {
   peer.repair = {.overhead = 0.04, .repaired = 812};
   EXPECT_EQ(events.update_peer(peer, kAt).at(0)["text"],
             "packets to bob are no longer retransmitted: 812 recovered with 4.0% overhead");
-  peer.repair = {.is_on = true};
-  events.update_peer(peer, kAt);
-  peer.repair = {.is_paused = true};
-  EXPECT_EQ(events.update_peer(peer, kAt).at(0)["text"],
-            "packets to bob are not retransmitted while `ginnel bench` runs");
 }
 TEST(NodeEvents, DirectPathHasNoReasonCode) {
   NodeEvents events;

@@ -22,8 +22,6 @@ endfunction()
 
 ginnel_fuzz(acl DEPS ginnel::acl)
 ginnel_fuzz(address DEPS ginnel::base)
-ginnel_fuzz(bench_message DEPS ginnel::wire)
-target_sources(bench_message_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/daemon/link_bench/message.cc)
 ginnel_fuzz(broker_frames DEPS ginnel::wire)
 target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/protocol.cc
   ${PROJECT_SOURCE_DIR}/src/api/broker/endpoints_parse.cc)

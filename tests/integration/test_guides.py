@@ -8,6 +8,7 @@ pytestmark = pytest.mark.netns
 
 REQUIRED_PROGRAMS = {
     "access-rules": ["curl"],
+    "bad-link": ["iperf3"],
     "monitoring": ["curl"],
     "moving": ["wg", "wireguard-go"],
     "no-root": ["curl", "ssh", "dropbear"],

@@ -195,7 +195,6 @@ std::vector<Command> connectivity_commands() {
        {},
        "With --peer, also waits until the peer's name resolves on this host, unless the node has "
        "no TUN device or dns.names is \"off\"."},
-      bench_command(),
   };
   for (Command& command : policy_commands()) out.push_back(std::move(command));
   return out;

@@ -30,7 +30,6 @@ ApiRouter::ApiRouter(Daemon& daemon)
       master_(daemon),
       map_(daemon),
       locks_(daemon),
-      bench_(daemon),
       connect_(daemon.tcp_gateway()) {}
 
 void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
@@ -62,8 +61,7 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
   if (handle_builtin(request, body, responder) || handled_by(policy_) || handled_by(pings_) ||
       handled_by(waits_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(attach_) || handled_by(connect_) ||
-      (!is_watch && handled_by(cluster_))) {
+      handled_by(attach_) || handled_by(connect_) || (!is_watch && handled_by(cluster_))) {
     return;
   }
   // This comes last, because WgClientApi and PolicyApi extend some of its calls.
@@ -101,7 +99,7 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
 }
 
 void ApiRouter::handle(const node::Event& event) {
-  if (bench_.handle(event) || wg_clients_.handle(event)) return;
+  if (wg_clients_.handle(event)) return;
   broker_.handle(io::now(), event);
   daemon_.admin().handle(event);
   pings_.handle(event);

@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/api/attach_api.h"
-#include "daemon/api/bench_api.h"
 #include "daemon/api/connect_api.h"
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
@@ -71,7 +70,6 @@ class ApiRouter {
   MasterApi master_;
   MapApi map_;
   LockApi locks_;
-  BenchApi bench_;
   ConnectApi connect_;
   UndeliveredLog undelivered_;
   std::optional<Responder> pending_rotation_;       // `ginnel key rotate`; one at a time
