@@ -64,9 +64,10 @@ def test_file(mesh, hub, peer):
     data = os.urandom(FILE_BYTES)
     with open(source, "wb") as out:
         out.write(data)
-    receiver = hub.start("recv", "-n", "1", inbox, stdout=subprocess.DEVNULL)
+    receiver = hub.start("recv", "-n", "1", inbox, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
     peer.cli("send", source, hub.name, timeout=TIMEOUT)
-    assert receiver.wait(TIMEOUT) == 0, "recv failed"
+    _, warnings = receiver.communicate(timeout=TIMEOUT)
+    assert (receiver.returncode, warnings) == (0, "")
     with open(os.path.join(inbox, "data"), "rb") as received:
         assert received.read() == data, "the file is corrupted"
 

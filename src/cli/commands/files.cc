@@ -38,6 +38,9 @@ constexpr std::size_t kColumnsDefault = 80;
 constexpr Nanoseconds kInterruptPeriod = 200ms;
 // How long senders get to close their streams after the last file.
 constexpr Nanoseconds kLingerPeriod = 5s;
+// How long exiting waits for the peer to acknowledge the end of a stream. An interrupted transfer
+// resets its stream, and so does not wait.
+constexpr Nanoseconds kFinLinger = 5s;
 
 bool is_interrupted(const Context& context) {
   pollfd wait{context.interrupt_fd, POLLIN, 0};
@@ -215,7 +218,7 @@ std::optional<Error> misplaced_peer(const Node& node, const std::vector<std::str
 Outcome run_send(Context& context, const Arguments& arguments) {
   auto options = send_options(context, arguments);
   if (!options) return Fail(options.error());
-  auto node = Node::attach(arguments.dir, Loop::kManaged, /*linger=*/0s);
+  auto node = Node::attach(arguments.dir, Loop::kManaged, kFinLinger);
   if (!node) return Fail(node.error());
   if (auto error = misplaced_peer(*node, arguments.positional)) return Fail(*std::move(error));
   if (const auto checked = check_domain(context, arguments, options->peer); !checked)
@@ -278,7 +281,7 @@ std::string received_text(const apps::ReceivedFile& file, const std::string& nam
 Outcome run_recv(Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
-  auto node = Node::attach(arguments.dir, Loop::kManaged, /*linger=*/0s);
+  auto node = Node::attach(arguments.dir, Loop::kManaged, kFinLinger);
   if (!node) return Fail(node.error());
   const auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());
