@@ -25,10 +25,11 @@ These conventions apply throughout:
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
 from ._call import ApplicationError, Code, GinnelError
+from ._handle import Subscription
 from ._kv import Kv, KvCursor, KvEntries, KvEntry
 from ._lock import Lock
 from ._memberlist import Delegate, GossipMember, Memberlist
-from ._message import Message, Request, Subscription
+from ._message import Message, Request
 from ._node import Node, token_from_env, version
 from ._outbox import Expired, Outbox
 from ._metadata import Metadata, Value

@@ -13,7 +13,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hasha
 from typing import Any, Generic
 
 from ._call import ApplicationError, CFunction, Code, GinnelError, Handler, T
-from ._message import TURN_SECONDS, Inbox, Message, Request, Subscription
+from ._handle import Subscription
+from ._message import TURN_SECONDS, Inbox, Message, Request
 from ._native import lib
 from ._node import Node
 

@@ -8,16 +8,13 @@ import operator
 import selectors
 import threading
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, closed_error, copy_data,
                     create_handle, decode, milliseconds, or_error, to_bytes, wait_in_slices)
-from ._message import Subscription
+from ._handle import NodeHandle, Subscription
 from ._native import lib
-
-if TYPE_CHECKING:
-    from ._node import Node
 
 
 class KvEntry(NamedTuple):
@@ -58,7 +55,7 @@ class Kv:
     have an effect, even at a later time.
     """
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: NodeHandle) -> None:
         self._node = node
 
     def get(self, key: str, *, timeout: float | None = 10) -> KvEntry | None:
@@ -131,7 +128,7 @@ class WatchBuffer(Subscription):
 
     _allocation: int | None = None  # freed last, since another thread may cancel during a call
 
-    def __init__(self, node: Node, prefix: str, wake: Callable[[], object]) -> None:
+    def __init__(self, node: NodeHandle, prefix: str, wake: Callable[[], object]) -> None:
         self._start_call, self._wake = node._start_call, wake
         self._outcomes: list[KvEntries | GinnelError] = []
         self._requested = self._has_batch = self.synced = False
@@ -200,7 +197,7 @@ class KvCursor:
     can then be continued. Iteration ends when the cursor or the node is closed. A handler cannot wait for a cursor.
     """
 
-    def __init__(self, node: Node, prefix: str) -> None:
+    def __init__(self, node: NodeHandle, prefix: str) -> None:
         self._node, self._changed = node, threading.Event()
         self._buffer = WatchBuffer(node, prefix, self._changed.set)
 

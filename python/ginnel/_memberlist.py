@@ -11,7 +11,8 @@ from . import _native
 from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
                     create_handle, decode, from_string_array, log_callback, milliseconds, reject_async,
                     retired_callbacks, run_interruptibly, to_bytes, to_string_array)
-from ._message import Request, Subscription
+from ._handle import Subscription, SubscriptionOwner
+from ._message import Request
 from ._metadata import Metadata
 from ._native import lib
 from ._query import Members, QueryResult, query_callback, run_query
@@ -90,7 +91,7 @@ class Delegate:
         """Receives the RTT and `ack_payload()` of a direct probe."""
 
 
-class Memberlist:
+class Memberlist(SubscriptionOwner):
     """A member of a gossip cluster that is compatible with hashicorp/memberlist and needs no hub.
 
         with ginnel.Memberlist("a", "10.0.0.5") as members:
@@ -108,7 +109,7 @@ class Memberlist:
                  compress: bool = True, require_node_names: bool = False,
                  delegate_protocol: tuple[int, int, int] = (0, 0, 0), delegate: Delegate | None = None,
                  log: LogHandler | None = None, dir: StrPath | None = None) -> None:
-        self._subscriptions: set[Subscription] = set()
+        super().__init__()
         raw_meta, raw_keys = to_bytes(meta), [to_bytes(key) for key in keys]
         settings = [_to_tuning(*setting) for setting in (tuning or {}).items()]
         self._options = _native.MemberlistOptions(  # keeps the callbacks alive
@@ -120,7 +121,7 @@ class Memberlist:
             send_plaintext=not verify_outgoing, no_compression=not compress, require_node_names=require_node_names,
             delegate_protocol=delegate_protocol, delegate=c.pointer(_to_hooks(delegate or Delegate())),
             log=log_callback(log), dir=c_string(dir))
-        self._handle = create_handle(lib.ginnel_memberlist_create, self._options)
+        self._handle: int = create_handle(lib.ginnel_memberlist_create, self._options)
         _running.add(self)
 
     def __enter__(self) -> Memberlist:

@@ -6,16 +6,13 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _native
-from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, copy_data,
-                    create_handle, decode, reject_async, retired_callbacks, to_bytes)
+from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check,
+                    copy_data, create_handle, decode, reject_async, to_bytes)
+from ._handle import NodeHandle, Subscription
 from ._native import lib
-
-if TYPE_CHECKING:
-    from ._memberlist import Memberlist
-    from ._node import Node
 
 # A message handler yields to other senders and handlers after this time.
 TURN_SECONDS = 0.002
@@ -110,12 +107,12 @@ class ReplyQueue:
         self._waiting: list[tuple[Request, bytes]] = []
         self._writable: Subscription | None = None
 
-    def send(self, node: Node, request: Request, data: bytes) -> None:
+    def send(self, on_writable: Callable[[Callable[..., None]], Subscription], request: Request, data: bytes) -> None:
         if self._try_reply(request, data):
             return
         self._waiting.append((request, data))
         if not self._writable:
-            self._writable = node.on_writable(self._retry)
+            self._writable = on_writable(self._retry)
             self._writable._is_needed_by_close = True
             self._retry()  # the window may have opened before the subscription
 
@@ -137,44 +134,6 @@ class ReplyQueue:
         return True
 
 
-class Subscription:
-    """A registered handler, active until it is canceled, its `with` block ends or the node closes.
-
-    The node holds a reference to it, so you only need to store it in order to cancel it.
-    """
-
-    _count_missed = lib.ginnel_missed
-    _is_needed_by_close = False  # stays active while the node closes in the background
-
-    def __init__(self, node: Node | Memberlist, handle: int, function: object) -> None:
-        self._node, self._callback = node, function
-        self._handle: int | None = handle
-        node._subscriptions.add(self)
-
-    @property
-    def missed(self) -> int:
-        """The number of events dropped because the application fell behind."""
-        return self._count_missed(self._handle) if self._handle else 0
-
-    def cancel(self) -> None:
-        """Unregisters the handler. May be called from the handler itself."""
-        handle, self._handle = self._handle, None
-        if handle:
-            self._free(handle)
-        # A handler may cancel its own subscription, so the callback must outlive this call.
-        retired_callbacks.append(self._callback)
-        self._node._subscriptions.discard(self)
-
-    def _free(self, handle: int) -> None:
-        lib.ginnel_unsubscribe(handle)
-
-    def __enter__(self) -> Subscription:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.cancel()
-
-
 class Inbox(Subscription):
     """Leaves messages or requests in the library, which schedules, sheds and returns them, until they are read.
 
@@ -185,7 +144,7 @@ class Inbox(Subscription):
     _count_missed = lib.ginnel_inbox_missed
     _allocation: int | None = None  # outlives cancel(), since the current batch is settled later
 
-    def __init__(self, node: Node, open_inbox: CFunction, channel: str, ready: Callable[[], bool]) -> None:
+    def __init__(self, node: NodeHandle, open_inbox: CFunction, channel: str, ready: Callable[[], bool]) -> None:
         self._count = 0  # of the current batch; 0 once it is settled
         self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
@@ -247,7 +206,7 @@ class Inbox(Subscription):
 class MessageSubscription(Inbox):
     """Calls a handler for each message of an inbox, on the handler thread."""
 
-    def __init__(self, node: Node, channel: str, handler: Handler[Message]) -> None:
+    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message]) -> None:
         reject_async(handler)
         self._handler = handler
         super().__init__(node, lib.ginnel_inbox_open, channel, self._run_turn)

@@ -2,17 +2,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, check_in_slices, collect,
                     copy_data, create_handle, from_c_string, to_bytes)
-from ._message import Subscription
+from ._handle import Subscription, SubscriptionOwner
 from ._native import lib
-
-if TYPE_CHECKING:
-    from ._memberlist import Memberlist
-    from ._node import Node
 
 
 class Value(NamedTuple):
@@ -48,7 +44,7 @@ class Metadata:
     member's disk, if it has a directory. After `Code.FILE`, a write is in effect but not yet saved.
     """
 
-    def __init__(self, owner: Node | Memberlist, handle: Callable[[], int]) -> None:
+    def __init__(self, owner: SubscriptionOwner, handle: Callable[[], int]) -> None:
         self._owner, self._handle = owner, handle
 
     def put(self, key: str, data: Data) -> None:

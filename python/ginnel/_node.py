@@ -12,13 +12,14 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from . import _native, _types
-from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath, T,
-                    c_callback, c_string, check, check_in_slices, closed_error, collect, create_handle, decode, get_string,
-                    log_callback, milliseconds, or_error, reject_async, retired_callbacks, run_interruptibly, to_bytes,
+from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath,
+                    c_callback, c_string, check, check_in_slices, create_handle, decode, get_string, log_callback,
+                    milliseconds, or_error, reject_async, retired_callbacks, run_interruptibly, to_bytes,
                     to_string_array, wait_in_slices)
+from ._handle import NodeHandle, Subscription
 from ._kv import Kv
 from ._lock import Lock, LockWait, lost_callback
-from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
+from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, message_fields
 from ._native import lib
 from ._outbox import Expired, Outbox, report_to
 from ._metadata import Metadata
@@ -52,20 +53,16 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_invalidate_after_fork)
 
 
-class Node:
+class Node(NodeHandle):
     """A network node, either embedded in this process or provided by the local daemon.
 
     Create one with `create()`, `join()`, `open()` or `attach()`. Leaving a `with` block closes it.
     """
 
     def __init__(self, handle: int, external: bool, linger: float, log: object = None) -> None:
-        self._handle: int | None = handle  # None once closed
+        super().__init__(handle, external)
         self._allocation: int | None = handle  # freed last, since other threads may be inside a call
-        self._external, self._linger, self._log = external, linger, log
-        self._stopped = threading.Event()
-        self._subscriptions: set[Subscription] = set()
-        self._outboxes: set[Outbox] = set()  # they keep sending without other references
-        self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
+        self._linger, self._log = linger, log
         self._replies = ReplyQueue()
         _open_nodes.add(self)
 
@@ -391,7 +388,7 @@ class Node:
             try:
                 if (result := handler(request)) is not None:
                     reject_async(result)
-                    self._replies.send(self, request, to_bytes(result))
+                    self._replies.send(self.on_writable, request, to_bytes(result))
             except ApplicationError as error:
                 request._fail_if_pending(error)
             except BaseException:
@@ -575,76 +572,6 @@ class Node:
     def stop(self) -> None:
         """Makes current and future calls to `run()` return. The node stays open."""
         self._stopped.set()
-
-    def fileno(self) -> int:
-        """Returns a descriptor, for `select`, that is readable when `poll()` has work to
-        do.
-
-        Returns -1 unless the node was created with `external=True`.
-        """
-        return lib.ginnel_fd(self._checked_handle())
-
-    def next_deadline(self) -> float | None:
-        """Returns the seconds until `poll()` must next be called, or None if there is no deadline.
-
-        Only needed by applications that do not watch `fileno()`.
-        """
-        remaining = lib.ginnel_next_deadline_ms(self._checked_handle())
-        return None if remaining < 0 else remaining / 1000
-
-    def poll(self, wait: float = 0) -> None:
-        """Processes pending events, and continues for `wait` seconds or until `stop()`.
-
-        Requires `external=True`. Does nothing inside a handler.
-        """
-        handle = self._checked_handle()
-
-        def poll_once(timeout_ms: int) -> bool:
-            check(lib.ginnel_poll, handle, timeout_ms)
-            return not self._handle or self._stopped.is_set()
-
-        wait_in_slices(0 if lib.ginnel_in_callback(handle) else wait, poll_once)
-
-    def _checked_handle(self) -> int:
-        if not self._handle:
-            raise closed_error("node")
-        return self._handle
-
-    def _collect(self, prototype: Any, convert: Callable[..., T], function: CFunction, *arguments: Any) -> list[T]:
-        return collect(prototype, convert, function, self._checked_handle(), *arguments)
-
-    def _subscribe(self, subscribe: CFunction, function: object, *arguments: Any) -> Subscription:
-        handle = create_handle(subscribe, self._checked_handle(), *arguments, function, None)
-        return Subscription(self, handle, function)
-
-    def _blocking(self, work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
-        """Lets Ctrl-C interrupt `work`, unless the node is confined to this thread."""
-        return work() if self._external else run_interruptibly(work, cleanup)
-
-    def _wait(self, convert: Callable[[Any], T], start: CFunction, *arguments: Any) -> T:
-        future = create_handle(start, self._checked_handle(), *arguments)
-        try:
-            return convert(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(future, ms))[0])
-        finally:
-            lib.ginnel_future_free(future)
-
-    def _start_call(self, prototype: Any, done: Handler[Any], convert: CFunction, start: CFunction,
-                    *arguments: Any) -> None:
-        reject_async(done)
-        key = object()
-
-        def finish(result: object) -> object:
-            try:
-                return done(result)
-            finally:
-                retired_callbacks.append(self._pending_calls.pop(key))
-
-        callback = self._pending_calls[key] = c_callback(prototype, finish, convert)
-        try:
-            check(start, self._checked_handle(), *arguments, callback, None)
-        except GinnelError:
-            del self._pending_calls[key]
-            raise
 
 
 def _create_node(function: CFunction, *arguments: Any) -> int:

@@ -2,15 +2,13 @@
 from __future__ import annotations
 
 import ctypes as c
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, check, copy_data, create_handle, decode,
                     milliseconds, reject_async, retired_callbacks, to_bytes)
+from ._handle import NodeHandle
 from ._native import lib
-
-if TYPE_CHECKING:
-    from ._node import Node
 
 
 class Expired(NamedTuple):
@@ -67,7 +65,7 @@ class Outbox:
 
     _handle: int | None = None  # freed last, since other threads may be inside a call
 
-    def __init__(self, node: Node, path: StrPath | None, max_bytes: int | None,
+    def __init__(self, node: NodeHandle, path: StrPath | None, max_bytes: int | None,
                  report: Handler[ExpiryReport] | None) -> None:
         if max_bytes is not None and not 0 < max_bytes < 1 << 64:
             raise ValueError("max_bytes must be positive")

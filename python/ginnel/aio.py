@@ -26,8 +26,9 @@ from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receive
                           completion, in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
+from ._handle import Subscription
 from ._lock import Lock
-from ._message import Message, Request, Subscription
+from ._message import Message, Request
 from ._metadata import Value
 from ._query import Members, QueryResult
 from ._stream import CHUNK_BYTES

@@ -119,3 +119,17 @@ def test_feature_tests(lint, name, is_violation):
 def test_terminology(lint, line, is_violation):
     findings = run_check(lint.check_terminology, "src/a.cc", line)
     assert bool(findings) == is_violation, findings
+
+
+@pytest.mark.parametrize("text, is_violation", [
+    ("from .a import A", True),
+    ("def f():\n    from . import a", True),
+    ("if TYPE_CHECKING:\n    from .a import A", True),
+    ("from .c import C", False),
+])
+def test_python_import_cycles(lint, text, is_violation):
+    write("python/ginnel/a.py", "from .b import B")
+    write("python/ginnel/b.py", text)
+    findings = []
+    lint.check_python_imports(["python/ginnel/a.py", "python/ginnel/b.py"], findings.append)
+    assert bool(findings) == is_violation
