@@ -44,12 +44,13 @@ class Future {
   /// Blocks until the result is ready. Call at most once. If the wait fails, the operation
   /// continues and its result is discarded.
   T get() {
-    while (!is_ready()) {
-      const auto sleep = step_();
-      if (!sleep) return on_error_(sleep.error());
-      (void)wait_for(*sleep);
+    Future self = std::move(*this);  // the steps run handlers, which may destroy this object
+    while (!self.is_ready()) {
+      const auto sleep = self.step_();
+      if (!sleep) return self.on_error_(sleep.error());
+      (void)self.wait_for(*sleep);
     }
-    return result_.get();
+    return self.result_.get();
   }
 
  private:

@@ -512,7 +512,8 @@ class GINNEL_EXPORT Node {
       std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::min());
 
  private:
-  std::unique_ptr<api::Backend> impl_;
+  // Shared with the calls that run handlers, so that it is freed when the outermost one returns.
+  std::shared_ptr<api::Backend> impl_;
 };
 
 }  // namespace ginnel

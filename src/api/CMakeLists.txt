@@ -28,7 +28,7 @@ ginnel_module(backends COLD
     daemon_client/json_codec.cc daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
   DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
-ginnel_test(library_test SOURCES embedded/library_test.cc ${platform_tests}
+ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test.cc ${platform_tests}
   DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD

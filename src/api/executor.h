@@ -23,6 +23,13 @@ inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
 
+// Keeps the state behind a public handle alive until the end of the statement. For each call that
+// runs or destroys handlers, since those may destroy the handle.
+template <class State>
+std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
+  return state;
+}
+
 class Executor : public std::enable_shared_from_this<Executor> {
  public:
   using Task = std::function<void()>;

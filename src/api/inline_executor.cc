@@ -8,7 +8,7 @@ void InlineExecutor::shutdown() {
   closed_ = true;
   in_handler_ = true;
   finish_handlers();
-  in_handler_ = false;
+  leave_handlers();
 }
 
 void InlineExecutor::run_handlers() {
@@ -16,6 +16,10 @@ void InlineExecutor::run_handlers() {
   const Instant end = now() + kHandlerSlice;
   while (run_handler() && now() < end) {
   }
+  leave_handlers();
+}
+
+void InlineExecutor::leave_handlers() {
   in_handler_ = false;
   if (const Task task = std::exchange(deferred_, nullptr)) task();
 }

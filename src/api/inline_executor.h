@@ -29,6 +29,8 @@ class InlineExecutor : public Executor {
   bool is_stopped() const { return stopped_; }
 
  private:
+  void leave_handlers();
+
   bool in_handler_ = false;
   bool closed_ = false;
   std::atomic<bool> stopped_{false};

@@ -140,7 +140,7 @@ void KvCursor::next(KvCallback<KvEntries> done) {
 }
 
 void KvCursor::close() {
-  if (impl_) impl_->close();
+  if (impl_) api::pin(impl_)->close();
 }
 
 Result<std::optional<KvEntry>, Error> Kv::get(std::string_view key, Nanoseconds timeout) const {

@@ -18,7 +18,7 @@ Lock::~Lock() {
 std::uint64_t Lock::fence() const { return impl_ ? impl_->fence() : 0; }
 bool Lock::is_held() const { return impl_ && impl_->is_held(); }
 void Lock::release() {
-  if (impl_) impl_->release();
+  if (impl_) api::pin(impl_)->release();
 }
 
 }  // namespace ginnel

@@ -170,11 +170,11 @@ Node::~Node() {
   const auto executor = impl_->executor();
   if (executor->is_forked()) {
     // Leaked on purpose: its threads and descriptors belong to the parent.
-    [[maybe_unused]] const api::Backend* leaked = impl_.release();
+    [[maybe_unused]] const auto* leaked = new std::shared_ptr(std::move(impl_));
   } else if (executor->in_handler()) {
     impl_->close_dependents();
     impl_->client().silence();
-    executor->defer([backend = std::shared_ptr(std::move(impl_))] { close_and_warn(*backend); });
+    executor->defer([backend = std::move(impl_)] { close_and_warn(*backend); });
   } else {
     close_and_warn(*impl_);
   }
@@ -186,14 +186,15 @@ Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> l
     return Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
                       "call stop(), and close the node when run() returns"});
   }
-  const auto failures = impl_->executor()->is_forked() ? std::nullopt : impl_->close(linger);
+  const auto backend = impl_;
+  const auto failures = backend->executor()->is_forked() ? std::nullopt : backend->close(linger);
   if (!failures) return Fail(api::node_closed_error());
-  return CloseReport{failures->count, impl_->unhandled() + impl_->client().unread_streams()};
+  return CloseReport{failures->count, backend->unhandled() + backend->client().unread_streams()};
 }
 
 bool Node::drain(std::chrono::nanoseconds timeout) {
   return impl_ && !impl_->executor()->is_forked() && !in_handler() &&
-         impl_->client().drain(timeout);
+         api::pin(impl_)->client().drain(timeout);
 }
 
 Id Node::id() const { return impl_ ? impl_->id() : Id(); }
@@ -231,7 +232,7 @@ Result<std::vector<Id>, Error> Node::responders(std::string_view channel) const 
 
 Result<void, Error> Node::flush(std::chrono::nanoseconds timeout) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->client().flush(timeout);
+  return api::pin(impl_)->client().flush(timeout);
 }
 
 Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& peers,
@@ -522,11 +523,11 @@ std::vector<Attempt> Node::why(std::string_view peer) const {
 Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr); }
 
 bool Node::wait_online(std::chrono::nanoseconds timeout) {
-  return impl_ && impl_->wait_online(timeout);
+  return impl_ && api::pin(impl_)->wait_online(timeout);
 }
 
 void Node::run() {
-  if (impl_) std::shared_ptr(impl_->executor())->run();
+  if (impl_) api::pin(impl_)->executor()->run();
 }
 
 void Node::stop() {
@@ -550,7 +551,7 @@ std::optional<std::chrono::steady_clock::time_point> Node::next_deadline() const
 
 Result<void, Error> Node::poll(std::chrono::steady_clock::time_point until) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->executor()->poll(until);
+  return api::pin(impl_)->executor()->poll(until);
 }
 
 }  // namespace ginnel

@@ -41,11 +41,13 @@ void Stream::reset() {
 }
 
 void Stream::on_readable(std::function<void()> handler) {
-  if (impl_) impl_->table->set_handler(*impl_->state, StreamDirection::kRead, std::move(handler));
+  if (impl_)
+    api::pin(impl_)->table->set_handler(*impl_->state, StreamDirection::kRead, std::move(handler));
 }
 
 void Stream::on_writable(std::function<void()> handler) {
-  if (impl_) impl_->table->set_handler(*impl_->state, StreamDirection::kWrite, std::move(handler));
+  if (impl_)
+    api::pin(impl_)->table->set_handler(*impl_->state, StreamDirection::kWrite, std::move(handler));
 }
 
 bool Stream::in_handler() const { return impl_ && impl_->table->in_handler(); }

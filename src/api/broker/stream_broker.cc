@@ -59,7 +59,10 @@ StreamBroker::Entry& StreamBroker::add(const Key& key, const node::StreamId& id)
 
 bool StreamBroker::apply(ClientId client, const auto& command) {
   const auto it = entries_.find({client, command.stream});
-  return it == entries_.end() || it->second.is_closed || apply(it->second, command);
+  if (it == entries_.end() || it->second.is_closed) return true;
+  const bool is_valid = apply(it->second, command);
+  if (it->second.is_done) remove(it->second);
+  return is_valid;
 }
 
 bool StreamBroker::execute(ClientId client, const StreamCommand& command) {
@@ -121,7 +124,7 @@ bool StreamBroker::apply(Entry& entry, const StreamClose& close) {
   (void)consume(entry, entry.delivered);
   if (close.is_reset || !entry.is_finished) {
     core_.streams().reset(entry.id, unread);
-    remove(entry);
+    entry.is_done = true;
   } else {
     core_.streams().stop_reading(entry.id, unread);
     transmit(entry);
@@ -146,7 +149,10 @@ void StreamBroker::handle(const node::Event& event) {
   } else if (const auto* readable = std::get_if<node::StreamReadable>(&event)) {
     if (Entry* entry = find(readable->id); entry && !entry->is_closed) deliver(*entry);
   } else if (const auto* writable = std::get_if<node::StreamWritable>(&event)) {
-    if (Entry* entry = find(writable->id)) transmit(*entry);
+    Entry* const entry = find(writable->id);
+    if (!entry) return;
+    transmit(*entry);
+    if (entry->is_done) remove(*entry);
   }
 }
 
@@ -201,7 +207,7 @@ void StreamBroker::transmit(Entry& entry) {
   const node::StreamProgress& progress = core_.streams().progress(entry.id);
   notify_(entry.key.client, StreamStatus{entry.key.number, entry.credit, progress.acknowledged,
                                          progress.peer_read, progress.error});
-  if (entry.is_closed && progress.peer_read) remove(entry);
+  if (entry.is_closed && progress.peer_read) entry.is_done = true;
 }
 
 // --- Teardown

@@ -49,6 +49,7 @@ class StreamBroker {
     bool is_finished = false;  // by the client
     bool is_closed = false;    // likewise
     bool is_end_delivered = false;
+    bool is_done = false;  // removed once the current command or event has been handled
   };
 
   bool apply(ClientId client, const StreamListen& listen);
@@ -63,7 +64,6 @@ class StreamBroker {
   bool consume(Entry& entry, std::uint64_t bytes_read);
   void deliver(Entry& entry);
   void write_backlog(Entry& entry);
-  // Both may destroy the entry.
   void transmit(Entry& entry);
   void remove(Entry& entry);
 

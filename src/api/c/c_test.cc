@@ -157,6 +157,74 @@ TEST(CAbi, EveryErrcMapsToUniqueCode) {
   EXPECT_STREQ(ginnel_code_name(-1), "E_INTERNAL");
 }
 
+// A node with an external loop, whose callback frees the handle of the call that runs it.
+class CAbiLifetime : public CAbiTest {
+ protected:
+  void SetUp() override {
+    const std::string hub_dir = dir_ + "/hub", node_dir = dir_ + "/app";
+    options_.name = "hub";
+    options_.dir = hub_dir.c_str();
+    options_.listen = "127.0.0.1:0";
+    options_.linger_ms = 1;
+    hub_ = ginnel_create(&options_, &error_);
+    std::string token;
+    const auto keep = [](void* out, const char* text) { *static_cast<std::string*>(out) = text; };
+    ASSERT_EQ(ginnel_invite(hub_, nullptr, keep, &token, nullptr), GINNEL_OK) << error_.text;
+    options_.name = "app";
+    options_.dir = node_dir.c_str();
+    options_.token = token.c_str();
+    options_.loop = GINNEL_LOOP_EXTERNAL;
+    node_ = ginnel_join(&options_, &error_);
+    ASSERT_NE(node_, nullptr) << error_.text;
+  }
+  void TearDown() override {
+    ginnel_unsubscribe(subscription_);
+    ginnel_close(node_);
+    ginnel_close(hub_);
+    ginnel_stream_free(accepted_);
+  }
+  template <class Handle, void (*kFree)(Handle*)>
+  void free_in_next_callback(Handle* handle) {
+    const auto handler = [](void* user, const ginnel_message*) {
+      kFree(static_cast<Handle*>(user));
+    };
+    subscription_ = ginnel_on_message(node_, "free", handler, handle, nullptr);
+    ASSERT_EQ(ginnel_send(node_, "app", "free", "x", 1, nullptr), GINNEL_OK);
+  }
+
+  ginnel_node* hub_ = nullptr;
+  ginnel_node* node_ = nullptr;
+  ginnel_subscription* subscription_ = nullptr;
+  ginnel_stream* accepted_ = nullptr;
+};
+
+TEST_F(CAbiLifetime, CallbackFreesStreamDuringRead) {
+  const auto keep = [](void* out, ginnel_stream* stream) {
+    *static_cast<ginnel_stream**>(out) = stream;
+  };
+  ginnel_subscription* const listener = ginnel_on_stream(hub_, "logs", keep, &accepted_, nullptr);
+  ginnel_stream* const stream = ginnel_open_stream(node_, "hub", "logs", 60'000, nullptr);
+  free_in_next_callback<ginnel_stream, ginnel_stream_free>(stream);
+  char byte = 0;
+  std::size_t count = 0;
+  EXPECT_EQ(ginnel_stream_read(stream, &byte, 1, -1, &count, nullptr), GINNEL_E_CLOSED);
+  ginnel_unsubscribe(listener);
+}
+
+TEST_F(CAbiLifetime, CallbackFreesFutureDuringWait) {
+  ginnel_future* const future = ginnel_request_future(node_, "hub", "unserved", "", 0, 3'600'000,
+                                                      GINNEL_WAIT_FOR_RESPONDER, nullptr);
+  ASSERT_NE(future, nullptr);
+  free_in_next_callback<ginnel_future, ginnel_future_free>(future);
+  EXPECT_EQ(ginnel_future_wait(future, -1), nullptr);
+}
+
+TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
+  free_in_next_callback<ginnel_node, ginnel_close>(node_);
+  EXPECT_EQ(ginnel_shutdown(node_, 60'000, nullptr, nullptr), GINNEL_OK);
+  node_ = nullptr;
+}
+
 TEST(CAbi, RejectsNullNode) {
   ginnel_error error = GINNEL_ERROR_INIT;
   EXPECT_EQ(ginnel_send(nullptr, "bob", "chat", "x", 1, &error), GINNEL_E_USAGE);

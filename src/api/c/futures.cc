@@ -5,11 +5,11 @@
 
 namespace ginnel::c {
 
-class PendingResult {
+class PendingResult : public Pinnable<ginnel_future> {
  public:
   template <class T>
   PendingResult(ginnel_node* node, Future<T> future)
-      : node_(node), closed_(node->closed), future_(std::move(future)) {}
+      : link_(node->link), future_(std::move(future)) {}
 
   const ginnel_result* wait(std::chrono::nanoseconds timeout) {
     const auto complete = [&](auto& future) {
@@ -24,12 +24,14 @@ class PendingResult {
  private:
   // Returns true if get() should be called.
   bool wait_ready(const auto& future, std::chrono::nanoseconds timeout) {
-    if (*closed_) return true;
-    if (!node_->external) return future.wait_for(timeout) == std::future_status::ready;
-    if (node_->node.in_handler()) return true;  // only get() can drive the loop here
+    ginnel_node* const node = link_->node;
+    if (!node) return true;
+    if (!node->external) return future.wait_for(timeout) == std::future_status::ready;
+    if (node->node.in_handler()) return true;  // only get() can drive the loop here
     const auto deadline = std::chrono::steady_clock::now() + timeout;
-    while (!future.is_ready() && !*closed_) {
-      poll_once(node_->node, deadline);
+    while (!future.is_ready() && link_->node) {
+      poll_once(node->node, deadline);
+      if (is_released()) return false;
       if (std::chrono::steady_clock::now() >= deadline) return future.is_ready();
     }
     return true;
@@ -42,8 +44,9 @@ class PendingResult {
   }
   void store(Result<Stream, Error> stream) {
     if (!stream) return store(stream.error());
-    if (*closed_) return store(Error{Errc::kClosed, "the node was closed", ""});
-    result_.stream = make_stream(*std::move(stream), node_);
+    ginnel_node* const node = link_->node;
+    if (!node) return store(Error{Errc::kClosed, "the node was closed", ""});
+    result_.stream = make_stream(*std::move(stream), node);
   }
   void store(std::vector<Failed> failures) {
     const auto entries = failures_.emplace(std::move(failures)).get();
@@ -52,8 +55,7 @@ class PendingResult {
     if (!entries.empty()) result_.error = entries.front().error;
   }
 
-  ginnel_node* node_;
-  std::shared_ptr<std::atomic<bool>> closed_;  // a callback may free the node during a wait
+  std::shared_ptr<NodeLink> link_;
   std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
                Future<std::vector<Failed>>>
       future_;
@@ -66,8 +68,8 @@ class PendingResult {
 
 }  // namespace ginnel::c
 
-struct ginnel_future {
-  ginnel::c::PendingResult pending;
+struct ginnel_future : ginnel::c::PendingResult {
+  using PendingResult::PendingResult;
 };
 
 using namespace ginnel::c;
@@ -79,7 +81,7 @@ ginnel_future* start_future(ginnel_node* node, bool args_valid, ginnel_error* er
   ginnel_future* out = nullptr;
   catch_exceptions(error, [&]() -> int {
     if (!node || !args_valid) return usage_error(error, "node, peer and channel are required");
-    out = new ginnel_future{PendingResult(node, function())};
+    out = ginnel_future::make(node, function());
     return GINNEL_OK;
   });
   return out;
@@ -115,9 +117,11 @@ ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer, co
 }
 
 const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {
-  return future ? future->pending.wait(to_timeout(timeout_ms)) : nullptr;
+  return future ? future->pin()->wait(to_timeout(timeout_ms)) : nullptr;
 }
 
-void ginnel_future_free(ginnel_future* future) { delete future; }
+void ginnel_future_free(ginnel_future* future) {
+  if (future) future->release();
+}
 
 }  // extern "C"

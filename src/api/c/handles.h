@@ -10,16 +10,48 @@
 #include <cstring>
 #include <exception>
 
+namespace ginnel::c {
+
+// The base of handles with calls that run callbacks. Such a call holds a pin, so a handle that a
+// callback frees is destroyed only when the outermost call returns.
+template <class Handle>
+class Pinnable {
+ public:
+  template <class... Args>
+  static Handle* make(Args&&... args) {
+    const auto handle = std::make_shared<Handle>(std::forward<Args>(args)...);
+    handle->self_ = handle;
+    return handle.get();
+  }
+  [[nodiscard]] std::shared_ptr<Handle> pin() const { return self_; }
+  void release() { const auto last = std::move(self_); }
+  bool is_released() const { return self_ == nullptr; }
+
+ private:
+  std::shared_ptr<Handle> self_;  // the application's reference
+};
+
+// How the handles and calls that may outlive a node refer to it.
+struct NodeLink {
+  explicit NodeLink(ginnel_node* open) : node(open) {}
+
+  std::atomic<ginnel_node*> node;          // null once closing starts
+  std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
+};
+
+}  // namespace ginnel::c
+
 struct ginnel_metadata {
   std::function<ginnel::Metadata()> store;
 };
 struct ginnel_node {
-  ginnel::Node node;
-  bool external = false;  // GINNEL_LOOP_EXTERNAL
-  // Set once closing starts, for handles that outlive the node.
-  std::shared_ptr<std::atomic<bool>> closed = std::make_shared<std::atomic<bool>>(false);
-  std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
+  ginnel_node(ginnel::Node opened, bool is_external)
+      : external(is_external), node(std::move(opened)) {}
+
+  const bool external;  // GINNEL_LOOP_EXTERNAL
+  const std::shared_ptr<ginnel::c::NodeLink> link = std::make_shared<ginnel::c::NodeLink>(this);
   ginnel_metadata metadata{[this] { return node.metadata(); }};
+  ginnel::Node node;  // destroyed first, because that runs callbacks, which use the other members
 };
 struct ginnel_memberlist {
   ginnel::gossip::Memberlist list;

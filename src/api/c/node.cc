@@ -147,16 +147,17 @@ ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error) 
 
 int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
                     ginnel_error* error) {
-  if (node && !node->node.in_handler()) *node->closed = true;
+  const auto link = node ? node->link : nullptr;
+  if (node && !node->node.in_handler()) link->node = nullptr;
   return call(
       node, error, [&] { return node->node.close(to_timeout(linger_ms)); },
       [&](const ginnel::CloseReport& report) {
         if (undelivered) *undelivered = report.undelivered;
-        node->unhandled = report.unhandled;
+        link->unhandled = report.unhandled;
       });
 }
 
-size_t ginnel_unhandled(const ginnel_node* node) { return node ? node->unhandled.load() : 0; }
+size_t ginnel_unhandled(const ginnel_node* node) { return node ? node->link->unhandled.load() : 0; }
 
 int ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
   bool drained = false;
@@ -168,7 +169,7 @@ int ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
 }
 
 void ginnel_close(ginnel_node* node) {
-  if (node) *node->closed = true;
+  if (node) node->link->node = nullptr;
   delete node;
 }
 

@@ -46,15 +46,11 @@ class ReadySignal {
 
 }  // namespace ginnel::c
 
-struct ginnel_stream {
+struct ginnel_stream : ginnel::c::Pinnable<ginnel_stream> {
   ginnel_stream(ginnel::Stream wrapped, ginnel_node* owner)
-      : stream(std::move(wrapped)), node(owner->external ? &owner->node : nullptr) {
+      : stream(std::move(wrapped)), polled(owner->external ? owner->link : nullptr) {
     stream.on_readable([signal = readable] { signal->notify(); });
     stream.on_writable([signal = writable] { signal->notify(); });
-  }
-  ~ginnel_stream() {
-    readable->set_callback(nullptr, nullptr);
-    writable->set_callback(nullptr, nullptr);
   }
 
   const std::shared_ptr<ginnel::c::ReadySignal> readable =
@@ -62,9 +58,7 @@ struct ginnel_stream {
   const std::shared_ptr<ginnel::c::ReadySignal> writable =
       std::make_shared<ginnel::c::ReadySignal>();
   ginnel::Stream stream;
-  // Set only with an external loop. Dangles once the node is closed, but stream calls then fail
-  // before using it.
-  ginnel::Node* const node;
+  const std::shared_ptr<ginnel::c::NodeLink> polled;  // set only with an external loop
 };
 
 namespace ginnel::c {
@@ -80,14 +74,17 @@ Error callback_deadlock_error() {
 template <class Attempt>
 auto retry_while_blocked(ginnel_stream& stream, ReadySignal& signal,
                          SteadyClock::time_point deadline, Attempt attempt) {
+  const auto pinned = stream.pin();
   for (;;) {
     signal.clear();
     auto result = attempt();
     const auto now = SteadyClock::now();
     if (result || result.error().code != Errc::kWouldBlock || now >= deadline) return result;
     if (stream.stream.in_handler()) return decltype(result)(Fail(callback_deadlock_error()));
-    if (stream.node) {
-      poll_once(*stream.node, deadline);
+    if (ginnel_node* const node = stream.polled ? stream.polled->node.load() : nullptr) {
+      poll_once(node->node, deadline);
+      if (stream.is_released())
+        return decltype(result)(Fail(Error{Errc::kClosed, "a callback freed the stream", ""}));
     } else {
       signal.wait_until(std::min(deadline, now + kWaitSlice));
     }
@@ -96,7 +93,7 @@ auto retry_while_blocked(ginnel_stream& stream, ReadySignal& signal,
 
 void report_opened(ginnel_node* node, Result<Stream, Error> stream, ginnel_opened_fn done,
                    void* user) {
-  if (stream) return done(user, new ginnel_stream(*std::move(stream), node), nullptr);
+  if (stream) return done(user, ginnel_stream::make(*std::move(stream), node), nullptr);
   const ginnel_error failed = to_c_error(stream.error());
   done(user, nullptr, &failed);
 }
@@ -104,7 +101,7 @@ void report_opened(ginnel_node* node, Result<Stream, Error> stream, ginnel_opene
 }  // namespace
 
 ginnel_stream* make_stream(Stream stream, ginnel_node* node) {
-  return new ginnel_stream(std::move(stream), node);
+  return ginnel_stream::make(std::move(stream), node);
 }
 
 }  // namespace ginnel::c
@@ -121,7 +118,7 @@ ginnel_stream* ginnel_open_stream(ginnel_node* node, const char* peer, const cha
       return usage_error(error, "node, peer and channel are required");
     auto opened = node->node.open_stream(peer, channel, to_timeout(timeout_ms)).get();
     if (!opened) return set_error(error, opened.error());
-    out = new ginnel_stream(*std::move(opened), node);
+    out = ginnel_stream::make(*std::move(opened), node);
     return GINNEL_OK;
   });
   return out;
@@ -147,7 +144,7 @@ ginnel_subscription* ginnel_on_stream(ginnel_node* node, const char* channel,
                                       ginnel_stream_fn handler, void* user, ginnel_error* error) {
   return subscribe(node && channel && handler, error, [&] {
     return node->node.on_stream(channel, [node, handler, user](ginnel::Stream stream) {
-      handler(user, new ginnel_stream(std::move(stream), node));
+      handler(user, ginnel_stream::make(std::move(stream), node));
     });
   });
 }
@@ -222,6 +219,11 @@ void ginnel_stream_on_writable(ginnel_stream* stream, ginnel_ready_fn handler, v
   if (handler) stream->stream.on_writable([signal = stream->writable] { signal->notify(); });
 }
 
-void ginnel_stream_free(ginnel_stream* stream) { delete stream; }
+void ginnel_stream_free(ginnel_stream* stream) {
+  if (!stream) return;
+  stream->readable->set_callback(nullptr, nullptr);
+  stream->writable->set_callback(nullptr, nullptr);
+  stream->release();
+}
 
 }  // extern "C"

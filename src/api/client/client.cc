@@ -167,12 +167,10 @@ void Client::open_stream(std::string_view peer, std::string_view channel, Nanose
 }
 
 Result<void, Error> Client::flush(Nanoseconds timeout) {
-  // These are copies because a handler may destroy the node.
-  const auto [executor, messages, streams] = std::tuple(executor_, out_, streams_);
-  const Instant deadline = executor->now() + std::clamp(timeout, 0ns, kWaitMax);
-  const bool is_settled = streams->wait_settled(timeout);
-  if (auto flushed = messages->flush(deadline - executor->now()); !flushed) return flushed;
-  if (is_settled) return streams->take_failure();
+  const Instant deadline = executor_->now() + std::clamp(timeout, 0ns, kWaitMax);
+  const bool is_settled = streams_->wait_settled(timeout);
+  if (auto flushed = out_->flush(deadline - executor_->now()); !flushed) return flushed;
+  if (is_settled) return streams_->take_failure();
   return Fail(
       Error{Errc::kTimeout, "some stream data has not been acknowledged yet", "it remains queued"});
 }

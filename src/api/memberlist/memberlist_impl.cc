@@ -193,6 +193,7 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
 
 void MemberlistImpl::handle(const swim::Event& event) {
   if (log_) log_event(log_, event);
+  if (released_) return;
   const auto notify = [](const auto& handler, auto&&... operation) {
     if (handler) handler(std::forward<decltype(operation)>(operation)...);
   };
@@ -226,8 +227,12 @@ void MemberlistImpl::handle(const swim::Event& event) {
 
 swim::Swim::Delegate MemberlistImpl::make_swim_delegate() const {
   swim::Swim::Delegate out;
-  out.local_state = delegate_.local_state;
-  out.ack_payload = delegate_.ack_payload;
+  if (delegate_.local_state)
+    out.local_state = [this](bool join) {
+      return released_ ? Data() : delegate_.local_state(join);
+    };
+  if (delegate_.ack_payload)
+    out.ack_payload = [this] { return released_ ? Data() : delegate_.ack_payload(); };
   out.notify_acks = delegate_.merge_remote_state || delegate_.on_ping;
   return out;
 }

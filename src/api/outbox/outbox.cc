@@ -60,14 +60,13 @@ void Outbox::send(std::string_view peer, std::string_view channel, std::span<con
 }
 
 Result<void, Error> Outbox::flush(std::chrono::nanoseconds timeout) {
-  const auto worker = worker_;  // a handler may destroy the outbox
-  return worker ? worker->flush(timeout) : Fail(api::outbox_closed_error());
+  return worker_ ? api::pin(worker_)->flush(timeout) : Fail(api::outbox_closed_error());
 }
 
 std::size_t Outbox::pending() const { return worker_ ? worker_->pending() : 0; }
 
 void Outbox::close() {
-  if (const auto worker = worker_) worker->close();
+  if (worker_) api::pin(worker_)->close();
 }
 
 }  // namespace ginnel

@@ -43,7 +43,6 @@ void Bridge::update_interest() {
                  .watch(tcp_.fd(), interest,
                         [this](io::Ready ready) {
                           if (ready.write) tcp_full_ = false;
-                          const auto self = shared_from_this();  // pump() may destroy this bridge
                           pump();
                         })
                  .has_value();
@@ -163,7 +162,6 @@ void Bridge::fail_stream(const Error& error) {
 }
 
 void Bridge::poll_errors() {
-  const auto self = shared_from_this();  // pump() may destroy this bridge
   if (const int error = tcp_.take_error()) fail_tcp(error);
   if (out_.finished && in_.finished && !is_broken()) return linger();
   // The stream is not read while TCP is blocked, so probe for a reset with an empty write.
@@ -190,7 +188,8 @@ void Bridge::close(bool broken) {
   if (broken) stream_.reset();
   stream_.on_readable({});
   stream_.on_writable({});
-  if (const auto on_closed = std::exchange(on_closed_, nullptr)) on_closed(stream_error_);
+  // The owner destroys this bridge, so it is told only after the current call has returned.
+  if (on_closed_) tasks_.post(std::bind_front(std::exchange(on_closed_, nullptr), stream_error_));
 }
 
 }  // namespace ginnel::apps
