@@ -1,9 +1,7 @@
 # Microbenchmarks. See bench/forward for end-to-end throughput.
-add_executable(fec_core_bench fec_core.cc)
-target_link_libraries(fec_core_bench PRIVATE ginnel::fec)
 add_executable(kcp_core_bench kcp_core.cc)
 target_link_libraries(kcp_core_bench PRIVATE ginnel::kcp)
-set_target_properties(fec_core_bench kcp_core_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY
+set_target_properties(kcp_core_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY
   ${PROJECT_BINARY_DIR}/bench)
 
 add_executable(forward_core_bench forward_core.cc)

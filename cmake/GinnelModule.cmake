@@ -51,7 +51,7 @@ if(GINNEL_BUILD_TESTS)
 endif()
 
 # The modules whose unit tests also run in the fuzz preset, under its sanitizers.
-set(GINNEL_SANITIZED_TESTS base channels congestion crypto dataplane fec http kcp kcpgo path
+set(GINNEL_SANITIZED_TESTS base channels congestion crypto dataplane fec http kcp path
   port_search recovery relay stun swim tcp_fallback tunnel_arq wire wireguard)
 
 # Test code gains nothing from optimization and compiles much faster without it.

@@ -21,6 +21,5 @@ ginnel_example(network network.cc ginnel::ginnel)
 ginnel_example(leader leader.cc ginnel::ginnel)
 ginnel_example(memberlist memberlist.cc ginnel::ginnel)
 ginnel_example(pool pool.cc ginnel::ginnel)
-ginnel_example(kcptun kcptun.cc ginnel::kcpgo)
 
 ginnel_test(example_sim_test SOURCES sim_test.cc DEPS ginnel::sim)

@@ -5,9 +5,9 @@ if(WIN32)
 endif()
 
 ginnel_module(crypto
-  SOURCES aead.cc aes_cfb.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc libraries.cc pbkdf2.cc
+  SOURCES aead.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc libraries.cc
     sha256.cc sign.cc siphash.cc
   DEPS ginnel_base OpenSSL::Crypto PkgConfig::GINNEL_SODIUM
-  TESTS aead_test.cc aes_cfb_test.cc aes_gcm_test.cc argon2_test.cc base64_test.cc dh_test.cc
+  TESTS aead_test.cc aes_gcm_test.cc argon2_test.cc base64_test.cc dh_test.cc
     hash_test.cc keys_test.cc sign_test.cc siphash_test.cc
   TEST_DEPS ginnel_allocations)

@@ -14,9 +14,6 @@ OpenSsl fetch() {
               EVP_CIPHER_fetch(nullptr, "AES-128-GCM", nullptr),
               EVP_CIPHER_fetch(nullptr, "AES-192-GCM", nullptr),
               EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr),
-              EVP_CIPHER_fetch(nullptr, "AES-128-CFB", nullptr),
-              EVP_CIPHER_fetch(nullptr, "AES-192-CFB", nullptr),
-              EVP_CIPHER_fetch(nullptr, "AES-256-CFB", nullptr),
               EVP_MD_fetch(nullptr, "BLAKE2S-256", nullptr),
               EVP_MD_fetch(nullptr, "SHA256", nullptr),
               EVP_MD_fetch(nullptr, "SHA1", nullptr),
@@ -26,9 +23,6 @@ OpenSsl fetch() {
   GINNEL_ASSERT(out.aes_128_gcm != nullptr);
   GINNEL_ASSERT(out.aes_192_gcm != nullptr);
   GINNEL_ASSERT(out.aes_256_gcm != nullptr);
-  GINNEL_ASSERT(out.aes_128_cfb != nullptr);
-  GINNEL_ASSERT(out.aes_192_cfb != nullptr);
-  GINNEL_ASSERT(out.aes_256_cfb != nullptr);
   GINNEL_ASSERT(out.blake2s_256 != nullptr);
   GINNEL_ASSERT(out.sha256 != nullptr);
   GINNEL_ASSERT(out.sha1 != nullptr);

@@ -13,9 +13,6 @@ struct OpenSsl {
   const EVP_CIPHER* aes_128_gcm;
   const EVP_CIPHER* aes_192_gcm;
   const EVP_CIPHER* aes_256_gcm;
-  const EVP_CIPHER* aes_128_cfb;
-  const EVP_CIPHER* aes_192_cfb;
-  const EVP_CIPHER* aes_256_cfb;
   const EVP_MD* blake2s_256;
   const EVP_MD* sha256;
   const EVP_MD* sha1;

@@ -43,7 +43,6 @@ target_sources(gossip_datagrams_fuzz PRIVATE
 ginnel_fuzz(http_parser DEPS ginnel::base ginnel::http)
 ginnel_fuzz(channels DEPS ginnel::channels)
 ginnel_fuzz(kcp_input DEPS ginnel::kcp)
-ginnel_fuzz(kcpgo_datagrams DEPS ginnel::kcpgo)
 ginnel_fuzz(link_trace DEPS ginnel::base)
 target_sources(link_trace_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/sim/link_trace.cc)
 ginnel_fuzz(recovery_frames DEPS ginnel::congestion ginnel::tunnel_arq)

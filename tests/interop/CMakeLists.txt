@@ -6,9 +6,7 @@ ginnel_script_test(wireguard_go REQUIRES root tun ip ping wg wireguard-go
 if(GINNEL_WITH_ETCD)
   ginnel_pytest(etcd test_etcd.py TIMEOUT 420 PROPERTIES COST 5000)
 endif()
-foreach(name kcptun stun_client)
-  ginnel_pytest(${name} test_${name}.py)
-endforeach()
+ginnel_pytest(stun_client test_stun_client.py)
 
 # These spend minutes waiting. A high COST starts them first, so that other tests run meanwhile.
 ginnel_pytest(wireguard_clients test_wireguard_clients.py TIMEOUT 420 PROPERTIES COST 10000)

@@ -1,4 +1,4 @@
 ginnel_module(fec
-  SOURCES crc32.cc gf256.cc reed_solomon.cc
+  SOURCES crc32.cc gf256.cc
   DEPS ginnel::base PkgConfig::GINNEL_ISAL
-  TESTS reed_solomon_test.cc)
+  TESTS gf256_test.cc)
