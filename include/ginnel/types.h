@@ -73,7 +73,6 @@ struct RepairInfo {
   std::uint64_t repaired = 0;     ///< Packets recovered by retransmission.
   bool is_recommended = false;    ///< The path is lossy, but link.repair is off.
   Pacing pacing = Pacing::kNone;  ///< Only set while repair is off.
-  bool is_paused = false;         ///< Suspended for a baseline measurement.
 };
 
 /// The status of a peer.

@@ -563,39 +563,5 @@ TEST_F(NodeLinkRepairTest, LostHeartbeatsDoNotEnableRepair) {
   EXPECT_FALSE(alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
 }
 
-TEST_F(NodeLinkRepairTest, BenchmarkSuspendsRepairTemporarily) {
-  const Id bob = bob_->node->self().id;
-  const auto is_on = [&] {
-    return alice_->node->status().peer_info(wire_.now(), bob)->repair.is_on;
-  };
-  set_loss(0.05);
-  send(1000);
-  ASSERT_TRUE(is_on());
-  alice_->node->link_repair().suspend(wire_.now(), bob, 4s);
-  EXPECT_FALSE(is_on());
-  send(700);
-  EXPECT_FALSE(is_on()) << "loss must not enable repair during the benchmark";
-  alice_->node->link_repair().resume(wire_.now(), bob, {}, std::nullopt);
-  EXPECT_TRUE(is_on()) << "the benchmark was aborted";
-  alice_->node->link_repair().suspend(wire_.now(), bob, 4s);
-  send(2000);
-  EXPECT_TRUE(is_on()) << "the suspension must expire by itself";
-}
-
-TEST_F(NodeLinkRepairTest, BenchmarkMeasuresLossAndEnablesRepair) {
-  LinkRepairManager &local = alice_->node->link_repair(), &remote = bob_->node->link_repair();
-  const Id alice = alice_->node->self().id, bob = bob_->node->self().id;
-  send(100);  // establish a session
-  local.suspend(wire_.now(), bob, 60s);
-  const LossMeter::Snapshot before = remote.loss_snapshot(alice);
-  set_loss(0.05);
-  send(2000);
-  const wire::LossReport losses = remote.loss_snapshot(alice).since(before);
-  EXPECT_NEAR(losses.sent, 2050, 50);  // includes path probes and other control packets
-  EXPECT_NEAR(losses.lost, 100, 40);
-  EXPECT_FALSE(local.resume(wire_.now(), bob, {losses.sent, 0}, 20ms)) << "nothing was lost";
-  EXPECT_TRUE(local.resume(wire_.now(), bob, losses, 20ms));
-}
-
 }  // namespace
 }  // namespace ginnel::node

@@ -221,7 +221,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
 
 void LinkRepairManager::add_reason(Instant now, Session& session, IpMode::Reason reason,
                                    std::optional<Nanoseconds> rtt) {
-  if (!can_manage(session) || session.is_repair_suspended(now)) return;
+  if (!can_manage(session)) return;
   use_link(now, session, rtt);
   IpMode mode = session.repair->mode;
   mode.add(reason);
@@ -256,34 +256,6 @@ void LinkRepairManager::set_mode(Instant now, Session& session, IpMode mode) {
   if (was_on != is_on && session.id) emit(PeerChanged{*session.id});
 }
 
-// --- path measurement
-
-void LinkRepairManager::suspend(Instant now, const Id& peer, Nanoseconds time) {
-  Session* const session = find(peer);
-  if (!session) return;
-  SessionRepair& repair = repair_of(*session);
-  if (session->is_managed()) repair.was_on = repair.mode.has(IpMode::kLoss);
-  set_mode(now, *session, {});
-  session->probing_packets = kTunables.mode.probing_packets;
-  repair.suspended_until = now + time;
-}
-
-bool LinkRepairManager::resume(Instant now, const Id& peer, const wire::LossReport& losses,
-                               std::optional<Nanoseconds> rtt) {
-  Session* const session = find(peer);
-  if (!session || !session->repair) return false;
-  session->repair->suspended_until = now;
-  const bool restores = std::exchange(session->repair->was_on, false) && losses.sent == 0;
-  const double loss = restores ? session->repair->info.loss : losses.loss_rate();
-  if (restores || loss_limits_tcp(loss, rtt)) handle_loss(now, *session, loss, rtt);
-  return session->is_managed();
-}
-
-LossMeter::Snapshot LinkRepairManager::loss_snapshot(const Id& peer) const {
-  const Session* const session = find(peer);
-  return session ? LossMeter::snapshot(session->key_pairs) : LossMeter::Snapshot();
-}
-
 RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
   if (!session.repair) return {};
   const SessionRepair& repair = *session.repair;
@@ -301,7 +273,6 @@ RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
   }
   RepairInfo out = repair.info;
   out.is_on = false;
-  out.is_paused = session.is_repair_suspended(now);
   if (repair.mode.has(IpMode::kProbing)) out.pacing = Pacing::kProbing;
   if (repair.mode.has(IpMode::kSaturated)) out.pacing = Pacing::kSaturated;
   if (repair.mode.has(IpMode::kHubRate)) out.pacing = Pacing::kHubRate;

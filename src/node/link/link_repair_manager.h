@@ -37,15 +37,6 @@ class LinkRepairManager : Component {
   void handle_timeout(Instant now, Session& session, const PeerLink::Deliver& deliver);
   static RepairInfo info(Instant now, const Session& session);
 
-  // --- path measurement
-  // Forces the fast path to `peer` for `time`, regardless of loss.
-  void suspend(Instant now, const Id& peer, Nanoseconds time);
-  // Ends suspend() and applies the measured `losses`. If none were sent, restores the previous
-  // state. Returns true if repair is enabled.
-  bool resume(Instant now, const Id& peer, const wire::LossReport& losses,
-              std::optional<Nanoseconds> rtt);
-  LossMeter::Snapshot loss_snapshot(const Id& peer) const;
-
   static std::optional<Instant> next_deadline(const Session& session);
   // Unless `is_validated`, the new address may be a spoofed victim's, so pending packets are
   // discarded instead of retransmitted.

@@ -109,8 +109,6 @@ struct SessionRepair {
   Instant loss_reported_at;
   std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
   Instant last_loss;                         // reported by the peer or detected here
-  Instant suspended_until;
-  bool was_on = false;  // state before the suspension
   bool is_ip_next = true;
   std::uint32_t sent = 0, lost = 0, received = 0;  // numbered packets; these wrap
   std::uint64_t sent_before = 0;                   // packets, when repair started
@@ -162,8 +160,6 @@ struct Session {
   PeerLink* link() const { return repair ? repair->link.get() : nullptr; }
   // Returns true if outbound IP packets go through link(), which is then not null.
   bool is_managed() const { return repair && repair->mode.is_managed(); }
-  // Repair is suspended during a link benchmark.
-  bool is_repair_suspended(Instant now) const { return repair && now < repair->suspended_until; }
   // Returns true if the KCP streams exist.
   bool has_streams() const { return messages.channels != nullptr; }
   bool has_pending_data() const { return messages.awaits_peer || !packets.empty(); }

@@ -97,9 +97,7 @@ void TransportManager::measure(Instant now, const Session& session) {
   Link& hop = ensure_link(now, sessions_.first_hop(session));
   tcp_fallback::Load load = link.meter.sample(now, session);
   load.out.is_relayed = load.in.is_relayed = &hop != &link;
-  // Ignore the load while link repair is suspended for a benchmark, because a switch to TCP would
-  // skew the result.
-  if (!session.is_repair_suspended(now) && (is_busy || &hop == &link)) hop.load.add(load);
+  if (is_busy || &hop == &link) hop.load.add(load);
   if (is_busy) link.busy_at = hop.busy_at = now;
 }
 
