@@ -66,7 +66,7 @@ class KcpEndpoint {
   kcp::Kcp kcp_;
   ByteVector message_;
   std::array<std::byte, kMtu> slot_{};
-  std::optional<Instant> next_;
+  std::optional<Instant> next_ = kcp_.next_timeout();
   bool writable_ = true;
   bool busy_ = true;
 };

@@ -19,30 +19,12 @@ Numbers pop_all(AckList& acks) {
   return out;
 }
 
-TEST(KcpAckList, CoalescesAndSortsDescendingAcrossWraparound) {
-  AckList acks = make_ack_list({0xfffffffe, 5, 6, 0xffffffff, 0, 1, 3});
-  EXPECT_FALSE(acks.has_ready());
-  acks.flush_coalesced(Sn(0));
-  EXPECT_EQ(pop_all(acks), (Numbers{6, 5, 3, 1, 0, 0xfffffffe}));
-  EXPECT_TRUE(acks.empty());
-}
-
-// The segment that filled the gap gives the freshest RTT sample; una covers the rest.
-TEST(KcpAckList, KeepsNewestAckBelowUna) {
-  AckList acks(10);
-  acks.push({Sn(1), Timestamp(900)});
-  acks.push({Sn(0), Timestamp(950)});
-  acks.push({Sn(2), Timestamp(901)});
-  acks.flush_coalesced(Sn(3));
-  EXPECT_EQ(pop_all(acks), Numbers{0});
-}
-
 TEST(KcpAckList, ContiguousAckAfterFlushWaitsForNextFlush) {
   AckList acks = make_ack_list({5, 1, 2});
-  acks.flush_all();
+  acks.flush();
   acks.push({Sn(3), Timestamp(7)});
   EXPECT_EQ(pop_all(acks), (Numbers{5, 1, 2}));
-  acks.flush_all();
+  acks.flush();
   EXPECT_EQ(pop_all(acks), Numbers{3});
 }
 

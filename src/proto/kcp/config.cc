@@ -7,7 +7,6 @@ namespace ginnel::kcp {
 Config Config::compatible(Conv conv) {
   Config config;
   config.conv = conv;
-  config.mode = Mode::kCompatible;
   config.framing = Framing::kMessage;
   config.send_window_segments = 32;
   config.receive_window_segments = 128;

@@ -11,11 +11,6 @@ namespace ginnel::kcp {
 
 using Milliseconds = std::chrono::milliseconds;
 
-enum class Mode {
-  kPrompt,      // sends data and ACKs immediately
-  kCompatible,  // like ikcp.c: output waits for the periodic flush
-};
-
 enum class Framing {
   kStream,   // byte stream without message boundaries
   kMessage,  // each send() yields one read()
@@ -52,14 +47,13 @@ struct InitialState {
 struct Config {
   Conv conv;
   InitialState initial_state;
-  Mode mode = Mode::kPrompt;
   Framing framing = Framing::kStream;
   std::size_t mtu_bytes = 1400;  // datagram size, including KCP headers
   std::uint32_t send_window_segments = 1024;
   std::uint32_t receive_window_segments = 1024;
   std::size_t send_bytes_max = 1u << 20;     // limit on unacknowledged bytes
   std::size_t receive_bytes_max = 1u << 20;  // the window closes at this size; see Receiver
-  // Flush interval in Mode::kCompatible. In both modes also the floor in rto = srtt + max(interval,
+  // Flush interval, and also the floor in rto = srtt + max(interval,
   // 4 * rttval), which keeps scheduling delays from causing spurious timeouts.
   Milliseconds interval{30};
   Milliseconds rto_min{50};

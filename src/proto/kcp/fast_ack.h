@@ -1,4 +1,4 @@
-// Fast retransmit for Mode::kCompatible (ikcp_parse_fastack). A segment is declared lost once
+// Fast retransmit (ikcp_parse_fastack). A segment is declared lost once
 // `threshold` datagrams have acknowledged later segments. ikcp.c scans its whole send buffer per
 // datagram; three lists bound the cost here to `threshold` steps per transmission:
 //

@@ -34,13 +34,13 @@ bool Kcp::release() {
 [[gnu::flatten]] std::size_t Kcp::read_next(Bytes out) {
   const std::size_t size = receiver_.read(out);
   if (!receiver_.has_next()) readable_emitted_ = false;
-  if (receiver_.take_reopened()) wins_pending_ = flush_pending_ = true;
+  if (receiver_.take_reopened()) wins_pending_ = true;
   return size;
 }
 
 void Kcp::set_receive_bytes_max(std::size_t bytes) {
   receiver_.set_bytes_max(bytes);
-  if (receiver_.take_reopened()) wins_pending_ = flush_pending_ = true;
+  if (receiver_.take_reopened()) wins_pending_ = true;
 }
 
 void Kcp::set_mtu(std::size_t mtu_bytes) {
@@ -89,19 +89,13 @@ inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segme
 
 inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
   const auto is_new = receiver_.on_push(segment);
-  if (!is_new) {
-    // Unlike ikcp.c, advertise the shrunken window, or the peer would retransmit forever.
-    if (is_new.error() == Drop::kBufferFull && config_.mode != Mode::kCompatible)
-      wins_pending_ = true;
-    return is_new.error();
-  }
+  if (!is_new) return is_new.error();
   if (!*is_new) ++counters_.duplicates;
   return std::nullopt;
 }
 
 void Kcp::finish_input() {
   sender_.finish_input();
-  flush_pending_ = true;
   if (!readable_emitted_ && receiver_.has_next()) {
     readable_emitted_ = true;
     emit(Event::kReadable);
@@ -117,7 +111,6 @@ void Kcp::finish_input() {
 
 void Kcp::handle_timeout(Instant at) {
   const Instant now = floor_to_ms(at);
-  if (config_.mode != Mode::kCompatible) return flush(now);
   // Schedule the periodic flush as ikcp_update() does.
   if (!flush_at_ || std::chrono::abs(now - *flush_at_) >= kClockJump) flush_at_ = now;
   if (now < *flush_at_) return;
@@ -127,15 +120,12 @@ void Kcp::handle_timeout(Instant at) {
 }
 
 [[gnu::noinline]] void Kcp::flush(Instant now) {
-  flush_pending_ = false;
-  AckList& acks = receiver_.acks();
-  config_.mode != Mode::kCompatible ? acks.flush_coalesced(receiver_.nxt()) : acks.flush_all();
+  receiver_.acks().flush();
   if (sender_.flush(now)) wask_ready_ = true;
   if (std::exchange(wins_pending_, false)) wins_ready_ = true;
 }
 
 std::optional<Instant> Kcp::next_timeout() const {
-  if (config_.mode != Mode::kCompatible) return sender_.next_timeout();
   if (!flush_at_) return Instant{0};
   return is_idle() ? std::nullopt : flush_at_;
 }
@@ -148,11 +138,10 @@ bool Kcp::is_idle() const {
 
 [[gnu::flatten]] std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
   const Instant now = floor_to_ms(at);
-  if (config_.mode != Mode::kCompatible && flush_pending_) flush(now);
   Writer writer(slot);
   if (receiver_.acks().has_ready()) write_acks(writer);
   write_probes(writer);
-  if (!data_paused_) write_data(now, writer);
+  write_data(now, writer);
   if (sender_.take_dead_link()) emit(Event::kDeadLink);
   std::optional<Transmit> out;
   if (writer.size() > 0) out.emplace().size = writer.size();

@@ -2,12 +2,11 @@
 // skywind3000/kcp and kcp-go.
 //
 //   Kcp kcp({.conv = Conv(7)});
-//   kcp.send(bytes);                     // then drain() to transmit
+//   kcp.send(bytes);                     // then handle_timeout() when due, and drain()
 //   kcp.handle_segments(now, datagram);  // then drain(), and read() on kReadable
 //   kcp.read(out);                       // then drain() to send a window update
 //
-// In Mode::kPrompt, output is available from the next poll_transmit(). In Mode::kCompatible it
-// waits for the periodic flush in handle_timeout(), as in ikcp.c.
+// Output waits for the periodic flush in handle_timeout(), as in ikcp.c.
 //
 // KCP has no handshake, teardown or authentication. The caller manages the lifetime of
 // conversations, filters out stale ones, and runs them inside a session or on a trusted link.
@@ -44,10 +43,7 @@ class Kcp {
 
   // Returns the number of bytes accepted. In stream mode the write may be short, and kWritable
   // follows. In message mode it is all or nothing.
-  Result<std::size_t, SendError> send(ConstBytes bytes) {
-    flush_pending_ = true;
-    return sender_.send(bytes);
-  }
+  Result<std::size_t, SendError> send(ConstBytes bytes) { return sender_.send(bytes); }
   // Reads up to out.size() stream bytes, or one message of next_size() bytes. Returns nullopt if
   // nothing is readable or the message does not fit, in which case it stays queued.
   std::optional<std::size_t> read(Bytes out) {
@@ -75,13 +71,9 @@ class Kcp {
   // Writes one datagram. `slot` should hold datagram_bytes_max() bytes; a segment that does not fit
   // stays queued. Only Transmit::size is set, as the caller chooses the path.
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
-  // For external pacing. While paused, poll_transmit() writes only ACK, WASK and WINS segments.
-  void set_data_paused(bool paused) { data_paused_ = paused; }
-  // Whether data is ready to transmit, as of the last poll_transmit().
-  bool has_data_to_send() { return sender_.has_sendable(); }
   std::optional<Event> poll_event();
 
-  // Returns nullopt when idle. In Mode::kCompatible, returns Instant{0} until the first
+  // Returns nullopt when idle, and Instant{0} until the first
   // handle_timeout().
   std::optional<Instant> next_timeout() const;
 
@@ -114,10 +106,8 @@ class Kcp {
   Sender sender_;
   Receiver receiver_;
 
-  std::optional<Instant> flush_at_;  // kCompatible only; set by the first timeout
-  bool flush_pending_ = false;       // unused in kCompatible
-  bool data_paused_ = false;
-  bool wins_pending_ = false;  // WINS is due at the next flush
+  std::optional<Instant> flush_at_;  // set by the first timeout
+  bool wins_pending_ = false;        // WINS is due at the next flush
   bool wask_ready_ = false;
   bool wins_ready_ = false;
   bool readable_emitted_ = false;  // cleared when read() drains the buffer

@@ -1,4 +1,4 @@
-// Runs two endpoints over impaired links in virtual time, in every combination of modes.
+// Runs two endpoints over impaired links in virtual time, in two configurations.
 #include <gtest/gtest.h>
 
 #include "proto/kcp/clock.h"
@@ -12,7 +12,7 @@ using testing::Pair;
 
 constexpr Conv kConv{0xfeed};
 
-Config prompt_config() { return {.conv = kConv}; }
+Config default_config() { return {.conv = kConv}; }
 Config compatible_config() {
   Config config = Config::compatible(kConv).nodelay(1, 10, 2, 1);
   config.framing = Framing::kStream;
@@ -77,14 +77,16 @@ class StreamVerifier {
   std::uint64_t read_ = 0;
 };
 
-struct ModePair {
+struct ConfigPair {
   const char* name;
   Config (*a)();
   Config (*b)();
 };
-std::ostream& operator<<(std::ostream& out, const ModePair& modes) { return out << modes.name; }
+std::ostream& operator<<(std::ostream& out, const ConfigPair& configs) {
+  return out << configs.name;
+}
 
-class KcpPair : public ::testing::TestWithParam<ModePair> {
+class KcpPair : public ::testing::TestWithParam<ConfigPair> {
  protected:
   Config a() const { return GetParam().a(); }
   Config b() const { return GetParam().b(); }
@@ -207,44 +209,18 @@ TEST_P(KcpPair, DeliversMessagesInOrderExactlyOnce) {
   }
 }
 
-// ikcp.c, FASTACK_CONSERVE: batched ACKs with equal ts hide losses from a C sender.
-TEST_P(KcpPair, FastRetransmitsSingleLoss) {
-  Pair pair(a(), b(), {}, {}, 8);
-  StreamVerifier forward(pair.a, pair.b, 130'000);
-  int count = 0;
-  pair.should_drop = [&](const Kcp& from, ConstBytes) { return &from == &pair.a && ++count == 30; };
-  pair.on_step = [&] { forward.step(); };
-  EXPECT_TRUE(pair.run(10s, [&] { return forward.done(); }));
-  if (b().mode == Mode::kCompatible) return;  // affected by the quirk; see vector V4
-  EXPECT_EQ(pair.a.sender().counters().timeouts, 0u);
-  EXPECT_EQ(pair.a.sender().counters().fast_resends, 1u);
-}
-
 INSTANTIATE_TEST_SUITE_P(
-    Modes, KcpPair,
-    ::testing::Values(ModePair{"PromptToPrompt", prompt_config, prompt_config},
-                      ModePair{"PromptToCompatible", prompt_config, compatible_config},
-                      ModePair{"CompatibleToPrompt", compatible_config, prompt_config},
-                      ModePair{"CompatibleToCompatible", compatible_config, compatible_config}),
+    Configs, KcpPair,
+    ::testing::Values(ConfigPair{"DefaultToDefault", default_config, default_config},
+                      ConfigPair{"DefaultToCompatible", default_config, compatible_config},
+                      ConfigPair{"CompatibleToDefault", compatible_config, default_config},
+                      ConfigPair{"CompatibleToCompatible", compatible_config, compatible_config}),
     [](const auto& test) { return std::string(test.param.name); });
 
-TEST(KcpPrompt, AcknowledgesInExactlyOneRtt) {
-  Pair pair(prompt_config(), prompt_config(), {.delay = 20ms}, {.delay = 20ms});
-  pair.now = Instant{} + 7ms;
-  const Instant start = pair.now;
-  ASSERT_TRUE(pair.a.send(bytes_of("hello")));
-  EXPECT_TRUE(pair.run(1s, [&] { return pair.b.next_size().has_value(); }));
-  EXPECT_EQ(pair.now - start, 20ms);
-  EXPECT_TRUE(pair.run(1s, [&] { return pair.a.sender().bytes() == 0; }));
-  EXPECT_EQ(pair.now - start, 40ms);
-  EXPECT_EQ(pair.a.sender().rtt().srtt(), 40ms);
-  EXPECT_EQ(pair.datagrams, 2u);
-}
-
-TEST(KcpPrompt, EmitsWritableOnceWhenBufferDrains) {
-  Config config = prompt_config();
+TEST(KcpStream, EmitsWritableOnceWhenBufferDrains) {
+  Config config = default_config();
   config.send_bytes_max = 100'000;
-  Pair pair(config, prompt_config(), {}, {});
+  Pair pair(config, default_config(), {}, {});
   const ByteVector bytes(200'000);
   EXPECT_EQ(pair.a.send(bytes).value(), 100'000u);
   EXPECT_EQ(pair.a.send(bytes).value(), 0u);
@@ -257,8 +233,8 @@ TEST(KcpPrompt, EmitsWritableOnceWhenBufferDrains) {
   EXPECT_EQ(pair.a.sender().free_space(), 100'000u);
 }
 
-TEST(KcpPrompt, DeliversStreamWithCongestionWindow) {
-  Config config = prompt_config();
+TEST(KcpStream, DeliversStreamWithCongestionWindow) {
+  Config config = default_config();
   config.congestion_window = true;
   Pair pair(config, config, {.loss = 0.05}, {.loss = 0.05}, 9);
   StreamVerifier forward(pair.a, pair.b, 200'000);

@@ -48,28 +48,9 @@ std::vector<ByteVector> poll(Kcp& kcp, Instant now = kNow) {
   return out;
 }
 
-TEST(Kcp, SendsWindowUpdateWhenPeerExceedsShrunkenWindow) {
-  const Config config{.conv = kTestConv};
-  Kcp kcp(config);
-  ASSERT_TRUE(kcp.handle_segments(kNow, datagram({push(0, "unread payload")})));
-  (void)poll(kcp);
-  kcp.set_receive_bytes_max(10);
-  EXPECT_EQ(kcp.handle_segments(kNow, datagram({push(1, "more")})).error(), Drop::kBufferFull);
-  const std::vector<ByteVector> replies = poll(kcp);
-  ASSERT_EQ(replies.size(), 1u);
-  Reader reader(replies[0]);
-  EXPECT_EQ(parse_segment(reader)->wnd, 0);
-}
-
-// Drops all output for `time`. Returns the time of the first timeout after that.
-Instant simulate_outage(Kcp& kcp, Nanoseconds time) {
-  Instant now = kNow;
-  while (now < kNow + time) {
-    (void)poll(kcp, now);
-    now = *kcp.next_timeout();
-    kcp.handle_timeout(now);
-  }
-  return now;
+std::vector<ByteVector> flush(Kcp& kcp, Instant now = kNow) {
+  kcp.handle_timeout(now);
+  return poll(kcp, now);
 }
 
 std::uint64_t drops(const Kcp& kcp, Drop drop) {
@@ -80,7 +61,7 @@ class HostileInput : public ::testing::Test {
  protected:
   HostileInput() {
     EXPECT_TRUE(kcp.send(bytes_of("abc")));
-    poll(kcp);
+    flush(kcp);
   }
   Drop expect_drop(const ByteVector& bytes) {
     const auto result = kcp.handle_segments(kNow, bytes);
@@ -145,7 +126,7 @@ TEST_F(HostileInput, RejectsAckOfQueuedSegment) {
   ASSERT_TRUE(kcp.send(bytes_of("def")));  // not polled
   EXPECT_EQ(expect_drop(datagram({segment(Cmd::kAck, 1)})), Drop::kAckOfUnsent);
   EXPECT_EQ(expect_drop(datagram({segment(Cmd::kWins, 0, 2)})), Drop::kAckOfUnsent);
-  EXPECT_EQ(poll(kcp).size(), 1u);
+  EXPECT_EQ(flush(kcp, kNow + 50ms).size(), 1u);
   EXPECT_TRUE(kcp.handle_segments(kNow, datagram({segment(Cmd::kWins, 0, 2)})));
   EXPECT_EQ(kcp.sender().bytes(), 0u);
 }
@@ -170,21 +151,14 @@ TEST_F(HostileInput, IgnoresImplausibleTimestampEcho) {
 TEST_F(HostileInput, DropsOutOfWindowSegmentsWithoutAck) {
   EXPECT_EQ(expect_drop(datagram({push(1024, "x")})), Drop::kOutOfWindow);
   EXPECT_EQ(expect_drop(datagram({push(0x7fffffff, "x")})), Drop::kOutOfWindow);
-  EXPECT_TRUE(poll(kcp).empty());
+  EXPECT_TRUE(flush(kcp, kNow + 50ms).empty());
   expect_unchanged();
-}
-
-TEST_F(HostileInput, IgnoresStaleZeroWindow) {
-  EXPECT_TRUE(kcp.handle_segments(kNow, datagram({segment(Cmd::kAck, 0, 1)})));
-  Segment late = segment(Cmd::kWins, 0, 0);
-  late.wnd = 0;
-  EXPECT_TRUE(kcp.handle_segments(kNow, datagram({late})));
-  EXPECT_EQ(kcp.sender().remote_window(), 128u);
 }
 
 TEST(Kcp, KeepsSegmentQueuedIfSlotIsTooSmall) {
   Kcp kcp({.conv = kTestConv});
   ASSERT_TRUE(kcp.send(ByteVector(1000)));
+  kcp.handle_timeout(kNow);
   std::array<std::byte, 1023> small{};
   EXPECT_EQ(kcp.poll_transmit(kNow, small), std::nullopt);
   EXPECT_EQ(kcp.poll_transmit(kNow, {}), std::nullopt);
@@ -205,71 +179,10 @@ TEST(Kcp, TimestampsSegmentAtTransmitTime) {
   EXPECT_EQ(poll(kcp, kNow + 910ms).size(), 1u);
 }
 
-TEST(Kcp, PathStallDoesNotInflateRto) {
-  Kcp kcp({.conv = kTestConv});
-  for (std::uint32_t sn = 0; sn < 10; ++sn) {
-    ASSERT_TRUE(kcp.send(bytes_of("held")));
-    ASSERT_EQ(poll(kcp).size(), 1u);
-  }
-  const Instant later = kNow + 11s;
-  for (std::uint32_t sn = 0; sn < 10; ++sn) {
-    ASSERT_TRUE(kcp.handle_segments(later, datagram({segment(Cmd::kAck, sn, sn + 1)})));
-  }
-  ASSERT_TRUE(kcp.send(bytes_of("lost")));
-  ASSERT_EQ(poll(kcp, later).size(), 1u);
-  ASSERT_TRUE(kcp.next_timeout());
-  EXPECT_LE(*kcp.next_timeout(), later + 1s);
-}
-
-TEST(Kcp, CapsBackoffAtTwoSeconds) {
-  Kcp kcp({.conv = kTestConv});
-  ASSERT_TRUE(kcp.send(bytes_of("lost")));
-  const Instant now = simulate_outage(kcp, 10s);
-  EXPECT_LE(now, kNow + 12s);
-  (void)poll(kcp, now);
-  EXPECT_LE(*kcp.next_timeout(), now + 2s);
-}
-
-// Regression (chaos seed 301): segments kept a 2 s backoff while others were being acknowledged.
-TEST(Kcp, AckAfterOutageResetsBackoff) {
-  Kcp kcp({.conv = kTestConv});
-  ASSERT_TRUE(kcp.send(bytes_of("lost")));
-  Instant now = simulate_outage(kcp, 10s);
-  (void)poll(kcp, now);
-  now = now + 500ms;
-  ASSERT_TRUE(kcp.send(bytes_of("later")));
-  (void)poll(kcp, now);
-  Segment ack = segment(Cmd::kAck, 1, 0);
-  ack.ts = to_timestamp(now);
-  now = now + 50ms;
-  ASSERT_TRUE(kcp.handle_segments(now, datagram({ack})));
-  EXPECT_LE(*kcp.next_timeout(), now);
-}
-
-TEST(Kcp, DuplicatesSegmentAfterThreeLosses) {
-  Kcp kcp({.conv = kTestConv, .framing = Framing::kMessage});
-  const ByteVector large(1000);
-  ASSERT_TRUE(kcp.send(large));
-  Instant now = kNow;
-  std::vector<std::size_t> datagrams{poll(kcp, now).size()};
-  for (std::uint32_t later = 1; later <= 3; ++later) {
-    ASSERT_TRUE(kcp.send(large));
-    (void)poll(kcp, now);
-    Segment ack = segment(Cmd::kAck, later, 0);
-    ack.ts = to_timestamp(now);
-    ASSERT_TRUE(kcp.handle_segments(now + 10ms, datagram({ack})));
-    now = now + 15ms;
-    kcp.handle_timeout(now);
-    datagrams.push_back(poll(kcp, now).size());
-  }
-  EXPECT_EQ(datagrams, (std::vector<std::size_t>{1, 1, 1, 2}));
-}
-
 TEST(Kcp, RtoAdaptsToRttIncrease) {
   RttEstimator rtt({.conv = kTestConv});
-  Instant now = kNow;
-  for (int i = 0; i < 100; ++i) rtt.add_sample(now, Milliseconds(50));
-  for (int i = 0; i < 100; ++i) rtt.add_sample(now = now + 100ms, Milliseconds(3000));
+  for (int i = 0; i < 100; ++i) rtt.add_sample(Milliseconds(50));
+  for (int i = 0; i < 100; ++i) rtt.add_sample(Milliseconds(3000));
   EXPECT_GT(rtt.rto(), 3s);
 }
 
@@ -312,7 +225,7 @@ TEST(Kcp, BoundsQueuedSegmentCount) {
 TEST(Kcp, RespondsToWindowProbe) {
   Kcp kcp({.conv = kTestConv});
   EXPECT_TRUE(kcp.handle_segments(kNow, datagram({segment(Cmd::kWask), segment(Cmd::kWask)})));
-  const auto sent = poll(kcp);
+  const auto sent = flush(kcp);
   ASSERT_EQ(sent.size(), 1u);
   Reader reader(sent[0]);
   const auto wins = parse_segment(reader);
@@ -328,6 +241,7 @@ TEST(Kcp, DoesNotAllocateInSteadyState) {
   std::array<std::byte, 65536> bytes{};
   std::uint64_t datagrams = 0;
   const auto transfer = [&](Kcp& from, Kcp& to, Instant now) {
+    from.handle_timeout(now);
     while (const auto transmit = from.poll_transmit(now, slot)) {
       ASSERT_TRUE(to.handle_segments(now, ConstBytes(slot).first(transmit->size)));
       while (to.read(bytes)) {
@@ -336,8 +250,8 @@ TEST(Kcp, DoesNotAllocateInSteadyState) {
     }
   };
   const auto run = [&](int first, int last) {
-    for (int ms = first; ms < last; ++ms) {
-      const Instant now = kNow + std::chrono::milliseconds(ms);
+    for (int round = first; round < last; ++round) {
+      const Instant now = kNow + round * Config().interval;
       static_cast<void>(a.send(bytes));
       transfer(a, b, now);
       transfer(b, a, now);

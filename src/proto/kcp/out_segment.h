@@ -5,7 +5,7 @@
 
 namespace ginnel::kcp {
 
-// The loss detection list that holds a segment. Rack uses only kFresh.
+// The loss detection list that holds a segment.
 enum class LossList : std::uint8_t { kNone, kFresh, kResent, kPending };
 
 struct OutSegment {
@@ -14,11 +14,10 @@ struct OutSegment {
   std::uint64_t offset = 0;  // stream offset of the payload
   std::uint32_t size = 0;
   std::uint8_t frg = 0;
-  bool due = false;         // awaiting retransmission; not in the RTO heap
-  bool send_twice = false;  // duplicate the next retransmission
+  bool due = false;  // awaiting retransmission; not in the RTO heap
   LossList list = LossList::kNone;
-  Instant sent_at;         // last transmission, truncated to ms
-  Milliseconds rto{0};     // Mode::kCompatible only
+  Instant sent_at;  // last transmission, truncated to ms
+  Milliseconds rto{0};
   std::uint32_t xmit = 0;  // transmissions
   std::uint32_t fastack = 0;
   Sn previous;  // intrusive links; undefined at the list ends

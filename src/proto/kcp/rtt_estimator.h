@@ -1,7 +1,6 @@
 // Round-trip time and the retransmission timeout derived from it (ikcp.c ikcp_update_ack).
 #pragma once
 #include <algorithm>
-#include <optional>
 
 #include "proto/kcp/config.h"
 
@@ -10,20 +9,10 @@ namespace ginnel::kcp {
 class RttEstimator {
  public:
   explicit RttEstimator(const Config& config)
-      : is_prompt_(config.mode == Mode::kPrompt),
-        granularity_(config.interval),
-        rto_min_(config.rto_min) {}
+      : granularity_(config.interval), rto_min_(config.rto_min) {}
 
   // Retransmissions yield valid samples too, since the echoed timestamp is unambiguous.
-  void add_sample(Instant now, Milliseconds rtt) {
-    // Unlike ikcp.c, cap samples at the RTO and accept only one capped sample per second. Otherwise
-    // a path that stalls for seconds inflates the estimate, and a mostly idle conversation is slow
-    // to correct it.
-    if (is_prompt_ && rtt > rto_) {
-      if (last_late_sample_ && now - *last_late_sample_ < kLateSampleInterval) return;
-      last_late_sample_ = now;
-      rtt = rto_;
-    }
+  void add_sample(Milliseconds rtt) {
     if (srtt_ == Milliseconds(0)) {
       srtt_ = rtt;
       rttval_ = rtt / 2;
@@ -39,14 +28,10 @@ class RttEstimator {
   Milliseconds rto() const { return rto_; }
 
  private:
-  static constexpr Milliseconds kLateSampleInterval{1000};
-
-  bool is_prompt_;
   Milliseconds granularity_;
   Milliseconds rto_min_;
   Milliseconds srtt_{0};
   Milliseconds rttval_{0};
-  std::optional<Instant> last_late_sample_;
   Milliseconds rto_ = kRtoInitial;  // always within rto_min_ and kRtoMax once measured
 };
 

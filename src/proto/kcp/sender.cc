@@ -14,11 +14,6 @@ namespace {
 constexpr std::size_t kQueuedSegmentsMin = 256;
 // Larger samples are bogus, since a segment is retransmitted within kRtoMax.
 constexpr Milliseconds kRttMax = kRtoMax;
-// Caps the backoff unless the RTO itself is larger. After a one-way outage, only a retransmission
-// can discover that the path has recovered.
-constexpr Milliseconds kPromptBackoffMax{2000};
-// After this many losses a segment is sent twice, since it is about to stall the window.
-constexpr std::uint32_t kDuplicateAfterLosses = 3;
 
 std::size_t segments_for(std::size_t bytes, std::size_t mss) {
   return bytes <= mss ? 1 : (bytes + mss - 1) / mss;
@@ -38,8 +33,7 @@ Sender::Sender(const Config& config)
       una_(config.initial_state.snd_nxt),
       unsent_(config.initial_state.snd_nxt),
       nxt_(config.initial_state.snd_nxt),
-      end_(config.initial_state.snd_nxt),
-      largest_peer_una_(una_) {}
+      end_(config.initial_state.snd_nxt) {}
 
 // --- send ---
 
@@ -138,11 +132,7 @@ bool Sender::on_header(Sn una, std::uint16_t wnd) {
   const bool already_acked = una_ - una > 0;
   const bool in_flight = una.value() - una_.value() <= unsent_.value() - una_.value();
   if (!already_acked && !in_flight) return false;
-  // Ignore wnd in reordered segments, except in compatible mode. ikcp.c accepts it, so a stale zero
-  // window stalls ikcp.c until the next probe.
-  const bool stale = una < largest_peer_una_;
-  if (!stale || config_.mode == Mode::kCompatible) remote_window_ = wnd;
-  if (!stale) largest_peer_una_ = una;
+  remote_window_ = wnd;  // even from a reordered segment, as in ikcp.c
   if (already_acked || una == una_) return true;
   for (Sn sn = una; sn > una_; sn = minus(sn, kSnBits)) acknowledge_before(sn, ~SnBits{0});
   release_acknowledged();
@@ -152,14 +142,7 @@ bool Sender::on_header(Sn una, std::uint16_t wnd) {
 bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
   if (sn >= unsent_) return false;
   const Milliseconds rtt{to_timestamp(now) - ts};
-  if (rtt >= Milliseconds(0) && rtt <= kRttMax) {
-    // A timely ACK ends the backoff.
-    if (rtt <= rtt_.rto()) backoff_rto_ = Milliseconds(0);
-    rtt_.add_sample(now, rtt);
-    // A segment that fills the first gap is already covered by the una of this datagram.
-    const bool newly_acked = sn >= una_ ? segments_.is_marked(sn) : sn == una_before_;
-    if (is_prompt()) rack_.on_ack(now, sn, rtt, rtt_.srtt(), newly_acked);
-  }
+  if (rtt >= Milliseconds(0) && rtt <= kRttMax) rtt_.add_sample(rtt);
   if (sn >= una_ && segments_.is_marked(sn)) acknowledge(sn);
   release_acknowledged();
   // ikcp_input, FASTACK_CONSERVE: a later ACK of the datagram counts only with a larger ts too.
@@ -168,10 +151,8 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
 }
 
 void Sender::finish_input() {
-  if (newest_ack_ && config_.mode == Mode::kCompatible)
-    fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
+  if (newest_ack_) fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
   if (una_ == una_before_) return;
-  backoff_rto_ = Milliseconds(0);
   congestion_.on_una_advanced(remote_window_, static_cast<std::uint32_t>(mss_));
 }
 
@@ -179,7 +160,6 @@ void Sender::acknowledge(Sn sn) {
   OutSegment& segment = segments_.at(sn);
   segments_.unmark(sn);
   segment.due = false;
-  if (is_prompt()) return rack_.remove(sn);
   heap_.remove(sn);
   fast_ack_.remove(sn);
 }
@@ -203,14 +183,11 @@ void Sender::release_acknowledged() {
 // --- flush ---
 
 bool Sender::flush(Instant now) {
-  // ikcp.c initializes cwnd at the end of the first flush, which therefore sends nothing. kPrompt
-  // has no periodic flush, so it initializes cwnd up front.
-  if (config_.mode == Mode::kPrompt) congestion_.open(static_cast<std::uint32_t>(mss_));
-  const bool should_probe = config_.mode == Mode::kCompatible || una_ != end_;
-  const bool probe = probe_.flush(now, remote_window_ == 0 && should_probe);
+  const bool probe = probe_.flush(now, remote_window_ == 0);
   const Sn limit = una_ + window();
   if (nxt_ < limit) nxt_ = end_ < limit ? end_ : limit;
   detect_losses(now);
+  // ikcp.c initializes cwnd at the end of the first flush, which therefore sends nothing.
   congestion_.open(static_cast<std::uint32_t>(mss_));
   return probe;
 }
@@ -224,7 +201,7 @@ void Sender::detect_losses(Instant now) {
   due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(due_next_));
   due_next_ = 0;
   const SenderCounters before = counters_;
-  is_prompt() ? detect_losses_rack(now) : detect_losses_fastack(now);
+  queue_lost_segments(now);
   if (std::exchange(is_due_unsorted_, false)) sort_due();
   const auto mss = static_cast<std::uint32_t>(mss_);
   if (counters_.fast_resends != before.fast_resends) {
@@ -244,25 +221,8 @@ void Sender::queue_retransmit(Sn sn) {
   is_due_unsorted_ = true;
 }
 
-void Sender::detect_losses_rack(Instant now) {
-  while (const auto sn = rack_.take_lost(now)) {
-    queue_retransmit(*sn);
-    segments_.at(*sn).send_twice = segments_.at(*sn).xmit >= kDuplicateAfterLosses;
-    ++counters_.fast_resends;
-  }
-  const Milliseconds rto = timeout();
-  bool retransmit_expired = false;
-  while (const auto sn = rack_.take_expired(now, rto)) {
-    retransmit_expired = retransmit_expired || segments_.at(*sn).xmit > 1;
-    queue_retransmit(*sn);
-    ++counters_.timeouts;
-  }
-  if (retransmit_expired)
-    backoff_rto_ = std::min(rto + rto / 2, std::max(rtt_.rto(), kPromptBackoffMax));
-}
-
 // Like ikcp.c, check timeouts before fast retransmits.
-void Sender::detect_losses_fastack(Instant now) {
+void Sender::queue_lost_segments(Instant now) {
   while (const auto sn = heap_.take_expired(now)) {
     back_off(segments_.at(*sn));
     queue_retransmit(*sn);
@@ -293,11 +253,10 @@ void Sender::on_sent(Instant now, Sn sn) {
   const bool is_first = sn == unsent_;
   if (is_first) ++unsent_, segments_.mark(sn);
   ++counters_.sent;
-  if (std::exchange(segment.send_twice, false)) return;  // it stays due
   segment.due = false;
   segment.sent_at = now;
   ++segment.xmit;
-  is_prompt() ? rack_.on_sent(sn) : arm_rto(sn, is_first);
+  arm_rto(sn, is_first);
   if (segment.xmit < config_.dead_link || dead_link_reported_) return;
   dead_link_ = dead_link_reported_ = true;
 }

@@ -14,7 +14,6 @@
 #include "proto/kcp/byte_ring.h"
 #include "proto/kcp/congestion.h"
 #include "proto/kcp/fast_ack.h"
-#include "proto/kcp/rack.h"
 #include "proto/kcp/rto_heap.h"
 #include "proto/kcp/rtt_estimator.h"
 #include "proto/kcp/window_probe.h"
@@ -66,9 +65,9 @@ class Sender {
   bool has_sendable() {
     for (; due_next_ < due_.size(); ++due_next_) {
       const Sn sn = due_[due_next_];
-      if (sn >= una_ && segments_.at(sn).due) return fits_window(sn);
+      if (sn >= una_ && segments_.at(sn).due) return true;
     }
-    return unsent_ < nxt_ && fits_window(unsent_);
+    return unsent_ < nxt_;
   }
   Sn next_to_send() const { return due_next_ < due_.size() ? due_[due_next_] : unsent_; }
   const OutSegment& segment(Sn sn) const { return segments_.at(sn); }
@@ -76,10 +75,6 @@ class Sender {
   // Records the transmission of next_to_send().
   void on_sent(Instant now, Sn sn);
 
-  std::optional<Instant> next_timeout() const {
-    return earlier(is_prompt() ? rack_.next_timeout(timeout()) : heap_.next_timeout(),
-                   probe_.next_timeout());
-  }
   // Whether flush() is a no-op until the next send or input.
   bool is_idle() const { return una_ == end_ && remote_window_ > 0; }
   bool take_writable();   // true once when space becomes available
@@ -95,7 +90,7 @@ class Sender {
   const RttEstimator& rtt() const { return rtt_; }
   const CongestionWindow& congestion() const { return congestion_; }
   const SenderCounters& counters() const { return counters_; }
-  std::uint64_t steps() const { return heap_.steps() + fast_ack_.steps() + rack_.steps() + steps_; }
+  std::uint64_t steps() const { return heap_.steps() + fast_ack_.steps() + steps_; }
 
  private:
   bool append_message(ConstBytes bytes);
@@ -108,29 +103,19 @@ class Sender {
   void acknowledge_before(Sn sn, SnBits bits);
   void release_acknowledged();
   std::uint32_t window() const;
-  bool is_prompt() const { return config_.mode == Mode::kPrompt; }
-  // ikcp.c retransmits beyond a shrunken window. The peer drops such segments, so with RACK they
-  // would be retransmitted forever.
-  bool fits_window(Sn sn) const {
-    return config_.mode == Mode::kCompatible || sn < una_ + remote_window_;
-  }
   void detect_losses(Instant now);
-  void detect_losses_rack(Instant now);
-  void detect_losses_fastack(Instant now);
+  void queue_lost_segments(Instant now);
   void queue_retransmit(Sn sn);
   void sort_due();
   void arm_rto(Sn sn, bool is_first);
   void back_off(OutSegment& segment) const;
-  // The RTO shared by all segments in Mode::kPrompt.
-  Milliseconds timeout() const { return std::max(rtt_.rto(), backoff_rto_); }
 
   const Config& config_;
   std::size_t mss_;
   std::size_t segments_max_;  // limit on end_ - una_
   OutSegments segments_;
   ByteRing bytes_;
-  Rack rack_{segments_};     // kPrompt only
-  RtoHeap heap_{segments_};  // kCompatible only, like fast_ack_
+  RtoHeap heap_{segments_};
   FastAck fast_ack_;
   RttEstimator rtt_;
   CongestionWindow congestion_;
@@ -143,10 +128,8 @@ class Sender {
   std::vector<Sn> due_;  // retransmit queue, sorted; acked entries are skipped
   std::size_t due_next_ = 0;
   bool is_due_unsorted_ = false;
-  Milliseconds backoff_rto_{0};  // kPrompt only
 
   std::uint32_t remote_window_ = kRemoteWindowInitial;
-  Sn largest_peer_una_;  // used to ignore stale wnd values
 
   // Per-datagram state.
   Sn una_before_;
