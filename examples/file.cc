@@ -28,7 +28,10 @@ void handle_request(std::ifstream& file, const ginnel::Request& request) {
 
 int serve(ginnel::Node& node, const std::string& path) {
   std::ifstream file(path, std::ios::binary);
-  if (!file) return std::cerr << "file: cannot read " << path << "\n", 1;
+  if (!file) {
+    std::cerr << "file: cannot read " << path << "\n";
+    return 1;
+  }
   const auto subscription =
       node.on_request("file", [&](const auto& r) { handle_request(file, r); });
   std::cout << "ready" << std::endl;
@@ -41,7 +44,10 @@ int fetch(ginnel::Node& node, const std::string& peer, const std::string& path) 
   for (std::size_t size = 0;;) {
     auto chunk = node.request(peer, "file", std::to_string(size), 20s).get();
     if (!chunk) chunk = node.request(peer, "file", std::to_string(size), 20s).get();
-    if (!chunk) return std::cerr << "file: " << chunk.error().text << "\n", 1;
+    if (!chunk) {
+      std::cerr << "file: " << chunk.error().text << "\n";
+      return 1;
+    }
     if (chunk->data().empty()) {
       std::cout << size << " bytes" << std::endl;
       return file.flush() ? 0 : 1;
@@ -55,8 +61,10 @@ int fetch(ginnel::Node& node, const std::string& peer, const std::string& path) 
 
 int main(int argc, char** argv) {
   const std::string command = argc > 3 ? argv[2] : "";
-  if ((command != "serve" || argc != 4) && (command != "fetch" || argc != 5))
-    return std::cerr << "usage: file NAME serve FILE | file NAME fetch PEER FILE\n", 2;
+  if ((command != "serve" || argc != 4) && (command != "fetch" || argc != 5)) {
+    std::cerr << "usage: file NAME serve FILE | file NAME fetch PEER FILE\n";
+    return 2;
+  }
   auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]});
   if (!node) {
     std::cerr << "file: " << node.error().text << "\n  " << node.error().hint << "\n";

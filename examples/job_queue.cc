@@ -97,7 +97,11 @@ int main(int argc, char** argv) {
     return 2;
   }
   try {
-    role == "hub" ? run_hub(argv[2]) : run_worker(argv[2]);
+    if (role == "hub") {
+      run_hub(argv[2]);
+    } else {
+      run_worker(argv[2]);
+    }
   } catch (const ginnel::BadResult& error) {
     std::cerr << "job_queue: " << error.what() << "\n";
     return 1;

@@ -149,7 +149,11 @@ int run(const Arguments& arguments) {
     if (!arguments.json) std::printf("seed 0x%llx: ", Number{seed});
     std::fflush(stdout);
     const ChaosResult result = run_chaos(make_options(arguments, seed));
-    arguments.json ? print_json(seed, result) : print(result);
+    if (arguments.json) {
+      print_json(seed, result);
+    } else {
+      print(result);
+    }
     if (!result.ok()) print_failure(arguments, seed, result);
     std::fflush(stdout);
     for (std::size_t k = 0; k < kFaultKinds; ++k) faults[k] += result.faults[k];

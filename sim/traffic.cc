@@ -306,7 +306,11 @@ void Traffic::reply(MachineId at, const node::IncomingRecord& request, const Byt
 void Traffic::on_reply(MachineId at, const node::RequestCompleted& result) {
   request_checker_.completed(at, result);
   ++(result.reply ? counts_.answered : counts_.requests_failed);
-  result.reply ? void(pending_probes_.erase(result.call)) : retry_probe(result.call);
+  if (result.reply) {
+    pending_probes_.erase(result.call);
+  } else {
+    retry_probe(result.call);
+  }
 }
 
 void Traffic::on_crash(const World&, MachineId machine) {

@@ -38,7 +38,11 @@ struct Inbox : Workload {
     nonce_checker.sent(world, from, bytes);
   }
   void on_ack_result(MachineId, const node::AckCompleted& result) override {
-    result.error ? ++failed : ++acknowledged;
+    if (result.error) {
+      ++failed;
+    } else {
+      ++acknowledged;
+    }
   }
 
   World& world;

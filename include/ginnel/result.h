@@ -56,11 +56,20 @@ class [[nodiscard]] Result {
   /// Same as has_value().
   constexpr explicit operator bool() const { return has_value(); }
   /// Returns the value. Throws or aborts on an error.
-  constexpr T& value() & { return checked(), std::get<0>(state_); }
+  constexpr T& value() & {
+    checked();
+    return std::get<0>(state_);
+  }
   /// Returns the value. Throws or aborts on an error.
-  constexpr const T& value() const& { return checked(), std::get<0>(state_); }
+  constexpr const T& value() const& {
+    checked();
+    return std::get<0>(state_);
+  }
   /// Moves the value out. Throws or aborts on an error.
-  constexpr T&& value() && { return checked(), std::get<0>(std::move(state_)); }
+  constexpr T&& value() && {
+    checked();
+    return std::get<0>(std::move(state_));
+  }
   /// Accesses the value. Requires has_value().
   constexpr T& operator*() & { return *std::get_if<0>(&state_); }
   /// Accesses the value. Requires has_value().

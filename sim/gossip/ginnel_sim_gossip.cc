@@ -61,10 +61,22 @@ std::vector<LifeguardPart> all_parts() {
 
 bool parse_enum_flag(std::string_view text, Arguments& out) {
   constexpr std::string_view kPart = "--part=";
-  if (text == "--rules=memberlist") return out.rules = LifeguardRules::kMemberlist, true;
-  if (text == "--rules=paper") return out.rules = LifeguardRules::kPaper, true;
-  if (text == "--silence=blocked") return out.silence = AnomalyKind::kBlocked, true;
-  if (text == "--silence=stalled") return out.silence = AnomalyKind::kStalled, true;
+  if (text == "--rules=memberlist") {
+    out.rules = LifeguardRules::kMemberlist;
+    return true;
+  }
+  if (text == "--rules=paper") {
+    out.rules = LifeguardRules::kPaper;
+    return true;
+  }
+  if (text == "--silence=blocked") {
+    out.silence = AnomalyKind::kBlocked;
+    return true;
+  }
+  if (text == "--silence=stalled") {
+    out.silence = AnomalyKind::kStalled;
+    return true;
+  }
   if (!text.starts_with(kPart)) return false;
   for (const LifeguardPart part : all_parts()) {
     if (name_of(part) != text.substr(kPart.size())) continue;

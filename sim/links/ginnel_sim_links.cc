@@ -153,7 +153,8 @@ void run(std::string_view name, const LinkExperimentConfig& config, const Option
       pings = std::ssize(experiment.pings());
       baseline = experiment.uplink.link.counts;
       warmup_tunnel_bytes = experiment.cross_tunnel_bytes();
-      warmup_bytes = experiment.delivered_bytes(), warmup_wire_bytes = experiment.wire_bytes(),
+      warmup_bytes = experiment.delivered_bytes();
+      warmup_wire_bytes = experiment.wire_bytes();
       warmup_cross_bytes = experiment.cross_traffic_bytes();
     }
     experiment.run(1s);

@@ -20,7 +20,10 @@ LossyLinkConfig random_link(Rng& rng) {
                       .queue = rng.between(10ms, 200ms),
                       .delay = rng.between(1ms, 200ms)};
   if (rng.chance(0.6)) out.loss = rng.uniform() * 0.15;
-  if (rng.chance(0.2)) out.burst_enter = 0.005, out.burst_leave = 0.2;
+  if (rng.chance(0.2)) {
+    out.burst_enter = 0.005;
+    out.burst_leave = 0.2;
+  }
   if (rng.chance(0.3)) out.jitter = rng.between(0ms, 20ms);
   if (rng.chance(0.2)) out.policer = out.rate / 2;
   return out;
@@ -83,7 +86,10 @@ void inject_outage(LinkExperiment& experiment, Rng& rng) {
 void change_links(LinkExperiment& experiment, Rng& rng) {
   experiment.uplink.link.set(random_link(rng));
   experiment.downlink.link.set(random_link(rng));
-  if (rng.chance(0.3)) experiment.near.path.restart(), experiment.far.path.restart();
+  if (rng.chance(0.3)) {
+    experiment.near.path.restart();
+    experiment.far.path.restart();
+  }
 }
 
 }  // namespace

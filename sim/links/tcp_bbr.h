@@ -60,7 +60,10 @@ class TcpBbr {
   }
   void start_round() {
     round_end_ = state_.delivered;
-    if (rate() >= full_rate_ * 1.25) full_rate_ = rate(), full_rounds_ = 0;
+    if (rate() >= full_rate_ * 1.25) {
+      full_rate_ = rate();
+      full_rounds_ = 0;
+    }
     if (++full_rounds_ > 3 && phase_ == Phase::kStartup) phase_ = Phase::kDrain;
     if (phase_ == Phase::kProbeRtt) return;
     round_ = (round_ + 1) % rates_.size();
@@ -68,8 +71,14 @@ class TcpBbr {
   }
   void update_min_rtt(Instant now, Nanoseconds rtt) {
     const bool is_expired = now - min_rtt_at_ > 10s;
-    if (is_expired || rtt < min_rtt_) min_rtt_ = rtt, min_rtt_at_ = now;
-    if (is_expired && phase_ == Phase::kProbeBw) phase_ = Phase::kProbeRtt, phase_start_ = now;
+    if (is_expired || rtt < min_rtt_) {
+      min_rtt_ = rtt;
+      min_rtt_at_ = now;
+    }
+    if (is_expired && phase_ == Phase::kProbeBw) {
+      phase_ = Phase::kProbeRtt;
+      phase_start_ = now;
+    }
   }
   void update_extra_acked(Instant now, double acked) {
     surplus_ = std::max(surplus_ - rate() * to_seconds(now - last_ack_), 0.) + acked;
@@ -88,8 +97,10 @@ class TcpBbr {
         now - phase_start_ > min_rtt_
             ? cycle_index_ != 0 || in_flight >= 1.25 * bdp() || now - phase_start_ > 2 * min_rtt_
             : cycle_index_ == 1 && in_flight <= bdp() + kCwndMin;
-    if (phase_ == Phase::kProbeBw && is_done)
-      cycle_index_ = (cycle_index_ + 1) % 8, phase_start_ = now;
+    if (phase_ == Phase::kProbeBw && is_done) {
+      cycle_index_ = (cycle_index_ + 1) % 8;
+      phase_start_ = now;
+    }
   }
 
   Snapshot state_;

@@ -144,7 +144,11 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
   void on_packet(MachineId at, ConstBytes bytes) override {
     if (!tcp_) return;
     scheduler_.schedule(scheduler_.now(), [this, at, packet = to_vector(bytes)] {
-      at == bob_ ? tcp_->handle_data(packet) : tcp_->handle_ack(packet);
+      if (at == bob_) {
+        tcp_->handle_data(packet);
+      } else {
+        tcp_->handle_ack(packet);
+      }
     });
   }
   void on_ack_result(MachineId, const node::AckCompleted&) override {}

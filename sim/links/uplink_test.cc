@@ -278,7 +278,11 @@ TEST_P(Uplinks, OnlyRealLossEnablesLinkRepair) {
   };
   for (const bool is_cut : {true, false}) {
     ASSERT_FALSE(repairs(alice_, bob_) || repairs(bob_, alice_));
-    is_cut ? cut(kFiber) : heal(kFiber);
+    if (is_cut) {
+      cut(kFiber);
+    } else {
+      heal(kFiber);
+    }
     for (int second = 0; second < 25; ++second) {
       chat(1s, 100ms);
       ASSERT_FALSE(repairs(alice_, bob_) || repairs(bob_, alice_)) << is_cut << " " << second;

@@ -37,7 +37,10 @@ struct DriverState final : InlineExecutor {
     return true;
   }
   void wake_handlers() override {}
-  bool step(Nanoseconds max_wait) override { return advance(max_wait), true; }
+  bool step(Nanoseconds max_wait) override {
+    advance(max_wait);
+    return true;
+  }
 
   void pump() {
     if (closed || !core || std::exchange(draining, true)) return;

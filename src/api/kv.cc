@@ -17,7 +17,11 @@ KvEntries to_entries(kv::Response response) {
 template <class T>
 api::KvDone converting(T (*convert)(kv::Response), KvCallback<T> done) {
   return [convert, done = std::move(done)](Result<kv::Response, Error> response) {
-    response ? done(convert(*std::move(response))) : done(Fail(response.error()));
+    if (response) {
+      done(convert(*std::move(response)));
+    } else {
+      done(Fail(response.error()));
+    }
   };
 }
 

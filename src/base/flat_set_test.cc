@@ -22,9 +22,11 @@ TEST(FlatSet, MatchesStdSet) {
   for (int i = 0; i < 2000; ++i) {
     const std::uint64_t key = rng.below(60);
     if (rng.chance(0.5)) {
-      flat.insert(key), set.insert(key);
+      flat.insert(key);
+      set.insert(key);
     } else {
-      flat.erase(key), set.erase(key);
+      flat.erase(key);
+      set.erase(key);
     }
     ASSERT_TRUE(std::ranges::equal(flat, set));
     ASSERT_EQ(flat.contains(key), set.contains(key));

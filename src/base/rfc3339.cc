@@ -21,7 +21,10 @@ class Scanner {
 
   bool is_done() const { return !failed_ && text_.empty(); }
   char take() {
-    if (text_.empty()) return fail(), '\0';
+    if (text_.empty()) {
+      fail();
+      return '\0';
+    }
     const char out = text_.front();
     text_.remove_prefix(1);
     return out;

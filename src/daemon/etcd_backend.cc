@@ -102,7 +102,13 @@ void EtcdBackend::handle_observation(const etcd::Observation& seen) {
 }
 
 void EtcdBackend::handle(const node::ConfirmationNeeded& needed) {
-  if (client_) needed.with_token ? client_->request_token() : client_->request_confirmation();
+  if (client_) {
+    if (needed.with_token) {
+      client_->request_token();
+    } else {
+      client_->request_confirmation();
+    }
+  }
 }
 
 }  // namespace ginnel::daemon

@@ -51,7 +51,10 @@ std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,
                                                      const Endpoint& local) {
   if (listeners_.contains(local)) return listeners_.at(local);
   auto opened = io::TcpListener::open(local);
-  if (!opened) return report(key, opened.error()), nullptr;
+  if (!opened) {
+    report(key, opened.error());
+    return nullptr;
+  }
   return listeners_[local] = *std::move(opened);
 }
 

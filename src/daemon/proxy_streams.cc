@@ -138,7 +138,11 @@ bool ProxyStreams::advance(const node::StreamId& id) {
   Entry& entry = found->second;
   if (!owns_addresses(entry)) streams_.reset(id);
   const bool is_done = entry.pipe->with_state([&](State& state) {
-    state.is_abandoned ? streams_.stop_reading(id) : receive(id, state);
+    if (state.is_abandoned) {
+      streams_.stop_reading(id);
+    } else {
+      receive(id, state);
+    }
     if (!state.is_connecting && state.error == 0) transmit(id, entry, state);
     const bool is_flushing = state.to_peer.has_ended() && !entry.is_finished && state.error == 0;
     return state.is_abandoned && !is_flushing;

@@ -170,7 +170,13 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
       host_(engine.startup_state().store.directory(), engine.node().self().addresses.back(),
             tun.guard_table()),
       monitor_(tun.device()),
-      alarm_(engine.loop().add_alarm([this] { shares_overlay() ? update() : reconcile(); })) {
+      alarm_(engine.loop().add_alarm([this] {
+        if (shares_overlay()) {
+          update();
+        } else {
+          reconcile();
+        }
+      })) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 

@@ -24,7 +24,10 @@ void ChecksumSum::add(ConstBytes bytes) {
       std::memcpy(&pair, at, sizeof pair);
       at += sizeof pair;
     };
-    next(a), next(b), next(c), next(d);
+    next(a);
+    next(b);
+    next(c);
+    next(d);
     wrapped += (a + b) + (c + d);
     upper += ((a >> 32) + (b >> 32)) + ((c >> 32) + (d >> 32));
   }

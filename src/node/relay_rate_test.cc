@@ -82,7 +82,10 @@ class RelayRateTest : public NodeTest {
 };
 
 TEST_F(RelayRateTest, SenderPacesToAvoidHubDrops) {
-  run_for(6s, [&] { saturate("alice", "bob"), saturate("alice", "carol"); });
+  run_for(6s, [&] {
+    saturate("alice", "bob");
+    saturate("alice", "carol");
+  });
   wire_.run(kOneWayDelay, [] { return false; });
   EXPECT_LT(offered_, forwarded_ + kHubRate / 20) << "allowing for bytes in flight";
   EXPECT_NEAR(arrived_["alice>bob"], 2.5 * kHubRate, 0.4 * kHubRate);
@@ -90,7 +93,10 @@ TEST_F(RelayRateTest, SenderPacesToAvoidHubDrops) {
 }
 
 TEST_F(RelayRateTest, SplitsRateAmongActiveSenders) {
-  const auto both = [&] { saturate("alice", "carol"), saturate("bob", "carol"); };
+  const auto both = [&] {
+    saturate("alice", "carol");
+    saturate("bob", "carol");
+  };
   run_for(2s, both);
   run_for(4s, both);
   EXPECT_LT(offered_, forwarded_ + forwarded_ / 100);
@@ -108,7 +114,10 @@ TEST_F(RelayRateTest, IpFloodIsShapedAtSenderAndSharesWithMessages) {
     const std::string name = can_repair ? "dave" : "erin";
     peers_[name] = start(std::move(config), std::move(identity), next_endpoint(), 5);
     run_for(12s, [] {});
-    const auto both = [&] { flood_ip(name, "bob"), saturate(name, "bob"); };
+    const auto both = [&] {
+      flood_ip(name, "bob");
+      saturate(name, "bob");
+    };
     run_for(2s, both);
     run_for(4s, both);
     EXPECT_LT(offered_, forwarded_ + forwarded_ / 100) << name;

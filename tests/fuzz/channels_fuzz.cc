@@ -63,7 +63,13 @@ void run(Reader& in, MemoryBudget& budget) {
       case 4: now = now + in.u8() * 100ms; break;
       case 5: inject(now, channels, in); break;
       case 6: (void)channels.abandon_unacked(); break;
-      case 7: (command & 8) != 0 ? channels.cancel(in.u8()) : channels.handle_reset(in.u8()); break;
+      case 7:
+        if ((command & 8) != 0) {
+          channels.cancel(in.u8());
+        } else {
+          channels.handle_reset(in.u8());
+        }
+        break;
     }
     channels.handle_timeout(now);
     if (budget.take_freed()) channels.handle_budget_freed();

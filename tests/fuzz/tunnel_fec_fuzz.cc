@@ -63,7 +63,11 @@ void fuzz_hostile_sender(Reader r) {
     const ConstBytes bytes = r.take(std::min<std::size_t>(r.u16le(), r.remaining()));
     const auto frame = Frame::parse(bytes);
     if (!frame) continue;
-    is_coded ? decoder.add_repair(*frame) : decoder.add(frame->seq, frame->packet);
+    if (is_coded) {
+      decoder.add_repair(*frame);
+    } else {
+      decoder.add(frame->seq, frame->packet);
+    }
     while (const auto source = decoder.poll()) {
       GINNEL_ASSERT(source->packet.size() <= SourceWindow::kBytesMax);
     }
@@ -74,6 +78,10 @@ void fuzz_hostile_sender(Reader r) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   Reader r(std::as_bytes(std::span(data, size)));
-  (r.u8() & 1) != 0 ? fuzz_hostile_sender(r) : fuzz_lossy_path(r);
+  if ((r.u8() & 1) != 0) {
+    fuzz_hostile_sender(r);
+  } else {
+    fuzz_lossy_path(r);
+  }
   return 0;
 }

@@ -133,3 +133,18 @@ def test_python_import_cycles(lint, text, is_violation):
     findings = []
     lint.check_python_imports(["python/ginnel/a.py", "python/ginnel/b.py"], findings.append)
     assert bool(findings) == is_violation
+
+
+@pytest.mark.parametrize("statement, is_violation", [
+    ("return f(), true;", True),
+    ("if (a) b = {}, ++c;", True),
+    ("run([&] { f(), g(); });", True),
+    ("a ? f() : g();", True),
+    ("const std::map<int, int> a = f(1, 2), b;", False),
+    ("for (a = 0, b = 0; a < b; ++a, --b) f();", False),
+    ("(f(values), ...);", False),
+    ("a += b == B{} ? f<1, 2>() : ',';  // a, b;", False),
+    ('return a ? "b, c;" : d;', False),
+])
+def test_joined_statements(lint, statement, is_violation):
+    assert bool(run_check(lint.check_joined_statements, "src/a.cc", f"void h() {{ {statement} }}")) == is_violation

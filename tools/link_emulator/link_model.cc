@@ -28,7 +28,10 @@ LinkModel::LinkModel(Settings settings, Rng rng)
       duplicate_rng_(rng.fork("copy")) {}
 
 void LinkModel::set_settings(Settings settings) {
-  if (settings.trace != settings_.trace) trace_origin_.reset(), trace_queue_ = {};
+  if (settings.trace != settings_.trace) {
+    trace_origin_.reset();
+    trace_queue_ = {};
+  }
   settings_ = std::move(settings);
 }
 

@@ -86,7 +86,10 @@ class ThreadedExecutor final : public Executor {
   void post(Task task) override { handle_.post(std::move(task)); }
   bool call(const Task& task) override {
     if (is_forked()) return false;
-    if (io_id_.load() == std::this_thread::get_id()) return task(), true;
+    if (io_id_.load() == std::this_thread::get_id()) {
+      task();
+      return true;
+    }
     std::atomic<bool> done = false;
     post([this, &task, &done] {
       task();

@@ -30,8 +30,13 @@ bool MetadataWatchers::handle(const swim::AgentEvent& event) {
   const auto* change = std::get_if<swim::metadata::Changed>(&event);
   if (!change && !std::holds_alternative<swim::metadata::Resynced>(event)) return false;
   for (const auto& weak : watchers_) {
-    if (const auto watcher = weak.lock())
-      change ? watcher->watch.mark(change->key) : watcher->watch.rescan();
+    if (const auto watcher = weak.lock()) {
+      if (change) {
+        watcher->watch.mark(change->key);
+      } else {
+        watcher->watch.rescan();
+      }
+    }
   }
   return true;
 }

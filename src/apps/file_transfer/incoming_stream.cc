@@ -125,7 +125,10 @@ bool IncomingStream::compare_existing() {
 
 bool IncomingStream::compare_content() {
   const auto hash = writer_->hash_existing([&] { return tick(); });
-  if (should_stop()) return stop(), false;
+  if (should_stop()) {
+    stop();
+    return false;
+  }
   writer_->close_part();
   if (hash) {
     core_.report_existing(hash->digest());
@@ -139,9 +142,15 @@ bool IncomingStream::compare_content() {
 bool IncomingStream::wait_for_part() {
   for (;;) {
     const auto part = writer_->lock_part();
-    if (!part) return reject(part.error()), false;
+    if (!part) {
+      reject(part.error());
+      return false;
+    }
     if (*part == FileWriter::PartLock::kAcquired) return true;
-    if (!tick()) return stop(), false;
+    if (!tick()) {
+      stop();
+      return false;
+    }
     stream_.wait(kPollPeriod);
   }
 }
@@ -155,7 +164,11 @@ void IncomingStream::propose_resume() {
     return reject(*no_space);
   }
   // Start from 0 if the partial file is unreadable.
-  hash ? core_.accept(size, *std::move(hash)) : core_.accept(0, crypto::Sha256());
+  if (hash) {
+    core_.accept(size, *std::move(hash));
+  } else {
+    core_.accept(0, crypto::Sha256());
+  }
 }
 
 void IncomingStream::on(file_transfer::Receiver::Started& started) {
@@ -171,7 +184,11 @@ void IncomingStream::on(file_transfer::Receiver::Content& content) {
     return core_.on_written();
   }
   const auto wrote = writer_->write(content.bytes);
-  wrote ? core_.on_written() : reject(wrote.error());
+  if (wrote) {
+    core_.on_written();
+  } else {
+    reject(wrote.error());
+  }
 }
 
 void IncomingStream::on(file_transfer::Receiver::Complete& complete) {

@@ -49,7 +49,11 @@ void SendJob::record_failure(const Error& error) {
 void SendJob::send(const std::string& path) {
   if (aborted_) return;
   std::error_code error;
-  fs::is_directory(path, error) ? send_tree(path) : send_file(path);
+  if (fs::is_directory(path, error)) {
+    send_tree(path);
+  } else {
+    send_file(path);
+  }
 }
 
 void SendJob::send_file(const std::string& path) {

@@ -74,7 +74,11 @@ Outcome write_key(Context& context, const Arguments& arguments,
       call_store<std::uint64_t>(context, arguments, [&](Kv kv, Nanoseconds timeout, auto done) {
         const KvWriteOptions options{*expected, static_cast<std::uint64_t>(fence->value_or(0)), id,
                                      timeout};
-        value ? kv.put(key, bytes_of(*value), options, done) : kv.erase(key, options, done);
+        if (value) {
+          kv.put(key, bytes_of(*value), options, done);
+        } else {
+          kv.erase(key, options, done);
+        }
       });
   if (!revision) return Fail(revision.error());
   return print_response(context, arguments, Json{{"v", 1}, {"key", key}, {"revision", *revision}},

@@ -21,9 +21,13 @@ constexpr int kLookupFailuresMax = 3;
 }  // namespace
 
 ResolverProbe::ResolverProbe(io::EventLoop& loop, std::function<void()> on_failure)
-    : loop_(loop),
-      on_failure_(std::move(on_failure)),
-      alarm_(loop.add_alarm([this] { lookup_.valid() ? check_lookup() : start_lookup(); })) {}
+    : loop_(loop), on_failure_(std::move(on_failure)), alarm_(loop.add_alarm([this] {
+        if (lookup_.valid()) {
+          check_lookup();
+        } else {
+          start_lookup();
+        }
+      })) {}
 
 void ResolverProbe::set_names(NameTable::Names names) {
   if (names == names_) return;

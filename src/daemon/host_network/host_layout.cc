@@ -78,7 +78,11 @@ class LayoutBuilder {
       out_.overridden.emplace(range, links_[route.index].name);
     if (is_trusted_route) {
       if (is_main) static_routes_.emplace(route.index, range);
-      is_main ? add_local(range, route.index) : add_exception(range);
+      if (is_main) {
+        add_local(range, route.index);
+      } else {
+        add_exception(range);
+      }
     } else if (!is_public(range)) {
       out_.exit_exceptions.insert(range);  // an exit node would not forward it anyway
     } else if (!route.gateway.is_unspecified() && route.index != io::InterfaceIndex()) {

@@ -72,7 +72,11 @@ void Subreaper::signal_descendants(int number) const {
        it.increment(error)) {
     const pid_t pid = leading_pid(it->path().filename().native());
     if (!is_descendant(pid)) continue;
-    number == SIGKILL ? signal_if_descendant(pid, number) : found.push_back(pid);
+    if (number == SIGKILL) {
+      signal_if_descendant(pid, number);
+    } else {
+      found.push_back(pid);
+    }
   }
   for (const pid_t pid : found) signal_if_descendant(pid, number);
 }

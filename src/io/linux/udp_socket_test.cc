@@ -38,7 +38,10 @@ bool requests_gso(const msghdr& header) {
 extern "C" int sendmmsg(int fd, mmsghdr* messages, unsigned count, int flags) {
   unsigned end = 0;
   while (end < count && !(simulate_gso_failure && requests_gso(messages[end].msg_hdr))) ++end;
-  if (end == 0) return errno = EIO, -1;
+  if (end == 0) {
+    errno = EIO;
+    return -1;
+  }
   return static_cast<int>(::syscall(SYS_sendmmsg, fd, messages, end, flags));
 }
 

@@ -197,7 +197,10 @@ TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
   ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));
   ASSERT_TRUE(reaches("one", "db") && reaches("two", "db"));
   wait(5s);
-  for (const char* hub : {"hub", "hub-b", "hub-c"}) cut("one", hub), cut("two", hub);
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) {
+    cut("one", hub);
+    cut("two", hub);
+  }
   for (int i = 0; i < 30; ++i) {
     wait(4s);
     ASSERT_TRUE(reaches("one", "db") && reaches("two", "db"));
@@ -231,7 +234,10 @@ TEST_F(AdministrationTest, StateStaysBoundedUnderEphemeralChurn) {
 TEST_F(AdministrationTest, NewcomerDeniesTrafficUntilItHasReachedItsTokensCheckpoint) {
   ASSERT_TRUE(add("mallory", invite()));
   wait(2s);
-  for (const char* other : {"hub", "hub-b", "admin"}) cut("hub-c", other), cut("mallory", other);
+  for (const char* other : {"hub", "hub-b", "admin"}) {
+    cut("hub-c", other);
+    cut("mallory", other);
+  }
   ASSERT_TRUE(admin().revoke(now(), "mallory"));
   ASSERT_TRUE(add("newcomer", invite(), "hub-c"));
   for (const char* other : {"hub", "hub-b", "admin"}) cut("newcomer", other);

@@ -340,9 +340,13 @@ TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
   for (int step = 0; step < 20; ++step) {
     if (random_.chance(0.5)) administer("admin");
     if (random_.chance(0.5)) disturb();
-    loot_ == Loot::kAdminKey ? attack_with_admin_key()
-    : loot_ == Loot::kToken  ? attack_with_token()
-                             : attack_with_hub();
+    if (loot_ == Loot::kAdminKey) {
+      attack_with_admin_key();
+    } else if (loot_ == Loot::kToken) {
+      attack_with_token();
+    } else {
+      attack_with_hub();
+    }
     wait(1ms * static_cast<int>(random_.below(4000)));
     if (loot_ != Loot::kAdminKey) {
       ASSERT_NO_FATAL_FAILURE(expect_no_hostile_decision());

@@ -221,7 +221,13 @@ TEST_F(OwnersTest, RandomChangesMatchAModel) {
         handovers.push_back({"owner", device.owner, owner});
       if (!device.is_revoked) device = {owner, end};
     }
-    if (rng_.chance(0.2)) rng_.chance(0.5) ? isolate({hub}) : cuts_.clear();
+    if (rng_.chance(0.2)) {
+      if (rng_.chance(0.5)) {
+        isolate({hub});
+      } else {
+        cuts_.clear();
+      }
+    }
     if (rng_.chance(0.1)) restart(hub);
     wait(2s);
   }

@@ -125,7 +125,11 @@ bool KcpReceiveStream<Decoder>::charge_message() {
 
 template <class Decoder>
 void KcpReceiveStream<Decoder>::release(Charge charge) {
-  charge.is_window ? budget_.release_window(charge.bytes) : budget_.release_receive(charge.bytes);
+  if (charge.is_window) {
+    budget_.release_window(charge.bytes);
+  } else {
+    budget_.release_receive(charge.bytes);
+  }
 }
 
 template <class Decoder>

@@ -80,7 +80,10 @@ class NatDiscoveryTest : public ::testing::Test {
     if (!response) return;
     const Endpoint source{to.address,
                           response->from == ServerPort::kProbe ? kHubProbe.port : kPrimaryHub.port};
-    if (nat_.filters && !is_live(open, source)) return unsolicited_.insert(socket), void();
+    if (nat_.filters && !is_live(open, source)) {
+      unsolicited_.insert(socket);
+      return;
+    }
     now_ = now_ + 1ms;
     EXPECT_TRUE(discovery_.handle_response(now_, socket, source, Bytes(out).first(response->size)));
   }

@@ -318,7 +318,11 @@ void Gossip::flush(Instant now) {
     more = false;
     while (const auto transmit = agent_.poll_transmit(now, buffer_)) {
       const ConstBytes datagram = ConstBytes(buffer_).first(transmit->size);
-      transmit->path == swim::kFloodPath ? flood(datagram) : route(transmit->to, datagram);
+      if (transmit->path == swim::kFloodPath) {
+        flood(datagram);
+      } else {
+        route(transmit->to, datagram);
+      }
     }
     while (auto event = agent_.poll_event()) {
       more = true;

@@ -212,7 +212,11 @@ TEST_P(RandomMetadata, ConvergesToLastWrites) {
     } else if (action < 6 && !is_down(writer)) {
       erase(writer, key);
     } else if (action < 10) {
-      action == 9 ? stop(victim) : restart(victim);
+      if (action == 9) {
+        stop(victim);
+      } else {
+        restart(victim);
+      }
     } else if (action == 10) {
       cut(victim, names[random.below(names.size())]);
     } else {

@@ -57,7 +57,11 @@ void HubClient::refresh_endpoints(Instant now) {
   for (std::size_t i = 0; i < configured_.size(); ++i) {
     const ConfiguredHub& hub = configured_[i];
     if (hub.endpoints.empty()) continue;
-    hub.key ? connect(now, *hub.key) : certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+    if (hub.key) {
+      connect(now, *hub.key);
+    } else {
+      certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+    }
   }
   for (const auto& [id, hub] : learned_.all()) {
     if (!hub.is_dormant) connect_learned(now, hub.info.session);
@@ -250,9 +254,11 @@ void HubClient::refresh_hub_keys(Instant now) {
     // Another hub may take over a revoked one's address. That matters only if no hub is online.
     if (!hub.key && hub.revoked_key) {
       hub.refetch_at.reset();
-      has_online_hub() || config_.hub
-          ? certificate_fetcher_.stop(i)
-          : certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+      if (has_online_hub() || config_.hub) {
+        certificate_fetcher_.stop(i);
+      } else {
+        certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+      }
     }
     if (!hub.key) continue;
     const Session* session = find_by_key(*hub.key);

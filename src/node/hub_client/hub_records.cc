@@ -13,7 +13,11 @@ void HubClient::refresh_hubs(Instant now) {
     const Id id = authority.hub_id(record->signer);
     const auto& info = record->as<records::HubInfo>();
     if (id == self_.id) continue;
-    authority.is_hub(id) ? learn(now, id, info) : void(revoked.insert(info.session));
+    if (authority.is_hub(id)) {
+      learn(now, id, info);
+    } else {
+      revoked.insert(info.session);
+    }
   }
   // A thief may have advertised the key of another hub.
   for (const auto& [id, hub] : learned_.all()) revoked.erase(hub.info.session);

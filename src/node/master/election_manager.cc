@@ -360,7 +360,11 @@ void ElectionManager::handle_timeout(Instant now) {
   }
   if (const auto due = next_timeout(); !due || *due > now) return;
   for (const auto& [number, done] : std::exchange(persist_results_, {})) {
-    done ? raft_->handle_persisted(now, number) : raft_->handle_persist_failed(now);
+    if (done) {
+      raft_->handle_persisted(now, number);
+    } else {
+      raft_->handle_persist_failed(now);
+    }
   }
   raft_->handle_timeout(now);
   pump(now);

@@ -214,7 +214,11 @@ void MessageSender::handle_master_change() {
 void MessageSender::cancel(std::uint64_t call, const std::optional<Error>& reason) {
   for (Record* record : table_.of_call(call)) {
     withdraw(*record);
-    reason ? fail(*record, *reason) : erase(*record);
+    if (reason) {
+      fail(*record, *reason);
+    } else {
+      erase(*record);
+    }
   }
 }
 

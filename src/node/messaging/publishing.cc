@@ -80,8 +80,13 @@ std::uint64_t MessageSender::cut_off(const std::vector<Record*>& backlog) {
     if (record->state == State::kSent) kept = record;
   }
   const Error reason = cut_off_error(kept->channel);
-  for (Record* record : backlog)
-    record == kept ? report(*kept, reason, Fate::kUnknown) : fail(*record, reason);
+  for (Record* record : backlog) {
+    if (record == kept) {
+      report(*kept, reason, Fate::kUnknown);
+    } else {
+      fail(*record, reason);
+    }
+  }
   kept->is_reported = true;
   kept->settlement.reset();
   return kept->id;

@@ -342,7 +342,11 @@ void Streams::release(const StreamId& id, std::uint64_t unread) {
   const auto it = streams_.find(id);
   if (it == streams_.end() || it->second.released) return;
   Stream& stream = it->second;
-  stream.finished ? stop_reading(id, unread) : reset(id, unread);
+  if (stream.finished) {
+    stop_reading(id, unread);
+  } else {
+    reset(id, unread);
+  }
   stream.released = true;
   if (!stream.is_sending()) streams_.erase(it);
 }

@@ -36,8 +36,11 @@ void Evictor::revalidate_sessions(Instant now) {
     const Peer* peer = directory_.find(*session->id);
     const auto rejection =
         peer ? trust_.check(peer->record, wall(now)) : rejection_for(records::Verdict::kRevoked);
-    rejection ? void(to_evict.emplace(handle, *rejection))
-              : admission_.track_expiry(peer->record.not_after);
+    if (rejection) {
+      to_evict.emplace(handle, *rejection);
+    } else {
+      admission_.track_expiry(peer->record.not_after);
+    }
   }
   for (const auto& [handle, rejection] : to_evict) {
     Session* session = find(handle);

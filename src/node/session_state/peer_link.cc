@@ -173,8 +173,11 @@ bool PeerLink::needs_capacity(Instant now, Direction direction) const {
 void PeerLink::grant_capacity(Instant now, Direction direction, std::size_t packets) {
   if (packets <= capacity(direction))
     capacity_retry_at_[static_cast<std::size_t>(direction)] = now + kTunables.link.capacity_retry;
-  direction == Direction::kOut ? sender_->grow_capacity(packets)
-                               : receiver_->grow_capacity(packets);
+  if (direction == Direction::kOut) {
+    sender_->grow_capacity(packets);
+  } else {
+    receiver_->grow_capacity(packets);
+  }
 }
 
 void PeerLink::shrink() {

@@ -140,7 +140,13 @@ void TransportManager::run_selector(Instant now, Session& session, Link& link) {
     drop_connection(now, session, link);
   }
   set_mode(now, session, link, link.selector->mode());
-  if (actions.dial) session.is_to_hub() ? dial_hub(now, session, link) : send_dial_me(now, session);
+  if (actions.dial) {
+    if (session.is_to_hub()) {
+      dial_hub(now, session, link);
+    } else {
+      send_dial_me(now, session);
+    }
+  }
   if (can_check(session)) send_checks(now, session, link, actions);
   if (link.selector->is_urgent(now)) next_tick_ = std::min(next_tick_, now + kUrgentSelectorTick);
 }

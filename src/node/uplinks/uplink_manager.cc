@@ -228,7 +228,10 @@ bool UplinkManager::handle_timeout(Instant now) {
     const bool pads =
         (is_due || carries_data) && entry.monitor.unanswered() == 0 &&
         entry.monitor.next_data_probe().value_or(carries_data ? padded_at_ + 2s : now + 1s) <= now;
-    if (pads) padded_at_ = now, probe(now, i, path::kMtuMinBytes);
+    if (pads) {
+      padded_at_ = now;
+      probe(now, i, path::kMtuMinBytes);
+    }
     if (is_due && (!pads || i != index)) probe(now, i, 0);  // two PINGs would share a packet
   }
   return false;
@@ -297,8 +300,10 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
     if (!at) continue;
     targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), *at);
     if (index == selected_ && pings < kProbedHubs && hub->is_to_online_hub() &&
-        hub->route == wireguard::Route{kSocket, *at} && hub->last_activity() > now - 1s)
-      ++pings, sessions_.push_frame(*hub, ping);
+        hub->route == wireguard::Route{kSocket, *at} && hub->last_activity() > now - 1s) {
+      ++pings;
+      sessions_.push_frame(*hub, ping);
+    }
   }
   for (const Endpoint& at : hub_client_.unidentified_endpoints()) {
     if (local_endpoints_.is_beyond_uplink(at.address) &&

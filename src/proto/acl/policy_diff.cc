@@ -15,7 +15,11 @@ std::string join_terms(const std::vector<Term>& terms) {
   for (const Term& term : terms) {
     const std::string text = std::invoke(&Term::text, term);
     if (&term != terms.data()) out << ", ";
-    text.find_first_of(" \"\\") == text.npos ? out << text : out << std::quoted(text);
+    if (text.find_first_of(" \"\\") == text.npos) {
+      out << text;
+    } else {
+      out << std::quoted(text);
+    }
   }
   return terms.empty() ? "(none)" : printable(out.str());
 }

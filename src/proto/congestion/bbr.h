@@ -47,7 +47,8 @@ class Bbr final : public CongestionController {
    public:
     double get() const { return max_; }
     void add(double value) {
-      rounds_[0] = std::max(rounds_[0], value), max_ = std::max(max_, value);
+      rounds_[0] = std::max(rounds_[0], value);
+      max_ = std::max(max_, value);
     }
     void advance() {
       std::shift_right(rounds_.begin(), rounds_.end(), 1);

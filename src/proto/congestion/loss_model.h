@@ -11,7 +11,10 @@ struct LossCount {
   double packets = 0;
   double lost = 0;
 
-  void add(bool is_lost) { ++packets, lost += is_lost; }
+  void add(bool is_lost) {
+    ++packets;
+    lost += is_lost;
+  }
   double rate() const { return packets > 0 ? lost / packets : 0; }
 };
 

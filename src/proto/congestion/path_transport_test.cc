@@ -248,7 +248,11 @@ TEST(PathTransport, BandwidthStaysBoundedAfterLossStops) {
     int packets = 0;
     for (; packets < (is_clean ? 4 : 10) && sender.may_send(now); ++packets) {
       lost += is_clean ? 0 : load * load / 1000;
-      lost >= 1 ? void(lost -= 1) : in_flight.push_back({now + 50ms, sender.next_number()});
+      if (lost >= 1) {
+        lost -= 1;
+      } else {
+        in_flight.push_back({now + 50ms, sender.next_number()});
+      }
       sender.on_packet_sent(now, 1400, is_clean);
     }
     load += (packets - load) / 10;

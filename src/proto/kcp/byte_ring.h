@@ -19,7 +19,10 @@ class ByteRing {
   void copy(std::uint64_t offset, Bytes out) const;
   void drop_until(std::uint64_t offset);
   // Frees the memory. The ring must be empty.
-  void release() { storage_ = {}, front_ = 0; }
+  void release() {
+    storage_ = {};
+    front_ = 0;
+  }
 
   std::uint64_t begin() const { return begin_; }
   std::uint64_t end() const { return end_; }

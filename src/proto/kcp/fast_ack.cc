@@ -35,7 +35,11 @@ void FastAck::on_ack(Sn sn, Timestamp ts) {
     const OutSegment& segment = segments_.at(cursor);
     if (to_timestamp(segment.sent_at) > ts) break;
     const Sn next = segment.next;
-    cursor < sn ? increment(cursor) : void(++steps_);
+    if (cursor < sn) {
+      increment(cursor);
+    } else {
+      ++steps_;
+    }
     cursor = next;
   }
 }

@@ -99,7 +99,10 @@ TEST_P(KcpPair, DeliversStreamsDespiteLossDuplicationAndReordering) {
     Pair pair(a(), b(), link, link, seed);
     StreamVerifier forward(pair.a, pair.b, 60000);
     StreamVerifier reverse(pair.b, pair.a, 20000);
-    pair.on_step = [&] { forward.step(), reverse.step(); };
+    pair.on_step = [&] {
+      forward.step();
+      reverse.step();
+    };
     EXPECT_TRUE(pair.run(600s, [&] { return forward.done() && reverse.done(); }))
         << "seed " << seed << ": " << forward.read_bytes() << " and " << reverse.read_bytes();
   }

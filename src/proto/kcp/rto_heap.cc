@@ -18,7 +18,11 @@ void RtoHeap::remove(Sn sn) {
   entries_.pop_back();
   if (position == entries_.size()) return;
   const bool rises = position > 0 && last.deadline < entries_[(position - 1) / 2].deadline;
-  rises ? sift_up(position, last) : sift_down(position, last);
+  if (rises) {
+    sift_up(position, last);
+  } else {
+    sift_down(position, last);
+  }
 }
 
 std::optional<Sn> RtoHeap::take_expired(Instant now) {

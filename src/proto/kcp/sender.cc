@@ -251,7 +251,10 @@ void Sender::back_off(OutSegment& segment) const {
 void Sender::on_sent(Instant now, Sn sn) {
   OutSegment& segment = segments_.at(sn);
   const bool is_first = sn == unsent_;
-  if (is_first) ++unsent_, segments_.mark(sn);
+  if (is_first) {
+    ++unsent_;
+    segments_.mark(sn);
+  }
   ++counters_.sent;
   segment.due = false;
   segment.sent_at = now;

@@ -272,7 +272,13 @@ void PathAgent::send_probe(Instant now, CandidatePair& pair, std::size_t mtu_byt
   Probe probe = pair.make_probe(now, mtu_bytes);
   probe.padding =
       probe_padding(is_v4 ? config_.overhead_v4_bytes : config_.overhead_v6_bytes, mtu_bytes);
-  if (mtu_bytes == 0) ttl == 0 ? pair.on_probe_sent(now) : pair.on_primer_sent();
+  if (mtu_bytes == 0) {
+    if (ttl == 0) {
+      pair.on_probe_sent(now);
+    } else {
+      pair.on_primer_sent();
+    }
+  }
   if (!allowed) return;
   outgoing_.push({.path = kSocket, .to = pair.remote(), .ttl = ttl, .body = probe});
 }

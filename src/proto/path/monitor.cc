@@ -29,7 +29,10 @@ void PathMonitor::on_probe_sent(Instant now, std::uint64_t id, std::size_t padde
   std::vector<SentProbe>& sent = padded_bytes > 0 ? padded_probes_ : probes_;
   if (sent.size() == (padded_bytes > 0 ? kPaddedProbesMax : kProbesMax)) sent.erase(sent.begin());
   sent.push_back({.id = id, .at = now, .padded_bytes = padded_bytes});
-  if (padded_bytes == kMtuMinBytes) data_probe_at_ = now, ++unanswered_data_probes_;
+  if (padded_bytes == kMtuMinBytes) {
+    data_probe_at_ = now;
+    ++unanswered_data_probes_;
+  }
   if (padded_bytes > 0) return;
   ++unanswered_;
   sent_since_reset_ += sent_since_reset_ < kLossProbesMin;
@@ -178,7 +181,9 @@ void PathMonitor::on_delivered(Instant now, double rate, bool is_saturated) {
   if (is_saturated) capacity_at_ = now;
   const Nanoseconds cost = path_cost(quality_->rtt, quality_->loss_low());
   if (rate < peak_rate_ && now - peak_at_ <= kPeakLifetime && cost <= peak_cost_ * 3 / 2) return;
-  peak_rate_ = rate, peak_at_ = now, peak_cost_ = cost;
+  peak_rate_ = rate;
+  peak_at_ = now;
+  peak_cost_ = cost;
 }
 
 std::optional<double> PathMonitor::loss(Instant now) const {

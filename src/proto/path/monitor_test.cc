@@ -120,7 +120,10 @@ TEST_F(PathMonitorTest, ResetLossExcludesEarlierProbes) {
 }
 
 TEST_F(PathMonitorTest, PathThatPassesOnlySmallProbesIsNotAlive) {
-  for (int i = 0; i < 30; ++i) probe(false, kMtuMinBytes), probe(true);
+  for (int i = 0; i < 30; ++i) {
+    probe(false, kMtuMinBytes);
+    probe(true);
+  }
   EXPECT_EQ(monitor_.health(now_), Health::kDoubtful);
   probe(true, kMtuMinBytes);
   EXPECT_EQ(monitor_.health(now_), Health::kAlive);

@@ -38,7 +38,11 @@ struct Scanner {
     for (const Instant end = now + time; now < end; now = now + 1ms) {
       search.handle_timeout(now);
       while (const auto datagram = search.poll_datagram(now)) {
-        datagram->flow.remote == kServer ? answer_stun(*datagram) : probes.push_back(*datagram);
+        if (datagram->flow.remote == kServer) {
+          answer_stun(*datagram);
+        } else {
+          probes.push_back(*datagram);
+        }
       }
     }
   }

@@ -302,7 +302,11 @@ void Raft::campaign(Instant now, Campaign kind) {
 void Raft::tally_votes(Instant now) {
   const auto has_voted = [&](const Id& id) { return candidacy_.votes.contains(id); };
   if (!promotable() || !config().has_quorum(has_voted)) return;
-  role_ == RaftRole::kPreCandidate ? campaign(now, Campaign::kElection) : become_leader(now);
+  if (role_ == RaftRole::kPreCandidate) {
+    campaign(now, Campaign::kElection);
+  } else {
+    become_leader(now);
+  }
 }
 
 // --- health

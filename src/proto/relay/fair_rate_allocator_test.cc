@@ -21,7 +21,10 @@ class FairRateTest : public ::testing::Test {
       for (CompliantSender& sender : senders) {
         const auto bytes = static_cast<std::size_t>(std::min(sender.demand, sender.limit) / 1000);
         const auto rate = bytes > 0 ? rates_.on_packet(now_, sender.state, bytes) : std::nullopt;
-        if (rate) sender.limit = static_cast<double>(*rate), ++sender.updates;
+        if (rate) {
+          sender.limit = static_cast<double>(*rate);
+          ++sender.updates;
+        }
       }
     }
   }

@@ -370,10 +370,17 @@ TEST(Cluster, RotatesKeysWithoutDowntime) {
   ASSERT_TRUE(c.all_see_alive(4));
   c.clear_events();
   for (std::size_t i = 0; i < 4; ++i) {
-    c[i].framer().keys().install(*crypto::AesKey::from(key('b'))).value(), c.run(3s);
+    c[i].framer().keys().install(*crypto::AesKey::from(key('b'))).value();
+    c.run(3s);
   }
-  for (std::size_t i = 0; i < 4; ++i) c[i].framer().keys().use(key('b')).value(), c.run(3s);
-  for (std::size_t i = 0; i < 4; ++i) c[i].framer().keys().remove(key('a')).value(), c.run(3s);
+  for (std::size_t i = 0; i < 4; ++i) {
+    c[i].framer().keys().use(key('b')).value();
+    c.run(3s);
+  }
+  for (std::size_t i = 0; i < 4; ++i) {
+    c[i].framer().keys().remove(key('a')).value();
+    c.run(3s);
+  }
   c.run(30s);
   for (std::size_t i = 0; i < 4; ++i) EXPECT_TRUE(c.events_of<Suspected>(i).empty()) << i;
 }
@@ -386,10 +393,17 @@ TEST(Cluster, EnablesEncryptionWithoutDowntime) {
   c.clear_events();
   for (std::size_t i = 0; i < 4; ++i) {
     c[i].framer().set_verify(false, false);
-    c[i].framer().keys().install(*crypto::AesKey::from(key('a'))).value(), c.run(3s);
+    c[i].framer().keys().install(*crypto::AesKey::from(key('a'))).value();
+    c.run(3s);
   }
-  for (std::size_t i = 0; i < 4; ++i) c[i].framer().set_verify(false, true), c.run(3s);
-  for (std::size_t i = 0; i < 4; ++i) c[i].framer().set_verify(true, true), c.run(3s);
+  for (std::size_t i = 0; i < 4; ++i) {
+    c[i].framer().set_verify(false, true);
+    c.run(3s);
+  }
+  for (std::size_t i = 0; i < 4; ++i) {
+    c[i].framer().set_verify(true, true);
+    c.run(3s);
+  }
   c.run(30s);
   for (std::size_t i = 0; i < 4; ++i) EXPECT_TRUE(c.events_of<Suspected>(i).empty()) << i;
 }

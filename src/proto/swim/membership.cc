@@ -89,17 +89,25 @@ Membership::Outcome Membership::apply(Instant now, const Alive& alive, AliveOpti
   Member* member = table_.find(alive.node);
   // A delayed alive message of ours must not bring us back after we announced that we leave.
   if (leaving_ && member == self_) return Outcome::kDropped;
-  if (const auto drop = validate(alive)) return count_drop(*drop), Outcome::kDropped;
+  if (const auto drop = validate(alive)) {
+    count_drop(*drop);
+    return Outcome::kDropped;
+  }
   if (member == nullptr) {
-    if (table_.size() >= config_.members_max)
-      return count_drop(Drop::kTableFull), Outcome::kDropped;
+    if (table_.size() >= config_.members_max) {
+      count_drop(Drop::kTableFull);
+      return Outcome::kDropped;
+    }
     member = &table_.insert(alive.node);
     member->endpoint = alive.endpoint;
     if (config_.incarnations_wrap) member->incarnation = Incarnation(alive.incarnation.value() - 1);
   }
   const AddressCheck address = check_address(now, *member, alive, options);
   if (address == AddressCheck::kDisputed) return Outcome::kDisputed;
-  if (address == AddressCheck::kConflict) return report_conflict(*member, alive), Outcome::kDropped;
+  if (address == AddressCheck::kConflict) {
+    report_conflict(*member, alive);
+    return Outcome::kDropped;
+  }
   // memberlist would have removed a retired member, and so would accept any incarnation.
   const bool any_incarnation =
       address == AddressCheck::kTakeover || member->retired || member->is_presumed;

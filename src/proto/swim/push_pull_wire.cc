@@ -144,10 +144,12 @@ Result<bool, Drop> MessageScanner::scan_header(ConstBytes message) {
   switch (static_cast<MessageType>(message[0])) {
     case MessageType::kPushPull: {
       const auto header = read_header(r);
-      if (!header)
-        error = header.error();
-      else
-        nodes_left_ = header->nodes, tail_bytes_ = header->user_state_bytes;
+      if (!header) {
+ error = header.error();
+ } else {
+        nodes_left_ = header->nodes;
+        tail_bytes_ = header->user_state_bytes;
+      }
       break;
     }
     case MessageType::kUser: {

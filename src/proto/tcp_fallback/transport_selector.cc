@@ -46,7 +46,10 @@ Nanoseconds TransportSelector::CheckState::overdue(Instant now) const {
 TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& inputs) {
   Actions out;
   if (to_hub_ ? !inputs.is_offline : inputs.is_direct || !inputs.is_busy) last_healthy_ = now;
-  if (!inputs.can_check) udp_ = {}, tcp_ = {};
+  if (!inputs.can_check) {
+    udp_ = {};
+    tcp_ = {};
+  }
   if (mode_ == Mode::kUdp && udp_.is_unacked() && inputs.last_ack &&
       now - udp_.last_acked_sent < kDataAckGrace) {
     udp_.monitor.on_received(*inputs.last_ack);

@@ -18,8 +18,10 @@ struct Leg {
     inputs.load = {.out = {delivered, by_udp ? delivered * loss : 0, is_paced, is_relayed},
                    .is_overloaded = is_overloaded};
     const TransportSelector::Actions actions = selector.step(now, inputs);
-    dials += actions.dial, closes += actions.close, udp_checks += actions.check_udp,
-        fills += !!actions.fill;
+    dials += actions.dial;
+    closes += actions.close;
+    udp_checks += actions.check_udp;
+    fills += !!actions.fill;
     large_checks += actions.burst;
     changes += by_udp != (selector.mode() == Mode::kUdp);
     if (actions.dial && tcp_rate > 0) selector.handle_open(now);
@@ -139,11 +141,14 @@ TEST(TransportSelector, BacksOffFlappingUdp) {
 TEST(TransportSelector, LeavesThrottledUdpAndRetriesLater) {
   for (const bool to_hub : {true, false}) {
     Leg leg(to_hub);
-    leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05;
+    leg.udp_rate = 5e5;
+    leg.demand = 1e8;
+    leg.loss = 0.05;
     leg.run(7s);
     EXPECT_EQ(leg.selector.throttle_probe().state(), UdpThrottleProbe::State::kTcpPreferred);
     EXPECT_EQ(leg.selector.mode(), Mode::kTcpPreferred);
-    leg.udp_rate = 1e7, leg.loss = 0;
+    leg.udp_rate = 1e7;
+    leg.loss = 0;
     leg.run(3min);
     EXPECT_EQ(leg.selector.mode(), Mode::kUdp);
   }
@@ -165,8 +170,11 @@ TEST(TransportSelector, LeavesUdpWhileItPassesOnlySmallPackets) {
 TEST(TransportSelector, DoesNotBlameUdpForOverloadedHost) {
   for (const bool is_paced : {false, true}) {
     Leg leg(false);
-    leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05;
-    leg.is_paced = is_paced, leg.is_overloaded = true;
+    leg.udp_rate = 5e5;
+    leg.demand = 1e8;
+    leg.loss = 0.05;
+    leg.is_paced = is_paced;
+    leg.is_overloaded = true;
     leg.run(5min);
     EXPECT_EQ(leg.dials, 0);
     leg.is_overloaded = false;
@@ -177,7 +185,8 @@ TEST(TransportSelector, DoesNotBlameUdpForOverloadedHost) {
 
 TEST(TransportSelector, KeepsUdpOnSharedBottleneck) {
   Leg leg;
-  leg.demand = 1e8, leg.loss = 0.01;
+  leg.demand = 1e8;
+  leg.loss = 0.01;
   leg.run(1h);
   EXPECT_EQ(leg.changes, 0);
   EXPECT_EQ(leg.fills, 5);
@@ -188,7 +197,9 @@ TEST(TransportSelector, KeepsUdpOnSharedBottleneck) {
 
 TEST(TransportSelector, DefersProbeOnLossyLink) {
   Leg leg;
-  leg.demand = 1e8, leg.loss = 0.1, leg.is_paced = true;
+  leg.demand = 1e8;
+  leg.loss = 0.1;
+  leg.is_paced = true;
   leg.run(59s);
   EXPECT_EQ(leg.selector.throttle_probe().state(), UdpThrottleProbe::State::kMonitoring);
   EXPECT_EQ(leg.dials, 0);
@@ -198,7 +209,9 @@ TEST(TransportSelector, DefersProbeOnLossyLink) {
 
 TEST(TransportSelector, IgnoresStartupLossOnLossyLink) {
   Leg leg;
-  leg.demand = 1e8, leg.loss = 0.5, leg.is_paced = true;
+  leg.demand = 1e8;
+  leg.loss = 0.5;
+  leg.is_paced = true;
   leg.run(1s);
   leg.loss = 0.03;
   leg.run(30s);
@@ -207,7 +220,8 @@ TEST(TransportSelector, IgnoresStartupLossOnLossyLink) {
 
 TEST(TransportSelector, IgnoresStartupLossOnCleanLink) {
   Leg leg;
-  leg.demand = 1e8, leg.is_paced = true;
+  leg.demand = 1e8;
+  leg.is_paced = true;
   leg.run(2s);
   leg.loss = 0.05;
   leg.run(2500ms);
@@ -218,7 +232,10 @@ TEST(TransportSelector, IgnoresStartupLossOnCleanLink) {
 
 TEST(TransportSelector, SwitchesPromptlyOnDetectedPolicer) {
   Leg leg;
-  leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_paced = true;
+  leg.udp_rate = 5e5;
+  leg.demand = 1e8;
+  leg.loss = 0.05;
+  leg.is_paced = true;
   leg.run(4s);
   leg.loss = 0;
   leg.run(5s);
@@ -227,7 +244,9 @@ TEST(TransportSelector, SwitchesPromptlyOnDetectedPolicer) {
 
 TEST(TransportSelector, SwitchesOnRecurringPolicerLoss) {
   Leg leg;
-  leg.udp_rate = 5e5, leg.demand = 1e8, leg.is_paced = true;
+  leg.udp_rate = 5e5;
+  leg.demand = 1e8;
+  leg.is_paced = true;
   for (int i = 0; i < 2; ++i) {
     leg.loss = 0.02;
     leg.run(100ms);
@@ -239,7 +258,9 @@ TEST(TransportSelector, SwitchesOnRecurringPolicerLoss) {
 
 TEST(TransportSelector, DetectsLosslessThrottleAfterOneMinute) {
   Leg leg;
-  leg.udp_rate = 5e5, leg.demand = 1e8, leg.is_paced = true;
+  leg.udp_rate = 5e5;
+  leg.demand = 1e8;
+  leg.is_paced = true;
   leg.run(59s);
   EXPECT_EQ(leg.dials, 0);
   leg.run(10s);
@@ -288,7 +309,10 @@ TEST(UdpThrottleProbe, IgnoresLossFromCrossTraffic) {
 
 TEST(TransportSelector, SkipsPaddedChecksWhenNotRelayed) {
   Leg leg;
-  leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_relayed = false;
+  leg.udp_rate = 5e5;
+  leg.demand = 1e8;
+  leg.loss = 0.05;
+  leg.is_relayed = false;
   leg.run(10s);
   EXPECT_EQ(leg.fills, 1);
   EXPECT_EQ(leg.large_checks, 0);
@@ -296,14 +320,16 @@ TEST(TransportSelector, SkipsPaddedChecksWhenNotRelayed) {
 
 TEST(TransportSelector, DoesNotDialForLossBeyondHub) {
   Leg leg;
-  leg.demand = 1e6, leg.loss = 0.05;
+  leg.demand = 1e6;
+  leg.loss = 0.05;
   leg.run(1min);
   EXPECT_EQ(leg.dials, 0);
 }
 
 TEST(TransportSelector, RevertsIfTcpIsNoFaster) {
   Leg leg(false);
-  leg.demand = 1e5, leg.loss = 0.02;
+  leg.demand = 1e5;
+  leg.loss = 0.02;
   leg.run(20s);
   EXPECT_EQ(leg.changes, 2);
   EXPECT_EQ(leg.selector.mode(), Mode::kUdp);

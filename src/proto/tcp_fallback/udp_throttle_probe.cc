@@ -169,7 +169,11 @@ void UdpThrottleProbe::handle_closed() {
 void UdpThrottleProbe::expire(Instant now) {
   if (state_ == State::kTcpPreferred) return enter(State::kMonitoring, now);
   const bool is_our_leg = state_ == State::kLocating && padded_acked_ < 0.97 * padded_sent_;
-  is_our_leg ? enter(State::kDialing, now + kDialTimeout) : fail(now);
+  if (is_our_leg) {
+    enter(State::kDialing, now + kDialTimeout);
+  } else {
+    fail(now);
+  }
 }
 
 void UdpThrottleProbe::fail(Instant now) {

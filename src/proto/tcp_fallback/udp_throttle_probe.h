@@ -25,8 +25,10 @@ struct FlowSample {
   bool is_paced = false;    // the sender paces below any detected policer
   bool is_relayed = false;  // loss may occur beyond the hub
   void add(const FlowSample& other) {
-    delivered += other.delivered, lost += other.lost;
-    is_paced |= other.is_paced, is_relayed |= other.is_relayed;
+    delivered += other.delivered;
+    lost += other.lost;
+    is_paced |= other.is_paced;
+    is_relayed |= other.is_relayed;
   }
   FlowSample divided_by(double divisor) const {
     return {delivered / divisor, lost / divisor, is_paced, is_relayed};
@@ -35,7 +37,10 @@ struct FlowSample {
 struct Load {
   FlowSample out, in;
   bool is_overloaded = false;  // either end is short of CPU time
-  void add(const Load& other) { out.add(other.out), in.add(other.in); }
+  void add(const Load& other) {
+    out.add(other.out);
+    in.add(other.in);
+  }
 };
 
 struct FillerRequest {

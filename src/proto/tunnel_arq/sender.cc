@@ -96,7 +96,10 @@ Slot Sender::next_sparse(Instant now) {
     const Meta& meta = store_.meta(out);
     Flow& flow = flows_[meta.flow];
     flow.urgent -= !meta.has_seq && !meta.is_pure_ack;
-    if (flow.held_ack == out) flow.held_ack = kNoSlot, flow.acked_at = now;
+    if (flow.held_ack == out) {
+      flow.held_ack = kNoSlot;
+      flow.acked_at = now;
+    }
   }
   if (out != kNoSlot) sparse_debt_ += store_.packet(out).size();
   return out;

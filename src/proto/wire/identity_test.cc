@@ -77,7 +77,11 @@ TEST(OverlayIpv4, SkipsNetworkAndBroadcastAddresses) {
   int skipped = 0;
   for (std::uint32_t n = 0; n < 100; ++n) {
     const auto address = overlay_ipv4_candidate(node_id(), range, n);
-    address ? void(seen.insert(*address)) : void(++skipped);
+    if (address) {
+      seen.insert(*address);
+    } else {
+      ++skipped;
+    }
   }
   EXPECT_EQ(seen, (std::set{Address::v4(10, 66, 0, 1), Address::v4(10, 66, 0, 2)}));
   EXPECT_GT(skipped, 20);

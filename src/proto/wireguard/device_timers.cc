@@ -63,7 +63,11 @@ void Device::retransmit_if_due(Peer& peer, Instant now) {
   if (!peer.timers.take_expired(PeerTimer::kRetransmit, now)) return;
   const HandshakeAttempt& attempt = *peer.attempt;
   const bool timed_out = attempt.has_started && now - attempt.started >= config_.rekey_attempt_time;
-  timed_out ? abandon_attempt(peer, now) : send_initiation(peer, now);
+  if (timed_out) {
+    abandon_attempt(peer, now);
+  } else {
+    send_initiation(peer, now);
+  }
 }
 
 void Device::abandon_attempt(Peer& peer, Instant now) {

@@ -39,10 +39,18 @@ bool Campaign::handle_response(Instant now, std::string_view body) {
   is_retrying_ = false;
   if (step_ == Step::kGrant || step_ == Step::kKeepAlive) {
     const auto lease = parse_lease(body);
-    lease ? handle_lease(now, *lease) : handle_failure(now);
+    if (lease) {
+      handle_lease(now, *lease);
+    } else {
+      handle_failure(now);
+    }
   } else {
     auto snapshot = parse_snapshot(body);
-    snapshot ? handle_snapshot(now, *std::move(snapshot)) : handle_failure(now);
+    if (snapshot) {
+      handle_snapshot(now, *std::move(snapshot));
+    } else {
+      handle_failure(now);
+    }
   }
   return !is_retrying_;
 }

@@ -80,7 +80,11 @@ void RouterLink::dial(Request request) {
   unsent_ = std::move(request.bytes);
   stream_ = io::TcpStream::dial(request.to);
   const auto ready = [this](io::Ready) {
-    unsent_.empty() ? read_http() : write_http();
+    if (unsent_.empty()) {
+      read_http();
+    } else {
+      write_http();
+    }
     pump();
   };
   if (!stream_ || !loop_.watch(stream_->fd(), {.write = true}, ready)) finish_http(std::nullopt);

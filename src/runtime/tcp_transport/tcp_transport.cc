@@ -129,7 +129,11 @@ void TcpTransport::evict_unauthenticated() {
     return std::pair(-counts[source_network(entry.from.address)], entry.since);
   });
   pool_->count_drop();
-  victim.fd >= 0 ? void(take_pending(victim.fd)) : close(victim.from);
+  if (victim.fd >= 0) {
+    take_pending(victim.fd);
+  } else {
+    close(victim.from);
+  }
 }
 
 // --- Outbound

@@ -486,12 +486,18 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
   }
   spawn([&] { replies += peer->request(self_, "outer", "", 2s).get().has_value(); });
   spawn([&] { (void)node->request(other_, "inner", "", kTimeout).get(); });
-  spawn([&] { (void)node->flush(1s), (void)node->peers(), (void)node->try_lock(self_).get(); });
+  spawn([&] {
+    (void)node->flush(1s);
+    (void)node->peers();
+    (void)node->try_lock(self_).get();
+  });
   spawn([&] { use_stream(); });
   spawn([&] {
     int calls = 0;  // must not be touched after cancel()
-    const auto brief =
-        node->on_message(self_, [&](const Message& m) { ++calls, m.defer().complete(); });
+    const auto brief = node->on_message(self_, [&](const Message& m) {
+      ++calls;
+      m.defer().complete();
+    });
     const auto paths = node->on_path([&](const PeerInfo&) { ++calls; });
     (void)node->publish(self_, "x");
     node->send_acked({self_}, self_, {}, 1s, [](const std::vector<Failed>&) {});

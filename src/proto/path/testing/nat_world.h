@@ -29,7 +29,12 @@ class Nat {
 
   Endpoint translate_out(const Endpoint& internal, const Endpoint& to);
   std::optional<Endpoint> translate_in(const Endpoint& from, const Endpoint& to);
-  void reset() { mappings_.clear(), owners_.clear(), sent_.clear(), occupied_.clear(); }
+  void reset() {
+    mappings_.clear();
+    owners_.clear();
+    sent_.clear();
+    occupied_.clear();
+  }
   const Address& external() const { return external_; }
   const NatOptions& options() const { return options_; }
 

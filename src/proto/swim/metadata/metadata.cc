@@ -38,13 +38,19 @@ void Metadata::inherit(Instant now, Store entries, const std::string& former_nam
 }
 
 bool Metadata::handle(Instant now, const swim::Event& event) {
-  if (const auto* joined = std::get_if<JoinDone>(&event)) return on_joined(now, joined->via), false;
+  if (const auto* joined = std::get_if<JoinDone>(&event)) {
+    on_joined(now, joined->via);
+    return false;
+  }
   const bool is_stalled = !is_synced() && !timers_.is_set(Timer::kCatchUp);
   if (is_stalled && std::holds_alternative<Joined>(event)) timers_.set(Timer::kCatchUp, now);
   const auto* user = std::get_if<UserMessage>(&event);
   if (user == nullptr || user->bytes.empty() || user->bytes[0] != kEnvelope) return false;
   const auto message = parse(user->bytes);
-  if (!message) return ++malformed_, true;
+  if (!message) {
+    ++malformed_;
+    return true;
+  }
   std::visit(
       [&](const auto& m) {
         if constexpr (requires { m.from; }) {

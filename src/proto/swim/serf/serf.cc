@@ -59,11 +59,16 @@ bool Serf::handle(Instant now, const swim::Event& event) {
     handle_message(now, message->from, message->bytes);
     return true;
   }
-  if (const auto* state = std::get_if<RemoteState>(&event))
-    return merge_remote_state(now, *state), true;
+  if (const auto* state = std::get_if<RemoteState>(&event)) {
+    merge_remote_state(now, *state);
+    return true;
+  }
   if (const auto* ack = std::get_if<AckPayload>(&event)) {
     const auto other = from_payload(ack->bytes);
-    if (!other) return ++dropped_, true;
+    if (!other) {
+      ++dropped_;
+      return true;
+    }
     coordinates_.update(ack->name, *other, ack->rtt);
     swim_.set_ack_payload(to_payload(coordinates_.coordinate()));
     return true;
