@@ -145,8 +145,8 @@ Result<bool, Drop> MessageScanner::scan_header(ConstBytes message) {
     case MessageType::kPushPull: {
       const auto header = read_header(r);
       if (!header) {
- error = header.error();
- } else {
+        error = header.error();
+      } else {
         nodes_left_ = header->nodes;
         tail_bytes_ = header->user_state_bytes;
       }
