@@ -17,7 +17,11 @@ KvEntries to_entries(kv::Response response) {
 template <class T>
 api::KvDone converting(T (*convert)(kv::Response), KvCallback<T> done) {
   return [convert, done = std::move(done)](Result<kv::Response, Error> response) {
-    response ? done(convert(*std::move(response))) : done(Fail(response.error()));
+    if (response) {
+      done(convert(*std::move(response)));
+    } else {
+      done(Fail(response.error()));
+    }
   };
 }
 
@@ -140,7 +144,7 @@ void KvCursor::next(KvCallback<KvEntries> done) {
 }
 
 void KvCursor::close() {
-  if (impl_) impl_->close();
+  if (impl_) api::pin(impl_)->close();
 }
 
 Result<std::optional<KvEntry>, Error> Kv::get(std::string_view key, Nanoseconds timeout) const {

@@ -23,8 +23,6 @@ endfunction()
 
 ginnel_fuzz(acl DEPS ginnel::acl)
 ginnel_fuzz(address DEPS ginnel::base)
-ginnel_fuzz(bench_message DEPS ginnel::wire)
-target_sources(bench_message_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/daemon/link_bench/message.cc)
 ginnel_fuzz(broker_frames DEPS ginnel::wire)
 target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/protocol.cc
   ${PROJECT_SOURCE_DIR}/src/api/broker/endpoints_parse.cc)
@@ -46,7 +44,6 @@ target_sources(gossip_datagrams_fuzz PRIVATE
 ginnel_fuzz(http_parser DEPS ginnel::base ginnel::http)
 ginnel_fuzz(channels DEPS ginnel::channels)
 ginnel_fuzz(kcp_input DEPS ginnel::kcp)
-ginnel_fuzz(kcpgo_datagrams DEPS ginnel::kcpgo)
 ginnel_fuzz(link_trace DEPS ginnel::base)
 target_sources(link_trace_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/sim/world/link_trace.cc)
 ginnel_fuzz(recovery_frames DEPS ginnel::congestion ginnel::tunnel_arq)

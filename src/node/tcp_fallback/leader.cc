@@ -97,9 +97,7 @@ void TransportManager::measure(Instant now, const Session& session) {
   Link& hop = ensure_link(now, sessions_.first_hop(session));
   tcp_fallback::Load load = link.meter.sample(now, session);
   load.out.is_relayed = load.in.is_relayed = &hop != &link;
-  // Ignore the load while link repair is suspended for a benchmark, because a switch to TCP would
-  // skew the result.
-  if (!session.is_repair_suspended(now) && (is_busy || &hop == &link)) hop.load.add(load);
+  if (is_busy || &hop == &link) hop.load.add(load);
   if (is_busy) link.busy_at = hop.busy_at = now;
 }
 
@@ -142,7 +140,13 @@ void TransportManager::run_selector(Instant now, Session& session, Link& link) {
     drop_connection(now, session, link);
   }
   set_mode(now, session, link, link.selector->mode());
-  if (actions.dial) session.is_to_hub() ? dial_hub(now, session, link) : send_dial_me(now, session);
+  if (actions.dial) {
+    if (session.is_to_hub()) {
+      dial_hub(now, session, link);
+    } else {
+      send_dial_me(now, session);
+    }
+  }
   if (can_check(session)) send_checks(now, session, link, actions);
   if (link.selector->is_urgent(now)) next_tick_ = std::min(next_tick_, now + kUrgentSelectorTick);
 }
