@@ -69,6 +69,18 @@ class Impostor {
     send(hello(false));
   }
 
+  void start_handshake(Instant now) { device_.start_handshake(now, peer_); }
+  // The target's next HELLO opens new KCP streams.
+  void reset_streams() { channels_.reset(); }
+
+  // For callers that assemble their own packets for send_packet().
+  auto take_frames() { return std::exchange(frames_, {}); }
+  auto take_control_messages() { return std::exchange(messages_, {}); }
+  Channels* channels() { return channels_.get(); }
+  ByteVector poll_streams(Instant now) {
+    return channels_ ? path_.poll(now, *channels_) : ByteVector();
+  }
+
   // Called for every received frame.
   std::function<void(const wire::Frame&)> on_frame;
 

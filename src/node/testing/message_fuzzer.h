@@ -42,7 +42,10 @@ class MessageFuzzer {
   void send_random(Impostor& to) {
     if (rng_.below(8) == 0) return send_garbage(to);
     const auto& all = generators();
-    (this->*all[rng_.below(all.size())].send)(to);
+    const auto send = all[rng_.below(all.size())].send;
+    // GOODBYE is rare, since it closes the attacker's session.
+    if (send == &MessageFuzzer::goodbye && rng_.below(50) != 0) return;
+    (this->*send)(to);
   }
 
   struct Generator {
@@ -324,10 +327,7 @@ class MessageFuzzer {
     to.send(wire::StreamReset{message_id(), rng_.below(2) == 0,
                               wire::StreamReset::Code(1 + rng_.below(6)), rng_.below(100)});
   }
-  // Sent rarely, since it closes the attacker's session.
-  void goodbye(Impostor& to) {
-    if (rng_.below(50) == 0) to.send(wire::Goodbye{});
-  }
+  void goodbye(Impostor& to) { to.send(wire::Goodbye{}); }
 
   Rng rng_;
   Params params_;
