@@ -44,6 +44,33 @@ TEST_F(IncarnationTest, ReconnectsWithEmptyState) {
   EXPECT_TRUE(wire_.run(2s, [&] { return online(*second); }));
 }
 
+// The hub defers the packet while it challenges the old address, so it is the session's own timer
+// that handles GOODBYE. The last HELLO must not revive the session.
+TEST_F(IncarnationTest, DeferredPacketMayCloseItsSession) {
+  const auto alice = start_alice(at_);
+  ASSERT_TRUE(wire_.run(2s, [&] { return online(*alice); }));
+  alice->host->down = true;
+
+  const wire::Hello hello{.epoch = 7, .chain = alice_identity_.chain};
+  ByteVector packet(2000);
+  std::size_t size = wire::write_frame(hello, packet);
+  size += wire::write_frame(wire::Goodbye{}, Bytes(packet).subspan(size));
+  const std::size_t last = wire::write_frame(hello, Bytes(packet).subspan(size));
+  ASSERT_GT(last, 0u);
+  packet.resize(size + last);
+  start_impostor(alice_identity_, *hub_, {at_.address, 4001})->send_packet(packet);
+
+  const Id id = alice_identity_.id();
+  run_for(DuplicateIdentity::kChallengeTimeout / 2);
+  ASSERT_TRUE(hub_->node->hub().is_registered(id));
+  run_for(DuplicateIdentity::kChallengeTimeout);
+  EXPECT_FALSE(hub_->node->hub().is_registered(id));
+  EXPECT_FALSE(hub_->node->sessions().find(id));
+
+  const auto restarted = start_alice(at_);
+  EXPECT_TRUE(wire_.run(2s, [&] { return online(*restarted); }));
+}
+
 // Restores a backup whose state and epoch are several incarnations old.
 TEST_F(IncarnationTest, ReconnectsAfterStateRollback) {
   std::uint64_t epoch = next_epoch({}, wall());

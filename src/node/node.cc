@@ -117,7 +117,12 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   records_changed(now);
 }
 
-Node::~Node() = default;
+// Channels are charged to a budget that is destroyed before the session table.
+Node::~Node() {
+  SessionTable& table = state_.sessions;
+  while (table.count() > 0) table.close(*table.all().begin()->second);
+  table.free_retired();
+}
 
 // --- Application API
 

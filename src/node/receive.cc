@@ -160,15 +160,11 @@ void Node::handle_plaintext(Instant now, Session& session, const wireguard::Rout
 
 void Node::handle_frames(Instant now, Session& session, const wireguard::Route& from,
                          ConstBytes packet) {
-  const wireguard::PeerHandle handle = session.handle;
   wire::FrameReader frames(packet);
   FrameKinds kinds;
   bool has_ack = false, may_acknowledge = true;
   while (const auto frame = frames.next()) {
-    // Look the session up again, because handling a frame may have ended it.
-    Session* live = find(handle);
-    if (!live) return;
-    if (!authorize_frame(now, *live, *frame)) continue;
+    if (!authorize_frame(now, session, *frame)) continue;
     const FrameType type = frame->type;
     if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) {
       state_.out.count_drop(DropReason::kMalformed);
@@ -182,22 +178,21 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
     if (type == FrameType::kNumbered && !std::exchange(may_acknowledge, false)) continue;
     kinds.add(type);
     if (type == FrameType::kKcp || type == FrameType::kKcpWindow || type == FrameType::kGossip) {
-      may_acknowledge &= handle_stream_frame(now, *live, *frame);
+      may_acknowledge &= handle_stream_frame(now, session, *frame);
     } else {
-      handle_frame(now, *live, from, *frame);
+      handle_frame(now, session, from, *frame);
     }
   }
   if (frames.drop()) state_.out.count_drop(DropReason::kMalformed);
-  if (Session* live = find(handle)) cluster_.classify_packet(now, *live, kinds);
+  if (!session.is_closed) cluster_.classify_packet(now, session, kinds);
 }
 
 // Returns false if KCP data was dropped.
 bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame& frame) {
   if (frame.type == FrameType::kGossip) return cluster_.handle_frame(now, session, frame.body);
   const bool is_accepted = messaging_.handle_packet(now, session, frame.type, frame.body);
-  const wireguard::PeerHandle handle = session.handle;
   handle_stream_events(now, session);
-  return is_accepted && find(handle);
+  return is_accepted;
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {
@@ -219,6 +214,7 @@ SenderRole Node::sender_of(const Session& session) const {
 }
 
 bool Node::authorize_frame(Instant now, Session& session, const wire::Frame& frame) {
+  if (session.is_closed) return false;
   const SenderRole sender = sender_of(session);
   if (!is_authorized(frame.type, sender, is_hub())) {
     drop_unauthorized(now, session, name_of(frame.type));
@@ -359,20 +355,16 @@ void Node::handle_fragment(Instant now, Session& session, const wireguard::Route
 }
 
 void Node::handle_stream_events(Instant now, Session& session) {
-  const wireguard::PeerHandle handle = session.handle;
-  for (;;) {
-    Session* live = find(handle);
-    auto event = live ? messaging_.poll_event(*live) : std::nullopt;
-    if (!event) return;
+  while (const auto event = messaging_.poll_event(session)) {
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
       state_.idle.record_use(now);
-      messaging_.handle_arrived(now, *live, arrived->kcp_stream);
+      messaging_.handle_arrived(now, session, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
-      messaging_.streams().handle_opened(*live, opened->kcp_stream);
+      messaging_.streams().handle_opened(session, opened->kcp_stream);
     } else if (const auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
-      messaging_.handle_writable(now, *live, writable->kcp_stream);
+      messaging_.handle_writable(now, session, writable->kcp_stream);
     } else if (const auto* control = std::get_if<ControlArrived>(&*event)) {
-      handle_control(now, *live, control->type, control->body);
+      handle_control(now, session, control->type, control->body);
     }
   }
 }
@@ -381,7 +373,7 @@ void Node::handle_records(Instant now, Session& session, ConstBytes body) {
   const bool was_waiting = records_.should_await(*session.id);
   records_.handle_message(now, session, body);
   if (was_waiting && !records_.should_await(*session.id)) hub_client_.handle_synced(now, session);
-  records_changed(now);  // may close the session
+  records_changed(now);
   leases_.establish(now);
 }
 

@@ -4,12 +4,15 @@
 //   sessions_.wake(session)   marks a session as possibly having output
 //   poll_transmit()           drains it, then schedules its next deadline
 //   handle_timeout()          processes and wakes expired sessions
+//
+// Only the driver calls these two functions, so they can free what earlier calls have retired.
 #include "node/kv/kv_service.h"
 #include "node/node.h"
 
 namespace ginnel::node {
 
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
+  state_.sessions.free_retired();
   auto transmit = next_datagram(now, slot);
   if (transmit && transmit->path == kSocket && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
@@ -30,25 +33,19 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
   if (auto transmit = hub_client_.poll_transmit(now, slot)) return transmit;
   while (const auto next = state_.sessions.next_ready()) {
-    Session* session = find(*next);
-    if (session) {
-      if (auto transmit = packets_.poll_session(now, *session, slot)) return transmit;
-    }
+    Session& session = *find(*next);
+    if (auto transmit = packets_.poll_session(now, session, slot)) return transmit;
     state_.sessions.mark_idle(*next);
-    session = find(*next);
-    if (!session) continue;
-    discovery_.pump(*session);  // after the peer table; may wake the session again
-    kv_->pump(now, *session);
-    relay_shaper_.on_idle(now, *session);
-    schedule_session(now, *session);
+    discovery_.pump(session);  // after the peer table; may wake the session again
+    kv_->pump(now, session);
+    relay_shaper_.on_idle(now, session);
+    schedule_session(now, session);
   }
   return std::nullopt;
 }
 
 void Node::resume_blocked_senders(Instant now) {
-  for (const wireguard::PeerHandle handle : messaging_.sessions_with_channels()) {
-    Session* session = find(handle);
-    if (!session || !session->has_streams()) continue;
+  for (Session* session : messaging_.sessions_with_channels()) {
     messaging_.handle_budget_freed(*session);
     handle_stream_events(now, *session);
   }
@@ -65,6 +62,7 @@ void Node::handle_idle_change(Instant now) {
 }
 
 void Node::handle_timeout(Instant now) {
+  state_.sessions.free_retired();
   if (state_.idle.handle_timeout(now)) handle_idle_change(now);
   state_.device.handle_timeout(now);
   session_manager_.handle_device_events(now);
@@ -193,7 +191,7 @@ void Node::handle_session_timeout(Instant now, Session& session) {
   link_repair_.handle_timeout(now, session,
                               [&](ConstBytes packet) { handle_ip(now, session, packet); });
   handle_outcomes(now, session);
-  handle_stream_events(now, session);  // may destroy the session
+  handle_stream_events(now, session);
 }
 
 }  // namespace ginnel::node

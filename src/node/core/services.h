@@ -159,8 +159,7 @@ class ChangeObserver {
   virtual void cluster_left(Instant now) = 0;
   /// Pinned names, pinned addresses or sightings changed.
   virtual void registry_changed(Instant now) = 0;
-  /// Applies the changes to the record set without waiting for the next timeout. May close
-  /// sessions.
+  /// Applies the changes to the record set without waiting for the next timeout.
   virtual void records_changed(Instant now) = 0;
   virtual void master_changed(Instant now) = 0;
   /// This node's certificate changed.

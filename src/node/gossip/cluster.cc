@@ -200,7 +200,6 @@ void GossipCluster::refresh_targets(Instant now) {
   if (!trust_.authority().set().select(records::kind_of<records::Naming>()).empty())
     gossip_->evict_renamed(now);
   refresh_due_ = now + kRefreshInterval;
-  drop_idle_sessions();
 }
 
 // Drops unneeded gossip-only sessions once their keys have expired.
@@ -221,7 +220,10 @@ void GossipCluster::handle_timeout(Instant now) {
   const auto due = next_timeout();
   if (!due || *due > now) return;
   const bool has_changes = std::exchange(changes_due_, std::nullopt).has_value();
-  if (has_changes || now >= refresh_due_) refresh_targets(now);
+  if (has_changes || now >= refresh_due_) {
+    refresh_targets(now);
+    drop_idle_sessions();
+  }
   if (has_changes) agent()->handle_topology_change(now);
   gossip_->handle_timeout(now);
   pump(now);

@@ -157,7 +157,7 @@ Session* PeerCache::open_session(Instant now, ConstBytes chain) {
 void PeerCache::dial(Instant now, Session& session, const Endpoint& endpoint) {
   if (!session.id || session.is_backing_off() || !paths_.relays_to(*session.id).empty()) return;
   // A new agent adopts the endpoint if it responds, or a relay as soon as there is one.
-  PathManager::close(session);
+  paths_.close(session);
   paths_.open(now, session);
   if (!PathManager::has_agent(session) || !PathManager::is_acceptable(session, endpoint)) return;
   session_control_->set_route(now, session, {kSocket, endpoint});

@@ -45,8 +45,9 @@ std::optional<Instant> link_expiry(const Session& session) {
   return since ? std::optional(*since + kTunables.link.idle_timeout) : std::nullopt;
 }
 
-void free_link(SessionRepair& repair) {
-  repair.next_number = std::exchange(repair.link, nullptr)->path().next_number();
+void retire_link(SessionTable& sessions, SessionRepair& repair) {
+  repair.next_number = repair.link->path().next_number();
+  sessions.retire(std::move(repair.link));
   repair.next_review.reset();
 }
 
@@ -320,7 +321,7 @@ void LinkRepairManager::handle_timeout(Instant now, Session& session,
                                        const PeerLink::Deliver& deliver) {
   if (!session.link()) return;
   const auto is_due = [now](std::optional<Instant> at) { return at && *at <= now; };
-  if (is_due(link_expiry(session))) return free_link(*session.repair);
+  if (is_due(link_expiry(session))) return retire_link(sessions_, *session.repair);
   if (is_due(session.link()->next_timeout())) session.link()->handle_timeout(now, deliver);
   if (is_due(session.repair->next_review)) review(now, session);
 }
@@ -329,7 +330,7 @@ void LinkRepairManager::reset_session(Instant now, Session& session) {
   if (!session.link()) return;
   set_mode(now, session, {});
   session.repair->info = {};
-  free_link(*session.repair);
+  retire_link(sessions_, *session.repair);
 }
 
 void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,

@@ -29,7 +29,7 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
       !session.messages.channels || session.messages.channels->peer_epoch() != peer_epoch;
   if (is_new_epoch) {
     const Error restarted{Errc::kUnreachable, "the peer restarted; delivery status is unknown", ""};
-    end_incarnation(session, MessageSender::PeerLoss::kRestarted, restarted);
+    sessions_.retire(end_incarnation(session, MessageSender::PeerLoss::kRestarted, restarted));
     const Channels::Options epochs{session.hello.own_epoch(), peer_epoch};
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
   }
@@ -66,7 +66,7 @@ void Messaging::move_channels(Instant now, Session& from, Session& to) {
 }
 
 void Messaging::end_session(Session& session, const Error& reason) {
-  end_incarnation(session, MessageSender::PeerLoss::kSessionClosed, reason);
+  sessions_.retire(end_incarnation(session, MessageSender::PeerLoss::kSessionClosed, reason));
 }
 
 // --- Packet I/O
@@ -190,16 +190,16 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
   }
 }
 
-std::vector<wireguard::PeerHandle> Messaging::sessions_with_channels() const {
-  std::vector<wireguard::PeerHandle> out;
+std::vector<Session*> Messaging::sessions_with_channels() const {
+  std::vector<Session*> out;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->messages.channels) out.push_back(handle);
+    if (session->messages.channels) out.push_back(session.get());
   }
   return out;
 }
 
 void Messaging::handle_budget_freed(Session& session) {
-  session.messages.channels->handle_budget_freed();
+  if (session.has_streams()) session.messages.channels->handle_budget_freed();
   wake(session);
 }
 

@@ -74,7 +74,7 @@ class Messaging : Component {
   // Returns true once after the exhausted budget gains space. The caller then calls
   // handle_budget_freed() for each session.
   bool take_freed_budget() { return budget_.take_freed(); }
-  std::vector<wireguard::PeerHandle> sessions_with_channels() const;
+  std::vector<Session*> sessions_with_channels() const;
   void handle_budget_freed(Session& session);
 
   void update_peer_timeout(Instant now, Session& session);

@@ -74,7 +74,7 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
 
 void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) {
   const auto it = pending_opens_.find(call);
-  if (!result && it->second.id) streams_.erase(*it->second.id);
+  if (!result && it->second.id) retire(*it->second.id);
   pending_opens_.erase(it);
   emit(StreamOpened{call, std::move(result)});
 }
@@ -189,7 +189,7 @@ void Streams::reject(const StreamId& id, Code code) {
   if (it == streams_.end()) return;
   if (!it->second.error) send_reset(id, it->second.channel, code);
   discard_head(id, it->second);
-  streams_.erase(it);
+  retire(id);
 }
 
 void Streams::cancel(std::uint64_t call) {
@@ -197,7 +197,7 @@ void Streams::cancel(std::uint64_t call) {
   if (pending.empty() || !pending.mapped().id) return;
   const StreamId id = *pending.mapped().id;
   send_reset(id, pending.mapped().channel, Code::kApplication);
-  streams_.erase(id);
+  retire(id);
 }
 
 std::optional<Instant> Streams::next_timeout() const {
@@ -344,7 +344,7 @@ void Streams::release(const StreamId& id, std::uint64_t unread) {
   Stream& stream = it->second;
   stream.finished ? stop_reading(id, unread) : reset(id, unread);
   stream.released = true;
-  if (!stream.is_sending()) streams_.erase(it);
+  if (!stream.is_sending()) retire(id);
 }
 
 std::size_t Streams::unacknowledged(const StreamId& id) const {
@@ -384,10 +384,9 @@ void Streams::handle_writable(const Channels& channels, const StreamId& id) {
   report_progress(id, stream);
 }
 
-// May erase the stream.
 void Streams::report_progress(const StreamId& id, const Stream& stream) {
   if (!stream.released) return emit(StreamWritable{id});
-  if (!stream.is_sending()) streams_.erase(id);
+  if (!stream.is_sending()) retire(id);
 }
 
 void Streams::handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming) {
@@ -417,6 +416,11 @@ void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
 }
 
 // --- Teardown
+
+// References to the stream and its key stay valid for the rest of the call into the node.
+void Streams::retire(const StreamId& id) {
+  sessions_.retire(std::make_unique<decltype(streams_)::node_type>(streams_.extract(id)));
+}
 
 void Streams::send_reset(const StreamId& id, const std::string& channel, Code code,
                          std::uint64_t bytes_read) {
@@ -450,7 +454,6 @@ void Streams::discard_head(const StreamId& id, Stream& stream) {
   stream.read_offset = 0;
 }
 
-// May erase the stream.
 void Streams::fail_stream(const StreamId& id, Stream& stream, const Error& reason) {
   const bool is_complete =
       stream.eof && stream.finished && stream.peer_read == stream.bytes_written;
@@ -474,7 +477,7 @@ void Streams::fail_all(const Session& session, const Error& reason) {
     send_reset(id, stream.channel, Code::kPeerTimeout);
     if (pending != pending_opens_.end()) {
       pending->second.id.reset();
-      streams_.erase(id);
+      retire(id);
     } else {
       fail_stream(id, stream, reason);
     }

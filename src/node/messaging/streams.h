@@ -84,6 +84,7 @@ class Streams : Component {
   void handle_data(const StreamId& id);
   void handle_writable(const Channels& channels, const StreamId& id);
   void report_progress(const StreamId& id, const Stream& stream);
+  void retire(const StreamId& id);
   void send_reset(const StreamId& id, const std::string& channel, wire::StreamReset::Code code,
                   std::uint64_t bytes_read = 0);
   void salvage(Channels& channels, const StreamId& id, Stream& stream);

@@ -23,7 +23,7 @@ bool PathManager::needs_agent(const Session& session) const {
 }
 
 void PathManager::open(Instant now, Session& session) {
-  if (session.path.agent || !needs_agent(session)) return;
+  if (session.is_closed || session.path.agent || !needs_agent(session)) return;
   path::Config config;
   config.mtu_bytes = local_endpoints_.interface_mtu();
   config.preference = config_.prefer;
@@ -121,7 +121,8 @@ void PathManager::refresh_all(Instant now) {
 
 void PathManager::process_events(Instant now, Session& session) {
   if (!session.path.agent) return;
-  while (const auto event = session.path.agent->poll_event()) {
+  path::PathAgent& agent = *session.path.agent;
+  while (const auto event = agent.poll_event()) {
     if (const auto* selected = std::get_if<path::PathSelected>(&*event)) {
       session_control_->set_route(now, session,
                                   {selected->selected.path, selected->selected.endpoint});

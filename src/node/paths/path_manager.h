@@ -58,7 +58,7 @@ class PathManager : Component {
   void handle_received(Instant now, Session& session, const wireguard::Route& from);
   void handle_timeout(Instant now, Session& session);
   std::optional<Instant> next_deadline(const Session& session) const;
-  static void close(Session& session) { session.path.agent.reset(); }
+  void close(Session& session) { sessions_.retire(std::move(session.path.agent)); }
   static bool has_agent(const Session& session) { return session.path.agent != nullptr; }
 
   // Applies the candidate filter to a peer-supplied endpoint. Requires has_agent().

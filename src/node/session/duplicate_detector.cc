@@ -61,13 +61,11 @@ void DuplicateDetector::accept_candidate(Instant now, Session& session, ConstByt
   const auto epoch = hello_epoch(packet);
   const bool is_other_incarnation = epoch && *epoch != session.hello.peer_epoch();
   if (!device_.accept_quarantined(now, handle, is_other_incarnation)) return;
+  session.key_pair_created = device_.current_key_pair(handle)->created();
   session_manager_.handle_device_events(now);
-  Session* live = find(handle);
-  if (!live) return;
-  live->key_pair_created = device_.current_key_pair(handle)->created();
-  delegate_.record_activity(now, *live, from);
+  delegate_.record_activity(now, session, from);
   ByteVector bytes = to_vector(packet);
-  if (!bytes.empty()) delegate_.handle_plaintext(now, *live, from, bytes);
+  if (!bytes.empty()) delegate_.handle_plaintext(now, session, from, bytes);
 }
 
 void DuplicateDetector::reject_duplicate(Instant now, Session& session) {

@@ -30,18 +30,19 @@ void Evictor::handle_trust_changed(Instant now) {
 
 void Evictor::revalidate_sessions(Instant now) {
   admission_.reset_expiry();
-  std::map<wireguard::PeerHandle, Rejection> to_evict;
+  std::vector<std::pair<Session*, Rejection>> to_evict;
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->id) continue;
     const Peer* peer = directory_.find(*session->id);
     const auto rejection =
         peer ? trust_.check(peer->record, wall(now)) : rejection_for(records::Verdict::kRevoked);
-    rejection ? void(to_evict.emplace(handle, *rejection))
-              : admission_.track_expiry(peer->record.not_after);
+    if (rejection) {
+      to_evict.emplace_back(session.get(), *rejection);
+    } else {
+      admission_.track_expiry(peer->record.not_after);
+    }
   }
-  for (const auto& [handle, rejection] : to_evict) {
-    Session* session = find(handle);
-    if (!session) continue;
+  for (const auto& [session, rejection] : to_evict) {
     const Id id = *session->id;
     const std::string detail = rejection.text == kNodeWasRevoked ? "" : " (" + rejection.text + ")";
     const std::string reason = rejection.code == RejectCode::kRevoked ? " was revoked" + detail
@@ -57,16 +58,15 @@ void Evictor::revalidate_sessions(Instant now) {
 }
 
 void Evictor::evict_disallowed(Instant now) {
-  std::vector<wireguard::PeerHandle> to_evict;
+  std::vector<Session*> to_evict;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->id && !admission_.is_allowed(*session->id)) to_evict.push_back(handle);
+    if (session->id && !admission_.is_allowed(*session->id)) to_evict.push_back(session.get());
   }
-  for (const wireguard::PeerHandle handle : to_evict) {
-    Session& session = *find(handle);
-    const Id id = *session.id;
-    send_final_rejection(now, session, RejectCode::kNotAllowed,
+  for (Session* session : to_evict) {
+    const Id id = *session->id;
+    send_final_rejection(now, *session, RejectCode::kNotAllowed,
                          id.text() + " is not on the allowlist");
-    evict(now, session, {Errc::kDenied, "peer is no longer allowed", ""});
+    evict(now, *session, {Errc::kDenied, "peer is no longer allowed", ""});
     out_.notice(Notice::Level::kInfo, "", id.text() + " is no longer allowed; session closed");
   }
   out_.forwarding_changed();

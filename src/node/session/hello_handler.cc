@@ -56,9 +56,8 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
     return replace_session(now, session, from, *record);
   }
   if (session.is_to_hub() && !record->id.is_hub()) hub_client_.remove_link(now, session);
-  const wireguard::PeerHandle handle = session.handle;
   accept_hello(now, session, *hello, *record, epoch == Epoch::kNewer);
-  if (Session* live = find(handle)) duplicates_.resolve_duplicate(now, *live);
+  duplicates_.resolve_duplicate(now, session);
 }
 
 void HelloHandler::reject(Session& session, const Rejection& reason) {
@@ -115,11 +114,10 @@ void HelloHandler::assign_key_owner(Instant now, Session& session, const PeerRec
 // session for the key's actual holder.
 void HelloHandler::replace_session(Instant now, Session& session, const wireguard::Route& from,
                                    const PeerRecord& record) {
-  const wireguard::PeerHandle handle = session.handle;
   const auto hub_endpoints = hub_client_.retire_key(now, session, record.session_key);
   assign_key_owner(now, session, record);
   session_manager_.drop_session(
-      handle, {Errc::kUnreachable, "peer's session key belongs to another node", ""});
+      session.handle, {Errc::kUnreachable, "peer's session key belongs to another node", ""});
   if (!hub_endpoints.empty()) return hub_client_.add(now, record.session_key, hub_endpoints);
   Session* new_session =
       find(record.id) ? nullptr : session_manager_.create_session(now, record.session_key);
@@ -134,7 +132,7 @@ void HelloHandler::migrate_session(Instant now, Session& old, Session& session) 
   std::ranges::move(old.packets, std::back_inserter(session.packets));
   const auto hub_endpoints = hub_client_.retire_key(now, old, session.key);
   Messaging::move_channels(now, old, session);
-  session.repair = std::move(old.repair);
+  sessions_.retire(std::exchange(session.repair, std::move(old.repair)));
   // Unbind first, so that other components keep their state for this peer.
   sessions_.unbind(*std::exchange(old.id, std::nullopt));
   session_manager_.drop_session(old.handle, {Errc::kUnreachable, "peer rotated its key", ""});

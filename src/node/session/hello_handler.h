@@ -50,10 +50,8 @@ class HelloHandler : Component {
         deregistration_(deregistration),
         records_(records) {}
 
-  /// May close the session.
   void handle_hello(Instant now, Session& session, const wireguard::Route& from, ConstBytes body);
   void handle_rejected(Instant now, Session& session, ConstBytes body);
-  /// May close the session.
   void handle_goodbye(Instant now, Session& session, ConstBytes body);
 
  private:

@@ -88,6 +88,7 @@ std::optional<wireguard::Route> SessionManager::initial_route(const Peer& peer) 
 }
 
 void SessionManager::set_route(Instant now, Session& session, const wireguard::Route& proposed) {
+  if (session.is_closed) return;
   const wireguard::Route route = transports_.select_route(session, proposed);
   if (session.route == route) return;
   const bool transport_changed = session.uses_path(kTcp) != (route.path == kTcp);
@@ -113,7 +114,7 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
 }
 
 void SessionManager::enable_roaming(Session& session) {
-  PathManager::close(session);
+  paths_.close(session);
   const RegisteredNode* node = session.id ? hub_.find_registered(*session.id) : nullptr;
   device_.pin_endpoint(session.handle,
                        takeover_delay(node ? node->heartbeat : config_.hub_heartbeat));
@@ -220,7 +221,7 @@ void SessionManager::drop_session(wireguard::PeerHandle handle, const Error& rea
   }
   delegate_.handle_session_closing(*session, reason);
   device_.remove_peer(handle);
-  sessions_.remove(handle);
+  sessions_.close(*session);
   out_.forwarding_changed();
 }
 

@@ -21,7 +21,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
     virtual void handle_route_change(Instant now, Session& session) = 0;
     /// The peer's current session is closing.
     virtual void handle_peer_disconnected(const Id& id) = 0;
-    /// Called for every session, authenticated or not, just before it is destroyed.
+    /// Called for every session, authenticated or not, just before it is closed.
     virtual void handle_session_closing(Session& session, const Error& reason) = 0;
 
    protected:
@@ -53,7 +53,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   void enable_roaming(Session& session) override;
   bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) override;
 
-  /// Drains the WireGuard device's events. May close sessions.
+  /// Drains the WireGuard device's events.
   void handle_device_events(Instant now);
   /// Records the peer's latest handshake timestamp, for replay protection across restarts.
   void record_handshake(Instant now, const Session& session);

@@ -126,8 +126,8 @@ struct Session {
           std::uint64_t own_epoch)
       : handle(peer), key(session_key), hello(own_epoch) {}
 
-  // Returns true once the peer's certificate is accepted.
-  bool is_ready() const { return hello.we_accepted_peer(); }
+  // Returns true once the peer's certificate is accepted, and until the session is closed.
+  bool is_ready() const { return !is_closed && hello.we_accepted_peer(); }
   bool uses_path(PathId path_id) const { return route && route->path == path_id; }
   bool has_mesh_access() const { return wg_client && wg_client->has_mesh_access; }
   // Returns true if this node registers, or is trying to register, with the peer.
@@ -228,6 +228,7 @@ struct Session {
   wire::Reassembler reassembler;
   std::uint32_t next_fragment = 0;
   // These flags are grouped to avoid struct padding.
+  bool is_closed = false;  // see SessionTable::close()
   bool has_key_pair = false;
   bool has_genuine_certificate = false;  // although it was rejected
   bool for_gossip = false;               // opened for gossip, and not used otherwise

@@ -38,19 +38,29 @@ void SessionTable::forget(const Id& id) {
   ++forgotten_;
 }
 
-void SessionTable::remove(wireguard::PeerHandle handle) {
-  const auto it = all_.find(handle);
-  if (it == all_.end()) return;
-  if (is_bound(*it->second)) by_id_.erase(*it->second->id);
+void SessionTable::close(Session& session) {
+  if (std::exchange(session.is_closed, true)) return;
+  session.has_key_pair = false;
+  session.key_pairs.clear();
+  retire(std::move(session.path.agent));
+  retire(std::move(session.repair));
+
+  const wireguard::PeerHandle handle = session.handle;
+  if (is_bound(session)) by_id_.erase(*session.id);
   ready_.erase(handle);
   deadlines_.stop(handle);
   hubs_.erase(handle);
   wg_clients_.erase(handle);
   last_found_ = nullptr;
-  all_.erase(it);
+  retire(std::move(all_.extract(handle).mapped()));
+}
+
+void SessionTable::retire(std::shared_ptr<void> object) {
+  if (object) retired_.push_back(std::move(object));
 }
 
 void SessionTable::bind(Session& session, const Id& id) {
+  if (session.is_closed) return;
   session.id = id;
   by_id_[id] = session.handle;
 }
@@ -62,6 +72,7 @@ bool SessionTable::is_bound(const Session& session) const {
 }
 
 void SessionTable::add_key_pair(Session& session, wireguard::KeyPair* key_pair) {
+  if (session.is_closed) return;
   session.key_pairs.push_back(key_pair);
   by_index_[key_pair->local_index()] = session.handle;
 }
@@ -80,17 +91,17 @@ void SessionTable::retire_key_pair(wireguard::PeerHandle handle,
 void SessionTable::set_hub_link(Session& session, std::unique_ptr<HubLink> link) {
   session.hub.link = std::move(link);
   session.hub.dialer = std::make_unique<HubDialer>();
-  hubs_.emplace(session.handle, &session);
+  if (!session.is_closed) hubs_.emplace(session.handle, &session);
 }
 
 void SessionTable::set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client) {
   session.wg_client = std::move(client);
-  wg_clients_.emplace(session.handle, &session);
+  if (!session.is_closed) wg_clients_.emplace(session.handle, &session);
 }
 
 void SessionTable::remove_hub_link(Session& session) {
-  session.hub.link.reset();
-  session.hub.dialer.reset();
+  retire(std::move(session.hub.link));
+  retire(std::move(session.hub.dialer));
   hubs_.erase(session.handle);
 }
 
@@ -102,7 +113,7 @@ std::optional<wireguard::PeerHandle> SessionTable::next_ready() {
 }
 
 void SessionTable::set_deadline(const Session& session, std::optional<Instant> at) {
-  if (at == deadlines_.deadline(session.handle)) return;
+  if (session.is_closed || at == deadlines_.deadline(session.handle)) return;
   if (at) deadlines_.set(session.handle, *at);
   if (!at) deadlines_.stop(session.handle);
 }
@@ -122,6 +133,7 @@ std::size_t SessionTable::control_outstanding(const Session& session) {
 }
 
 bool SessionTable::push_frame(Session& session, ByteVector frame) {
+  if (session.is_closed) return false;
   if (frame.empty() || session.frames.size() >= kSessionFramesMax) {
     drop_frame(session);
     return false;

@@ -1,5 +1,8 @@
 // Owns the sessions and indexes them by handle, Id and receiver index. Also schedules them, with a
 // round-robin ready set and a deadline queue, so that idle sessions cost no time.
+//
+// A reference to a session, or to its channels, links or path agent, stays valid for the whole call
+// into the node, because these objects are retired instead of destroyed.
 #pragma once
 #include <map>
 #include <memory>
@@ -45,7 +48,9 @@ class SessionTable {
   // Drops what outlives the peer's sessions. If the peer returns, it sees a new epoch and discards
   // its half of the KCP streams as well.
   void forget(const Id& id);
-  void remove(wireguard::PeerHandle handle);
+  // Retires the session. From then on it cannot be found, has no keys and is not ready, and
+  // attempts to index it, schedule it or send on it have no effect.
+  void close(Session& session);
   void bind(Session& session, const Id& id);
   // Removes the Id from the index but keeps the session.
   void unbind(const Id& id) { by_id_.erase(id); }
@@ -53,7 +58,7 @@ class SessionTable {
   bool is_bound(const Session& session) const;
 
   void add_key_pair(Session& session, wireguard::KeyPair* key_pair);
-  // Safe to call after the session has been removed.
+  // Safe to call after the session has been closed.
   void retire_key_pair(wireguard::PeerHandle handle, const wireguard::KeyPair* key_pair);
   bool has_receiver_index(wireguard::ReceiverIndex index) const {
     return by_index_.contains(index);
@@ -63,8 +68,16 @@ class SessionTable {
   void remove_hub_link(Session& session);
   void set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client);
 
+  // --- Deferred destruction
+  // Keeps a unique_ptr's object alive until free_retired(). The shared_ptr only erases its type.
+  void retire(std::shared_ptr<void> object);
+  // No component may be on the call stack.
+  void free_retired() { retired_.clear(); }
+
   // --- Scheduling
-  void wake(const Session& session) { ready_.insert(session.handle); }
+  void wake(const Session& session) {
+    if (!session.is_closed) ready_.insert(session.handle);
+  }
   // Returns ready sessions in round-robin order, until each is marked idle.
   std::optional<wireguard::PeerHandle> next_ready();
   void mark_idle(wireguard::PeerHandle handle) { ready_.erase(handle); }
@@ -115,6 +128,7 @@ class SessionTable {
   std::uint64_t own_epoch_;
   std::uint64_t forgotten_ = 0;  // calls of forget()
   OwnedMap all_;
+  std::vector<std::shared_ptr<void>> retired_;
   mutable Session* last_found_ = nullptr;  // one-entry lookup cache
   Index hubs_;
   Index wg_clients_;

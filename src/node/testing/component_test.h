@@ -35,7 +35,7 @@ struct FakeServices final : NameResolver,
     return &sessions.add(wireguard::PeerHandle(++handles), key);
   }
   void drop_session(wireguard::PeerHandle handle, const Error&) override {
-    sessions.remove(handle);
+    if (Session* session = sessions.find(handle)) sessions.close(*session);
   }
   void set_route(Instant, Session& session, const wireguard::Route& route) override {
     session.route = route;

@@ -1,0 +1,42 @@
+#include "node/session_state/session_table.h"
+
+#include <gtest/gtest.h>
+
+namespace ginnel::node {
+namespace {
+
+TEST(SessionTable, ClosedSessionLivesUntilRetiredObjectsAreFreed) {
+  SessionTable table(1);
+  Session& session = table.add(wireguard::PeerHandle(1), {});
+  const std::weak_ptr<dataplane::PeerCounters> member = session.traffic;
+  table.close(session);
+  EXPECT_FALSE(table.find(wireguard::PeerHandle(1)));
+  EXPECT_FALSE(member.expired());
+  table.free_retired();
+  EXPECT_TRUE(member.expired());
+}
+
+TEST(SessionTable, ClosedSessionIsInert) {
+  SessionTable table(1);
+  Session& closed = table.add(wireguard::PeerHandle(1), {});
+  closed.hello.accept({}, {.epoch = 7}, {});
+  table.bind(closed, Id());
+  table.close(closed);
+  Session& successor = table.add(wireguard::PeerHandle(2), {});
+  table.bind(successor, Id());
+
+  table.close(closed);
+  table.bind(closed, Id());
+  table.wake(closed);
+  table.set_deadline(closed, Instant{});
+  table.set_hub_link(closed, nullptr);
+  EXPECT_FALSE(table.push_frame(closed, wire::Goodbye{}));
+  EXPECT_FALSE(closed.is_ready());
+  EXPECT_EQ(table.find(Id()), &successor);
+  EXPECT_FALSE(table.next_ready());
+  EXPECT_FALSE(table.next_deadline());
+  EXPECT_TRUE(table.hubs().empty());
+}
+
+}  // namespace
+}  // namespace ginnel::node
