@@ -251,8 +251,11 @@ class Node final : ChangeObserver,
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
   // timers.cc: schedules transmissions and timeouts
+  struct TimerTable;
   std::optional<Transmit> next_datagram(Instant now, Bytes slot);
   void resume_blocked_senders(Instant now);
+  void handle_session_timeouts(Instant now);
+  std::optional<Instant> next_session_deadline() const;
   std::optional<Instant> next_deadline(const Session& session) const;
   void schedule_session(Instant now, Session& session);
   void handle_session_timeout(Instant now, Session& session);

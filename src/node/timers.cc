@@ -10,6 +10,44 @@
 #include "node/node.h"
 
 namespace ginnel::node {
+namespace {
+
+struct NodeTimer {
+  std::optional<Instant> (*deadline)(const Node& node);
+  void (*run)(Node& node, Instant now);
+};
+
+template <auto member>
+std::optional<Instant> component_deadline(const Node& node) {
+  return (node.*member).next_timeout();
+}
+
+template <auto member>
+void run_component(Node& node, Instant now) {
+  (node.*member).handle_timeout(now);
+}
+
+template <auto member>
+constexpr NodeTimer timer_of(void (*run)(Node&, Instant)) {
+  return {component_deadline<member>, run};
+}
+
+template <auto member>
+constexpr NodeTimer timer_of() {
+  return timer_of<member>(run_component<member>);
+}
+
+void store_handshake_history(Instant now, NodeState& state) {
+  HandshakeHistory& history = state.handshakes;
+  history.record_sent(now, state.device.last_timestamp_sent());
+  // Saving the current time keeps all unsaved timestamps within one store interval of the saved
+  // one.
+  if (const auto store_at = history.next_timeout(); store_at && *store_at <= now)
+    history.record_sent(now, wireguard::Timestamp::from_wall(state.clock.at(now)));
+  if (history.take_due(now)) state.out.store("handshakes", history.write());
+}
+
+}  // namespace
 
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
@@ -61,97 +99,108 @@ void Node::handle_idle_change(Instant now) {
   cluster_.handle_nodes_changed(now);
 }
 
+// Every timeout runs all entries in this order, and each entry checks what is due.
+struct Node::TimerTable {
+  static constexpr NodeTimer kEntries[] = {
+      {[](const Node& node) { return node.state_.idle.next_timeout(); },
+       [](Node& node, Instant now) {
+         if (node.state_.idle.handle_timeout(now)) node.handle_idle_change(now);
+       }},
+      {[](const Node& node) { return node.state_.device.next_timeout(); },
+       [](Node& node, Instant now) {
+         node.state_.device.handle_timeout(now);
+         node.session_manager_.handle_device_events(now);
+       }},
+      {[](const Node& node) { return node.next_session_deadline(); },
+       [](Node& node, Instant now) { node.handle_session_timeouts(now); }},
+      {[](const Node& node) { return node.next_sweep_; },
+       [](Node& node, Instant now) {
+         if (node.state_.config.forwarding_threads) node.sweep_traffic(now);
+       }},
+      timer_of<&Node::relay_shaper_>(),
+      timer_of<&Node::relay_server_>(),
+      timer_of<&Node::peer_relays_>(),
+      timer_of<&Node::hub_>(),
+      timer_of<&Node::access_>(),
+      timer_of<&Node::records_>([](Node& node, Instant now) {
+        node.records_changed(now);
+        node.records_.handle_timeout(now);
+      }),
+      timer_of<&Node::revoked_hubs_>([](Node& node, Instant now) {
+        node.revoked_hubs_.handle_timeout(now, node.hub_client_.has_online_hub());
+      }),
+      timer_of<&Node::discovery_>(),
+      timer_of<&Node::messaging_>(),
+      timer_of<&Node::cluster_>(),
+      {[](const Node& node) { return node.local_endpoints_.nat().next_timeout(); },
+       [](Node& node, Instant now) {
+         node.hub_client_.refresh_stun_servers(now);
+         node.local_endpoints_.nat().handle_timeout(now);
+         node.handle_nat_changes(now);
+       }},
+      timer_of<&Node::hub_client_>(),
+      timer_of<&Node::uplinks_>([](Node& node, Instant now) {
+        if (node.uplinks_.handle_timeout(now)) node.handle_uplink_change(now);
+      }),
+      timer_of<&Node::transports_>(),
+      timer_of<&Node::port_searches_>(),
+      timer_of<&Node::peer_cache_>(),
+      timer_of<&Node::lan_discovery_>(),
+      timer_of<&Node::routes_>(),
+      timer_of<&Node::election_manager_>(),
+      timer_of<&Node::locks_>(),
+      {[](const Node& node) { return node.kv_->next_timeout(); },
+       [](Node& node, Instant now) { node.kv_->handle_timeout(now); }},
+      {[](const Node& node) { return node.state_.handshakes.next_timeout(); },
+       [](Node& node, Instant now) { store_handshake_history(now, node.state_); }},
+      timer_of<&Node::connector_>(),
+      timer_of<&Node::deregistration_>(),
+      timer_of<&Node::certificate_>(),
+      timer_of<&Node::reaper_>([](Node& node, Instant now) {
+        if (node.reaper_.handle_timeout(now)) node.hub_client_.retry_entries(now);
+      }),
+      timer_of<&Node::admission_>([](Node& node, Instant now) {
+        node.admission_.handle_timeout(now);
+        if (!node.admission_.is_revalidation_due(now)) return;
+        node.evictor_.handle_trust_changed(now);
+        node.nodes_changed(now);
+      }),
+  };
+
+  // Unlike a loop, the expansion lets the compiler inline every entry. Drivers ask after each batch
+  // of packets.
+  template <std::size_t... index>
+  static std::optional<Instant> earliest(const Node& node, std::index_sequence<index...>) {
+    std::optional<Instant> out;
+    for (const auto& deadline : {kEntries[index].deadline(node)...}) out = earlier(out, deadline);
+    return out;
+  }
+};
+
 void Node::handle_timeout(Instant now) {
   state_.sessions.free_retired();
-  if (state_.idle.handle_timeout(now)) handle_idle_change(now);
-  state_.device.handle_timeout(now);
-  session_manager_.handle_device_events(now);
-  for (const wireguard::PeerHandle handle : state_.sessions.ready()) {
-    if (Session* session = find(handle)) schedule_session(now, *session);
-  }
+  for (const NodeTimer& timer : TimerTable::kEntries) timer.run(*this, now);
+}
+
+std::optional<Instant> Node::next_timeout() const {
+  return TimerTable::earliest(*this, std::make_index_sequence<std::size(TimerTable::kEntries)>());
+}
+
+void Node::handle_session_timeouts(Instant now) {
+  for (const wireguard::PeerHandle handle : state_.sessions.ready())
+    schedule_session(now, *find(handle));
   std::vector<wireguard::PeerHandle> due;
   while (const auto handle = state_.sessions.take_due(now)) due.push_back(*handle);
   for (const wireguard::PeerHandle handle : due) {
     if (Session* session = find(handle)) handle_session_timeout(now, *session);
   }
-  if (state_.config.forwarding_threads) sweep_traffic(now);
-  relay_shaper_.handle_timeout(now);
-  relay_server_.handle_timeout(now);
-  peer_relays_.handle_timeout(now);
-  hub_.handle_timeout(now);
-  access_.handle_timeout(now);
-  records_changed(now);
-  records_.handle_timeout(now);
-  revoked_hubs_.handle_timeout(now, hub_client_.has_online_hub());
-  discovery_.handle_timeout(now);
-  messaging_.handle_timeout(now);
-  cluster_.handle_timeout(now);
-  hub_client_.refresh_stun_servers(now);
-  local_endpoints_.nat().handle_timeout(now);
-  handle_nat_changes(now);
-  hub_client_.handle_timeout(now);
-  if (uplinks_.handle_timeout(now)) handle_uplink_change(now);
-  transports_.handle_timeout(now);
-  port_searches_.handle_timeout(now);
-  peer_cache_.handle_timeout(now);
-  lan_discovery_.handle_timeout(now);
-  routes_.handle_timeout(now);
-  election_manager_.handle_timeout(now);
-  locks_.handle_timeout(now);
-  kv_->handle_timeout(now);
-  state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
-  // Saving the current time keeps all unsaved timestamps within one store interval of the saved
-  // one.
-  if (const auto store_at = state_.handshakes.next_timeout(); store_at && *store_at <= now)
-    state_.handshakes.record_sent(now, wireguard::Timestamp::from_wall(state_.clock.at(now)));
-  if (state_.handshakes.take_due(now)) state_.out.store("handshakes", state_.handshakes.write());
-  connector_.handle_timeout(now);
-  deregistration_.handle_timeout(now);
-  certificate_.handle_timeout(now);
-  if (reaper_.handle_timeout(now)) hub_client_.retry_entries(now);
-  admission_.handle_timeout(now);
-  if (!admission_.is_revalidation_due(now)) return;
-  evictor_.handle_trust_changed(now);
-  nodes_changed(now);
 }
 
-std::optional<Instant> Node::next_timeout() const {
-  std::optional<Instant> out =
-      earlier(state_.device.next_timeout(), state_.sessions.next_deadline());
-  for (const wireguard::PeerHandle handle : state_.sessions.ready()) {
-    if (const Session* session = find(handle)) out = earlier(out, next_deadline(*session));
-  }
-  for (const auto& next : {next_sweep_,
-                           hub_.next_timeout(),
-                           messaging_.next_timeout(),
-                           cluster_.next_timeout(),
-                           local_endpoints_.nat().next_timeout(),
-                           hub_client_.next_timeout(),
-                           peer_cache_.next_timeout(),
-                           lan_discovery_.next_timeout(),
-                           election_manager_.next_timeout(),
-                           locks_.next_timeout(),
-                           kv_->next_timeout(),
-                           access_.next_timeout(),
-                           transports_.next_timeout(),
-                           uplinks_.next_timeout(),
-                           state_.handshakes.next_timeout(),
-                           connector_.next_timeout(),
-                           certificate_.next_timeout(),
-                           admission_.next_timeout(),
-                           deregistration_.next_timeout(),
-                           routes_.next_timeout(),
-                           relay_shaper_.next_timeout(),
-                           records_.next_timeout(),
-                           revoked_hubs_.next_timeout(),
-                           discovery_.next_timeout(),
-                           port_searches_.next_timeout(),
-                           relay_server_.next_timeout(),
-                           peer_relays_.next_timeout(),
-                           state_.idle.next_timeout()}) {
-    out = earlier(out, next);
-  }
-  return earlier(out, reaper_.next_timeout());
+std::optional<Instant> Node::next_session_deadline() const {
+  std::optional<Instant> out = state_.sessions.next_deadline();
+  for (const wireguard::PeerHandle handle : state_.sessions.ready())
+    out = earlier(out, next_deadline(*find(handle)));
+  return out;
 }
 
 // While peer traffic is suspended, timers are deferred until a hub returns.
