@@ -115,7 +115,12 @@ bool print_line(Context& context, const Arguments& arguments, std::string_view d
                 const std::function<std::string(const Json&)>& render) {
   const std::string line =
       arguments.json ? std::string(document) : render(parse_document(document));
-  context.out << (context.terminal ? ginnel::printable(line) : line) << "\n" << std::flush;
+  return print_line(context, line);
+}
+
+bool print_line(Context& context, std::string_view line) {
+  context.out << (context.terminal ? ginnel::printable(line) : std::string(line)) << "\n"
+              << std::flush;
   return static_cast<bool>(context.out);
 }
 

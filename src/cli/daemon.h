@@ -7,6 +7,7 @@
 #include "cli/command.h"
 #include "cli/document.h"
 #include "cli/render.h"
+#include "runtime/doc/codec.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
@@ -80,6 +81,50 @@ bool print_line(Context& context, const Arguments& arguments, std::string_view d
 // Sends one request and prints the response: verbatim with --json, otherwise through `render`.
 Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
              const std::function<std::string(const Json&)>& render);
+
+// How to decode a document whose strings, which may come from other nodes, will be printed.
+inline doc::Strings for_display(const Context& context) {
+  return context.terminal ? doc::Strings::kPrintable : doc::Strings::kVerbatim;
+}
+
+// Like call_daemon(), but decodes the response.
+template <class Document>
+Result<Document, Error> fetch(const Context& context, const Arguments& arguments,
+                              const local_api::HttpRequest& query,
+                              doc::Strings strings = doc::Strings::kVerbatim) {
+  return doc::decode_response<Document>(call_daemon(context, arguments, query), strings);
+}
+
+// Prints one line, escaped on a terminal. Returns false if the write failed.
+bool print_line(Context& context, std::string_view line);
+
+// Prints a streamed document as one line: verbatim with --json, otherwise through `render`. A
+// malformed one is reported on stderr and skipped. Returns false if the write failed.
+template <class Document, class Render>
+bool print_line(Context& context, const Arguments& arguments, std::string_view text,
+                const Render& render) {
+  if (arguments.json) return print_line(context, text);
+  const auto document = doc::decode<Document>(text);
+  if (document) return print_line(context, render(*document));
+  print_note(context, arguments, document.error().text);
+  return true;
+}
+
+// Sends one request and prints the response: verbatim with --json, otherwise through `render`.
+template <class Document, class Render>
+Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
+             const Render& render) {
+  const auto response = call_daemon(context, arguments, query);
+  if (!response) return Fail(response.error());
+  if (arguments.json) {
+    context.out << sanitize_text(context, *response) << "\n";
+    return 0;
+  }
+  const auto document = doc::decode<Document>(*response, for_display(context));
+  if (!document) return Fail(document.error());
+  context.out << render(*document);
+  return 0;
+}
 
 // With --json, prints the result of an idempotent command.
 void print_changed(Context& context, const Arguments& arguments, bool changed);

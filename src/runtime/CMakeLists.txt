@@ -18,7 +18,7 @@ ginnel_module(runtime
     store/metadata_file.cc
     store/database.cc store/signing_key_file.cc store/state_paths.cc store/state_store.cc
     kv/backend.cc kv/driver.cc kv/sqlite_storage.cc
-  DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
+  DEPS ginnel_doc ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
     ginnel_runtime_tcp_transport nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
@@ -29,7 +29,7 @@ target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERS
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc kv/sqlite_storage_test.cc
   DEPS ginnel_runtime)
 
-foreach(module admin config gossip status tcp_transport)
+foreach(module admin config doc gossip status tcp_transport)
   add_subdirectory(${module})
 endforeach()
 if(GINNEL_BUILD_DAEMON)

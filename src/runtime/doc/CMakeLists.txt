@@ -1,0 +1,5 @@
+# The documents of the local API, shared by the daemon, the library and the CLI.
+ginnel_module(doc COLD
+  SOURCES codec.cc
+  DEPS ginnel_crypto nlohmann_json::nlohmann_json
+  TESTS codec_test.cc)

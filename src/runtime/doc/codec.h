@@ -1,0 +1,214 @@
+// Converts the documents of the local API between plain structs and JSON.
+//
+//   struct Link {
+//     std::string via;
+//     std::optional<Nanoseconds> rtt;
+//     GINNEL_FIELDS(or_null(via), rtt)
+//   };
+//   encode(Link{.rtt = 250ms});  // {"rtt":0.25,"v":1,"via":null}
+//   const Result<Link, Error> link = decode<Link>(text);
+//
+// A type that is declared elsewhere gets an overload of describe() instead of GINNEL_FIELDS.
+//
+// To tolerate other versions, decoding ignores unknown keys, and a missing or null value leaves the
+// member at its default. A value of the wrong type is an error. Encoding replaces invalid UTF-8.
+// Nothing throws. Members are type-erased so that only codec.cc instantiates the JSON library.
+#pragma once
+#include <ginnel/error.h>
+#include <ginnel/id.h>
+
+#include <concepts>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/instant.h"
+
+// Lists the members of a struct. A member's name is its key, unless named() overrides it.
+#define GINNEL_FIELDS(...) \
+  void describe(::ginnel::doc::Coder& coder) { coder.fields(#__VA_ARGS__, {__VA_ARGS__}); }
+
+namespace ginnel::doc {
+
+class Coder;
+
+// A reference to a value of any type that has a describe() overload.
+struct Field {
+  enum class Form : std::uint8_t { kPlain, kOrNull, kOmitEmpty, kOmitNull, kFlattened };
+
+  // Only decoding writes through the reference, and it starts from a mutable document.
+  template <class T>
+  Field(const T& target) : value(const_cast<T*>(&target)), visit(&visit_as<T>) {}
+
+  template <class T>
+  static void visit_as(Coder& coder, void* target) {
+    describe(coder, *static_cast<T*>(target));
+  }
+
+  void* value;
+  void (*visit)(Coder&, void*);
+  const char* key = nullptr;
+  Form form = Form::kPlain;
+};
+
+// The empty values are null, false, 0, "", [] and {}.
+Field or_null(Field field);     // encodes an empty value as null
+Field omit_empty(Field field);  // omits the key of an empty value
+Field omit_null(Field field);   // omits the key of an unset optional
+Field flatten(Field field);     // puts a struct's fields into the enclosing object
+Field named(const char* key, Field field);
+
+// Any JSON value, as text.
+struct Raw {
+  std::string json = "null";
+};
+
+// A flattened field for bytes: `data` if they are compact as a JSON string, otherwise `data_b64`.
+struct Payload {
+  std::optional<std::string> bytes;
+};
+
+// A key and its encoded value.
+struct Entry {
+  template <class T>
+  Entry(std::string_view name, const T& value) {
+    if constexpr (std::convertible_to<const T&, std::string_view>) {
+      assign(name, std::string(value));
+    } else {
+      assign(name, value);
+    }
+  }
+  void assign(std::string_view name, Field value);
+
+  std::string key;
+  std::string json;
+};
+// For output that no C++ code reads, and that therefore needs no struct. Cannot be decoded.
+using Object = std::vector<Entry>;
+
+// With kPrintable, decoding escapes control characters in strings and map keys, for a terminal.
+enum class Strings : std::uint8_t { kVerbatim, kPrintable };
+
+// Encodes or decodes one JSON value. A describe() overload must not modify what it encodes.
+class Coder {
+ public:
+  virtual bool is_decoding() const = 0;
+  // Fails the decoding because the value is not what is `expected`, such as "a string".
+  virtual void reject(std::string_view expected) = 0;
+
+  virtual void scalar(bool& value) = 0;
+  virtual void scalar(double& value) = 0;
+  virtual void scalar(std::string& value) = 0;
+  virtual void scalar(std::int64_t& value) = 0;
+  virtual void scalar(std::uint64_t& value) = 0;
+  virtual void scalar(Raw& value) = 0;
+
+  // Returns the size of the array being decoded, or 0.
+  virtual std::size_t begin_array() = 0;
+  virtual void element(std::size_t index, Field value) = 0;
+  // Returns the keys of the object being decoded, each with its form for Strings.
+  virtual std::map<std::string, std::string> begin_map() = 0;
+  virtual void field(std::string_view key, Field value) = 0;
+  // `source` is the argument list of GINNEL_FIELDS.
+  void fields(std::string_view source, std::initializer_list<Field> values);
+
+ protected:
+  ~Coder() = default;
+};
+
+void describe(Coder& coder, bool& value);
+void describe(Coder& coder, double& value);
+void describe(Coder& coder, std::string& value);
+void describe(Coder& coder, Raw& value);
+void describe(Coder& coder, Payload& value);
+void describe(Coder& coder, Object& value);
+void describe(Coder& coder, Id& value);                                     // null if nil
+void describe(Coder& coder, Nanoseconds& value);                            // in seconds
+void describe(Coder& coder, Wall& value);                                   // RFC 3339
+void describe(Coder& coder, std::chrono::system_clock::time_point& value);  // RFC 3339
+
+template <class T>
+auto describe(Coder& coder, T& value) -> decltype(value.describe(coder)) {
+  value.describe(coder);
+}
+
+template <std::integral T>
+void describe(Coder& coder, T& value) {
+  std::conditional_t<std::is_signed_v<T>, std::int64_t, std::uint64_t> wide = value;
+  coder.scalar(wide);
+  if (!coder.is_decoding()) return;
+  value = static_cast<T>(wide);
+  if (value != wide) coder.reject("a smaller integer");
+}
+
+template <class T>
+void describe(Coder& coder, std::optional<T>& value) {
+  if (coder.is_decoding()) value = T();
+  if (value) describe(coder, *value);
+}
+
+template <class T>
+void describe(Coder& coder, std::vector<T>& values) {
+  const std::size_t size = coder.begin_array();
+  if (coder.is_decoding()) values = std::vector<T>(size);
+  for (std::size_t i = 0; i < values.size(); ++i) coder.element(i, values[i]);
+}
+
+template <class T, class Less>
+void describe(Coder& coder, std::map<std::string, T, Less>& values) {
+  for (const auto& [key, name] : coder.begin_map()) coder.field(key, values[name]);
+  if (coder.is_decoding()) return;
+  for (const auto& [key, value] : values) coder.field(key, value);
+}
+
+// For an enum with the values 0 to `last`. An unknown name leaves the default.
+template <class Enum>
+void describe_enum(Coder& coder, Enum& value, std::string_view (*name_of)(Enum), Enum last) {
+  std::string name(name_of(value));
+  coder.scalar(name);
+  if (!coder.is_decoding()) return;
+  for (int i = 0; i <= static_cast<int>(last); ++i) {
+    if (name_of(static_cast<Enum>(i)) == name) value = static_cast<Enum>(i);
+  }
+}
+
+// A response of the daemon: adds "v":1 and sorts the keys.
+std::string encode(Field document);
+// A command's own --json output: "v":1, then the keys as listed.
+std::string encode_output(Field document);
+// A request body, or any other value: only the keys as listed.
+std::string encode_request(Field document);
+// For embedding in a document that is built as a tree. Adds no version.
+nlohmann::json to_tree(Field document);
+
+// Errors: kInternal, which names the offending key.
+Result<void, Error> decode_into(Field document, std::string_view text, Strings strings);
+// Errors: kUsage, which names the offending key.
+Result<void, Error> decode_request_into(Field document, const nlohmann::json& body);
+
+template <class Document>
+Result<Document, Error> decode(std::string_view text, Strings strings = Strings::kVerbatim) {
+  Document out{};
+  if (const auto done = decode_into(out, text, strings); !done) return Fail(done.error());
+  return out;
+}
+
+// Decodes the result of a call, or passes on its error.
+template <class Document>
+Result<Document, Error> decode_response(const Result<std::string, Error>& response,
+                                        Strings strings = Strings::kVerbatim) {
+  if (!response) return Fail(response.error());
+  return decode<Document>(*response, strings);
+}
+
+template <class Document>
+Result<Document, Error> decode_request(const nlohmann::json& body) {
+  Document out{};
+  if (const auto done = decode_request_into(out, body); !done) return Fail(done.error());
+  return out;
+}
+
+}  // namespace ginnel::doc
