@@ -15,9 +15,12 @@ Result<std::string, Error> prompt_passphrase(const Context& context, const std::
 Result<Json, Error> call_as_admin(const Context& context, const Arguments& arguments,
                                   const char* target, Json& body);
 
-inline constexpr Flag kOwnerFlag{"--owner", "NAME", "who it belongs to, or none"};
-inline constexpr Flag kUntilFlag{"--until", "DATE",
-                                 "end of access: 2030-06-30 (inclusive, UTC), 30d or never"};
+inline constexpr Flag kOwnerFlag{
+    .name = "--owner", .value = "NAME", .description = "who it belongs to, or none"};
+inline constexpr Flag kUntilFlag{
+    .name = "--until",
+    .value = "DATE",
+    .description = "end of access: 2030-06-30 (inclusive, UTC), 30d or never"};
 // Copies these two flags to a request. Errors: kUsage.
 Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body);
 

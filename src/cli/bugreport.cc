@@ -130,17 +130,17 @@ std::string redacted(std::string_view text) {
 }
 
 std::vector<Command> bugreport_commands() {
-  return {
-      {"bugreport",
-       "",
-       "Collect diagnostics for a bug report into a local archive",
-       {"ginnel bugreport", "sudo ginnel bugreport -o report.tar"},
-       {{"Report",
-         {{"--output", "FILE", "archive to write", "ginnel-bugreport-TIME.tar", "", false, 'o'}}}},
-       {1, 4},
-       0,
-       0,
-       run_bugreport}};
+  return {{.name = "bugreport",
+           .summary = "Collect diagnostics for a bug report into a local archive",
+           .examples = {"ginnel bugreport", "sudo ginnel bugreport -o report.tar"},
+           .groups = {{.title = "Report",
+                       .flags = {{.name = "--output",
+                                  .value = "FILE",
+                                  .description = "archive to write",
+                                  .default_value = "ginnel-bugreport-TIME.tar",
+                                  .letter = 'o'}}}},
+           .exits = {1, 4},
+           .run = run_bugreport}};
 }
 
 }  // namespace ginnel::cli

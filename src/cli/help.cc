@@ -62,9 +62,12 @@ std::string flag_text(const Flag& flag) {
 }
 
 constexpr std::array kGlobalFlags = {
-    Flag{"--dir", "DIR", "directory for the node's config, state and socket", "", "GINNEL_DIR"},
-    Flag{"--json", "", "output JSON"},
-    Flag{"--help", "", "show this help", "", "", false, 'h'},
+    Flag{.name = "--dir",
+         .value = "DIR",
+         .description = "directory for the node's config, state and socket",
+         .env_var = "GINNEL_DIR"},
+    Flag{.name = "--json", .description = "output JSON"},
+    Flag{.name = "--help", .description = "show this help", .letter = 'h'},
 };
 
 std::vector<Command> store_commands() {

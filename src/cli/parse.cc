@@ -77,7 +77,7 @@ Result<CommandMatch, Error> match_command(const std::vector<std::string>& args) 
   return out;
 }
 
-constexpr Flag kDirFlag{"--dir", "DIR"};
+constexpr Flag kDirFlag{.name = "--dir", .value = "DIR"};
 
 struct Slot {
   const Flag* flag;

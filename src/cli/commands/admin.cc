@@ -180,28 +180,35 @@ Outcome run_help(Context& context, const Arguments& arguments) {
 
 std::vector<Command> admin_commands() {
   std::vector<Command> out = {
-      {"revoke",
-       "PEER…",
-       "Permanently revoke a node, client or owner (admin)",
-       {"ginnel revoke bob", "ginnel revoke --retire web-1 hub-a", "ginnel revoke --owner alice"},
-       {{"Reason",
-         {{"--retire", "",
-           "it was not stolen: unlist a peer and free its name, or confirm all nodes of a hub"},
-          {"--yes", "", "with --retire, confirm the nodes of a hub that is already revoked"},
-          {"--owner", "NAME", "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
-       {1, 3, 4, 5, 6},
-       0,
-       SIZE_MAX,
-       run_revoke,
-       {},
-       {},
-       "A revoked machine can rejoin under a new identity if it has a valid token. This command "
-       "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
-       "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are revoked "
-       "too. Revoking a hub leaves the nodes that no other hub vouches for unconfirmed. A gateway "
-       "needs no admin key to revoke its own WireGuard clients.",
-       {},
-       {"--owner"}},
+      {.name = "revoke",
+       .synopsis = "PEER…",
+       .summary = "Permanently revoke a node, client or owner (admin)",
+       .examples = {"ginnel revoke bob", "ginnel revoke --retire web-1 hub-a",
+                    "ginnel revoke --owner alice"},
+       .groups =
+           {{.title = "Reason",
+             .flags = {{.name = "--retire",
+                        .description = "it was not stolen: unlist a peer and free its name, or "
+                                       "confirm all nodes of a hub"},
+                       {.name = "--yes",
+                        .description =
+                            "with --retire, confirm the nodes of a hub that is already revoked"},
+                       {.name = "--owner",
+                        .value = "NAME",
+                        .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
+       .exits = {1, 3, 4, 5, 6},
+       .args_max = SIZE_MAX,
+       .run = run_revoke,
+       .notes =
+           "A revoked machine can rejoin under a new identity if it has a valid token. This "
+           "command "
+           "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
+           "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are "
+           "revoked "
+           "too. Revoking a hub leaves the nodes that no other hub vouches for unconfirmed. A "
+           "gateway "
+           "needs no admin key to revoke its own WireGuard clients.",
+       .standalone = {"--owner"}},
   };
   for (Command& command : admin_key_commands()) out.push_back(std::move(command));
   for (Command& command : nodes_commands()) out.push_back(std::move(command));
@@ -211,34 +218,25 @@ std::vector<Command> admin_commands() {
   for (Command& command : route_commands()) out.push_back(std::move(command));
   for (Command& command : wg_commands()) out.push_back(std::move(command));
   for (Command& command : config_commands()) out.push_back(std::move(command));
-  out.push_back({"completion",
-                 "bash|zsh|fish",
-                 "Generate a shell completion script",
-                 {"source <(ginnel completion bash)",
-                  "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
-                 {},
-                 {},
-                 1,
-                 1,
-                 run_completion});
-  out.push_back({"version",
-                 "",
-                 "Print the version and commit",
-                 {"ginnel version", "ginnel version --json"},
-                 {},
-                 {},
-                 0,
-                 0,
-                 run_version});
-  out.push_back({"help",
-                 "[COMMAND|E_CODE|TOPIC]",
-                 "Show help for a command, error code or topic",
-                 {"ginnel help ping", "ginnel help E_HUB_UNREACHABLE", "ginnel help config"},
-                 {},
-                 {},
-                 0,
-                 2,
-                 run_help});
+  out.push_back({.name = "completion",
+                 .synopsis = "bash|zsh|fish",
+                 .summary = "Generate a shell completion script",
+                 .examples = {"source <(ginnel completion bash)",
+                              "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
+                 .args_min = 1,
+                 .args_max = 1,
+                 .run = run_completion});
+  out.push_back({.name = "version",
+                 .summary = "Print the version and commit",
+                 .examples = {"ginnel version", "ginnel version --json"},
+                 .run = run_version});
+  out.push_back(
+      {.name = "help",
+       .synopsis = "[COMMAND|E_CODE|TOPIC]",
+       .summary = "Show help for a command, error code or topic",
+       .examples = {"ginnel help ping", "ginnel help E_HUB_UNREACHABLE", "ginnel help config"},
+       .args_max = 2,
+       .run = run_help});
   return out;
 }
 

@@ -201,9 +201,13 @@ Command audit_command() {
       .name = "audit",
       .summary = "Show who changed what, with old and new values",
       .examples = {"ginnel audit", "ginnel audit --admin laptop"},
-      .groups = {{"Filters",
-                  {{"--admin", "NAME", "only the key with this name or fingerprint"},
-                   {"--all", "", "add this node's void records, and mark the last it signed"}}}},
+      .groups = {{.title = "Filters",
+                  .flags = {{.name = "--admin",
+                             .value = "NAME",
+                             .description = "only the key with this name or fingerprint"},
+                            {.name = "--all",
+                             .description =
+                                 "add this node's void records, and mark the last it signed"}}}},
       .exits = {1, 3, 4},
       .run = run_audit,
       .notes =
@@ -213,17 +217,26 @@ Command audit_command() {
 }
 
 std::vector<Command> admin_key_commands() {
-  const Flag root_key = {"--root-key", "FILE", "file with the root key", "state/root.key"};
+  const Flag root_key = {.name = "--root-key",
+                         .value = "FILE",
+                         .description = "file with the root key",
+                         .default_value = "state/root.key"};
   return {
       {.name = "admin add",
        .summary = "Create or rotate this node's admin key",
        .examples = {"ginnel admin add --root-key root.key"},
-       .groups = {{"Keys",
-                   {{"--name", "NAME", "name of the new key", "the node's name"},
-                    {"--replace", "",
-                     "rotate the key, keeping its name, passphrase and records; stops if it was "
-                     "also used elsewhere"},
-                    root_key}}},
+       .groups =
+           {{.title = "Keys",
+             .flags =
+                 {{.name = "--name",
+                   .value = "NAME",
+                   .description = "name of the new key",
+                   .default_value = "the node's name"},
+                  {.name = "--replace",
+                   .description =
+                       "rotate the key, keeping its name, passphrase and records; stops if it was "
+                       "also used elsewhere"},
+                  root_key}}},
        .exits = {1, 3, 4, 6},
        .run = run_admin_add,
        .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
@@ -235,14 +248,22 @@ std::vector<Command> admin_key_commands() {
        .summary = "Remove an admin key, and void what a thief signed with it",
        .examples = {"ginnel admin remove hub-a --keep-all --root-key root.key",
                     "ginnel admin remove laptop --last-good 5f0c2a9e41b7d368 --root-key root.key"},
-       .groups = {{"Records to keep",
-                   {{"--keep-all", "", "all of them, for a key that was not stolen"},
-                    {"--last-good", "ID",
-                     "this one and those that its machine signed before; may be repeated", "", "",
-                     true},
-                    {"--keep-none", "", "none of them"},
-                    {"--keep", "ID", "also this one alone; may be repeated", "", "", true}}},
-                  {"Confirmation", {root_key, {"--yes", "", "void the other records"}}}},
+       .groups =
+           {{.title = "Records to keep",
+             .flags = {{.name = "--keep-all",
+                        .description = "all of them, for a key that was not stolen"},
+                       {.name = "--last-good",
+                        .value = "ID",
+                        .description =
+                            "this one and those that its machine signed before; may be repeated",
+                        .repeatable = true},
+                       {.name = "--keep-none", .description = "none of them"},
+                       {.name = "--keep",
+                        .value = "ID",
+                        .description = "also this one alone; may be repeated",
+                        .repeatable = true}}},
+            {.title = "Confirmation",
+             .flags = {root_key, {.name = "--yes", .description = "void the other records"}}}},
        .exits = {1, 3, 4, 5, 6},
        .args_min = 1,
        .args_max = 1,
@@ -268,9 +289,12 @@ std::vector<Command> admin_key_commands() {
       {.name = "admin passphrase",
        .summary = "Encrypt this node's admin key, or the root key",
        .examples = {"ginnel admin passphrase", "ginnel admin passphrase --root-key root.key"},
-       .groups = {{"Keys",
-                   {{"--root-key", "FILE", "change this file instead of the admin key"},
-                    {"--remove", "", "store the key without a passphrase"}}}},
+       .groups = {{.title = "Keys",
+                   .flags = {{.name = "--root-key",
+                              .value = "FILE",
+                              .description = "change this file instead of the admin key"},
+                             {.name = "--remove",
+                              .description = "store the key without a passphrase"}}}},
        .exits = {1, 4},
        .run = run_admin_passphrase,
        .notes = "Commands prompt for passphrases on a terminal. Scripts set GINNEL_PASSPHRASE for "

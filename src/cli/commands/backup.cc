@@ -78,35 +78,36 @@ void note_held_keys(const Context& context, const Arguments& arguments, const st
 
 std::vector<Command> backup_commands() {
   return {
-      {"hub backup",
-       "FILE",
-       "Back up the keys and state of this hub or peer",
-       {"ginnel hub backup /backup/hub-a"},
-       {},
-       {1, 4},
-       1,
-       1,
-       run_backup,
-       {},
-       {},
-       "Safe to run while the hub is up. Includes the key-value store, if this hub serves it. FILE "
-       "is overwritten only if it is an earlier backup. It "
-       "contains private keys: anyone who can read it can impersonate this hub. That includes the "
-       "root key and an admin key, if the hub holds them."},
-      {"hub restore",
-       "FILE",
-       "Restore a hub or peer from a backup",
-       {"ginnel hub restore /backup/hub-a", "ginnel hub restore --replace /backup/hub-a"},
-       {{"Confirmation", {{"--replace", "", "overwrite a different node in the directory"}}}},
-       {1, 4},
-       1,
-       1,
-       run_restore,
-       {},
-       {},
-       "The hub must not be running, here or on any other machine. After a restore, it "
-       "resynchronizes from its nodes, and votes again once a majority of the voters has updated "
-       "it. If no such majority is left, run `ginnel hub recover --yes`."},
+      {.name = "hub backup",
+       .synopsis = "FILE",
+       .summary = "Back up the keys and state of this hub or peer",
+       .examples = {"ginnel hub backup /backup/hub-a"},
+       .exits = {1, 4},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_backup,
+       .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
+                "it. FILE "
+                "is overwritten only if it is an earlier backup. It "
+                "contains private keys: anyone who can read it can impersonate this hub. That "
+                "includes the "
+                "root key and an admin key, if the hub holds them."},
+      {.name = "hub restore",
+       .synopsis = "FILE",
+       .summary = "Restore a hub or peer from a backup",
+       .examples = {"ginnel hub restore /backup/hub-a",
+                    "ginnel hub restore --replace /backup/hub-a"},
+       .groups = {{.title = "Confirmation",
+                   .flags = {{.name = "--replace",
+                              .description = "overwrite a different node in the directory"}}}},
+       .exits = {1, 4},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_restore,
+       .notes = "The hub must not be running, here or on any other machine. After a restore, it "
+                "resynchronizes from its nodes, and votes again once a majority of the voters has "
+                "updated "
+                "it. If no such majority is left, run `ginnel hub recover --yes`."},
   };
 }
 

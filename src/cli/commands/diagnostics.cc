@@ -164,24 +164,20 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
 
 std::vector<Command> diagnostic_commands() {
   std::vector<Command> out = {
-      {"netcheck",
-       "",
-       "Check network conditions: NAT, UDP, MTU, RTT and clock",
-       {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
-       {},
-       {1, 4, 6},
-       0,
-       0,
-       run_netcheck},
-      {"doctor",
-       "",
-       "Diagnose problems on this host and suggest fixes",
-       {"ginnel doctor", "sudo ginnel doctor --fix", "ginnel doctor --json | jq .checks[]"},
-       {{"Fixes", {{"--fix", "", "apply safe fixes to sysctls and file permissions"}}}},
-       {1, 8},
-       0,
-       0,
-       run_doctor},
+      {.name = "netcheck",
+       .summary = "Check network conditions: NAT, UDP, MTU, RTT and clock",
+       .examples = {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
+       .exits = {1, 4, 6},
+       .run = run_netcheck},
+      {.name = "doctor",
+       .summary = "Diagnose problems on this host and suggest fixes",
+       .examples = {"ginnel doctor", "sudo ginnel doctor --fix",
+                    "ginnel doctor --json | jq .checks[]"},
+       .groups = {{.title = "Fixes",
+                   .flags = {{.name = "--fix",
+                              .description = "apply safe fixes to sysctls and file permissions"}}}},
+       .exits = {1, 8},
+       .run = run_doctor},
   };
   for (Command& command : bugreport_commands()) out.push_back(std::move(command));
   return out;

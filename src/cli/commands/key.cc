@@ -78,29 +78,25 @@ std::optional<Outcome> show_node_keys(Context& context, const Arguments& argumen
 }
 
 std::vector<Command> node_key_commands() {
-  const FlagGroup to_file = {
-      "Output", {{"--output", "FILE", "write to a new file with mode 0600", "", "", false, 'o'}}};
+  const FlagGroup to_file = {.title = "Output",
+                             .flags = {{.name = "--output",
+                                        .value = "FILE",
+                                        .description = "write to a new file with mode 0600",
+                                        .letter = 'o'}}};
   return {
-      {"key new",
-       "",
-       "Generate a shared secret for a network",
-       {"ginnel key new -o network.secret", "(umask 077; ginnel key new > network.secret)"},
-       {to_file},
-       {1, 4},
-       0,
-       0,
-       run_key_new,
-       {},
-       "the secret was discarded; run `ginnel key new` again"},
-      {"key rotate",
-       "",
-       "Rotate this node's session key without dropping sessions",
-       {"ginnel key rotate", "ginnel key rotate --dir /tmp/a"},
-       {},
-       {1, 3, 4, 6},
-       0,
-       0,
-       run_key_rotate},
+      {.name = "key new",
+       .summary = "Generate a shared secret for a network",
+       .examples = {"ginnel key new -o network.secret",
+                    "(umask 077; ginnel key new > network.secret)"},
+       .groups = {to_file},
+       .exits = {1, 4},
+       .run = run_key_new,
+       .lost_output_hint = "the secret was discarded; run `ginnel key new` again"},
+      {.name = "key rotate",
+       .summary = "Rotate this node's session key without dropping sessions",
+       .examples = {"ginnel key rotate", "ginnel key rotate --dir /tmp/a"},
+       .exits = {1, 3, 4, 6},
+       .run = run_key_rotate},
   };
 }
 

@@ -235,18 +235,19 @@ Result<bool, Error> move_empty_store(Context& context, const Arguments& argument
 }
 
 Command kv_move_command() {
-  return {"kv move",
-          "[HUB|etcd]",
-          "Move the key-value store to a hub or to etcd",
-          {"ginnel kv move hub-b", "ginnel kv move etcd"},
-          {{"Confirmation",
-            {{"--force", "", "proceed if the store is full, or no other node is online"}}}},
-          {1, 3, 4, 5, 6, 130},
-          0,
-          1,
-          run_kv_move,
-          {},
-          {},
+  return {
+      .name = "kv move",
+      .synopsis = "[HUB|etcd]",
+      .summary = "Move the key-value store to a hub or to etcd",
+      .examples = {"ginnel kv move hub-b", "ginnel kv move etcd"},
+      .groups = {{.title = "Confirmation",
+                  .flags = {{.name = "--force",
+                             .description =
+                                 "proceed if the store is full, or no other node is online"}}}},
+      .exits = {1, 3, 4, 5, 6, 130},
+      .args_max = 1,
+      .run = run_kv_move,
+      .notes =
           "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
           "which every key has a new revision. Without a destination, the store stays where it is, "
           "which resumes it after an interrupted move."};
@@ -254,22 +255,28 @@ Command kv_move_command() {
 
 Command kv_restore_command() {
   return {
-      "kv restore",
-      "[FILE]",
-      "Replace the key-value store with a backup",
-      {"ginnel kv restore /backup/hub-a", "ginnel kv restore /backup/hub-a --to hub-b --force"},
-      {{"Restore",
-        {{"--to", "HUB|etcd", "the new location", "the current one"},
-         {"--empty", "", "start without data"},
-         {"--yes", "", "discard the keys of the current store"},
-         {"--force", "", "confirm that the unreachable current store is not running"}}}},
-      {1, 3, 4, 5, 6, 130},
-      0,
-      1,
-      run_kv_restore,
-      {},
-      {},
-      "Needs an admin key. FILE comes from `ginnel hub backup` on a hub that served the store."};
+      .name = "kv restore",
+      .synopsis = "[FILE]",
+      .summary = "Replace the key-value store with a backup",
+      .examples = {"ginnel kv restore /backup/hub-a",
+                   "ginnel kv restore /backup/hub-a --to hub-b --force"},
+      .groups = {{.title = "Restore",
+                  .flags = {{.name = "--to",
+                             .value = "HUB|etcd",
+                             .description = "the new location",
+                             .default_value = "the current one"},
+                            {.name = "--empty", .description = "start without data"},
+                            {.name = "--yes",
+                             .description = "discard the keys of the current store"},
+                            {.name = "--force",
+                             .description =
+                                 "confirm that the unreachable current store is not running"}}}},
+      .exits = {1, 3, 4, 5, 6, 130},
+      .args_max = 1,
+      .run = run_kv_restore,
+      .notes =
+          "Needs an admin key. FILE comes from `ginnel hub backup` on a hub that served the "
+          "store."};
 }
 
 }  // namespace ginnel::cli

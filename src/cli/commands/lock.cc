@@ -46,29 +46,35 @@ Outcome run_lock(Context& context, const Arguments& arguments) {
 
 std::vector<Command> lock_commands() {
   return {
-      {"lock",
-       "NAME -- CMD…",
-       "Run a command while holding a network-wide lock",
-       {"ginnel lock backup -- backup.sh", "ginnel lock --no-wait cron-clean -- clean.sh",
-        "ginnel lock report -- sh -c 'publish --fence $GINNEL_FENCE'"},
-       {{"Lock",
-         {{"--no-wait", "", "exit with 1 if the lock is already held"},
-          {"--allow-provisional", "",
-           "accept a lock from a provisional Master, without a fencing token"},
-          {"--timeout", "S", "wait up to S seconds for the lock", "forever"},
-          {"--list", "", "list the locks and their holders instead"}}}},
-       {1, 3, 4, 6, 9, 130},
-       0,
-       kLockArgsMax,
-       run_lock,
-       {},
-       {},
-       "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
-       "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a stalled "
-       "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit status "
-       "is 9. Descendants that remain when CMD exits are terminated too.",
-       {},
-       {"--list"}},
+      {.name = "lock",
+       .synopsis = "NAME -- CMD…",
+       .summary = "Run a command while holding a network-wide lock",
+       .examples = {"ginnel lock backup -- backup.sh",
+                    "ginnel lock --no-wait cron-clean -- clean.sh",
+                    "ginnel lock report -- sh -c 'publish --fence $GINNEL_FENCE'"},
+       .groups =
+           {{.title = "Lock",
+             .flags =
+                 {{.name = "--no-wait", .description = "exit with 1 if the lock is already held"},
+                  {.name = "--allow-provisional",
+                   .description =
+                       "accept a lock from a provisional Master, without a fencing token"},
+                  {.name = "--timeout",
+                   .value = "S",
+                   .description = "wait up to S seconds for the lock",
+                   .default_value = "forever"},
+                  {.name = "--list", .description = "list the locks and their holders instead"}}}},
+       .exits = {1, 3, 4, 6, 9, 130},
+       .args_max = kLockArgsMax,
+       .run = run_lock,
+       .notes =
+           "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
+           "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a "
+           "stalled "
+           "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit "
+           "status "
+           "is 9. Descendants that remain when CMD exits are terminated too.",
+       .standalone = {"--list"}},
   };
 }
 

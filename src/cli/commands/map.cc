@@ -77,20 +77,19 @@ Outcome run_map(Context& context, const Arguments& arguments) {
 }  // namespace
 
 Command map_command() {
-  return {"map",
-          "",
-          "Show the links between all nodes",
-          {"ginnel map", "ginnel map --dot | dot -Tsvg > map.svg"},
-          {{"Output",
-            {{"--dot", "", "output a Graphviz graph (hubs as boxes, relayed paths dashed)"}}}},
-          {1, 3, 4},
-          0,
-          0,
-          run_map,
-          {},
-          {},
-          "The data comes from a hub. Nodes report their links every 30 s and on each change.",
-          {{"--dot", "--json"}}};
+  return {
+      .name = "map",
+      .summary = "Show the links between all nodes",
+      .examples = {"ginnel map", "ginnel map --dot | dot -Tsvg > map.svg"},
+      .groups =
+          {{.title = "Output",
+            .flags = {{.name = "--dot",
+                       .description =
+                           "output a Graphviz graph (hubs as boxes, relayed paths dashed)"}}}},
+      .exits = {1, 3, 4},
+      .run = run_map,
+      .notes = "The data comes from a hub. Nodes report their links every 30 s and on each change.",
+      .conflicts = {{"--dot", "--json"}}};
 }
 
 }  // namespace ginnel::cli

@@ -170,70 +170,73 @@ Outcome run_demote(Context& context, const Arguments& arguments) {
 
 std::vector<Command> master_commands() {
   std::vector<Command> out = {
-      {"master",
-       "",
-       "Show the Master, its fencing token and the voters",
-       {"ginnel master", "ginnel master --watch --json | jq .fence",
-        "ginnel master --watch --exec ./on-change"},
-       {{"Watch",
-         {{"--watch", "", "print the Master now and on every change"},
-          {"--exec", "CMD", "run CMD with sh instead, one at a time"}}},
-        {"Two hubs",
-         {{"--allow-provisional", "", "accept a provisional Master, which has no fencing token"}}}},
-       {1, 3, 4, 9, 130},
-       0,
-       0,
-       run_master,
-       {},
-       {},
-       "The fencing token only increases. Storage that rejects writes with an older token is safe "
-       "from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, GINNEL_FENCE and "
-       "GINNEL_MASTER_HERE (1 if this node is the Master)."},
-      {"hub demote",
-       "NODE",
-       "Exclude a hub or witness from elections",
-       {"ginnel hub demote hub-b"},
-       {},
-       {1, 3, 4, 5, 6, 9},
-       1,
-       1,
-       run_demote,
-       {},
-       {},
-       "A demoted hub remains a hub. Use this before extended downtime. To remove a hub from the "
-       "network permanently, use `ginnel revoke --retire`. Only a hub's own vote can be changed "
-       "without "
-       "an admin key."},
-      {"hub promote",
-       "NODE",
-       "Let a demoted hub vote, or make a peer a witness",
-       {"ginnel hub promote hub-b", "ginnel hub promote alice"},
-       {},
-       {1, 3, 4, 5, 6, 9},
-       1,
-       1,
-       run_promote,
-       {},
-       {},
-       "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a failure "
-       "from a partition, so failover needs a third vote. Choose an always-on peer that does not "
-       "share a machine with a hub. Such a witness never becomes Master."},
-      {"hub recover",
-       "[HUB]",
-       "Make one hub the only voter after quorum loss (admin)",
-       {"ginnel hub recover --yes"},
-       {{"Confirmation", {{"--yes", "", "confirm that the other voters are permanently lost"}}},
-        {"Lost state",
-         {{"--slot", "N", "slot (0 to 31) to use if the hub does not know its own"}}}},
-       {1, 3, 4, 5, 6},
-       0,
-       1,
-       run_recover,
-       {},
-       {},
-       "HUB defaults to this node, or to the only hub that is online. Refuses while a healthy "
-       "majority of the voters is "
-       "reachable."},
+      {.name = "master",
+       .summary = "Show the Master, its fencing token and the voters",
+       .examples = {"ginnel master", "ginnel master --watch --json | jq .fence",
+                    "ginnel master --watch --exec ./on-change"},
+       .groups = {{.title = "Watch",
+                   .flags = {{.name = "--watch",
+                              .description = "print the Master now and on every change"},
+                             {.name = "--exec",
+                              .value = "CMD",
+                              .description = "run CMD with sh instead, one at a time"}}},
+                  {.title = "Two hubs",
+                   .flags = {{.name = "--allow-provisional",
+                              .description =
+                                  "accept a provisional Master, which has no fencing token"}}}},
+       .exits = {1, 3, 4, 9, 130},
+       .run = run_master,
+       .notes =
+           "The fencing token only increases. Storage that rejects writes with an older token is "
+           "safe "
+           "from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, GINNEL_FENCE and "
+           "GINNEL_MASTER_HERE (1 if this node is the Master)."},
+      {.name = "hub demote",
+       .synopsis = "NODE",
+       .summary = "Exclude a hub or witness from elections",
+       .examples = {"ginnel hub demote hub-b"},
+       .exits = {1, 3, 4, 5, 6, 9},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_demote,
+       .notes = "A demoted hub remains a hub. Use this before extended downtime. To remove a hub "
+                "from the "
+                "network permanently, use `ginnel revoke --retire`. Only a hub's own vote can be "
+                "changed "
+                "without "
+                "an admin key."},
+      {.name = "hub promote",
+       .synopsis = "NODE",
+       .summary = "Let a demoted hub vote, or make a peer a witness",
+       .examples = {"ginnel hub promote hub-b", "ginnel hub promote alice"},
+       .exits = {1, 3, 4, 5, 6, 9},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_promote,
+       .notes = "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish "
+                "a failure "
+                "from a partition, so failover needs a third vote. Choose an always-on peer that "
+                "does not "
+                "share a machine with a hub. Such a witness never becomes Master."},
+      {.name = "hub recover",
+       .synopsis = "[HUB]",
+       .summary = "Make one hub the only voter after quorum loss (admin)",
+       .examples = {"ginnel hub recover --yes"},
+       .groups =
+           {{.title = "Confirmation",
+             .flags = {{.name = "--yes",
+                        .description = "confirm that the other voters are permanently lost"}}},
+            {.title = "Lost state",
+             .flags = {{.name = "--slot",
+                        .value = "N",
+                        .description = "slot (0 to 31) to use if the hub does not know its own"}}}},
+       .exits = {1, 3, 4, 5, 6},
+       .args_max = 1,
+       .run = run_recover,
+       .notes =
+           "HUB defaults to this node, or to the only hub that is online. Refuses while a healthy "
+           "majority of the voters is "
+           "reachable."},
   };
   std::ranges::move(lock_commands(), std::back_inserter(out));
   return out;

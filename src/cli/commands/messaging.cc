@@ -280,25 +280,34 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
 }
 
 std::vector<Command> message_commands() {
-  const Flag channel = {"--channel", "C", "channel to send on", "default"};
+  const Flag channel = {.name = "--channel",
+                        .value = "C",
+                        .description = "channel to send on",
+                        .default_value = "default"};
   return {
-      {"msg",
-       "PEER… DATA|-",
-       "Send a message to one or more peers",
-       {"ginnel msg bob hello", "ginnel msg bob carol 'to both' --ack",
-        "tail -f log | ginnel msg bob - --channel log"},
-       {{"Message",
-         {channel,
-          {"--ack", "", "wait until a subscriber has received it"},
-          {"--timeout", "S", "give up after S seconds", "10"}}},
-        {"Gossip members",
-         {{"--udp", "", "send as a best-effort datagram"},
-          {"--all", "", "broadcast to all members, best effort, without rebroadcast"}}}},
-       {1, 3, 4, 5, 6, 130},
-       2,
-       kPeersMax,
-       run_msg,
-       "--all"},
+      {.name = "msg",
+       .synopsis = "PEER… DATA|-",
+       .summary = "Send a message to one or more peers",
+       .examples = {"ginnel msg bob hello", "ginnel msg bob carol 'to both' --ack",
+                    "tail -f log | ginnel msg bob - --channel log"},
+       .groups = {{.title = "Message",
+                   .flags = {channel,
+                             {.name = "--ack",
+                              .description = "wait until a subscriber has received it"},
+                             {.name = "--timeout",
+                              .value = "S",
+                              .description = "give up after S seconds",
+                              .default_value = "10"}}},
+                  {.title = "Gossip members",
+                   .flags = {{.name = "--udp", .description = "send as a best-effort datagram"},
+                             {.name = "--all",
+                              .description =
+                                  "broadcast to all members, best effort, without rebroadcast"}}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 2,
+       .args_max = kPeersMax,
+       .run = run_msg,
+       .argument_flag = "--all"},
   };
 }
 

@@ -168,63 +168,63 @@ Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
 }
 
-const Flag kPublished = {"--published", "", "use the published value, which has no KEY"};
-const Flag kOwn = {"--own", "", "use a key that only this member can write"};
-const Flag kNode = {"--node", "NAME", "read keys owned by member NAME"};
-const FlagGroup kWatchGroup = {"Watch",
-                               {{"--watch", "", "print the values, then their changes"},
-                                {"--number", "N", "exit after N lines", "", "", false, 'n'},
-                                {"--published", "", "watch the published value instead of keys"}}};
+const Flag kPublished = {.name = "--published",
+                         .description = "use the published value, which has no KEY"};
+const Flag kOwn = {.name = "--own", .description = "use a key that only this member can write"};
+const Flag kNode = {
+    .name = "--node", .value = "NAME", .description = "read keys owned by member NAME"};
+const FlagGroup kWatchGroup = {
+    .title = "Watch",
+    .flags = {
+        {.name = "--watch", .description = "print the values, then their changes"},
+        {.name = "--number", .value = "N", .description = "exit after N lines", .letter = 'n'},
+        {.name = "--published", .description = "watch the published value instead of keys"}}};
 
 }  // namespace
 
 std::vector<Command> metadata_commands() {
   return {
-      {"metadata get",
-       "KEY",
-       "Print the value of a metadata key",
-       {"ginnel metadata get release", "ginnel metadata get release --json",
-        "ginnel metadata get rack --node web-1"},
-       {{"Key", {kNode, kPublished}}},
-       {1, 3, 4, 5, 130},
-       1,
-       1,
-       run_metadata_get,
-       "--published",
-       {},
-       {},
-       {{"--published", "--node"}}},
-      {"metadata put",
-       "KEY DATA|-",
-       "Set a metadata key and print its new version",
-       {"ginnel metadata put release v1.2", "ginnel metadata put config - < app.toml"},
-       {{"Write", {kOwn, kPublished}}},
-       {1, 3, 4, 6, 130},
-       2,
-       2,
-       run_metadata_put,
-       "--published",
-       {},
-       {},
-       {{"--published", "--own"}}},
-      {"metadata del",
-       "KEY",
-       "Delete a metadata key",
-       {"ginnel metadata del release", "ginnel metadata del rack --own"},
-       {{"Write", {kOwn}}},
-       {1, 3, 4, 5, 6, 130},
-       1,
-       1,
-       run_metadata_del},
-      {"metadata ls",
-       "[PREFIX]",
-       "List or watch metadata keys",
-       {"ginnel metadata ls", "ginnel metadata ls db/ --watch", "ginnel metadata ls --node web-1"},
-       {{"Key", {kNode}}, kWatchGroup},
-       {1, 3, 4, 130},
-       0,
-       1,
-       run_metadata_ls},
+      {.name = "metadata get",
+       .synopsis = "KEY",
+       .summary = "Print the value of a metadata key",
+       .examples = {"ginnel metadata get release", "ginnel metadata get release --json",
+                    "ginnel metadata get rack --node web-1"},
+       .groups = {{.title = "Key", .flags = {kNode, kPublished}}},
+       .exits = {1, 3, 4, 5, 130},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_metadata_get,
+       .argument_flag = "--published",
+       .conflicts = {{"--published", "--node"}}},
+      {.name = "metadata put",
+       .synopsis = "KEY DATA|-",
+       .summary = "Set a metadata key and print its new version",
+       .examples = {"ginnel metadata put release v1.2", "ginnel metadata put config - < app.toml"},
+       .groups = {{.title = "Write", .flags = {kOwn, kPublished}}},
+       .exits = {1, 3, 4, 6, 130},
+       .args_min = 2,
+       .args_max = 2,
+       .run = run_metadata_put,
+       .argument_flag = "--published",
+       .conflicts = {{"--published", "--own"}}},
+      {.name = "metadata del",
+       .synopsis = "KEY",
+       .summary = "Delete a metadata key",
+       .examples = {"ginnel metadata del release", "ginnel metadata del rack --own"},
+       .groups = {{.title = "Write", .flags = {kOwn}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_metadata_del},
+      {.name = "metadata ls",
+       .synopsis = "[PREFIX]",
+       .summary = "List or watch metadata keys",
+       .examples = {"ginnel metadata ls", "ginnel metadata ls db/ --watch",
+                    "ginnel metadata ls --node web-1"},
+       .groups = {{.title = "Key", .flags = {kNode}}, kWatchGroup},
+       .exits = {1, 3, 4, 130},
+       .args_max = 1,
+       .run = run_metadata_ls},
   };
 }
 

@@ -176,36 +176,48 @@ Outcome run_reply(Context& context, const Arguments& arguments) {
 
 std::vector<Command> request_commands() {
   return {
-      {"req",
-       "PEER CHANNEL DATA|-",
-       "Send a request to a peer and print the reply",
-       {"ginnel req bob time ''", "ginnel req bob sha256 - < file",
-        "ginnel req bob sum 1+2 --timeout 2"},
-       {{"Request", {{"--timeout", "S", "give up after S seconds", "10"}}}},
-       {1, 3, 4, 5, 6, 130},
-       3,
-       3,
-       run_req},
-      {"reply",
-       "CHANNEL -- CMD…",
-       "Serve requests by piping each one through a command",
-       {"ginnel reply time -- date", "ginnel reply sha256 -- sha256sum",
-        "ginnel reply who -- sh -c 'echo hello $GINNEL_FROM_NAME'"},
-       {{"Reply",
-         {{"--jobs", "N", "handle up to N requests concurrently", "8"},
-          {"--query", "", "answer the gossip queries named CHANNEL instead"},
-          {"--allow", "PEER", "allow only this peer (name or Id); may be repeated", "all peers", "",
-           true}}}},
-       {1, 3, 4, 130},
-       2,
-       kReplyArgsMax,
-       run_reply,
-       {},
-       {},
-       "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in GINNEL_REMAINING, "
-       "the seconds left to reply. If it fails, the requester gets its exit status and the last "
-       "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, except "
-       "on a standalone gossip agent, where GINNEL_FROM_ID is also empty."},
+      {.name = "req",
+       .synopsis = "PEER CHANNEL DATA|-",
+       .summary = "Send a request to a peer and print the reply",
+       .examples = {"ginnel req bob time ''", "ginnel req bob sha256 - < file",
+                    "ginnel req bob sum 1+2 --timeout 2"},
+       .groups = {{.title = "Request",
+                   .flags = {{.name = "--timeout",
+                              .value = "S",
+                              .description = "give up after S seconds",
+                              .default_value = "10"}}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 3,
+       .args_max = 3,
+       .run = run_req},
+      {.name = "reply",
+       .synopsis = "CHANNEL -- CMD…",
+       .summary = "Serve requests by piping each one through a command",
+       .examples = {"ginnel reply time -- date", "ginnel reply sha256 -- sha256sum",
+                    "ginnel reply who -- sh -c 'echo hello $GINNEL_FROM_NAME'"},
+       .groups = {{.title = "Reply",
+                   .flags = {{.name = "--jobs",
+                              .value = "N",
+                              .description = "handle up to N requests concurrently",
+                              .default_value = "8"},
+                             {.name = "--query",
+                              .description = "answer the gossip queries named CHANNEL instead"},
+                             {.name = "--allow",
+                              .value = "PEER",
+                              .description = "allow only this peer (name or Id); may be repeated",
+                              .default_value = "all peers",
+                              .repeatable = true}}}},
+       .exits = {1, 3, 4, 130},
+       .args_min = 2,
+       .args_max = kReplyArgsMax,
+       .run = run_reply,
+       .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
+                "GINNEL_REMAINING, "
+                "the seconds left to reply. If it fails, the requester gets its exit status and "
+                "the last "
+                "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, "
+                "except "
+                "on a standalone gossip agent, where GINNEL_FROM_ID is also empty."},
   };
 }
 

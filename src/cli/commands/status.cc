@@ -15,7 +15,9 @@ constexpr int kDegraded = 8;
 // Upper bound for --last; more than the daemon buffers.
 constexpr std::int64_t kLastLinesMax = 1'000'000;
 
-const FlagGroup kWatch = {"Watch", {{"--watch", "", "refresh every second until interrupted"}}};
+const FlagGroup kWatch = {
+    .title = "Watch",
+    .flags = {{.name = "--watch", .description = "refresh every second until interrupted"}}};
 
 // Returns false if interrupted.
 bool sleep_one_second(const Context& context) {
@@ -152,70 +154,61 @@ Outcome run_log(Context& context, const Arguments& arguments) {
 }
 
 const FlagGroup kLines = {
-    "Lines",
-    {{"--follow", "", "print new lines until interrupted", "", "", false, 'f'},
-     {"--last", "N", "show only the last N lines", "1000", "", false, 'n'}}};
+    .title = "Lines",
+    .flags = {
+        {.name = "--follow", .description = "print new lines until interrupted", .letter = 'f'},
+        {.name = "--last",
+         .value = "N",
+         .description = "show only the last N lines",
+         .default_value = "1000",
+         .letter = 'n'}}};
 
 }  // namespace
 
 std::vector<Command> status_commands() {
   return {
-      {"status",
-       "[PEER]",
-       "Show the status of this node, its hubs and its peers",
-       {"ginnel status", "ginnel status bob", "ginnel status --check && echo fine"},
-       {{"Output",
-         {{"--check", "", "exit with 8 if there are health problems"},
-          {"--ui", "", "print the secret URL that opens the web UI"}}},
-        kWatch},
-       {1, 3, 4, 5, 8, 130},
-       0,
-       1,
-       run_status,
-       {},
-       {},
-       {},
-       {{"--check", "--watch"}, {"--ui", "--check"}, {"--ui", "--watch"}}},
-      {"peers",
-       "",
-       "List peers with their Ids, addresses and paths",
-       {"ginnel peers", "ginnel peers --json | jq .peers[].name"},
-       {kWatch},
-       {1, 3, 4, 130},
-       0,
-       0,
-       run_peers},
-      {"hubs",
-       "",
-       "List the network's hubs",
-       {"ginnel hubs", "ginnel hubs --watch"},
-       {kWatch},
-       {1, 3, 4, 130},
-       0,
-       0,
-       run_hubs},
+      {.name = "status",
+       .synopsis = "[PEER]",
+       .summary = "Show the status of this node, its hubs and its peers",
+       .examples = {"ginnel status", "ginnel status bob", "ginnel status --check && echo fine"},
+       .groups = {{.title = "Output",
+                   .flags = {{.name = "--check",
+                              .description = "exit with 8 if there are health problems"},
+                             {.name = "--ui",
+                              .description = "print the secret URL that opens the web UI"}}},
+                  kWatch},
+       .exits = {1, 3, 4, 5, 8, 130},
+       .args_max = 1,
+       .run = run_status,
+       .conflicts = {{"--check", "--watch"}, {"--ui", "--check"}, {"--ui", "--watch"}}},
+      {.name = "peers",
+       .summary = "List peers with their Ids, addresses and paths",
+       .examples = {"ginnel peers", "ginnel peers --json | jq .peers[].name"},
+       .groups = {kWatch},
+       .exits = {1, 3, 4, 130},
+       .run = run_peers},
+      {.name = "hubs",
+       .summary = "List the network's hubs",
+       .examples = {"ginnel hubs", "ginnel hubs --watch"},
+       .groups = {kWatch},
+       .exits = {1, 3, 4, 130},
+       .run = run_hubs},
       ip_command(),
       map_command(),
       top_command(),
       audit_command(),
-      {"events",
-       "",
-       "Show recent peer, path, hub and address events",
-       {"ginnel events", "ginnel events -f", "ginnel events -f --json | jq .text"},
-       {kLines},
-       {1, 3, 4, 130},
-       0,
-       0,
-       run_events},
-      {"log",
-       "",
-       "Show the daemon's recent log",
-       {"ginnel log", "ginnel log -f -n 20"},
-       {kLines},
-       {1, 3, 4, 130},
-       0,
-       0,
-       run_log},
+      {.name = "events",
+       .summary = "Show recent peer, path, hub and address events",
+       .examples = {"ginnel events", "ginnel events -f", "ginnel events -f --json | jq .text"},
+       .groups = {kLines},
+       .exits = {1, 3, 4, 130},
+       .run = run_events},
+      {.name = "log",
+       .summary = "Show the daemon's recent log",
+       .examples = {"ginnel log", "ginnel log -f -n 20"},
+       .groups = {kLines},
+       .exits = {1, 3, 4, 130},
+       .run = run_log},
   };
 }
 

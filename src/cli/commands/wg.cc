@@ -121,32 +121,49 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
 
 std::vector<Command> wg_commands() {
   return {
-      {"wg export",
-       "NAME",
-       "Add a WireGuard client and print its configuration",
-       {"ginnel wg export phone --via hub-a --qr", "ginnel wg export pc > pc.conf",
-        "ginnel wg export laptop --public-key KEY"},
-       {{"Export",
-         {{"--via", "NODE", "gateway node for the client", "this node"},
-          {"--qr", "", "print a QR code for the WireGuard app"},
-          {"--exit", "", "route all client traffic through the exit node"},
-          {"--tag", "K=V", "ACL tag; may be repeated", "", "", true},
-          kOwnerFlag,
-          kUntilFlag,
-          {"--public-key", "KEY", "use this key instead of generating a key pair"},
-          {"--endpoint", "HOST:PORT", "gateway address for the client", "its public address"}}}},
-       {1, 3, 4, 5, 6},
-       1,
-       1,
-       run_wg_export,
-       {},
-       "the private key was lost; `ginnel revoke` this client and export it again",
-       "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
-       "public address. A remote gateway must list this node in control.wg_admins. With an admin "
-       "key on this node, a client of a hub can have any tags, and access rules can select it by "
-       "name. Otherwise it can have only tags of its gateway. --owner and --until need an admin "
-       "key too; by default, those of this node apply.",
-       {{"--qr", "--public-key"}, {"--qr", "--json"}}},
+      {.name = "wg export",
+       .synopsis = "NAME",
+       .summary = "Add a WireGuard client and print its configuration",
+       .examples = {"ginnel wg export phone --via hub-a --qr", "ginnel wg export pc > pc.conf",
+                    "ginnel wg export laptop --public-key KEY"},
+       .groups = {{.title = "Export",
+                   .flags = {{.name = "--via",
+                              .value = "NODE",
+                              .description = "gateway node for the client",
+                              .default_value = "this node"},
+                             {.name = "--qr",
+                              .description = "print a QR code for the WireGuard app"},
+                             {.name = "--exit",
+                              .description = "route all client traffic through the exit node"},
+                             {.name = "--tag",
+                              .value = "K=V",
+                              .description = "ACL tag; may be repeated",
+                              .repeatable = true},
+                             kOwnerFlag,
+                             kUntilFlag,
+                             {.name = "--public-key",
+                              .value = "KEY",
+                              .description = "use this key instead of generating a key pair"},
+                             {.name = "--endpoint",
+                              .value = "HOST:PORT",
+                              .description = "gateway address for the client",
+                              .default_value = "its public address"}}}},
+       .exits = {1, 3, 4, 5, 6},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_wg_export,
+       .lost_output_hint =
+           "the private key was lost; `ginnel revoke` this client and export it again",
+       .notes =
+           "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
+           "public address. A remote gateway must list this node in control.wg_admins. With an "
+           "admin "
+           "key on this node, a client of a hub can have any tags, and access rules can select it "
+           "by "
+           "name. Otherwise it can have only tags of its gateway. --owner and --until need an "
+           "admin "
+           "key too; by default, those of this node apply.",
+       .conflicts = {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }
 
