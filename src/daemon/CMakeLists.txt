@@ -6,7 +6,7 @@ ginnel_module(daemon COLD
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/policy_api.cc api/api_router.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
-    api/route_api.cc
+    api/api_table.cc api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
@@ -24,7 +24,7 @@ ginnel_module(daemon COLD
   DEPS ginnel_admin ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_forwarding
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
-  TESTS client_documents_test.cc node_events_test.cc
+  TESTS api/api_table_test.cc client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc

@@ -28,8 +28,8 @@ class ApiRoles {
   std::map<gid_t, ApiRole> roles_;
 };
 
-// Checks that `role` suffices for the request, and logs admin actions. Errors: kPermission.
-Result<void, Error> authorize(ApiRole role, const local_api::Request& request,
-                              const nlohmann::json& body);
+// The kPermission error for a caller who lacks the role.
+Error missing_role_error(ApiRole required, const local_api::Request& request);
+void log_admin_action(const local_api::Request& request, const nlohmann::json& body);
 
 }  // namespace ginnel::daemon

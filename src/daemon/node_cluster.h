@@ -11,7 +11,6 @@ class NodeCluster final : public gossip::ClusterHost {
       : engine_(engine), node_(engine.node()), log_(std::move(events)) {}
 
   swim::Agent& agent() override { return *node_.cluster().agent(); }
-  gossip::EventLog& events() override { return log_; }
   io::EventLoop& loop() override { return engine_.loop(); }
   void flush_metadata(store::MetadataFile::Done done) override {
     engine_.flush_metadata(std::move(done));

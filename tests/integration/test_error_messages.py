@@ -307,14 +307,15 @@ def malformed_requests(cli):
     """The local API rejects malformed requests and keeps serving. Not recorded in the transcript."""
     for path, body in [("invite", '{"hub":"x"}'), ("invite", '{"uses":"x"}'), ("invite", "[]"),
                        ("ping", '{"peer":"alice","count":"x"}'), ("ping", "{"), ("hub/moved", "{}"),
-                       ("events", '{"follow":7}'), ("nothing", "{}")]:
+                       ("events", '{"follow":7}'), ("nothing", "{}"), ("metadata/nothing", "{}"), ("status", "{}")]:
+        status = {"nothing": 404, "metadata/nothing": 404, "status": 405}.get(path, 400)
         with socket.socket(socket.AF_UNIX) as client:
             client.settimeout(20)
             client.connect(os.path.join(cli.path("hub"), "ginnel.sock"))
             client.sendall((f"POST /v1/{path} HTTP/1.1\r\nHost: x\r\n"
                             f"Content-Length: {len(body)}\r\n\r\n{body}").encode())
             response = client.recv(65536).decode()
-        if not response.startswith("HTTP/1.1 4"):
+        if not response.startswith(f"HTTP/1.1 {status}"):
             cli.failures.append(f"POST /v1/{path} {body}: {response!r}")
 
 

@@ -2,14 +2,18 @@
 
 #include "api/daemon_client/json_codec.h"
 #include "proto/wire/token.h"
+#include "runtime/admin/calls.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::api {
 namespace {
 
+using admin::AdminApi;
+
 AdminCall encode_action(const Invitation& x) {
   return {"/v1/invite",
+          &AdminApi::sign<admin::invite>,
           {{"hub", x.hub},
            {"uses", x.uses},
            {"ttl", x.ttl.count()},
@@ -22,35 +26,44 @@ AdminCall encode_action(const Invitation& x) {
 AdminCall encode_action(const AdminRequest::CancelInvite& x) {
   const bool is_token = x.token.find(wire::kTokenPrefix) != std::string_view::npos;
   return {"/v1/invite/cancel",
+          &AdminApi::sign<admin::cancel_invite>,
           {{is_token ? "token" : "id", x.token}, {"revoke_nodes", x.revoke_nodes}}};
 }
 
 AdminCall encode_action(const AdminRequest::Revoke& x) {
-  return {"/v1/revoke", {{"peer", x.peer}}};
+  return {"/v1/revoke", &AdminApi::sign<admin::revoke>, {{"peer", x.peer}}};
 }
 
 AdminCall encode_action(const AdminRequest::Tag& x) {
-  return {"/v1/nodes/tag", {{"peer", x.peer}, {"set", x.set}, {"del", x.del}}};
+  return {"/v1/nodes/tag",
+          &AdminApi::sign<admin::tag>,
+          {{"peer", x.peer}, {"set", x.set}, {"del", x.del}}};
 }
 
 AdminCall encode_action(const AdminRequest::Rename& x) {
-  return {"/v1/nodes/rename", {{"peer", x.peer}, {"name", x.name}}};
+  return {"/v1/nodes/rename", &AdminApi::sign<admin::rename>, {{"peer", x.peer}, {"name", x.name}}};
 }
 
-AdminCall encode_action(const AdminRequest::ShowPolicy&) { return {"/v1/policy", {}, "GET"}; }
+AdminCall encode_action(const AdminRequest::ShowPolicy&) {
+  return {"/v1/policy", &AdminApi::read<admin::show_policy>, {}, "GET"};
+}
 
 AdminCall encode_action(const AdminRequest::DiffPolicy& x) {
-  return {"/v1/policy/diff", {{"toml", x.toml}}};
+  return {"/v1/policy/diff", &AdminApi::read<admin::diff_policy>, {{"toml", x.toml}}};
 }
 
 AdminCall encode_action(const AdminRequest::ApplyPolicy& x) {
-  return {"/v1/policy/apply", {{"toml", x.toml}, {"trial", x.trial.count()}}};
+  return {"/v1/policy/apply",
+          &AdminApi::sign<admin::apply_policy>,
+          {{"toml", x.toml}, {"trial", x.trial.count()}}};
 }
 
-AdminCall encode_action(const AdminRequest::ConfirmPolicy&) { return {"/v1/policy/confirm", {}}; }
+AdminCall encode_action(const AdminRequest::ConfirmPolicy&) {
+  return {"/v1/policy/confirm", &AdminApi::sign<admin::confirm_policy>, {}};
+}
 
 AdminCall encode_action(const AdminRequest::RollbackPolicy& x) {
-  return {"/v1/policy/rollback", {{"id", x.id}}};
+  return {"/v1/policy/rollback", &AdminApi::sign<admin::rollback_policy>, {{"id", x.id}}};
 }
 
 Result<AdminCall, Error> encode_action(const AdminRequest::AddKey& x) {
@@ -58,6 +71,7 @@ Result<AdminCall, Error> encode_action(const AdminRequest::AddKey& x) {
   const auto key = file ? file->unlock(x.options.root_passphrase) : Fail(file.error());
   if (!key) return Fail(key.error());
   return AdminCall{"/v1/admin/add",
+                   &AdminApi::add_key,
                    {{"root_key", crypto::to_base64(key->bytes())},
                     {"name", x.options.name},
                     {"new_passphrase", x.options.passphrase}}};

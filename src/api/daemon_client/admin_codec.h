@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "api/admin_request.h"
+#include "runtime/admin/admin_api.h"
 
 namespace ginnel::api {
 
@@ -10,7 +11,8 @@ namespace ginnel::api {
 inline constexpr std::chrono::seconds kAdminCallTimeout{60};
 
 struct AdminCall {
-  std::string path;
+  std::string path;                  // for a daemon
+  admin::AdminApi::Handler handler;  // for an embedded node
   nlohmann::json body;
   std::string method = "POST";
 };

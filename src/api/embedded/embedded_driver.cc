@@ -62,8 +62,7 @@ AdminResult EmbeddedDriver::administer(const AdminRequest& request) {
     executor_->notify();
   };
   const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
-  if (executor_->call(
-          [&] { admin_->handle_request(call->method + " " + call->path, call->body, done); }))
+  if (executor_->call([&] { std::invoke(call->handler, *admin_, call->body, done); }))
     executor_->wait_until(is_done, kAdminCallTimeout, Executor::Handlers::kHold);
   return is_done() ? result.get() : Fail(node_closed_error());
 }

@@ -7,9 +7,9 @@
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "io/entropy.h"
+#include "runtime/admin/calls.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
-#include "runtime/local_api/percent_encoding.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
@@ -35,67 +35,18 @@ ApiRouter::ApiRouter(Daemon& daemon)
 void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
                                const Responder& responder) {
   if (responder.cancelled()) return;
-  try {
-    dispatch(role, request, responder);
-  } catch (const json::exception&) {
-    responder.fail(local_api::malformed_request_error());  // a value has the wrong type
-  }
+  const Route* route = local_api::find_route(
+      table(), request, responder,
+      {Errc::kUsage, "the daemon does not support " + local_api::request_line(request),
+       "check that the CLI and the daemon are the same version"});
+  if (!route) return;
+  if (role < route->role) return responder.fail(missing_role_error(route->role, request));
+  local_api::parse_and_handle(route->path, request, responder, [&](const RoutedRequest& call) {
+    if (route->role == ApiRole::kAdmin && route->audit == Audit::kLogged)
+      log_admin_action(request, call.body);
+    route->handler(*this, call);
+  });
   daemon_.pump();
-}
-
-void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
-                         const Responder& responder) {
-  json body = json::object();
-  if (!request.body.empty()) {
-    body = json::parse(request.body, nullptr, false);
-    if (!body.is_object()) return responder.fail(local_api::malformed_request_error());
-  }
-  if (const auto allowed = authorize(role, request, body); !allowed)
-    return responder.fail(allowed.error());
-  const auto handled_by = [&](auto& handler) {
-    return handler.handle_request(request, body, responder);
-  };
-  if (handled_by(routes_) || handled_by(wg_clients_)) return;
-  // Only the gossip agent serves these. A node's watches go through its Broker.
-  const bool is_watch = request.target == "/v1/metadata/watch";
-  // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
-  if (handle_builtin(request, body, responder) || handled_by(policy_) || handled_by(pings_) ||
-      handled_by(waits_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(attach_) || handled_by(connect_) || (!is_watch && handled_by(cluster_))) {
-    return;
-  }
-  // This comes last, because WgClientApi and PolicyApi extend some of its calls.
-  const std::string call = request.method + " " + request.target;
-  if (daemon_.admin().handle_request(call, body, admin::respond_to(responder))) return;
-  responder.fail({Errc::kUsage, "the daemon does not support " + call,
-                  "check that the CLI and the daemon are the same version"});
-}
-
-bool ApiRouter::handle_builtin(const local_api::Request& request, const json& body,
-                               const Responder& responder) {
-  constexpr std::string_view kWhy = "GET /v1/why/";
-  constexpr std::string_view kResolve = "GET /v1/resolve/";
-  const std::string call = request.method + " " + request.target;
-  if (call == "GET /v1/kind") return responder.ok(R"({"v":1,"kind":"node"})"), true;
-  if (call == "GET /v1/status") return status(responder), true;
-  if (call == "GET /v1/peers") return peers(responder), true;
-  if (call == "GET /v1/hubs") return hubs(responder), true;
-  if (call.starts_with(kResolve)) {
-    return resolve(local_api::percent_decoded(call.substr(kResolve.size())), responder), true;
-  }
-  if (call.starts_with(kWhy)) {
-    return explain_path(local_api::percent_decoded(call.substr(kWhy.size())), responder), true;
-  }
-  if (call == "POST /v1/ui") return web_ui_link(responder), true;
-  if (call == "POST /v1/served") return report_served(body, responder), true;
-  if (call == "POST /v1/key/rotate") return rotate_key(responder), true;
-  if (call == "POST /v1/events") return stream_lines(daemon_.event_lines(), body, responder), true;
-  if (call == "POST /v1/log") return stream_lines(daemon_.log_lines(), body, responder), true;
-  if (call == "POST /v1/hub/moved") return relocate_hubs(body, responder), true;
-  if (call == "POST /v1/config/reload") return reload(responder), true;
-  if (call == "POST /v1/forget") return forget(responder), true;
-  if (call == "POST /v1/down" || call == "POST /v1/leave") return leave(responder), true;
-  return false;
 }
 
 void ApiRouter::handle(const node::Event& event) {
@@ -118,6 +69,8 @@ void ApiRouter::handle(const node::Event& event) {
   }
 }
 
+void ApiRouter::kind(const Responder& responder) { responder.ok(R"({"v":1,"kind":"node"})"); }
+
 void ApiRouter::status(const Responder& responder) {
   const DaemonInfo info = daemon_.status_info();
   json out = status_response(daemon_.node(), info);
@@ -134,7 +87,9 @@ void ApiRouter::hubs(const Responder& responder) {
   responder.ok(dump(hubs_response(daemon_.node())));
 }
 
-void ApiRouter::resolve(const std::string& peer, const Responder& responder) {
+void ApiRouter::resolve(const RoutedRequest& call) {
+  const std::string& peer = call.argument;
+  const Responder& responder = call.responder;
   const node::Node& core = daemon_.node();
   const auto id = core.resolve(peer);
   json out =
@@ -146,7 +101,9 @@ void ApiRouter::resolve(const std::string& peer, const Responder& responder) {
   responder.ok(dump(out));
 }
 
-void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {
+void ApiRouter::explain_path(const RoutedRequest& call) {
+  const std::string& peer = call.argument;
+  const Responder& responder = call.responder;
   const auto routed = routes_.explain(peer);
   const json drops = daemon_.sample_drops().document();
   if (routed && !routed->router)
@@ -193,7 +150,25 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   responder.ok(dump(out));
 }
 
-// Serves `ginnel events` and `ginnel log`.
+void ApiRouter::wait(const json& body, const Responder& responder) {
+  if (string_at(body, "for").starts_with("members=")) return cluster_.wait(body, responder);
+  waits_.wait(body, responder);
+}
+
+void ApiRouter::revoke(const json& body, const Responder& responder) {
+  const admin::AdminApi::Done done = admin::respond_to(responder);
+  if (wg_clients_.revoke_at_gateway(string_at(body, "peer"), done)) return;
+  daemon_.admin().sign<admin::revoke>(body, done);
+}
+
+void ApiRouter::events(const json& body, const Responder& responder) {
+  stream_lines(daemon_.event_lines(), body, responder);
+}
+
+void ApiRouter::log(const json& body, const Responder& responder) {
+  stream_lines(daemon_.log_lines(), body, responder);
+}
+
 void ApiRouter::stream_lines(const local_api::LineRing& ring, const json& body,
                              const Responder& responder) {
   ring.stream(responder, {.follow = body.value("follow", false),

@@ -18,7 +18,7 @@
 #include "daemon/undelivered_log.h"
 #include "node/node.h"
 #include "runtime/api_server/line_ring.h"
-#include "runtime/api_server/message.h"
+#include "runtime/api_server/routing.h"
 
 namespace ginnel::daemon {
 
@@ -26,6 +26,18 @@ class Daemon;
 
 class ApiRouter {
  public:
+  // Whether a call that requires the admin role is logged.
+  enum class Audit : std::uint8_t { kLogged, kUnlogged };
+  struct Route {
+    std::string_view method;
+    std::string_view path;
+    ApiRole role = ApiRole::kAdmin;
+    void (*handler)(ApiRouter&, const local_api::RoutedRequest&);
+    Audit audit = Audit::kLogged;
+  };
+  // See api_table.cc.
+  static std::span<const Route> table();
+
   explicit ApiRouter(Daemon& daemon);
 
   void handle_request(ApiRole role, const local_api::Request& request,
@@ -36,16 +48,29 @@ class ApiRouter {
  private:
   using json = nlohmann::json;
   using Responder = local_api::Responder;
+  using RoutedRequest = local_api::RoutedRequest;
 
-  void dispatch(ApiRole role, const local_api::Request& request, const Responder& responder);
-  // Serves the endpoints that have no handler class. Returns false for other paths.
-  bool handle_builtin(const local_api::Request& request, const json& body,
-                      const Responder& responder);
+  // The kinds of handler in the table: a member function of this class or of one of its members,
+  // one of AdminApi, and a function of admin/calls.h with or without the admin key.
+  template <auto kHandler>
+  static void serve(ApiRouter& api, const RoutedRequest& call);
+  template <admin::AdminApi::Handler kHandler>
+  static void administer(ApiRouter& api, const RoutedRequest& call);
+  template <auto kCall>
+  static constexpr auto sign = administer<&admin::AdminApi::sign<kCall>>;
+  template <auto kCall>
+  static constexpr auto list = administer<&admin::AdminApi::read<kCall>>;
+
+  void kind(const Responder& responder);
   void status(const Responder& responder);
   void peers(const Responder& responder);
   void hubs(const Responder& responder);
-  void resolve(const std::string& peer, const Responder& responder);
-  void explain_path(const std::string& peer, const Responder& responder);
+  void resolve(const RoutedRequest& call);
+  void explain_path(const RoutedRequest& call);
+  void wait(const json& body, const Responder& responder);
+  void events(const json& body, const Responder& responder);
+  void log(const json& body, const Responder& responder);
+  void revoke(const json& body, const Responder& responder);
   void relocate_hubs(const json& body, const Responder& responder);
   void reload(const Responder& responder);
   void leave(const Responder& responder);

@@ -10,24 +10,22 @@ AttachApi::~AttachApi() {
   for (const Attached& client : clients_) loop_.unwatch(client.socket.fd());
 }
 
-bool AttachApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
-                               const local_api::Responder& responder) {
-  if (request.method != "POST" || request.target != "/v1/attach") return false;
-  if (body.value("version", 0) != broker::kProtocolVersion) {
+void AttachApi::attach(const local_api::RoutedRequest& call) {
+  const local_api::Responder& responder = call.responder;
+  if (call.body.value("version", 0) != broker::kProtocolVersion) {
     responder.fail({Errc::kVersion, "the library and the daemon are incompatible",
                     "install the same version of both"});
-  } else if (!quota_.has_capacity(request.uid)) {
+  } else if (!quota_.has_capacity(call.request.uid)) {
     responder.count_drop();
     responder.fail({Errc::kLimit, "too many attached programs (limit 256, and 128 per user)",
                     "share one Node within each program"});
   } else {
-    responder.upgrade([this, uid = request.uid](io::Fd socket) {
+    responder.upgrade([this, uid = call.request.uid](io::Fd socket) {
       loop_.post_unbounded([this, uid, fd = std::make_shared<io::Fd>(std::move(socket))] {
         adopt(std::move(*fd), uid);
       });
     });
   }
-  return true;
 }
 
 void AttachApi::adopt(io::Fd socket, uid_t uid) {

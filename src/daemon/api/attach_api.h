@@ -7,7 +7,7 @@
 
 #include "api/broker/broker.h"
 #include "io/event_loop.h"
-#include "runtime/api_server/message.h"
+#include "runtime/api_server/routing.h"
 #include "runtime/local_api/buffered_socket.h"
 
 namespace ginnel::daemon {
@@ -24,9 +24,7 @@ class AttachApi {
   ~AttachApi();
   AttachApi(const AttachApi&) = delete;
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void attach(const local_api::RoutedRequest& call);
   std::size_t evictions() const { return evictions_; }
 
  private:

@@ -16,19 +16,16 @@ std::string connect_response(const Result<void, Error>& outcome) {
 
 }  // namespace
 
-bool ConnectApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
-                                const local_api::Responder& responder) {
-  if (request.method != "POST" || request.target != "/v1/connect") return false;
+void ConnectApi::connect(const nlohmann::json& body, const local_api::Responder& responder) {
   constexpr std::size_t kHostBytesMax = 255;
   const std::string host = string_at(body, "host");
   const double port = body.value("port", 0.0);
   if (host.empty() || host.size() > kHostBytesMax || port < 1 || port > UINT16_MAX)
-    return responder.fail(local_api::malformed_request_error()), true;
+    return responder.fail(local_api::malformed_request_error());
   const gateway::Target target{host, static_cast<std::uint16_t>(port)};
   responder.upgrade([&tunnel = gateway_, target](io::Fd socket) {
     tunnel.connect(std::move(socket), target, connect_response);
   });
-  return true;
 }
 
 }  // namespace ginnel::daemon

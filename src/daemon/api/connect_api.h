@@ -11,9 +11,7 @@ class ConnectApi {
  public:
   explicit ConnectApi(gateway::Gateway& gateway) : gateway_(gateway) {}
 
-  // Returns false if the request is for another handler.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void connect(const nlohmann::json& body, const local_api::Responder& responder);
 
  private:
   gateway::Gateway& gateway_;

@@ -7,12 +7,6 @@
 
 namespace ginnel::daemon {
 
-bool LockApi::handle_request(const local_api::Request& request, const json&,
-                             const Responder& responder) {
-  if (request.target == "/v1/locks" && request.method == "GET") return list(responder), true;
-  return false;
-}
-
 void LockApi::handle(const node::Event& event) {
   if (const auto* listed = std::get_if<node::LocksListed>(&event)) return handle(*listed);
 }

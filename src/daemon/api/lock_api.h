@@ -15,16 +15,13 @@ class LockApi {
  public:
   explicit LockApi(Daemon& daemon) : daemon_(daemon) {}
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void list(const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
   using json = nlohmann::json;
   using Responder = local_api::Responder;
 
-  void list(const Responder& responder);
   void handle(const node::LocksListed& listed);
 
   Daemon& daemon_;

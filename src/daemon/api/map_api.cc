@@ -19,18 +19,12 @@ MapApi::MapApi(Daemon& daemon)
 
 MapApi::~MapApi() { daemon_.loop().remove(alarm_); }
 
-bool MapApi::handle_request(const local_api::Request& request, const nlohmann::json&,
-                            const local_api::Responder& responder) {
-  if (request.method != "GET" || request.target != "/v1/map") return false;
+void MapApi::query(const local_api::Responder& responder) {
   const auto queried_hub = daemon_.node().link_map().request();
-  if (!queried_hub) {
-    responder.fail(queried_hub.error());
-    return true;
-  }
+  if (!queried_hub) return responder.fail(queried_hub.error());
   queried_hub_ = *queried_hub;
   waiting_.push_back(responder);
   daemon_.loop().set(alarm_, io::now() + kMapQueryTimeout);
-  return true;
 }
 
 void MapApi::handle(const node::Event& event) {

@@ -23,9 +23,7 @@ class MapApi {
   MapApi(const MapApi&) = delete;
   MapApi& operator=(const MapApi&) = delete;
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void query(const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:

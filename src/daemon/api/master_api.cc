@@ -23,20 +23,14 @@ MasterApi::MasterApi(Daemon& daemon)
 
 MasterApi::~MasterApi() { daemon_.loop().remove(alarm_); }
 
-bool MasterApi::handle_request(const local_api::Request& request, const json& body,
-                               const local_api::Responder& responder) {
-  if (request.target == "/v1/master" && request.method == "GET") {
-    responder.ok(dump(master_json()));
-  } else if (request.target == "/v1/master/watch" && request.method == "POST") {
-    watch(body, responder);
-  } else if (request.target == "/v1/hub/promote" && request.method == "POST") {
-    request_change(body, true, responder);
-  } else if (request.target == "/v1/hub/demote" && request.method == "POST") {
-    request_change(body, false, responder);
-  } else {
-    return false;
-  }
-  return true;
+void MasterApi::show(const local_api::Responder& responder) { responder.ok(dump(master_json())); }
+
+void MasterApi::promote(const nlohmann::json& body, const local_api::Responder& responder) {
+  request_change(body, true, responder);
+}
+
+void MasterApi::demote(const nlohmann::json& body, const local_api::Responder& responder) {
+  request_change(body, false, responder);
 }
 
 void MasterApi::request_change(const json& body, bool participates,

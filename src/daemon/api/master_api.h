@@ -18,9 +18,10 @@ class MasterApi {
   MasterApi(const MasterApi&) = delete;
   MasterApi& operator=(const MasterApi&) = delete;
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void show(const local_api::Responder& responder);
+  void watch(const nlohmann::json& body, const local_api::Responder& responder);
+  void promote(const nlohmann::json& body, const local_api::Responder& responder);
+  void demote(const nlohmann::json& body, const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
@@ -43,7 +44,6 @@ class MasterApi {
                       const local_api::Responder& responder);
   void check_changes();
   bool try_complete(const PendingChange& change, Instant now) const;
-  void watch(const json& body, const local_api::Responder& responder);
 
   Daemon& daemon_;
   io::Alarm alarm_;

@@ -18,13 +18,6 @@ constexpr Nanoseconds kLastReplyTimeout = 1s;
 
 }  // namespace
 
-bool PingApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
-                             const local_api::Responder& responder) {
-  if (request.method != "POST" || request.target != "/v1/ping") return false;
-  start(body, responder);
-  return true;
-}
-
 void PingApi::handle(const node::Event& event) {
   if (const auto* pong = std::get_if<node::PongReceived>(&event)) handle_pong(*pong);
 }

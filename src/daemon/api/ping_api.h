@@ -15,9 +15,7 @@ class PingApi {
  public:
   explicit PingApi(Daemon& daemon) : daemon_(daemon) {}
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void start(const nlohmann::json& body, const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
@@ -37,7 +35,6 @@ class PingApi {
     io::Alarm alarm = {};      // triggers the next ping
   };
 
-  void start(const nlohmann::json& body, const local_api::Responder& responder);
   void send(std::uint64_t job_id);
   void handle_pong(const node::PongReceived& pong);
   void write(const PingJob& job, std::uint32_t sequence, std::optional<Nanoseconds> rtt) const;

@@ -4,6 +4,7 @@
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
+#include "runtime/admin/calls.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/rules.h"
 #include "runtime/local_api/json_util.h"
@@ -54,18 +55,38 @@ Result<acl::Principal, Error> find_destination(node::Node& node, const std::stri
 
 PolicyApi::PolicyApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
 
-bool PolicyApi::handle_request(const local_api::Request& request, const json& body,
-                               const local_api::Responder& responder) {
-  const std::string call = request.method + " " + request.target;
-  const auto respond = admin::respond_to(responder);
-  if (call == "POST /v1/policy/test") return respond(test(body)), true;
-  const auto respond_with_dns_state = [=, this](const ApiResult& done) {
-    if (done && call == "POST /v1/policy/diff")
-      return respond(ApiResult(with_proposed_dns(*done, body)));
-    respond(done && done->contains("toml") ? ApiResult(with_dns_state(*done)) : done);
+void PolicyApi::show(const local_api::Responder& responder) {
+  respond_with_dns_state(responder)(admin::show_policy(node_));
+}
+
+void PolicyApi::diff(const nlohmann::json& body, const local_api::Responder& responder) {
+  const ApiResult result = admin::diff_policy(node_, body);
+  if (!result) return responder.fail(result.error());
+  responder.ok(dump(with_proposed_dns(*result, body)));
+}
+
+void PolicyApi::test(const nlohmann::json& body, const local_api::Responder& responder) {
+  admin::respond_to(responder)(evaluate(body));
+}
+
+void PolicyApi::apply(const nlohmann::json& body, const local_api::Responder& responder) {
+  daemon_.admin().sign<admin::apply_policy>(body, respond_with_dns_state(responder));
+}
+
+void PolicyApi::confirm(const nlohmann::json& body, const local_api::Responder& responder) {
+  daemon_.admin().sign<admin::confirm_policy>(body, respond_with_dns_state(responder));
+}
+
+void PolicyApi::rollback(const nlohmann::json& body, const local_api::Responder& responder) {
+  daemon_.admin().sign<admin::rollback_policy>(body, respond_with_dns_state(responder));
+}
+
+admin::AdminApi::Done PolicyApi::respond_with_dns_state(
+    const local_api::Responder& responder) const {
+  return [this, responder](const ApiResult& policy) {
+    if (!policy) return responder.fail(policy.error());
+    responder.ok(dump(with_dns_state(*policy)));
   };
-  return request.target.starts_with("/v1/policy") &&
-         daemon_.admin().handle_request(call, body, respond_with_dns_state);
 }
 
 json PolicyApi::recent_denials(std::string_view peer) const {
@@ -125,7 +146,7 @@ json PolicyApi::with_proposed_dns(json diff, const json& body) const {
   return diff;
 }
 
-PolicyApi::ApiResult PolicyApi::test(const json& body) const {
+PolicyApi::ApiResult PolicyApi::evaluate(const json& body) const {
   const auto service = acl::Service::parse(string_at(body, "what"));
   if (!service || !service->is_concrete()) {
     return Fail(Error{Errc::kUsage,

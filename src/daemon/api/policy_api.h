@@ -13,9 +13,12 @@ class PolicyApi {
  public:
   explicit PolicyApi(Daemon& daemon);
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void show(const local_api::Responder& responder);
+  void diff(const nlohmann::json& body, const local_api::Responder& responder);
+  void test(const nlohmann::json& body, const local_api::Responder& responder);
+  void apply(const nlohmann::json& body, const local_api::Responder& responder);
+  void confirm(const nlohmann::json& body, const local_api::Responder& responder);
+  void rollback(const nlohmann::json& body, const local_api::Responder& responder);
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
   nlohmann::json recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
@@ -25,9 +28,11 @@ class PolicyApi {
   using json = nlohmann::json;
   using ApiResult = Result<json, Error>;
 
+  std::function<void(const ApiResult&)> respond_with_dns_state(
+      const local_api::Responder& responder) const;
   json with_dns_state(json policy) const;
   json with_proposed_dns(json diff, const json& body) const;
-  ApiResult test(const json& body) const;
+  ApiResult evaluate(const json& body) const;
 
   Daemon& daemon_;
   node::Node& node_;

@@ -10,10 +10,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view kAddRoute = "/v1/route/add";
-constexpr std::string_view kAcceptRoute = "/v1/route/accept";
-constexpr std::string_view kRemoveRoute = "/v1/route/rm";
-
 Error invalid_range_error(const json& body) {
   return {Errc::kUsage, string_at(body, "range") + " is not a routable range",
           "use a subnet no larger than /8, such as 192.168.7.0/24, or 0.0.0.0/0 for an exit node"};
@@ -98,18 +94,29 @@ json advertised_route_json(const node::Node& node, const node::RouteEntry& entry
 
 }  // namespace
 
-bool RouteApi::handle_request(const local_api::Request& request, const json& body,
-                              const local_api::Responder& responder) {
-  const std::string& target = request.target;
-  const bool is_change = target == kAddRoute || target == kAcceptRoute || target == kRemoveRoute;
-  json response{{"v", 1}};
-  if (request.method == "POST" && is_change) {
-    const auto changed = change(target, body);
-    if (!changed) return responder.fail(changed.error()), true;
-    response["changed"] = *changed;
-  } else if (request.method != "GET" || target != "/v1/routes") {
-    return false;
-  }
+void RouteApi::list(const local_api::Responder& responder) { responder.ok(dump(listing())); }
+
+void RouteApi::add_route(const nlohmann::json& body, const local_api::Responder& responder) {
+  respond(change(Edit::kAdd, body), responder);
+}
+
+void RouteApi::accept_route(const nlohmann::json& body, const local_api::Responder& responder) {
+  respond(change(Edit::kAccept, body), responder);
+}
+
+void RouteApi::remove_route(const nlohmann::json& body, const local_api::Responder& responder) {
+  respond(change(Edit::kRemove, body), responder);
+}
+
+void RouteApi::respond(const Result<bool, Error>& changed,
+                       const local_api::Responder& responder) const {
+  if (!changed) return responder.fail(changed.error());
+  json response = listing();
+  response["changed"] = *changed;
+  responder.ok(dump(response));
+}
+
+json RouteApi::listing() const {
   json warnings = json::array();
   std::map<Prefix, Error> broken;
   if (const RouteManager* manager = daemon_.routes()) {
@@ -123,10 +130,7 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
     warnings.push_back({{"text", "without a TUN device, only the proxy and `ginnel nc` use routes"},
                         {"fix", "ginnel help proxy.listen"}});
   }
-  response["routes"] = routes_json(broken);
-  response["warnings"] = std::move(warnings);
-  responder.ok(dump(response));
-  return true;
+  return {{"v", 1}, {"routes", routes_json(broken)}, {"warnings", std::move(warnings)}};
 }
 
 json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
@@ -318,9 +322,9 @@ RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
 }
 
 // Reloads first, in case the file was edited by hand.
-Result<bool, Error> RouteApi::change(const std::string& target, const json& body) {
+Result<bool, Error> RouteApi::change(Edit edit, const json& body) {
   const RouteManager* manager = daemon_.routes();
-  const bool needs_tun = target == kAddRoute || (target == kAcceptRoute && !daemon_.is_userspace());
+  const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !daemon_.is_userspace());
   if (needs_tun && !manager) {
     return Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
                       "ginnel doctor"});
@@ -328,15 +332,15 @@ Result<bool, Error> RouteApi::change(const std::string& target, const json& body
   if (const auto loaded = daemon_.reload(); !loaded) return Fail(loaded.error());
   const Routes before = daemon_.config().routes;
   Routes after = before;
-  EditResult done = target == kAddRoute      ? add(body, after)
-                    : target == kAcceptRoute ? accept(body, after)
-                                             : remove(body, after);
+  EditResult done = edit == Edit::kAdd      ? add(body, after)
+                    : edit == Edit::kAccept ? accept(body, after)
+                                            : remove(body, after);
   if (done) done = store(after);
   if (!done) return Fail(done.error());
   const bool changed = after.advertise != before.advertise || after.accept != before.accept ||
                        after.refuse != before.refuse;
-  if (!manager || target == kRemoveRoute) return changed;
-  const auto failure = target == kAddRoute ? manager->router_failure() : manager->routes_failure();
+  if (!manager || edit == Edit::kRemove) return changed;
+  const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
   if (!failure) return changed;
   (void)store(before);
   return Fail(*failure);

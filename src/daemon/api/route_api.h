@@ -16,9 +16,10 @@ class RouteApi {
  public:
   explicit RouteApi(Daemon& daemon) : daemon_(daemon) {}
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void list(const local_api::Responder& responder);
+  void add_route(const nlohmann::json& body, const local_api::Responder& responder);
+  void accept_route(const nlohmann::json& body, const local_api::Responder& responder);
+  void remove_route(const nlohmann::json& body, const local_api::Responder& responder);
   // [{"range","via","state","note"}]. `broken` is the result of RouteManager::broken().
   nlohmann::json routes_json(const std::map<Prefix, Error>& broken) const;
   // {"via","state","kill_switch"}, or null if no exit node is configured.
@@ -35,13 +36,16 @@ class RouteApi {
  private:
   using Routes = config::Config::Routes;
   using EditResult = Result<void, Error>;
+  enum class Edit : std::uint8_t { kAdd, kAccept, kRemove };
 
+  nlohmann::json listing() const;
+  void respond(const Result<bool, Error>& changed, const local_api::Responder& responder) const;
   EditResult add(const nlohmann::json& body, Routes& routes) const;
   EditResult accept(const nlohmann::json& body, Routes& routes) const;
   EditResult remove(const nlohmann::json& body, Routes& routes) const;
   Result<std::string, Error> find_sole_router(const AcceptRule& rule) const;
   // Returns true if the configured routes changed.
-  Result<bool, Error> change(const std::string& target, const nlohmann::json& body);
+  Result<bool, Error> change(Edit edit, const nlohmann::json& body);
   EditResult store(const Routes& routes);
 
   Daemon& daemon_;

@@ -31,11 +31,8 @@ WaitApi::WaitApi(Daemon& daemon)
 
 WaitApi::~WaitApi() { daemon_.loop().remove(alarm_); }
 
-bool WaitApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
-                             const local_api::Responder& responder) {
-  if (request.method != "POST" || request.target != "/v1/wait") return false;
+void WaitApi::wait(const nlohmann::json& body, const local_api::Responder& responder) {
   const std::string kind = string_at(body, "for", "online");
-  if (kind.starts_with("members=")) return false;
   const Instant now = io::now();
   Condition condition{responder,
                       kind,
@@ -46,7 +43,6 @@ bool WaitApi::handle_request(const local_api::Request& request, const nlohmann::
   if (number_at(body, "timeout")) condition.deadline = now + seconds_at(body, "timeout", 0s);
   conditions_.push_back(std::move(condition));
   check_all();
-  return true;
 }
 
 void WaitApi::check_all() {

@@ -19,9 +19,7 @@ class WaitApi {
   WaitApi(const WaitApi&) = delete;
   WaitApi& operator=(const WaitApi&) = delete;
 
-  // Returns false for other paths and for `members=N`, which gossip::ClusterApi handles.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void wait(const nlohmann::json& body, const local_api::Responder& responder);
 
  private:
   // One invocation of `ginnel wait`.

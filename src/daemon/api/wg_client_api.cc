@@ -71,25 +71,18 @@ WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
   daemon_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
 }
 
-bool WgClientApi::handle_request(const local_api::Request& request, const json& body,
-                                 const local_api::Responder& responder) {
-  if (request.method != "POST") return false;
-  if (request.target == "/v1/revoke")
-    return revoke(string_at(body, "peer"), admin::respond_to(responder));
-  if (request.target != "/v1/wg/export") return false;
-  export_with_tenure(body, admin::respond_to(responder));
-  return true;
-}
-
-// Returns false if it is for the admin key to revoke. A gateway does not wait for a hub.
-bool WgClientApi::revoke(const std::string& name, const Done& done) {
+// A gateway does not wait for a hub.
+bool WgClientApi::revoke_at_gateway(const std::string& name, const Done& done) {
   const node::Node& node = daemon_.node();
   const node::KnownWgClient* client = node.clients().find(name);
   const bool is_remote = client && client->via != node.self().id;
   if (client && daemon_.admin().has_key() &&
       (is_remote || node.is_hub() || node.replication().is_synced_with_a_hub()))
     return false;
-  if (is_remote) return forward_to(client->via, "revoke", {{"name", name}}, done), true;
+  if (is_remote) {
+    forward_to(client->via, "revoke", {{"name", name}}, done);
+    return true;
+  }
   if (!daemon_.revoke_wg_client(name)) return false;
   done(save_removal(name));
   return true;
@@ -102,7 +95,8 @@ WgClientApi::ApiResult WgClientApi::save_removal(const std::string& name) {
 
 // The owner and end date are validated first, and signed once the gateway has accepted the key as
 // new. If that fails, the caller gets no configuration that could outlast them.
-void WgClientApi::export_with_tenure(const json& body, const Done& done) {
+void WgClientApi::add_client(const json& body, const local_api::Responder& responder) {
+  const Done done = admin::respond_to(responder);
   const node::Node& node = daemon_.node();
   const auto tenure = admin::tenure_at(body);
   if (!tenure) return done(Fail(tenure.error()));

@@ -14,9 +14,9 @@ class WgClientApi {
  public:
   explicit WgClientApi(Daemon& daemon);
 
-  // Returns false if the request is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void add_client(const nlohmann::json& body, const local_api::Responder& responder);
+  // Returns false, without calling `done`, if revoking `name` is up to the admin key.
+  bool revoke_at_gateway(const std::string& name, const admin::AdminApi::Done& done);
   // Returns true if the event was consumed.
   bool handle(const node::Event& event);
 
@@ -24,8 +24,6 @@ class WgClientApi {
   using ApiResult = Result<nlohmann::json, Error>;
   using Done = admin::AdminApi::Done;
 
-  bool revoke(const std::string& name, const Done& done);
-  void export_with_tenure(const nlohmann::json& body, const Done& done);
   void export_client(const nlohmann::json& body, const Done& done);
   void export_approved(const node::KnownWgClient& client, const nlohmann::json& body,
                        const Done& done);

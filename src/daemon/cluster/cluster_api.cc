@@ -15,37 +15,6 @@ constexpr Nanoseconds kDefaultWait = std::chrono::hours(24 * 365);
 
 }  // namespace
 
-bool ClusterApi::handle_request(const local_api::Request& request, const json& body,
-                                const Responder& responder) {
-  if (metadata_.handle_request(request, responder)) return true;
-  const std::string& target = request.target;
-  if (request.method == "GET") {
-    if (target != "/v1/members") return false;
-    members(responder);
-    return true;
-  }
-  if (request.method != "POST") return false;
-  if (target == "/v1/tags") {
-    tags(body, responder);
-  } else if (target == "/v1/event") {
-    event(body, responder);
-  } else if (target == "/v1/query") {
-    query(body, responder);
-  } else if (target == "/v1/respond") {
-    respond(body, responder);
-  } else if (target == "/v1/wait") {
-    wait(body, responder);
-  } else if (target == "/v1/events") {
-    const json& last = child(body, "last");
-    host_.events().stream(
-        responder, bool_at(body, "follow"),
-        last.is_number_unsigned() ? last.get<std::size_t>() : local_api::LineRing::kLinesMax);
-  } else {
-    return false;
-  }
-  return true;
-}
-
 bool ClusterApi::require_serf(std::string_view command, const Responder& responder) const {
   if (swim::uses_serf(host_.agent().app())) return true;
   responder.fail({Errc::kWrongApp, std::string(command) + ": only supported in a serf cluster",

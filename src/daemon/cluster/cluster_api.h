@@ -1,5 +1,5 @@
 // Local API endpoints shared by standalone gossip agents and node daemons: members, tags, event,
-// query, wait, events and metadata. Event loop thread only.
+// query, wait and metadata. Event loop thread only.
 #pragma once
 #include <map>
 #include <nlohmann/json.hpp>
@@ -18,7 +18,6 @@ class ClusterHost {
   virtual ~ClusterHost() = default;
 
   virtual swim::Agent& agent() = 0;
-  virtual EventLog& events() = 0;
   virtual io::EventLoop& loop() = 0;
   virtual void flush_metadata(MetadataApi::Saved done) = 0;
   // Changes nothing on failure. Errors: kUsage.
@@ -34,11 +33,13 @@ class ClusterApi {
         metadata_(host.agent(), host.loop(), std::bind_front(&ClusterHost::flush_metadata, &host)) {
   }
 
-  // Returns false, without responding, if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void tags(const nlohmann::json& body, const local_api::Responder& responder);
+  void event(const nlohmann::json& body, const local_api::Responder& responder);
+  void query(const nlohmann::json& body, const local_api::Responder& responder);
+  void respond(const nlohmann::json& body, const local_api::Responder& responder);
   void members(const local_api::Responder& responder);
   void wait(const nlohmann::json& body, const local_api::Responder& responder);
+  MetadataApi& metadata() { return metadata_; }
   void handle(const swim::AgentEvent& event);
 
  private:
@@ -56,10 +57,6 @@ class ClusterApi {
     std::size_t responses = 0;
   };
   bool require_serf(std::string_view command, const Responder& responder) const;
-  void tags(const json& body, const Responder& responder);
-  void event(const json& body, const Responder& responder);
-  void query(const json& body, const Responder& responder);
-  void respond(const json& body, const Responder& responder);
   void check_conditions();
   void handle_serf(const swim::serf::SerfEvent& event);
 

@@ -52,12 +52,10 @@ nlohmann::json item_json(const Item& item) {
 // A parsed request body. Missing or mistyped fields use their defaults.
 class MetadataApi::Body {
  public:
-  Body(const std::string& text, Keyspace space, const swim::Agent& agent)
-      : json_(nlohmann::json::parse(text.empty() ? "{}" : text, nullptr, false)),
-        space_(space),
-        agent_(agent) {}
+  Body(nlohmann::json body, Keyspace space, const swim::Agent& agent)
+      : json_(std::move(body)), space_(space), agent_(agent) {}
 
-  bool is_valid() const { return json_.is_object() && data(); }
+  bool is_valid() const { return data().has_value(); }
   std::string text(const char* name) const { return string_at(json_, name); }
   bool flag(const char* name) const { return bool_at(json_, name); }
   // `key` and its owner: `node`, or this member if `own` is set.
@@ -68,7 +66,6 @@ class MetadataApi::Body {
     if (flag("own")) owner = agent_.swim().config().name;
     return {owner.empty() ? Keyspace::kShared : Keyspace::kMember, owner, text("key")};
   }
-  Nanoseconds timeout() const { return seconds_at(json_, "timeout", kDefaultSyncTimeout); }
   std::optional<ByteVector> data() const { return get_data_or_empty(json_); }
 
  private:
@@ -83,65 +80,76 @@ MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save)
       save_(std::move(save)),
       alarm_(loop.add_alarm([this] { resume(); })) {}
 
-bool MetadataApi::handle_request(const local_api::Request& request, const Responder& responder) {
-  constexpr std::string_view kPath = "/v1/metadata/";
-  if (request.method != "POST" || !request.target.starts_with(kPath)) return false;
-  const std::string command = request.target.substr(kPath.size());
-  if (agent_.app() != swim::AppProtocol::kGinnel) {
-    responder.fail(metadata_unsupported_error(agent_.app(), "metadata"));
-    return true;
-  }
-  const bool is_published = command == "publish" || command == "read";
-  const Body body(request.body, is_published ? Keyspace::kPublished : Keyspace::kShared, agent_);
-  if (!body.is_valid()) {
-    responder.fail(local_api::malformed_request_error());
-    return true;
-  }
+void MetadataApi::get(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::send_value);
+}
+
+void MetadataApi::read(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kPublished, &MetadataApi::send_value);
+}
+
+void MetadataApi::put(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::store, agent_.shared().write_delay(io::now()));
+}
+
+void MetadataApi::publish(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kPublished, &MetadataApi::store, agent_.shared().write_delay(io::now()));
+}
+
+void MetadataApi::del(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::erase, agent_.shared().write_delay(io::now()));
+}
+
+void MetadataApi::list(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::send_keys);
+}
+
+void MetadataApi::sync(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::send_sync_state,
+        seconds_at(call.body, "timeout", kDefaultSyncTimeout));
+}
+
+void MetadataApi::watch(const local_api::RoutedRequest& call) {
+  start(call, Keyspace::kShared, &MetadataApi::add_watcher);
+}
+
+void MetadataApi::start(const local_api::RoutedRequest& call, Keyspace space, Action action,
+                        Nanoseconds delay) {
+  const Responder& responder = call.responder;
+  if (agent_.app() != swim::AppProtocol::kGinnel)
+    return responder.fail(metadata_unsupported_error(agent_.app(), "metadata"));
+  const Body body(call.body, space, agent_);
+  if (!body.is_valid()) return responder.fail(local_api::malformed_request_error());
   const Instant now = io::now();
-  Nanoseconds delay = command == "sync" ? body.timeout() : 0ns;
-  if (command == "put" || command == "publish" || command == "del")
-    delay = agent_.shared().write_delay(now);
-  if (delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax) {
-    // Keeping the permit bounds the memory of large requests.
-    held_.push_back(
-        {now + delay, responder, [this, command, body, responder, permit = request.permit] {
-           dispatch(command, body, responder);
-         }});
-    resume();
-  } else {
-    dispatch(command, body, responder);
-  }
-  return true;
+  const bool should_wait = delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax;
+  if (!should_wait) return (this->*action)(body, responder);
+  // Keeping the permit bounds the memory of large requests.
+  held_.push_back(
+      {now + delay, responder, [this, action, body, responder, permit = call.request.permit] {
+         (this->*action)(body, responder);
+       }});
+  resume();
 }
 
-void MetadataApi::dispatch(const std::string& command, const Body& body,
-                           const Responder& responder) {
-  if (command == "get" || command == "read") return get(body, responder);
-  if (command == "put" || command == "publish") return put(body, responder);
-  if (command == "del") return del(body, responder);
-  if (command == "ls") return list(body, responder);
-  if (command == "sync") {
-    const auto synced = check_synced(agent_.shared(), io::now());
-    return synced ? responder.ok(R"({"v":1})") : responder.fail(synced.error());
-  }
-  if (command == "watch") return watch(body, responder);
-  responder.fail(
-      {Errc::kUsage, "unknown metadata command " + command.substr(0, 64), "ginnel help"});
+void MetadataApi::send_sync_state(const Body&, const Responder& responder) {
+  const auto synced = check_synced(agent_.shared(), io::now());
+  if (!synced) return responder.fail(synced.error());
+  responder.ok(kOk);
 }
 
-void MetadataApi::get(const Body& body, const Responder& responder) const {
+void MetadataApi::send_value(const Body& body, const Responder& responder) {
   const auto item = agent_.shared().get(body.key());
   if (!item) return responder.fail(to_error(WriteError::kUnknownKey, body.key()));
   responder.ok(dump(item_json(*item)));
 }
 
-void MetadataApi::put(const Body& body, const Responder& responder) {
+void MetadataApi::store(const Body& body, const Responder& responder) {
   const auto done = agent_.put(io::now(), body.key(), *body.data());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
   respond_when_saved(dump(entry_json(body.key(), *done)), responder);
 }
 
-void MetadataApi::del(const Body& body, const Responder& responder) {
+void MetadataApi::erase(const Body& body, const Responder& responder) {
   const auto done = agent_.erase(io::now(), body.key());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
   respond_when_saved(dump(entry_json(body.key(), *done)), responder);
@@ -154,7 +162,7 @@ void MetadataApi::respond_when_saved(std::string document, const Responder& resp
   });
 }
 
-void MetadataApi::list(const Body& body, const Responder& responder) const {
+void MetadataApi::send_keys(const Body& body, const Responder& responder) {
   nlohmann::json keys = nlohmann::json::array();
   for (const Item& item : agent_.shared().list(body.key())) {
     nlohmann::json entry = entry_json(item.key, item.version);
@@ -165,7 +173,7 @@ void MetadataApi::list(const Body& body, const Responder& responder) const {
   responder.ok(dump({{"v", 1}, {"keys", std::move(keys)}}));
 }
 
-void MetadataApi::watch(const Body& body, const Responder& responder) {
+void MetadataApi::add_watcher(const Body& body, const Responder& responder) {
   if (watchers_.size() == kWatchersMax) {
     std::erase_if(watchers_, [](const Watcher& w) { return w.responder.cancelled(); });
   }

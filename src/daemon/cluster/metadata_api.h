@@ -6,7 +6,7 @@
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "proto/swim/metadata/watch.h"
-#include "runtime/api_server/message.h"
+#include "runtime/api_server/routing.h"
 
 namespace ginnel::gossip {
 
@@ -26,7 +26,14 @@ class MetadataApi {
   MetadataApi(const MetadataApi&) = delete;
   MetadataApi& operator=(const MetadataApi&) = delete;
 
-  bool handle_request(const local_api::Request& request, const local_api::Responder& responder);
+  void get(const local_api::RoutedRequest& call);
+  void read(const local_api::RoutedRequest& call);
+  void put(const local_api::RoutedRequest& call);
+  void publish(const local_api::RoutedRequest& call);
+  void del(const local_api::RoutedRequest& call);
+  void list(const local_api::RoutedRequest& call);
+  void sync(const local_api::RoutedRequest& call);
+  void watch(const local_api::RoutedRequest& call);
   void handle(const swim::AgentEvent& event);
 
  private:
@@ -41,15 +48,18 @@ class MetadataApi {
     std::function<void()> run;
   };
   class Body;
+  using Action = void (MetadataApi::*)(const Body&, const local_api::Responder&);
 
-  void dispatch(const std::string& command, const Body& body,
-                const local_api::Responder& responder);
-  void get(const Body& body, const local_api::Responder& responder) const;
-  void put(const Body& body, const local_api::Responder& responder);
-  void del(const Body& body, const local_api::Responder& responder);
+  // Validates the request, and runs `action` after waiting up to `delay` for the first sync.
+  void start(const local_api::RoutedRequest& call, swim::metadata::Keyspace space, Action action,
+             Nanoseconds delay = 0ns);
+  void send_sync_state(const Body& body, const local_api::Responder& responder);
+  void send_value(const Body& body, const local_api::Responder& responder);
+  void store(const Body& body, const local_api::Responder& responder);
+  void erase(const Body& body, const local_api::Responder& responder);
   void respond_when_saved(std::string document, const local_api::Responder& responder);
-  void list(const Body& body, const local_api::Responder& responder) const;
-  void watch(const Body& body, const local_api::Responder& responder);
+  void send_keys(const Body& body, const local_api::Responder& responder);
+  void add_watcher(const Body& body, const local_api::Responder& responder);
   bool flush(Watcher& watcher) const;
   void resume();
 

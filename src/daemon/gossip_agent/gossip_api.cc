@@ -20,48 +20,68 @@ using swim::serf::KeyOp;
 
 GossipApi::GossipApi(Member& member) : member_(member), cluster_(member) {}
 
+template <auto kHandler>
+void GossipApi::serve(GossipApi& api, const local_api::RoutedRequest& call) {
+  local_api::call_member(kHandler, call, api, api.cluster_, api.cluster_.metadata());
+}
+
 void GossipApi::handle_request(const local_api::Request& request, const Responder& responder) {
-  dispatch(request, responder);
+  static constexpr Route kRoutes[] = {
+      {"GET", "/v1/kind", serve<&GossipApi::kind>},
+      {"GET", "/v1/members", serve<&ClusterApi::members>},
+      {"POST", "/v1/tags", serve<&ClusterApi::tags>},
+      {"POST", "/v1/event", serve<&ClusterApi::event>},
+      {"POST", "/v1/query", serve<&ClusterApi::query>},
+      {"POST", "/v1/respond", serve<&ClusterApi::respond>},
+      {"POST", "/v1/wait", serve<&ClusterApi::wait>},
+      {"POST", "/v1/metadata/get", serve<&MetadataApi::get>},
+      {"POST", "/v1/metadata/read", serve<&MetadataApi::read>},
+      {"POST", "/v1/metadata/put", serve<&MetadataApi::put>},
+      {"POST", "/v1/metadata/publish", serve<&MetadataApi::publish>},
+      {"POST", "/v1/metadata/del", serve<&MetadataApi::del>},
+      {"POST", "/v1/metadata/ls", serve<&MetadataApi::list>},
+      {"POST", "/v1/metadata/sync", serve<&MetadataApi::sync>},
+      {"POST", "/v1/metadata/watch", serve<&MetadataApi::watch>},
+      {"GET", "/v1/key", serve<&GossipApi::key<KeyOp::kList>>},
+      {"POST", "/v1/key/install", serve<&GossipApi::key<KeyOp::kInstall>>},
+      {"POST", "/v1/key/use", serve<&GossipApi::key<KeyOp::kUse>>},
+      {"POST", "/v1/key/rm", serve<&GossipApi::key<KeyOp::kRemove>>},
+      {"POST", "/v1/events", serve<&GossipApi::events>},
+      {"POST", "/v1/msg", serve<&GossipApi::message>},
+      {"POST", "/v1/leave", serve<&GossipApi::leave>},
+      {"POST", "/v1/down", serve<&GossipApi::leave>},
+  };
+  static_assert(local_api::are_disjoint(kRoutes));
+  dispatch(kRoutes, request, responder, "ginnel help gossip");
   member_.engine().pump();
 }
 
-void GossipApi::dispatch(const local_api::Request& request, const Responder& responder) {
-  json body = json::object();
-  if (!request.body.empty()) {
-    body = json::parse(request.body, nullptr, false);
-    if (!body.is_object()) return responder.fail(local_api::malformed_request_error());
-  }
-  if (cluster_.handle_request(request, body, responder)) return;
-  const std::string& target = request.target;
-  if (request.method == "GET") {
-    if (target == "/v1/kind") return responder.ok(R"({"v":1,"kind":"gossip"})");
-    if (target == "/v1/key") return key("ls", body, responder);
-  } else if (request.method == "POST") {
-    if (target == "/v1/msg") return message(body, responder);
-    if (target.starts_with("/v1/key/")) return key(target.substr(8), body, responder);
-    if (target == "/v1/leave" || target == "/v1/down") {
-      pending_leaves_.push_back(responder);
-      return member_.leave();
-    }
-  }
-  responder.fail({Errc::kUsage,
-                  "a gossip agent does not support " + request.method + " " + target.substr(0, 64),
-                  "ginnel help gossip"});
+void GossipApi::handle_http_request(const local_api::Request& request, const Responder& responder) {
+  static constexpr Route kRoutes[] = {
+      {"GET", "/members", serve<&ClusterApi::members>},
+      {"GET", "/meta", serve<&GossipApi::metadata>},
+      {"GET", "/metrics", serve<&GossipApi::metrics>},
+      {"GET", "/events", serve<&GossipApi::follow_events>},
+  };
+  static_assert(local_api::are_disjoint(kRoutes));
+  const std::string path = request.target.substr(0, request.target.find('?'));
+  dispatch(kRoutes, {.method = request.method, .target = path, .uid = request.uid}, responder,
+           "try /members, /meta, /metrics or /events");
 }
 
-void GossipApi::handle_http_request(const local_api::Request& request, const Responder& responder) {
-  const std::string target = request.target.substr(0, request.target.find('?'));
-  if (request.method != "GET") {
-    return responder.respond(405, local_api::error_document(
-                                      {Errc::kUsage, "method not allowed: " + request.method, ""}));
-  }
-  if (target == "/members") return cluster_.members(responder);
-  if (target == "/meta") return metadata(responder);
-  if (target == "/metrics") return metrics(responder);
-  if (target == "/events") return member_.events().stream(responder, true, 0);
-  responder.respond(404,
-                    local_api::error_document(
-                        {Errc::kUsage, "not found; try /members, /meta, /metrics or /events", ""}));
+void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request& request,
+                         const Responder& responder, const char* hint) {
+  const Route* route = local_api::find_route(
+      routes, request, responder,
+      {Errc::kUsage, "a gossip agent does not support " + local_api::request_line(request), hint});
+  if (!route) return;
+  local_api::parse_and_handle(route->path, request, responder,
+                              [&](const auto& call) { route->handler(*this, call); });
+}
+
+void GossipApi::leave(const Responder& responder) {
+  pending_leaves_.push_back(responder);
+  member_.leave();
 }
 
 // Fails the request and returns false in a serf cluster, which cannot carry raw messages. A Ginnel
@@ -75,6 +95,17 @@ bool GossipApi::require_raw(std::string_view command, const Responder& responder
 }
 
 // ---- status ----
+
+void GossipApi::kind(const Responder& responder) { responder.ok(R"({"v":1,"kind":"gossip"})"); }
+
+void GossipApi::events(const json& body, const Responder& responder) {
+  member_.events().stream(responder, body.value("follow", false),
+                          body.value("last", local_api::LineRing::kLinesMax));
+}
+
+void GossipApi::follow_events(const Responder& responder) {
+  member_.events().stream(responder, true, 0);
+}
 
 void GossipApi::metadata(const Responder& responder) {
   const auto self = member_.agent().member(member_.agent().swim().config().name);
@@ -148,23 +179,18 @@ void GossipApi::complete_send(swim::StreamId stream, bool sent) {
 // ---- keys ----
 
 void GossipApi::handle_serf(const swim::serf::SerfEvent& event) {
-  if (const auto* handle_request = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
-    const auto change = key_changes_.find(handle_request->query);
-    if (change != key_changes_.end())
-      handle_key_response(change->first, change->second, *handle_request);
+  if (const auto* received = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
+    const auto change = key_changes_.find(received->query);
+    if (change != key_changes_.end()) handle_key_response(change->first, change->second, *received);
   } else if (const auto* done = std::get_if<swim::serf::QueryDone>(&event)) {
     if (key_changes_.contains(done->query)) finish_key_change(done->query);
   }
 }
 
-void GossipApi::key(const std::string& command, const json& body, const Responder& responder) {
-  static const std::map<std::string, KeyOp> kOps = {{"install", KeyOp::kInstall},
-                                                    {"use", KeyOp::kUse},
-                                                    {"rm", KeyOp::kRemove},
-                                                    {"ls", KeyOp::kList}};
-  const auto op = kOps.find(command);
+void GossipApi::run_key_op(KeyOp op, const json& body, const Responder& responder) {
+  const std::string command(op_name(op));
   const auto parsed = parse_key(string_at(body, "key"));
-  if (op == kOps.end() || (op->second != KeyOp::kList && !parsed)) {
+  if (op != KeyOp::kList && !parsed) {
     return responder.fail({Errc::kUsage, "key " + command + ": invalid key",
                            "keys must be 16, 24 or 32 bytes, base64-encoded"});
   }
@@ -174,13 +200,12 @@ void GossipApi::key(const std::string& command, const json& body, const Responde
                            "start it with --key-file FILE"});
   }
   const ConstBytes bytes = parsed ? parsed->bytes() : ConstBytes();
-  if (!swim::uses_serf(member_.agent().app()))
-    return change_local_keys(op->second, bytes, responder);
-  const auto id = member_.agent().key_query(io::now(), op->second, bytes);
+  if (!swim::uses_serf(member_.agent().app())) return change_local_keys(op, bytes, responder);
+  const auto id = member_.agent().key_query(io::now(), op, bytes);
   if (!id) return responder.fail(drop_error(id.error(), "key " + command));
-  key_changes_.emplace(*id, KeyChange{.responder = responder,
-                                      .op = op->second,
-                                      .members = member_.agent().swim().alive_count()});
+  key_changes_.emplace(
+      *id,
+      KeyChange{.responder = responder, .op = op, .members = member_.agent().swim().alive_count()});
 }
 
 // Plain memberlist has no key management protocol, so only the local keyring can change.
@@ -206,18 +231,16 @@ void GossipApi::change_local_keys(KeyOp op, ConstBytes key, const Responder& res
 }
 
 void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                                    const swim::serf::QueryResponseReceived& handle_request) {
+                                    const swim::serf::QueryResponseReceived& received) {
   using swim::serf::KeyResponse;
   ++change.responded;
-  const bool typed =
-      !handle_request.payload.empty() &&
-      handle_request.payload[0] == static_cast<std::byte>(swim::serf::Type::kKeyResponse);
-  const auto response = typed ? KeyResponse::parse(ConstBytes(handle_request.payload).subspan(1))
+  const bool typed = !received.payload.empty() &&
+                     received.payload[0] == static_cast<std::byte>(swim::serf::Type::kKeyResponse);
+  const auto response = typed ? KeyResponse::parse(ConstBytes(received.payload).subspan(1))
                               : Result<KeyResponse, swim::Drop>(Fail(swim::Drop::kMalformed));
   if (!response || !response->result) {
     const std::string reason = response ? response->message : "malformed response";
-    change.failed.push_back(
-        local_api::failed_json(handle_request.from, {Errc::kRefused, reason, ""}));
+    change.failed.push_back(local_api::failed_json(received.from, {Errc::kRefused, reason, ""}));
   } else {
     for (const std::string& text : response->keys) {
       if (const auto key = parse_key(text)) ++change.holders[swim::key_fingerprint(key->bytes())];

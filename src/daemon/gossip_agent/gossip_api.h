@@ -45,18 +45,35 @@ class GossipApi {
     std::set<std::string> primaries;
   };
 
-  void dispatch(const local_api::Request& request, const Responder& responder);
+  struct Route {
+    std::string_view method;
+    std::string_view path;
+    void (*handler)(GossipApi&, const local_api::RoutedRequest&);
+  };
+
+  template <auto kHandler>
+  static void serve(GossipApi& api, const local_api::RoutedRequest& call);
+  void dispatch(std::span<const Route> routes, const local_api::Request& request,
+                const Responder& responder, const char* hint);
+  void kind(const Responder& responder);
+  void events(const json& body, const Responder& responder);
+  void follow_events(const Responder& responder);
+  void leave(const Responder& responder);
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);
   void message(const json& body, const Responder& responder);
   void send_reliable(const json& body, const ByteVector& data, const Responder& responder);
   void send_best_effort(const json& body, const ByteVector& data, const Responder& responder);
   void complete_send(swim::StreamId stream, bool sent);
-  void key(const std::string& command, const json& body, const Responder& responder);
+  template <swim::serf::KeyOp kOp>
+  void key(const json& body, const Responder& responder) {
+    run_key_op(kOp, body, responder);
+  }
+  void run_key_op(swim::serf::KeyOp op, const json& body, const Responder& responder);
   void change_local_keys(swim::serf::KeyOp op, ConstBytes key, const Responder& responder);
   void handle_serf(const swim::serf::SerfEvent& event);
   void handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                           const swim::serf::QueryResponseReceived& handle_request);
+                           const swim::serf::QueryResponseReceived& received);
   void finish_key_change(swim::serf::QueryNumber id);
   bool require_raw(std::string_view command, const Responder& responder) const;
 

@@ -56,7 +56,7 @@ class Member final : public ClusterHost {
   // For API handlers, on the event loop thread:
   MemberEngine& engine() { return engine_; }
   swim::Agent& agent() override { return engine_.agent(); }
-  EventLog& events() override { return *events_; }
+  EventLog& events() { return *events_; }
   io::EventLoop& loop() override { return engine_.loop(); }
   void flush_metadata(store::MetadataFile::Done done) override {
     engine_.flush_metadata(std::move(done));

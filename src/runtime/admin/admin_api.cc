@@ -23,35 +23,22 @@ AdminApi::AdminApi(runtime::Engine& engine)
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
       })) {}
 
-bool AdminApi::handle_request(std::string_view call, const json& body, const Done& done) {
-  if (call == "GET /v1/policy") return done(show_policy(node_)), true;
-  if (call == "POST /v1/policy/diff") return done(diff_policy(node_, body)), true;
-  if (call == "GET /v1/nodes") return done(list_nodes(node_)), true;
-  if (call == "GET /v1/invites") return done(list_invitations(node_)), true;
-  if (call == "GET /v1/admins") return done(list_admins(node_)), true;
-  if (call == "GET /v1/audit") return done(list_audit(node_)), true;
-  if (call == "GET /v1/audit/all")
-    return done(list_audit(node_, records::AuditScope::kWithVoid)), true;
-  if (const Command command = find_command(call)) {
-    run(body, [=, this] { return command(node_, body); }, done);
-  } else if (call == "POST /v1/admin/add") {
-    const Step await_history = [this]() -> Response {
-      if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return json::object();
-      return Fail(Error{Errc::kHubUnreachable,
-                        "the key is saved here, but no hub has sent the network's history yet",
-                        "ginnel hubs"});
-    };
-    start({{[=, this] { return add_key(engine_, body); }, await_history}, done});
-  } else if (call == "POST /v1/kv/transfer") {
-    transfer(body, done);
-  } else if (call == "POST /v1/admin/rotate") {
-    start({{[=, this] { return rotate_key(engine_, body); }}, done});
-  } else if (call == "POST /v1/admin/remove") {
-    start({{[=, this] { return remove_key(node_, body); }}, done, kRemovalDeliveryTimeout});
-  } else {
-    return false;
-  }
-  return true;
+void AdminApi::add_key(const json& body, const Done& done) {
+  const Step await_history = [this]() -> Response {
+    if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return json::object();
+    return Fail(Error{Errc::kHubUnreachable,
+                      "the key is saved here, but no hub has sent the network's history yet",
+                      "ginnel hubs"});
+  };
+  start({{[=, this] { return admin::add_key(engine_, body); }, await_history}, done});
+}
+
+void AdminApi::rotate_key(const json& body, const Done& done) {
+  start({{[=, this] { return admin::rotate_key(engine_, body); }}, done});
+}
+
+void AdminApi::remove_key(const json& body, const Done& done) {
+  start({{[=, this] { return admin::remove_key(node_, body); }}, done, kRemovalDeliveryTimeout});
 }
 
 void AdminApi::run(const json& body, Step step, Done done) {

@@ -38,6 +38,7 @@ class AdminApi {
   using Step = std::function<Response()>;
   // May be called before the call that takes it has returned.
   using Done = std::function<void(const Response&)>;
+  using Handler = void (AdminApi::*)(const json& body, const Done& done);
 
   // `engine` must be open and must outlive this object.
   explicit AdminApi(runtime::Engine& engine);
@@ -45,8 +46,26 @@ class AdminApi {
   AdminApi(const AdminApi&) = delete;
   AdminApi& operator=(const AdminApi&) = delete;
 
-  // `call` is a method and a path. Returns false if it is not handled here.
-  bool handle_request(std::string_view call, const json& body, const Done& done);
+  // Runs a function of calls.h that needs no key.
+  template <auto kCall>
+  void read(const json& body, const Done& done) {
+    if constexpr (std::is_invocable_v<decltype(kCall), node::Node&>) {
+      done(kCall(node_));
+    } else {
+      done(kCall(node_, body));
+    }
+  }
+  // Runs a function of calls.h with the admin key.
+  template <auto kCall>
+  void sign(const json& body, const Done& done) {
+    run(body, [this, body] { return kCall(node_, body); }, done);
+  }
+  void add_key(const json& body, const Done& done);
+  void rotate_key(const json& body, const Done& done);
+  void remove_key(const json& body, const Done& done);
+  // Sends one operation of a move to a key-value store.
+  void transfer(const json& body, const Done& done);
+
   // Runs a step that is not one of these calls.
   void run(const json& body, Step step, Done done);
   void handle(const node::Event& event);
@@ -70,7 +89,6 @@ class AdminApi {
   // Returns nullopt if the job has to wait.
   std::optional<Response> advance(Job& job);
   Response run_step(const Job& job);
-  void transfer(const json& body, const Done& done);
 
   runtime::Engine& engine_;
   node::Node& node_;

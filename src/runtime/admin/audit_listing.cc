@@ -26,7 +26,9 @@ json audit_json(const records::AuditEntry& entry) {
           {"fork", entry.is_fork}};
 }
 
-Response list_audit(node::Node& node, records::AuditScope scope) {
+namespace {
+
+Response audit_listing(node::Node& node, records::AuditScope scope) {
   if (auto allowed = check_history(node, "the audit log"); !allowed) return Fail(allowed.error());
   json rows = json::array();
   for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall(), scope)) {
@@ -35,6 +37,16 @@ Response list_audit(node::Node& node, records::AuditScope scope) {
       rows.back()["head"] = node.admin_signer().head() == entry.id;
   }
   return json{{"v", 1}, {"records", std::move(rows)}};
+}
+
+}  // namespace
+
+Response list_audit(node::Node& node) {
+  return audit_listing(node, records::AuditScope::kStanding);
+}
+
+Response list_full_audit(node::Node& node) {
+  return audit_listing(node, records::AuditScope::kWithVoid);
 }
 
 }  // namespace ginnel::admin

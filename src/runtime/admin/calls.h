@@ -7,13 +7,23 @@
 namespace ginnel::admin {
 
 // --- Calls that sign with the admin key (commands.cc)
-using Command = Response (*)(node::Node& node, const json& body);
-// Returns null for any other call.
-Command find_command(std::string_view call);
+Response invite(node::Node& node, const json& body);
+Response cancel_invite(node::Node& node, const json& body);
+Response revoke(node::Node& node, const json& body);
+Response offboard(node::Node& node, const json& body);
+Response retire(node::Node& node, const json& body);
+Response readmit(node::Node& node, const json& body);
+Response tag(node::Node& node, const json& body);
+Response rename(node::Node& node, const json& body);
+Response recover_election(node::Node& node, const json& body);
+Response plan_store_move(node::Node& node, const json& body);
+Response abort_store_move(node::Node& node, const json& body);
+Response stop_store(node::Node& node, const json& body);
+Response start_store(node::Node& node, const json& body);
 // Reads the optional fields `owner` and `end`. Does not throw. Fails with kUsage.
 Result<node::TenureOptions, Error> tenure_at(const json& body);
 
-// --- The policy (policy.cc). The last three are Commands.
+// --- The policy (policy.cc). The last three sign with the admin key.
 json show_policy(const node::Node& node);
 Response diff_policy(node::Node& node, const json& body);
 Response apply_policy(node::Node& node, const json& body);
@@ -54,7 +64,9 @@ std::vector<std::string> lost_members(const std::vector<records::Member>& before
                                       const records::Registry& after);
 
 // --- The audit log (audit_listing.cc)
-Response list_audit(node::Node& node, records::AuditScope scope = records::AuditScope::kStanding);
+Response list_audit(node::Node& node);
+// Includes void records, and marks the last one that this node has signed.
+Response list_full_audit(node::Node& node);
 json audit_json(const records::AuditEntry& entry);
 
 }  // namespace ginnel::admin

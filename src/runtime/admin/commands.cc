@@ -23,39 +23,6 @@ std::ptrdiff_t count_rules_naming(const node::Node& node, const std::string& nam
          std::ranges::count_if(policy.local, has_name);
 }
 
-Response invite(node::Node& node, const json& body) {
-  const auto tenure = tenure_at(body);
-  if (!tenure) return Fail(tenure.error());
-  const node::InviteOptions options{
-      .role = body.value("hub", false) ? Role::kHub : Role::kPeer,
-      .ttl = std::chrono::duration_cast<std::chrono::seconds>(seconds_at(body, "ttl", 1h)),
-      .uses = body.value("uses", 1u),
-      .tags = wire::to_tags(body.value("tags", TagMap())),
-      .name = string_at(body, "name"),
-      .is_ephemeral = body.value("ephemeral", false),
-      .replace = string_at(body, "replace"),
-      .tenure = *tenure};
-  const auto token = node.admin().invite(io::now(), options);
-  if (!token) return Fail(token.error());
-  const auto parsed = wire::parse_token(*token);
-  if (!parsed)
-    return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
-  return json{{"token", *token}, {"expires", rfc3339(records::to_wall(parsed->expiry_seconds))}};
-}
-
-Response cancel_invite(node::Node& node, const json& body) {
-  std::string id = string_at(body, "id");
-  // A program that has created a token does not know its id.
-  if (const auto token = wire::parse_token(string_at(body, "token"))) {
-    const auto list = records::parse_records(token->records);
-    if (!list.empty()) id = records::short_id(list.back()->hash);
-  }
-  const auto before = node.registry().members();
-  const auto done = node.admin().cancel_invite(io::now(), id, body.value("revoke_nodes", false));
-  if (!done) return Fail(done.error());
-  return json{{"id", id}, {"revoked", lost_members(before, node.registry())}};
-}
-
 // Returns the token that the node enrolled with if it is still redeemable, otherwise null.
 json open_token_json(const records::Registry& registry, const Id& id) {
   const auto member = registry.find(id);
@@ -140,40 +107,6 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
   return out;
 }
 
-Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
-
-Response offboard(node::Node& node, const json& body) {
-  const records::Registry& registry = node.registry();
-  const std::string owner = string_at(body, "owner");
-  const auto members = registry.members();
-  std::set<Id> clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
-    if (!entry.is_revoked) clients.insert(entry.id);
-  }
-  std::set<std::string> tokens = open_tokens(node);
-  std::set<std::string> other_tokens;
-  // After kConflict the revocations are signed, and only a successful call awaits their delivery.
-  const auto done = node.admin().offboard(io::now(), owner);
-  if (!done && done.error().code != Errc::kConflict) return Fail(done.error());
-
-  for (const std::string& id : open_tokens(node)) tokens.erase(id);
-  for (const records::Member& member : members) {
-    if (node.authority().tenure_of(member.membership.provenance()).owner.name != owner) continue;
-    if (const json token = open_token_json(registry, member.id); !token.is_null())
-      other_tokens.insert(string_at(token, "id"));
-  }
-  std::set<std::string> lost_clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
-    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
-  }
-  return json{{"owner", owner},
-              {"incomplete", done ? json() : json(done.error().text + "; " + done.error().hint)},
-              {"nodes", lost_members(members, registry)},
-              {"wg_clients", lost_clients},
-              {"tokens", tokens},
-              {"open_tokens", other_tokens}};
-}
-
 // Revoking the only voter would leave nobody to hand the election over, so it is demoted first.
 // Fails with kWouldBlock until that has happened.
 Result<void, Error> hand_over_election(node::Node& node, const std::string& hub) {
@@ -226,20 +159,6 @@ Response retire_hub(node::Node& node, const json& body, const Id& hub) {
   return revoke_with(node, body, {.is_unlisted = is_distrusted, .is_retirement = true});
 }
 
-Response retire(node::Node& node, const json& body) {
-  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
-  if (id && id->is_hub()) return retire_hub(node, body, *id);
-  // Any token holder could take a free name, and with it what local rules allow.
-  const bool is_in_rules = count_rules_naming(node, current_name(node, body)) > 0;
-  return revoke_with(node, body, {.retires_name = is_in_rules, .is_unlisted = true});
-}
-
-Response readmit(node::Node& node, const json& body) {
-  const auto id = node.admin().readmit(io::now(), string_at(body, "peer"));
-  if (!id) return Fail(id.error());
-  return json{{"nodes", json::array({member_json(node, *node.registry().find(*id))})}};
-}
-
 json attributes_json(const node::Node& node, const Id& id) {
   const records::Authority& authority = node.authority();
   const std::string name = name_of(node, id);
@@ -257,6 +176,89 @@ json attributes_json(const node::Node& node, const Id& id) {
     if (entry.id == id) out.update(tenure_json(entry.tenure));
   }
   return out;
+}
+
+}  // namespace
+
+Response invite(node::Node& node, const json& body) {
+  const auto tenure = tenure_at(body);
+  if (!tenure) return Fail(tenure.error());
+  const node::InviteOptions options{
+      .role = body.value("hub", false) ? Role::kHub : Role::kPeer,
+      .ttl = std::chrono::duration_cast<std::chrono::seconds>(seconds_at(body, "ttl", 1h)),
+      .uses = body.value("uses", 1u),
+      .tags = wire::to_tags(body.value("tags", TagMap())),
+      .name = string_at(body, "name"),
+      .is_ephemeral = body.value("ephemeral", false),
+      .replace = string_at(body, "replace"),
+      .tenure = *tenure};
+  const auto token = node.admin().invite(io::now(), options);
+  if (!token) return Fail(token.error());
+  const auto parsed = wire::parse_token(*token);
+  if (!parsed)
+    return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
+  return json{{"token", *token}, {"expires", rfc3339(records::to_wall(parsed->expiry_seconds))}};
+}
+
+Response cancel_invite(node::Node& node, const json& body) {
+  std::string id = string_at(body, "id");
+  // A program that has created a token does not know its id.
+  if (const auto token = wire::parse_token(string_at(body, "token"))) {
+    const auto list = records::parse_records(token->records);
+    if (!list.empty()) id = records::short_id(list.back()->hash);
+  }
+  const auto before = node.registry().members();
+  const auto done = node.admin().cancel_invite(io::now(), id, body.value("revoke_nodes", false));
+  if (!done) return Fail(done.error());
+  return json{{"id", id}, {"revoked", lost_members(before, node.registry())}};
+}
+
+Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
+
+Response offboard(node::Node& node, const json& body) {
+  const records::Registry& registry = node.registry();
+  const std::string owner = string_at(body, "owner");
+  const auto members = registry.members();
+  std::set<Id> clients;
+  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+    if (!entry.is_revoked) clients.insert(entry.id);
+  }
+  std::set<std::string> tokens = open_tokens(node);
+  std::set<std::string> other_tokens;
+  // After kConflict the revocations are signed, and only a successful call awaits their delivery.
+  const auto done = node.admin().offboard(io::now(), owner);
+  if (!done && done.error().code != Errc::kConflict) return Fail(done.error());
+
+  for (const std::string& id : open_tokens(node)) tokens.erase(id);
+  for (const records::Member& member : members) {
+    if (node.authority().tenure_of(member.membership.provenance()).owner.name != owner) continue;
+    if (const json token = open_token_json(registry, member.id); !token.is_null())
+      other_tokens.insert(string_at(token, "id"));
+  }
+  std::set<std::string> lost_clients;
+  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
+  }
+  return json{{"owner", owner},
+              {"incomplete", done ? json() : json(done.error().text + "; " + done.error().hint)},
+              {"nodes", lost_members(members, registry)},
+              {"wg_clients", lost_clients},
+              {"tokens", tokens},
+              {"open_tokens", other_tokens}};
+}
+
+Response retire(node::Node& node, const json& body) {
+  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
+  if (id && id->is_hub()) return retire_hub(node, body, *id);
+  // Any token holder could take a free name, and with it what local rules allow.
+  const bool is_in_rules = count_rules_naming(node, current_name(node, body)) > 0;
+  return revoke_with(node, body, {.retires_name = is_in_rules, .is_unlisted = true});
+}
+
+Response readmit(node::Node& node, const json& body) {
+  const auto id = node.admin().readmit(io::now(), string_at(body, "peer"));
+  if (!id) return Fail(id.error());
+  return json{{"nodes", json::array({member_json(node, *node.registry().find(*id))})}};
 }
 
 // Validates both changes before it signs either.
@@ -320,32 +322,17 @@ Response abort_store_move(node::Node& node, const json& body) {
   return to_response(node.admin().stop_store(io::now(), {plan->current}));
 }
 
-template <auto kStep>
-Response continue_store_move(node::Node& node, const json& body) {
+Response stop_store(node::Node& node, const json& body) {
   const auto plan = kv::parse_plan(string_at(body, "plan"));
   if (!plan) return Fail(local_api::malformed_request_error());
-  return to_response((node.admin().*kStep)(io::now(), *plan));
+  return to_response(node.admin().stop_store(io::now(), *plan));
 }
 
-constexpr std::pair<std::string_view, Command> kCommands[] = {
-    {"POST /v1/invite", invite},
-    {"POST /v1/invite/cancel", cancel_invite},
-    {"POST /v1/revoke", revoke},
-    {"POST /v1/offboard", offboard},
-    {"POST /v1/retire", retire},
-    {"POST /v1/nodes/readmit", readmit},
-    {"POST /v1/nodes/tag", tag},
-    {"POST /v1/nodes/rename", rename},
-    {"POST /v1/policy/apply", apply_policy},
-    {"POST /v1/policy/confirm", confirm_policy},
-    {"POST /v1/policy/rollback", rollback_policy},
-    {"POST /v1/kv/plan", plan_store_move},
-    {"POST /v1/kv/abort", abort_store_move},
-    {"POST /v1/kv/stop", continue_store_move<&node::Administration::stop_store>},
-    {"POST /v1/kv/start", continue_store_move<&node::Administration::start_store>},
-    {"POST /v1/hub/recover", recover_election}};
-
-}  // namespace
+Response start_store(node::Node& node, const json& body) {
+  const auto plan = kv::parse_plan(string_at(body, "plan"));
+  if (!plan) return Fail(local_api::malformed_request_error());
+  return to_response(node.admin().start_store(io::now(), *plan));
+}
 
 Result<node::TenureOptions, Error> tenure_at(const json& body) {
   const json &owner = child(body, "owner"), &end = child(body, "end");
@@ -357,13 +344,6 @@ Result<node::TenureOptions, Error> tenure_at(const json& body) {
   // A date before 1970 must not come to mean never.
   if (end.is_string()) out.end = date ? std::max<std::uint64_t>(records::to_seconds(*date), 1) : 0;
   return out;
-}
-
-Command find_command(std::string_view call) {
-  for (const auto& [name, command] : kCommands) {
-    if (name == call) return command;
-  }
-  return nullptr;
 }
 
 }  // namespace ginnel::admin

@@ -1,0 +1,120 @@
+// Every endpoint of the daemon's local API, with the role that it requires.
+#include "daemon/api/api_router.h"
+#include "daemon/daemon.h"
+#include "runtime/admin/calls.h"
+
+namespace ginnel::daemon {
+
+template <auto kHandler>
+void ApiRouter::serve(ApiRouter& api, const RoutedRequest& call) {
+  local_api::call_member(kHandler, call, api, api.attach_, api.cluster_, api.cluster_.metadata(),
+                         api.connect_, api.locks_, api.map_, api.master_, api.pings_, api.policy_,
+                         api.routes_, api.wg_clients_);
+}
+
+template <admin::AdminApi::Handler kHandler>
+void ApiRouter::administer(ApiRouter& api, const RoutedRequest& call) {
+  (api.daemon_.admin().*kHandler)(call.body, admin::respond_to(call.responder));
+}
+
+std::span<const ApiRouter::Route> ApiRouter::table() {
+  using admin::AdminApi;
+  using gossip::ClusterApi;
+  using gossip::MetadataApi;
+  using enum ApiRole;
+  using enum Audit;
+  static constexpr Route kRoutes[] = {
+      // Status and diagnostics
+      {"GET", "/v1/kind", kReadOnly, serve<&ApiRouter::kind>},
+      {"GET", "/v1/status", kReadOnly, serve<&ApiRouter::status>},
+      {"GET", "/v1/peers", kReadOnly, serve<&ApiRouter::peers>},
+      {"GET", "/v1/hubs", kReadOnly, serve<&ApiRouter::hubs>},
+      {"GET", "/v1/map", kReadOnly, serve<&MapApi::query>},
+      {"GET", "/v1/resolve/", kReadOnly, serve<&ApiRouter::resolve>},
+      {"GET", "/v1/why/", kReadOnly, serve<&ApiRouter::explain_path>},
+      {"POST", "/v1/wait", kReadOnly, serve<&ApiRouter::wait>},
+      {"POST", "/v1/ping", kApplication, serve<&PingApi::start>},
+      {"POST", "/v1/log", kAdmin, serve<&ApiRouter::log>, kUnlogged},
+      {"POST", "/v1/ui", kAdmin, serve<&ApiRouter::web_ui_link>},
+
+      // Applications. Events and metadata contain their data, so even reading needs their role.
+      {"POST", "/v1/attach", kApplication, serve<&AttachApi::attach>},
+      {"POST", "/v1/connect", kApplication, serve<&ConnectApi::connect>},
+      {"POST", "/v1/served", kApplication, serve<&ApiRouter::report_served>},
+      {"POST", "/v1/events", kApplication, serve<&ApiRouter::events>},
+      {"POST", "/v1/metadata/get", kApplication, serve<&MetadataApi::get>},
+      {"POST", "/v1/metadata/put", kApplication, serve<&MetadataApi::put>},
+      {"POST", "/v1/metadata/del", kApplication, serve<&MetadataApi::del>},
+      {"POST", "/v1/metadata/ls", kApplication, serve<&MetadataApi::list>},
+      {"POST", "/v1/metadata/read", kApplication, serve<&MetadataApi::read>},
+      {"POST", "/v1/metadata/publish", kApplication, serve<&MetadataApi::publish>},
+      {"POST", "/v1/metadata/sync", kApplication, serve<&MetadataApi::sync>},
+
+      // Gossip
+      {"GET", "/v1/members", kReadOnly, serve<&ClusterApi::members>},
+      {"POST", "/v1/tags", kApplication, serve<&ClusterApi::tags>},
+      {"POST", "/v1/event", kApplication, serve<&ClusterApi::event>},
+      {"POST", "/v1/query", kApplication, serve<&ClusterApi::query>},
+      {"POST", "/v1/respond", kApplication, serve<&ClusterApi::respond>},
+
+      // Election
+      {"GET", "/v1/master", kReadOnly, serve<&MasterApi::show>},
+      {"POST", "/v1/master/watch", kReadOnly, serve<&MasterApi::watch>},
+      {"GET", "/v1/locks", kReadOnly, serve<&LockApi::list>},
+      {"POST", "/v1/hub/promote", kAdmin, serve<&MasterApi::promote>},
+      {"POST", "/v1/hub/demote", kAdmin, serve<&MasterApi::demote>},
+      {"POST", "/v1/hub/recover", kAdmin, sign<admin::recover_election>},
+
+      // This node
+      {"POST", "/v1/config/reload", kAdmin, serve<&ApiRouter::reload>},
+      {"POST", "/v1/key/rotate", kAdmin, serve<&ApiRouter::rotate_key>},
+      {"POST", "/v1/hub/moved", kAdmin, serve<&ApiRouter::relocate_hubs>},
+      {"POST", "/v1/down", kAdmin, serve<&ApiRouter::leave>},
+      {"POST", "/v1/leave", kAdmin, serve<&ApiRouter::leave>},
+      {"POST", "/v1/forget", kAdmin, serve<&ApiRouter::forget>},
+      {"GET", "/v1/routes", kReadOnly, serve<&RouteApi::list>},
+      {"POST", "/v1/route/add", kAdmin, serve<&RouteApi::add_route>},
+      {"POST", "/v1/route/accept", kAdmin, serve<&RouteApi::accept_route>},
+      {"POST", "/v1/route/rm", kAdmin, serve<&RouteApi::remove_route>},
+
+      // Membership
+      {"GET", "/v1/nodes", kReadOnly, list<admin::list_nodes>},
+      {"POST", "/v1/nodes/readmit", kAdmin, sign<admin::readmit>},
+      {"POST", "/v1/nodes/tag", kAdmin, sign<admin::tag>},
+      {"POST", "/v1/nodes/rename", kAdmin, sign<admin::rename>},
+      {"GET", "/v1/invites", kAdmin, list<admin::list_invitations>, kUnlogged},
+      {"POST", "/v1/invite", kAdmin, sign<admin::invite>},
+      {"POST", "/v1/invite/cancel", kAdmin, sign<admin::cancel_invite>},
+      {"POST", "/v1/wg/export", kAdmin, serve<&WgClientApi::add_client>},
+      {"POST", "/v1/revoke", kAdmin, serve<&ApiRouter::revoke>},
+      {"POST", "/v1/retire", kAdmin, sign<admin::retire>},
+      {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
+
+      // Policy
+      {"GET", "/v1/policy", kReadOnly, serve<&PolicyApi::show>},
+      {"POST", "/v1/policy/diff", kReadOnly, serve<&PolicyApi::diff>},
+      {"POST", "/v1/policy/test", kReadOnly, serve<&PolicyApi::test>},
+      {"POST", "/v1/policy/apply", kAdmin, serve<&PolicyApi::apply>},
+      {"POST", "/v1/policy/confirm", kAdmin, serve<&PolicyApi::confirm>},
+      {"POST", "/v1/policy/rollback", kAdmin, serve<&PolicyApi::rollback>},
+
+      // Admin keys
+      {"GET", "/v1/admins", kAdmin, list<admin::list_admins>, kUnlogged},
+      {"GET", "/v1/audit", kAdmin, list<admin::list_audit>, kUnlogged},
+      {"GET", "/v1/audit/all", kAdmin, list<admin::list_full_audit>, kUnlogged},
+      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::add_key>},
+      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::rotate_key>},
+      {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::remove_key>},
+
+      // A move of the key-value store is logged when it is planned, not for each page.
+      {"POST", "/v1/kv/plan", kAdmin, sign<admin::plan_store_move>},
+      {"POST", "/v1/kv/stop", kAdmin, sign<admin::stop_store>},
+      {"POST", "/v1/kv/transfer", kAdmin, administer<&AdminApi::transfer>, kUnlogged},
+      {"POST", "/v1/kv/start", kAdmin, sign<admin::start_store>},
+      {"POST", "/v1/kv/abort", kAdmin, sign<admin::abort_store_move>},
+  };
+  static_assert(local_api::are_disjoint(kRoutes));
+  return kRoutes;
+}
+
+}  // namespace ginnel::daemon

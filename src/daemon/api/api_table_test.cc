@@ -1,0 +1,46 @@
+#include <gtest/gtest.h>
+
+#include "daemon/api/api_router.h"
+
+namespace ginnel::daemon {
+namespace {
+
+std::set<std::string> calls_that_require(ApiRole role) {
+  std::set<std::string> out;
+  for (const ApiRouter::Route& route : ApiRouter::table()) {
+    if (route.role == role) out.insert(std::string(route.method) + " " + std::string(route.path));
+  }
+  return out;
+}
+
+// Adding a call to one of these lists gives it to users who are not admins.
+TEST(ApiTable, OnlyTheListedCallsAreOpenToUsersWhoAreNotAdmins) {
+  const std::set<std::string> read_only = {
+      "GET /v1/policy",       "GET /v1/hubs",          "GET /v1/kind",    "GET /v1/locks",
+      "GET /v1/map",          "GET /v1/master",        "GET /v1/members", "GET /v1/nodes",
+      "GET /v1/peers",        "GET /v1/routes",        "GET /v1/status",  "GET /v1/why/",
+      "POST /v1/policy/test", "POST /v1/master/watch", "POST /v1/wait",   "POST /v1/policy/diff",
+      "GET /v1/resolve/"};
+  const std::set<std::string> application = {
+      "POST /v1/attach",       "POST /v1/connect",       "POST /v1/event",
+      "POST /v1/events",       "POST /v1/ping",          "POST /v1/query",
+      "POST /v1/respond",      "POST /v1/served",        "POST /v1/tags",
+      "POST /v1/metadata/get", "POST /v1/metadata/put",  "POST /v1/metadata/del",
+      "POST /v1/metadata/ls",  "POST /v1/metadata/read", "POST /v1/metadata/publish",
+      "POST /v1/metadata/sync"};
+  EXPECT_EQ(calls_that_require(ApiRole::kNone), std::set<std::string>());
+  EXPECT_EQ(calls_that_require(ApiRole::kReadOnly), read_only);
+  EXPECT_EQ(calls_that_require(ApiRole::kApplication), application);
+}
+
+TEST(ApiTable, AdminCallsAreLoggedExceptForReadsAndStorePages) {
+  for (const ApiRouter::Route& route : ApiRouter::table()) {
+    if (route.role != ApiRole::kAdmin) continue;
+    const bool is_exempt =
+        route.method == "GET" || route.path == "/v1/log" || route.path == "/v1/kv/transfer";
+    EXPECT_EQ(route.audit == ApiRouter::Audit::kUnlogged, is_exempt) << route.path;
+  }
+}
+
+}  // namespace
+}  // namespace ginnel::daemon

@@ -1,0 +1,28 @@
+#include "runtime/api_server/routing.h"
+
+#include "base/printable.h"
+#include "runtime/local_api/percent_encoding.h"
+
+namespace ginnel::local_api {
+
+std::string request_line(const Request& request) {
+  constexpr std::size_t kLineBytesMax = 96;
+  return printable((request.method + " " + request.target).substr(0, kLineBytesMax));
+}
+
+void parse_and_handle(std::string_view path, const Request& request, const Responder& responder,
+                      const std::function<void(const RoutedRequest&)>& handler) {
+  using nlohmann::json;
+  json body = request.body.empty() ? json::object() : json::parse(request.body, nullptr, false);
+  if (!body.is_object()) return responder.fail(malformed_request_error());
+  try {
+    handler({.request = request,
+             .responder = responder,
+             .argument = percent_decoded(request.target.substr(path.size())),
+             .body = std::move(body)});
+  } catch (const json::exception&) {
+    responder.fail(malformed_request_error());
+  }
+}
+
+}  // namespace ginnel::local_api
