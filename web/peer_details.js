@@ -7,7 +7,7 @@ const POLL_INTERVAL_MS = 2000;
 
 function summary({ state, role, age, path }, diagnosis) {
   const lastSeen = age ? ` Last seen ${duration(age)} ago.` : "";
-  const reporter = diagnosis?.away?.said_by;
+  const reporter = diagnosis?.away?.reported_by;
   if (state === "unresponsive") return "The peer is not responding, but no hub has reported it offline yet.";
   if (state === "down") return `The peer is offline${reporter ? ` (reported by ${reporter})` : ""}.${lastSeen}`;
   if (role === "wg-client") return `This WireGuard client connects through ${path.via ?? "this node"}.`;

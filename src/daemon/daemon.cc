@@ -406,7 +406,9 @@ void Daemon::handle(const node::Event& event) {
   }
 }
 
-void Daemon::emit(const NodeEvents::Document& event) { event_lines_.add(dump_compact(event)); }
+void Daemon::emit(const NodeEvents::Document& event) {
+  event_lines_.add(doc::encode_output(event));
+}
 
 void Daemon::emit_peer_events(const PeerInfo& peer) {
   const path::Verdict cause = node().status().path_explanation(peer.id).last_change;

@@ -1,9 +1,5 @@
 #include "daemon/drop_log.h"
 
-#include <nlohmann/json.hpp>
-
-#include "base/rfc3339.h"
-
 namespace ginnel::daemon {
 namespace {
 
@@ -206,14 +202,11 @@ DropCounts DropLog::totals() const {
   return out;
 }
 
-nlohmann::json DropLog::document() const {
-  auto out = nlohmann::json::array();
+std::vector<doc::DropCount> DropLog::document() const {
+  std::vector<doc::DropCount> out;
   for (const auto& [reason, entry] : entries_) {
     if (entry.total == 0) continue;
-    out.push_back({{"reason", reason},
-                   {"text", drop_text(reason)},
-                   {"packets", entry.total},
-                   {"at", rfc3339(entry.increased_at)}});
+    out.push_back({reason, std::string(drop_text(reason)), entry.total, entry.increased_at});
   }
   return out;
 }

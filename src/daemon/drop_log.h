@@ -1,8 +1,8 @@
 // The packets that this node's filters and limits have dropped, for `ginnel why` and the metrics.
 // Event loop thread only.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 
+#include "runtime/doc/paths.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
@@ -18,8 +18,8 @@ class DropLog {
   // Call periodically. A count that has fallen is taken to have restarted from zero.
   void sample(Wall now, const DropCounts& counts);
   DropCounts totals() const;
-  // Lists the reasons that have occurred, as {reason, text, packets, at}.
-  nlohmann::json document() const;
+  // Lists the reasons that have occurred.
+  std::vector<doc::DropCount> document() const;
 
  private:
   struct Entry {

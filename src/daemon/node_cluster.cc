@@ -11,8 +11,8 @@ Result<void, Error> NodeCluster::change_tags(const swim::serf::Tags& set,
 }
 
 void NodeCluster::log_event(const swim::AgentEvent& event) {
-  const auto document = gossip::event_json(event, agent(), gossip::read_clocks());
-  if (!document.is_null()) log_.add(document);
+  const auto document = gossip::event_document(event, agent(), gossip::read_clocks());
+  if (document) log_.add(*document);
 }
 
 }  // namespace ginnel::daemon

@@ -16,25 +16,16 @@ using Document = NodeEvents::Document;
 // The fields common to all events.
 Document event_header(std::string_view event, std::string_view severity, std::string_view code,
                       std::string text, NodeEvents::Time at) {
-  return {{"v", 1},
-          {"time", rfc3339(at)},
-          {"event", event},
-          {"severity", severity},
-          {"code", code.empty() ? Document() : Document(code)},
-          {"text", std::move(text)}};
+  return {rfc3339(at), std::string(event), std::string(severity), std::string(code),
+          std::move(text)};
 }
 
-Document peer_ref_json(const PeerInfo& peer) {
-  return {{"id", peer.id.is_nil() ? Document() : Document(peer.id.text())}, {"name", peer.name}};
-}
+doc::NodeRef peer_ref(const PeerInfo& peer) { return {peer.id, peer.name}; }
 
-Document path_ref_json(const PathInfo& path) {
-  const auto text = [](const std::string& value) {
-    return value.empty() ? Document() : Document(value);
-  };
-  return {{"kind", path_kind_name(path.kind)},
-          {"via", text(path.via)},
-          {"endpoint", text(path.endpoint)}};
+doc::Object path_ref(const PathInfo& path) {
+  return {{"kind", path.kind},
+          {"via", doc::or_null(path.via)},
+          {"endpoint", doc::or_null(path.endpoint)}};
 }
 
 bool is_relayed(const PathInfo& path) {
@@ -65,9 +56,9 @@ Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Ti
   if (is_relayed(before) && cause != path::Verdict::kBest)
     text += "; " + std::string(path::verdict_text(cause));
   Document out = event_header(roamed ? "roamed" : "path_changed", "info", reason, text, at);
-  out["peer"] = peer_ref_json(peer);
-  out["from"] = path_ref_json(before);
-  out["to"] = path_ref_json(peer.path);
+  out.details.push_back({"peer", peer_ref(peer)});
+  out.details.push_back({"from", path_ref(before)});
+  out.details.push_back({"to", path_ref(peer.path)});
   return out;
 }
 
@@ -80,8 +71,8 @@ Document state_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::T
   // Only relayed paths carry a reason.
   Document out = event_header(online ? "peer_online" : "peer_down", online ? "info" : "warning",
                               online && is_relayed(path) ? path.reason : "", std::move(text), at);
-  out["peer"] = peer_ref_json(peer);
-  out["path"] = path_ref_json(path);
+  out.details.push_back({"peer", peer_ref(peer)});
+  out.details.push_back({"path", path_ref(path)});
   return out;
 }
 
@@ -106,7 +97,7 @@ Document repair_event(const PeerInfo& peer, NodeEvents::Time at) {
                 " were lost on the link or in a full queue; link repair enabled"
           : "packets to " + peer.name + " are no longer retransmitted" + repair_summary(repair);
   Document out = event_header(repair.is_on ? "repair_on" : "repair_off", "info", "", text, at);
-  out["peer"] = peer_ref_json(peer);
+  out.details.push_back({"peer", peer_ref(peer)});
   return out;
 }
 
@@ -164,7 +155,7 @@ std::optional<Document> NodeEvents::update_hub(const PeerInfo& hub, bool online,
   Document out = online
                      ? event_header("hub_attached", "info", "", "registered with hub " + name, at)
                      : event_header("hub_lost", "warning", code_name(reason.code), reason.text, at);
-  out["hub"] = peer_ref_json(hub);
+  out.details.push_back({"hub", peer_ref(hub)});
   return out;
 }
 
@@ -177,7 +168,7 @@ std::optional<Document> NodeEvents::update_addresses(const std::vector<Address>&
   addresses_ = sorted;
   if (first) return std::nullopt;
   std::string list;
-  Document texts = Document::array();
+  std::vector<std::string> texts;
   for (const Address& address : sorted) {
     texts.push_back(address.text());
     list += (list.empty() ? "" : ", ") + address.text();
@@ -186,7 +177,7 @@ std::optional<Document> NodeEvents::update_addresses(const std::vector<Address>&
       "addresses_changed", "info", "",
       list.empty() ? "this host no longer has an address" : "local addresses changed to " + list,
       at);
-  out["addresses"] = std::move(texts);
+  out.details.push_back({"addresses", texts});
   return out;
 }
 
@@ -196,7 +187,7 @@ Document NodeEvents::resumed(Nanoseconds suspended, Time at) {
                               "resumed after " + std::to_string(static_cast<long>(seconds)) +
                                   " s of suspend; reprobing all paths",
                               at);
-  out["slept"] = seconds;
+  out.details.push_back({"slept", seconds});
   return out;
 }
 

@@ -5,19 +5,19 @@
 #include <ginnel/types.h>
 
 #include <map>
-#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "base/address.h"
 #include "base/instant.h"
 #include "node/core/events.h"
 #include "proto/path/selection.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::daemon {
 
 class NodeEvents {
  public:
-  using Document = nlohmann::ordered_json;
+  using Document = doc::NodeEvent;
   using Documents = std::vector<Document>;
   using Time = std::chrono::system_clock::time_point;
 

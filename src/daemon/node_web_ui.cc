@@ -30,11 +30,10 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
   if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
-    const nlohmann::json health = reported_health(node, record.id);
-    if (!node.is_hub() || health.is_null()) return;
+    const auto health = reported_health(node, record.id);
+    if (!node.is_hub() || !health) return;
     web_ui::ProblemCounts& counts = out.health[record.is_ephemeral ? "(ephemeral)" : record.name];
-    for (const nlohmann::json& problem : health)
-      ++counts[{string_at(problem, "code"), string_at(problem, "severity")}];
+    for (const doc::ReportedProblem& problem : *health) ++counts[{problem.code, problem.severity}];
   };
   add(node.self());
   for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
@@ -182,9 +181,7 @@ std::string NodeWebUi::probe_liveness() {
       liveness_probe_.round([&](const Id& id) { return node.status().peer_info(now, id); });
   for (const Id& id : round.to_ping) (void)node.pings().send(now, id.text(), kLivenessPingId, 0, 0);
   engine_.pump();
-  auto unresponsive = nlohmann::json::array();
-  for (const Id& id : round.unresponsive) unresponsive.push_back(id.text());
-  return dump({{"v", 1}, {"peers", std::move(unresponsive)}});
+  return doc::encode(doc::Object{{"peers", round.unresponsive}});
 }
 
 }  // namespace ginnel::daemon

@@ -5,6 +5,8 @@
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
 #include "base/peer_spec.h"
+#include "runtime/doc/calls.h"
+#include "runtime/doc/paths.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/local_api/percent_encoding.h"
 
@@ -27,11 +29,18 @@ std::optional<MasterInfo> DaemonClient::master() {
 }
 
 std::vector<PeerInfo> DaemonClient::peers() {
-  return parse_list_response(rpc_.call({"GET", "/v1/peers"}), "peers", parse_peer_info);
+  const auto response = doc::decode_response<doc::Peers>(rpc_.call({"GET", "/v1/peers"}));
+  if (!response) return {};
+  return {response->peers.begin(), response->peers.end()};
 }
 
 std::vector<HubInfo> DaemonClient::hubs() {
-  return parse_list_response(rpc_.call({"GET", "/v1/hubs"}), "hubs", parse_hub_info);
+  const auto response = doc::decode_response<doc::Hubs>(rpc_.call({"GET", "/v1/hubs"}));
+  if (!response) return {};
+  std::vector<HubInfo> out;
+  for (const doc::Hub& hub : response->hubs)
+    out.push_back({hub.id, hub.name, hub.state, hub.endpoint, hub.rtt});
+  return out;
 }
 
 // The daemon omits member Ids, so look them up by name in the peer list.
@@ -71,8 +80,10 @@ std::optional<PathInfo> DaemonClient::path(std::string_view peer) {
 }
 
 std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
-  return parse_list_response(rpc_.call({"GET", "/v1/why/" + local_api::percent_encoded(peer)}),
-                             "attempts", parse_attempt);
+  const auto response = doc::decode_response<doc::Why>(
+      rpc_.call({"GET", "/v1/why/" + local_api::percent_encoded(peer)}));
+  if (!response) return {};
+  return response->attempts;
 }
 
 AdminResult DaemonClient::administer(const AdminRequest& request) {
@@ -86,8 +97,8 @@ AdminResult DaemonClient::administer(const AdminRequest& request) {
 // This call may block for a long time, so it is not serialized with other calls.
 bool DaemonClient::wait_online(Nanoseconds timeout) {
   timeout = std::min(timeout, kWaitMax);
-  const json body{{"for", "online"}, {"timeout", to_seconds(timeout)}};
-  const local_api::HttpRequest query{"POST", "/v1/wait", body.dump()};
+  const doc::WaitRequest request{.condition = "online", .timeout = timeout};
+  const local_api::HttpRequest query{"POST", "/v1/wait", doc::encode_request(request)};
   return rpc_.call_unordered(query, timeout + CallTable::kTimeoutGrace).has_value();
 }
 

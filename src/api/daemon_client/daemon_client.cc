@@ -1,25 +1,22 @@
 #include "api/daemon_client/daemon_client.h"
 
-#include "api/daemon_client/json_codec.h"
 #include "api/embedded/loop_executor.h"
-#include "runtime/local_api/json_util.h"
+#include "runtime/doc/status.h"
 
 namespace ginnel::api {
 
-using nlohmann::json;
-
 Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
     const std::filesystem::path& socket, Loop loop, Nanoseconds linger) {
-  const auto status = RpcClient(socket).call({"GET", "/v1/status"});
+  const auto status =
+      doc::decode_response<doc::Status>(RpcClient(socket).call({"GET", "/v1/status"}));
   if (!status) return Fail(status.error());
   auto events = io::EventLoop::make();
   if (!events) return Fail(events.error());
   std::unique_ptr<DaemonClient> out(new DaemonClient(socket, *std::move(events), loop, linger));
   if (const auto connected = out->client().query({}); !connected) return Fail(connected.error());
-  const json self = status->value("self", json::object());
-  out->id_ = id_at(self, "id");
-  out->name_ = string_at(self, "name");
-  out->network_ = string_at(*status, "network");
+  out->id_ = status->self.id;
+  out->name_ = status->self.name;
+  out->network_ = status->network;
   return out;
 }
 

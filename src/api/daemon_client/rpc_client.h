@@ -8,7 +8,6 @@
 #include <atomic>
 #include <filesystem>
 #include <mutex>
-#include <nlohmann/json.hpp>
 
 #include "base/instant.h"
 #include "io/fork_guard.h"
@@ -22,11 +21,12 @@ class RpcClient {
 
   explicit RpcClient(std::filesystem::path socket) : socket_(std::move(socket)) {}
 
+  // Returns the response body.
   // Errors: those returned by the daemon, kNotRunning, kPermission, kTimeout, kClosed.
-  Result<nlohmann::json, Error> call(const local_api::HttpRequest& query);
+  Result<std::string, Error> call(const local_api::HttpRequest& query);
   // Like call(), but not serialized and with a custom timeout.
-  Result<nlohmann::json, Error> call_unordered(const local_api::HttpRequest& query,
-                                               Nanoseconds timeout) const;
+  Result<std::string, Error> call_unordered(const local_api::HttpRequest& query,
+                                            Nanoseconds timeout) const;
 
   const std::filesystem::path& socket() const { return socket_; }
 

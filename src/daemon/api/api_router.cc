@@ -69,22 +69,22 @@ void ApiRouter::handle(const node::Event& event) {
   }
 }
 
-void ApiRouter::kind(const Responder& responder) { responder.ok(R"({"v":1,"kind":"node"})"); }
+void ApiRouter::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"node"})); }
 
 void ApiRouter::status(const Responder& responder) {
   const DaemonInfo info = daemon_.status_info();
-  json out = status_response(daemon_.node(), info);
-  out["routes"] = routes_.routes_json(info.broken_routes);
-  out["exit"] = routes_.exit_json(info.broken_routes);
-  responder.ok(dump(out));
+  doc::Status out = status_response(daemon_.node(), info);
+  out.routes = routes_.route_rows(info.broken_routes);
+  out.exit = routes_.exit_status(info.broken_routes);
+  responder.ok(doc::encode(out));
 }
 
 void ApiRouter::peers(const Responder& responder) {
-  responder.ok(dump(peers_response(daemon_.node(), daemon_.rates())));
+  responder.ok(doc::encode(peers_response(daemon_.node(), daemon_.rates())));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
-  responder.ok(dump(hubs_response(daemon_.node())));
+  responder.ok(doc::encode(hubs_response(daemon_.node())));
 }
 
 void ApiRouter::resolve(const RoutedRequest& call) {
@@ -92,67 +92,60 @@ void ApiRouter::resolve(const RoutedRequest& call) {
   const Responder& responder = call.responder;
   const node::Node& core = daemon_.node();
   const auto id = core.resolve(peer);
-  json out =
-      id ? json{{"v", 1}, {"id", id->text()}} : json::parse(local_api::error_document(id.error()));
+  doc::Resolved out{.id = id.value_or(Id())};
+  if (!id) out.error = doc::CallError{id.error()};
   if (peer != node::kAnyAlias && !core.is_unresolvable(peer)) {
-    if (!id) out["timeout"] = to_seconds(daemon_.config().network.resolve_timeout);
-    if (const auto reason = wait_reason(core, io::now(), peer)) out["wait_reason"] = *reason;
+    if (!id) out.timeout = daemon_.config().network.resolve_timeout;
+    out.wait_reason = wait_reason(core, io::now(), peer).value_or("");
   }
-  responder.ok(dump(out));
+  responder.ok(doc::encode(out));
 }
 
 void ApiRouter::explain_path(const RoutedRequest& call) {
   const std::string& peer = call.argument;
   const Responder& responder = call.responder;
   const auto routed = routes_.explain(peer);
-  const json drops = daemon_.sample_drops().document();
-  if (routed && !routed->router)
-    return responder.ok(dump({{"v", 1}, {"route", routed->route}, {"drops", drops}}));
+  doc::Why out;
+  out.drops = daemon_.sample_drops().document();
+  if (routed) out.route = routed->route;
+  if (routed && !routed->router) return responder.ok(doc::encode(doc::WhyAddress(out)));
   const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
   if (!id) return responder.fail(policy_.ended_access(peer).value_or(id.error()));
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
-  json attempts = json::array();
-  for (const Attempt& attempt : daemon_.node().status().path_attempts(io::now(), *id)) {
-    attempts.push_back(attempt_json(attempt));
-  }
-  json out{
-      {"v", 1},
-      {"peer", peer_name_json(info)},
-      {"path", path_json(info.path)},
-      {"loss", info.path.loss ? json(*info.path.loss) : json()},
-      {"repair", repair_json(info.repair)},
-      {"refused", policy_.recent_denials(info.name)},
-      {"userspace", {{"self", daemon_.is_userspace()}, {"peer", daemon_.is_userspace_peer(*id)}}},
-      {"comparison", comparison_json(daemon_.node().status().path_comparison(io::now(), *id))},
-      {"pinned_by", text_or_null(daemon_.node().status().path_pinned_by(*id))},
-      {"drops", drops},
-      {"losses", losses_json(info.losses)},
-      {"health", reported_health(daemon_.node(), *id)},
-      {"attempts", std::move(attempts)}};
+  const auto& view = daemon_.node().status();
+  out.peer = name_and_address(info);
+  out.path = info.path;
+  out.repair = info.repair;
+  out.losses = info.losses;
+  out.refused = policy_.recent_denials(info.name);
+  if (routed)
+    std::ranges::move(policy_.recent_denials(routed->route.address),
+                      std::back_inserter(out.refused));
+  out.userspace = {.self = daemon_.is_userspace(), .peer = daemon_.is_userspace_peer(*id)};
+  out.attempts = view.path_attempts(io::now(), *id);
+  out.comparison = view.path_comparison(io::now(), *id);
+  out.pinned_by = view.path_pinned_by(*id);
+  out.health = reported_health(daemon_.node(), *id);
   if (info.path.kind != PathKind::kNone) {
-    const auto [verdict, last_change] = daemon_.node().status().path_explanation(*id);
-    out["selection"]["reason"] = path::verdict_text(verdict);
+    const auto [verdict, last_change] = view.path_explanation(*id);
+    out.selection = doc::Why::Selection{std::string(path::verdict_text(verdict))};
     if (last_change != path::Verdict::kBest)
-      out["selection"]["last_change"] = path::verdict_text(last_change);
+      out.selection->last_change = path::verdict_text(last_change);
   }
-  const std::vector<node::HubStatus> hubs = daemon_.node().status().snapshot(io::now()).hubs;
-  if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) {
-    out["relay_rate"] = *rate * 8;
+  if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) out.relay_rate = *rate * 8;
+  const std::vector<node::HubStatus> hubs = view.snapshot(io::now()).hubs;
+  if (info.state == PeerState::kDown) {
+    const auto online = std::ranges::find(hubs, PeerState::kOnline, &node::HubStatus::state);
+    out.away = {info.last_seen, online == hubs.end() ? "" : online->name};
   }
-  if (routed) {
-    out["route"] = routed->route;
-    for (const json& denial : policy_.recent_denials(string_at(routed->route, "address")))
-      out["refused"].push_back(denial);
-  }
-  if (info.state == PeerState::kDown) out["away"] = offline_json(info, hubs);
   const auto hub = std::ranges::find(hubs, *id, &node::HubStatus::id);
-  if (hub != hubs.end()) out["hub"] = hub_json(*hub);
-  responder.ok(dump(out));
+  if (hub != hubs.end()) out.hub = doc::Hub{*hub};
+  responder.ok(doc::encode(out));
 }
 
-void ApiRouter::wait(const json& body, const Responder& responder) {
-  if (string_at(body, "for").starts_with("members=")) return cluster_.wait(body, responder);
-  waits_.wait(body, responder);
+void ApiRouter::wait(const doc::WaitRequest& request, const Responder& responder) {
+  if (request.condition.starts_with("members=")) return cluster_.wait(request, responder);
+  waits_.wait(request, responder);
 }
 
 void ApiRouter::revoke(const json& body, const Responder& responder) {
@@ -161,18 +154,18 @@ void ApiRouter::revoke(const json& body, const Responder& responder) {
   daemon_.admin().sign<admin::revoke>(body, done);
 }
 
-void ApiRouter::events(const json& body, const Responder& responder) {
-  stream_lines(daemon_.event_lines(), body, responder);
+void ApiRouter::events(const doc::LinesRequest& request, const Responder& responder) {
+  stream_lines(daemon_.event_lines(), request, responder);
 }
 
-void ApiRouter::log(const json& body, const Responder& responder) {
-  stream_lines(daemon_.log_lines(), body, responder);
+void ApiRouter::log(const doc::LinesRequest& request, const Responder& responder) {
+  stream_lines(daemon_.log_lines(), request, responder);
 }
 
-void ApiRouter::stream_lines(const local_api::LineRing& ring, const json& body,
+void ApiRouter::stream_lines(const local_api::LineRing& ring, const doc::LinesRequest& request,
                              const Responder& responder) {
-  ring.stream(responder, {.follow = body.value("follow", false),
-                          .last = body.value("last", local_api::LineRing::kLinesMax)});
+  ring.stream(responder, {.follow = request.follow,
+                          .last = request.last.value_or(local_api::LineRing::kLinesMax)});
 }
 
 // Serves `ginnel hub moved`, in which the operator supplies the new hub addresses.
@@ -189,7 +182,7 @@ void ApiRouter::relocate_hubs(const json& body, const Responder& responder) {
 void ApiRouter::reload(const Responder& responder) {
   const auto plan = daemon_.reload();
   if (!plan) return responder.fail(plan.error());
-  responder.ok(dump({{"v", 1}, {"changed", plan->changed}, {"restart", plan->restart}}));
+  responder.ok(doc::encode(doc::Reloaded{plan->changed, plan->restart}));
 }
 
 void ApiRouter::leave(const Responder& responder) {
@@ -236,12 +229,12 @@ void ApiRouter::on_deregistered(const node::Deregistered& ended) {
 void ApiRouter::web_ui_link(const Responder& responder) {
   const auto url = daemon_.web_ui().admin_url();
   if (!url) return responder.fail(url.error());
-  responder.ok(dump({{"v", 1}, {"url", *url}}));
+  responder.ok(doc::encode(doc::WebUiLink{*url}));
 }
 
-void ApiRouter::report_served(const json& body, const Responder& responder) {
-  const bool is_served = broker_.streams().is_served(string_at(body, "channel"));
-  responder.ok(dump({{"v", 1}, {"served", is_served}}));
+void ApiRouter::report_served(const doc::ServedRequest& request, const Responder& responder) {
+  const bool is_served = broker_.streams().is_served(request.channel);
+  responder.ok(doc::encode(doc::Served{is_served}));
 }
 
 }  // namespace ginnel::daemon

@@ -19,6 +19,8 @@
 #include "node/node.h"
 #include "runtime/api_server/line_ring.h"
 #include "runtime/api_server/routing.h"
+#include "runtime/doc/calls.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::daemon {
 
@@ -67,9 +69,9 @@ class ApiRouter {
   void hubs(const Responder& responder);
   void resolve(const RoutedRequest& call);
   void explain_path(const RoutedRequest& call);
-  void wait(const json& body, const Responder& responder);
-  void events(const json& body, const Responder& responder);
-  void log(const json& body, const Responder& responder);
+  void wait(const doc::WaitRequest& request, const Responder& responder);
+  void events(const doc::LinesRequest& request, const Responder& responder);
+  void log(const doc::LinesRequest& request, const Responder& responder);
   void revoke(const json& body, const Responder& responder);
   void relocate_hubs(const json& body, const Responder& responder);
   void reload(const Responder& responder);
@@ -79,8 +81,9 @@ class ApiRouter {
   void on_key_rotated(const node::KeyRotated& rotated);
   void forget(const Responder& responder);
   void on_deregistered(const node::Deregistered& ended);
-  void report_served(const json& body, const Responder& responder);
-  void stream_lines(const local_api::LineRing& ring, const json& body, const Responder& responder);
+  void report_served(const doc::ServedRequest& request, const Responder& responder);
+  void stream_lines(const local_api::LineRing& ring, const doc::LinesRequest& request,
+                    const Responder& responder);
 
   Daemon& daemon_;
   NodeCluster members_;

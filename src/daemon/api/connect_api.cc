@@ -1,7 +1,5 @@
 #include "daemon/api/connect_api.h"
 
-#include "runtime/local_api/json_util.h"
-
 namespace ginnel::daemon {
 namespace {
 
@@ -16,13 +14,12 @@ std::string connect_response(const Result<void, Error>& outcome) {
 
 }  // namespace
 
-void ConnectApi::connect(const nlohmann::json& body, const local_api::Responder& responder) {
+void ConnectApi::connect(const doc::ConnectRequest& request,
+                         const local_api::Responder& responder) {
   constexpr std::size_t kHostBytesMax = 255;
-  const std::string host = string_at(body, "host");
-  const double port = body.value("port", 0.0);
-  if (host.empty() || host.size() > kHostBytesMax || port < 1 || port > UINT16_MAX)
+  if (request.host.empty() || request.host.size() > kHostBytesMax || request.port == 0)
     return responder.fail(local_api::malformed_request_error());
-  const gateway::Target target{host, static_cast<std::uint16_t>(port)};
+  const gateway::Target target{request.host, request.port};
   responder.upgrade([&tunnel = gateway_, target](io::Fd socket) {
     tunnel.connect(std::move(socket), target, connect_response);
   });

@@ -1,9 +1,9 @@
 // POST /v1/connect: turns the caller's connection into a TCP connection through the tunnel.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 
 #include "daemon/gateway/gateway.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/calls.h"
 
 namespace ginnel::daemon {
 
@@ -11,7 +11,7 @@ class ConnectApi {
  public:
   explicit ConnectApi(gateway::Gateway& gateway) : gateway_(gateway) {}
 
-  void connect(const nlohmann::json& body, const local_api::Responder& responder);
+  void connect(const doc::ConnectRequest& request, const local_api::Responder& responder);
 
  private:
   gateway::Gateway& gateway_;

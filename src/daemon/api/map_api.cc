@@ -4,7 +4,6 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -31,7 +30,7 @@ void MapApi::handle(const node::Event& event) {
   const auto* known = std::get_if<node::LinksReceived>(&event);
   if (known == nullptr || waiting_.empty()) return;
   const std::string document =
-      dump(map_json(daemon_.node(), io::now(), queried_hub_, known->links));
+      doc::encode(map_document(daemon_.node(), io::now(), queried_hub_, known->links));
   for (const auto& responder : std::exchange(waiting_, {})) responder.ok(document);
   daemon_.loop().set(alarm_, std::nullopt);
 }
@@ -43,35 +42,26 @@ void MapApi::on_timeout() {
   for (const auto& responder : std::exchange(waiting_, {})) responder.fail(error);
 }
 
-nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
-                        const wire::Links& links) {
+doc::LinkMap map_document(const node::Node& node, Instant now, const Id& hub,
+                          const wire::Links& links) {
   std::set<Id> all{node.self().id};
   for (const PeerInfo& peer : node.status().snapshot(now).peers) {
     if (!peer.id.is_nil() && peer.state == PeerState::kOnline) all.insert(peer.id);
   }
-  nlohmann::json rows = nlohmann::json::array();
+  doc::LinkMap out{.reported_by = node_ref(node, hub), .has_more = links.truncated};
   for (const wire::NodeLinks& from : links.nodes) {
     all.insert(from.node);
     for (const wire::LinkReport& link : from.links) {
       all.insert(link.peer);
-      rows.push_back(
-          {{"from", from.node.text()},
-           {"to", link.peer.text()},
-           {"path", path_kind_name(link.path)},
-           {"rtt", link.rtt_us == 0 ? nlohmann::json() : nlohmann::json(link.rtt_us / 1e6)},
-           {"loss", link.loss_per_65536 / 65536.0}});
+      out.links.push_back({.from = from.node,
+                           .to = link.peer,
+                           .path = link.path,
+                           .rtt = std::chrono::microseconds(link.rtt_us),
+                           .loss = link.loss_per_65536 / 65536.0});
     }
   }
-  nlohmann::json nodes = nlohmann::json::array();
-  for (const Id& id : all) {
-    nodes.push_back(sender_json(node, id));
-    nodes.back()["hub"] = id.is_hub();
-  }
-  return {{"v", 1},
-          {"said_by", sender_json(node, hub)},
-          {"nodes", std::move(nodes)},
-          {"links", std::move(rows)},
-          {"has_more", links.truncated}};
+  for (const Id& id : all) out.nodes.push_back({node_ref(node, id), id.is_hub()});
+  return out;
 }
 
 }  // namespace ginnel::daemon

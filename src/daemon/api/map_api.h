@@ -1,20 +1,20 @@
 // Handles `GET /v1/map`, the network's link topology. Peers query their hub for it. Event loop
 // thread only.
 #pragma once
-#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "io/event_loop.h"
 #include "node/node.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 
 class Daemon;
 
 // Builds the output of `ginnel map --json` from the links reported by `hub`.
-nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
-                        const wire::Links& links);
+doc::LinkMap map_document(const node::Node& node, Instant now, const Id& hub,
+                          const wire::Links& links);
 
 class MapApi {
  public:

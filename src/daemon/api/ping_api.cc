@@ -2,7 +2,6 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
 
@@ -10,7 +9,6 @@ namespace ginnel::daemon {
 namespace {
 
 constexpr std::size_t kDefaultPadding = 56;
-constexpr Nanoseconds kDefaultInterval = 1s;
 // Prevents flooding.
 constexpr Nanoseconds kIntervalMin = 10ms;
 // Minimum wait for the final reply, even with a shorter interval.
@@ -22,15 +20,14 @@ void PingApi::handle(const node::Event& event) {
   if (const auto* pong = std::get_if<node::PongReceived>(&event)) handle_pong(*pong);
 }
 
-void PingApi::start(const nlohmann::json& body, const local_api::Responder& responder) {
-  const std::string peer = string_at(body, "peer");
-  const auto id = resolve_remote_peer(daemon_.node(), peer);
+void PingApi::start(const doc::PingRequest& request, const local_api::Responder& responder) {
+  const auto id = resolve_remote_peer(daemon_.node(), request.peer);
   if (!id) return responder.fail(id.error());
-  PingJob job{.responder = responder, .peer = peer, .id = *id};
-  job.count = body.value("count", 0u);
-  job.size = body.value("size", kDefaultPadding);
-  job.interval = std::max(seconds_at(body, "interval", kDefaultInterval), kIntervalMin);
-  job.until_direct = body.value("until_direct", false);
+  PingJob job{.responder = responder, .peer = request.peer, .id = *id};
+  job.count = request.count;
+  job.size = request.size.value_or(kDefaultPadding);
+  job.interval = std::max(request.interval, kIntervalMin);
+  job.until_direct = request.until_direct;
   const std::uint64_t job_id = next_id_++;
   job.alarm = daemon_.loop().add_alarm([this, job_id] { send(job_id); });
   jobs_.emplace(job_id, std::move(job));
@@ -63,7 +60,7 @@ void PingApi::handle_pong(const node::PongReceived& pong) {
   if (pong.sequence != job.sent || job.answered) return;
   job.answered = true;
   write(job, pong.sequence, pong.rtt);
-  const bool direct = is_direct(lookup_peer(daemon_.node(), pong.from).path.kind);
+  const bool direct = doc::is_direct(lookup_peer(daemon_.node(), pong.from).path.kind);
   const bool last = job.count > 0 && job.sent >= job.count;
   if (last || (job.until_direct && direct)) return finish(pong.id);
   if (job.is_overdue) daemon_.loop().set(job.alarm, io::now());
@@ -72,11 +69,8 @@ void PingApi::handle_pong(const node::PongReceived& pong) {
 void PingApi::write(const PingJob& job, std::uint32_t sequence,
                     std::optional<Nanoseconds> rtt) const {
   const PeerInfo info = lookup_peer(daemon_.node(), job.id);
-  job.responder.write_line(dump({{"v", 1},
-                                 {"seq", sequence},
-                                 {"peer", peer_name_json(info)},
-                                 {"path", path_json(info.path)},
-                                 {"rtt", seconds_or_null(rtt)}}));
+  job.responder.write_line(
+      doc::encode(doc::Pong{sequence, name_and_address(info), info.path, rtt}));
 }
 
 void PingApi::finish(std::uint64_t job_id) {

@@ -1,11 +1,11 @@
 // Handles `POST /v1/ping`, writing one line per reply or timeout. Event loop thread only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "io/event_loop.h"
 #include "node/core/events.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 
@@ -15,7 +15,7 @@ class PingApi {
  public:
   explicit PingApi(Daemon& daemon) : daemon_(daemon) {}
 
-  void start(const nlohmann::json& body, const local_api::Responder& responder);
+  void start(const doc::PingRequest& request, const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:

@@ -89,11 +89,11 @@ admin::AdminApi::Done PolicyApi::respond_with_dns_state(
   };
 }
 
-json PolicyApi::recent_denials(std::string_view peer) const {
-  json out = json::array();
+std::vector<doc::Denial> PolicyApi::recent_denials(std::string_view peer) const {
+  std::vector<doc::Denial> out;
   for (const node::DenialLog::Entry& entry : node_.access().denials().entries()) {
     if (entry.peer != peer) continue;
-    out.push_back({{"text", entry.text}, {"at", rfc3339(io::wall() + (entry.last - io::now()))}});
+    out.push_back({entry.text, io::wall() + (entry.last - io::now())});
   }
   return out;
 }

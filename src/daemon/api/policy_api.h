@@ -4,6 +4,7 @@
 
 #include "node/node.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 
@@ -20,7 +21,7 @@ class PolicyApi {
   void confirm(const nlohmann::json& body, const local_api::Responder& responder);
   void rollback(const nlohmann::json& body, const local_api::Responder& responder);
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
-  nlohmann::json recent_denials(std::string_view peer) const;
+  std::vector<doc::Denial> recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
   std::optional<Error> ended_access(std::string_view peer) const;
 

@@ -2,16 +2,13 @@
 
 #include "daemon/daemon.h"
 #include "runtime/config/edit.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {
 
-using nlohmann::json;
-
-Error invalid_range_error(const json& body) {
-  return {Errc::kUsage, string_at(body, "range") + " is not a routable range",
+Error invalid_range_error(const doc::RouteChange& request) {
+  return {Errc::kUsage, request.range + " is not a routable range",
           "use a subnet no larger than /8, such as 192.168.7.0/24, or 0.0.0.0/0 for an exit node"};
 }
 
@@ -20,14 +17,15 @@ Error exit_conflict_error() {
 }
 
 // Returns a rule for the requested range, with a placeholder router.
-std::optional<AcceptRule> rule_for_range(const json& body) {
-  return AcceptRule::parse(string_at(body, "range") + " via -");
+std::optional<AcceptRule> rule_for_range(const doc::RouteChange& request) {
+  return AcceptRule::parse(request.range + " via -");
 }
 
 template <class Entry>
 std::string list_literal(const std::vector<Entry>& entries) {
   std::string out;
-  for (const Entry& entry : entries) out += (out.empty() ? "" : ", ") + json(entry.text()).dump();
+  for (const Entry& entry : entries)
+    out += (out.empty() ? "" : ", ") + doc::encode_request(entry.text());
   return "[" + out + "]";
 }
 
@@ -50,11 +48,6 @@ void replace_range_entries(std::vector<Entry>& entries, const std::vector<Entry>
   entries.insert(entries.begin() + index, replacements.begin(), replacements.end());
 }
 
-json route_json(const std::string& range, const std::string& via, const char* state,
-                const std::string& note) {
-  return {{"range", range}, {"via", via}, {"state", state}, {"note", text_or_null(note)}};
-}
-
 const std::vector<AcceptRule>& assigned_routes(const node::Node& node) {
   return node.access().network().assigned_routes();
 }
@@ -73,15 +66,15 @@ bool follows_policy_in(const node::Node& node, config::Config::Routes routes,
                              [&](const AcceptRule& rule) { return scope.overlaps(*rule.range); });
 }
 
-json advertised_route_json(const node::Node& node, const node::RouteEntry& entry,
-                           const std::map<Prefix, Error>& broken) {
+doc::Route route_row(const node::Node& node, const node::RouteEntry& entry,
+                     const std::map<Prefix, Error>& broken) {
   const PeerInfo router = lookup_peer(node, entry.router);
   if (is_in_use(node, entry) && broken.contains(entry.range))
-    return route_json(entry.range.text(), router.name, "blocked", broken.at(entry.range).text);
+    return {entry.range.text(), router.name, "blocked", broken.at(entry.range).text};
   if (entry.is_accepted && !entry.conflict && is_router_down(node, router))
-    return route_json(entry.range.text(), router.name, "blocked", "the router is down");
+    return {entry.range.text(), router.name, "blocked", "the router is down"};
   if (!entry.conflict && node.health().is_blocked(entry.router, entry.range))
-    return route_json(entry.range.text(), router.name, "blocked", "the router does not forward it");
+    return {entry.range.text(), router.name, "blocked", "the router does not forward it"};
   const char* state = entry.conflict           ? "clash"
                       : !entry.is_accepted     ? "offered"
                       : is_in_use(node, entry) ? "active"
@@ -89,77 +82,79 @@ json advertised_route_json(const node::Node& node, const node::RouteEntry& entry
   std::string note = is_router_down(node, router) ? "the router is down" : "";
   if (entry.conflict)
     note = "this host has " + entry.conflict->range.text() + " " + entry.conflict->description;
-  return route_json(entry.range.text(), router.name, state, note);
+  return {entry.range.text(), router.name, state, note};
 }
 
 }  // namespace
 
-void RouteApi::list(const local_api::Responder& responder) { responder.ok(dump(listing())); }
+void RouteApi::list(const local_api::Responder& responder) { responder.ok(doc::encode(listing())); }
 
-void RouteApi::add_route(const nlohmann::json& body, const local_api::Responder& responder) {
-  respond(change(Edit::kAdd, body), responder);
+void RouteApi::add_route(const doc::RouteChange& request, const local_api::Responder& responder) {
+  respond(change(Edit::kAdd, request), responder);
 }
 
-void RouteApi::accept_route(const nlohmann::json& body, const local_api::Responder& responder) {
-  respond(change(Edit::kAccept, body), responder);
+void RouteApi::accept_route(const doc::RouteChange& request,
+                            const local_api::Responder& responder) {
+  respond(change(Edit::kAccept, request), responder);
 }
 
-void RouteApi::remove_route(const nlohmann::json& body, const local_api::Responder& responder) {
-  respond(change(Edit::kRemove, body), responder);
+void RouteApi::remove_route(const doc::RouteChange& request,
+                            const local_api::Responder& responder) {
+  respond(change(Edit::kRemove, request), responder);
 }
 
 void RouteApi::respond(const Result<bool, Error>& changed,
                        const local_api::Responder& responder) const {
   if (!changed) return responder.fail(changed.error());
-  json response = listing();
-  response["changed"] = *changed;
-  responder.ok(dump(response));
+  doc::RouteList response = listing();
+  response.changed = *changed;
+  responder.ok(doc::encode(response));
 }
 
-json RouteApi::listing() const {
-  json warnings = json::array();
+doc::RouteList RouteApi::listing() const {
+  std::vector<doc::RouteList::Warning> warnings;
   std::map<Prefix, Error> broken;
   if (const RouteManager* manager = daemon_.routes()) {
     broken = manager->broken();
     for (const auto& problems :
          {manager->forwarding_problems(broken), manager->problems(), manager->side_effects()}) {
-      for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
+      for (const Error& e : problems) warnings.push_back({e.text, e.hint});
     }
   }
   if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {
-    warnings.push_back({{"text", "without a TUN device, only the proxy and `ginnel nc` use routes"},
-                        {"fix", "ginnel help proxy.listen"}});
+    warnings.push_back({"without a TUN device, only the proxy and `ginnel nc` use routes",
+                        "ginnel help proxy.listen"});
   }
-  return {{"v", 1}, {"routes", routes_json(broken)}, {"warnings", std::move(warnings)}};
+  return {route_rows(broken), std::move(warnings)};
 }
 
-json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
+std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& broken) const {
   const node::Node& node = daemon_.node();
   const RouteManager* manager = daemon_.routes();
   const bool forwards = manager && !manager->router_failure();
-  json out = json::array();
+  std::vector<doc::Route> out;
   for (const AdvertisedRoute& own : daemon_.config().routes.advertise) {
     const char* state = !forwards                                ? "failed"
                         : manager->blocked().contains(own.range) ? "blocked"
                                                                  : "own";
-    out.push_back(route_json(own.range.text(), node.self().name, state,
-                             own.masquerade ? "" : "no masquerading"));
+    out.push_back(
+        {own.range.text(), node.self().name, state, own.masquerade ? "" : "no masquerading"});
   }
   for (const node::RouteEntry& entry : node.routes().entries()) {
-    json& route = out.emplace_back(advertised_route_json(node, entry, broken));
+    doc::Route& route = out.emplace_back(route_row(node, entry, broken));
     const auto& advertised = daemon_.config().routes.advertise;
     if (entry.conflict &&
         std::ranges::count(advertised, entry.range, &AdvertisedRoute::range) > 0) {
-      route["state"] = "offered";
-      route["note"] = "this node also advertises it";
+      route.state = "offered";
+      route.note = "this node also advertises it";
     }
     if (entry.conflict && node.health().is_blocked(entry.router, entry.range))
-      route["note"] = string_at(route, "note") + "; the router does not forward it";
+      route.note += "; the router does not forward it";
     if (!is_assigned(node, entry)) continue;
     const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(entry.range); };
     if (!entry.is_accepted && std::ranges::any_of(daemon_.config().routes.refuse, refuses))
-      route["state"] = "refused";
-    if (route["note"].is_null()) route["note"] = "assigned by the policy";
+      route.state = "refused";
+    if (route.note.empty()) route.note = "assigned by the policy";
   }
   for (const AcceptRule& rule : accept_rules(daemon_.engine())) {
     const bool is_matched =
@@ -174,28 +169,27 @@ json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
         id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name";
     if (id && node.routes().matches_selector(rule.via, *id) && !node.routes().selects(rule, *id))
       note = "its name is not approved; see `ginnel policy show`";
-    out.push_back(route_json(rule.range ? rule.range->text() : "any",
-                             name.empty() ? rule.via : name, "waiting", note));
+    out.push_back(
+        {rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting", note});
   }
   return out;
 }
 
-json RouteApi::exit_json(const std::map<Prefix, Error>& broken) const {
-  if (!uses_exit(daemon_.engine())) return nullptr;
+std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& broken) const {
+  if (!uses_exit(daemon_.engine())) return std::nullopt;
   const RouteManager* manager = daemon_.routes();
-  json out{{"via", nullptr},
-           {"state", manager || daemon_.is_userspace() ? "waiting" : "failed"},
-           {"kill_switch", daemon_.config().routes.kill_switch}};
+  doc::Exit out{.state = manager || daemon_.is_userspace() ? "waiting" : "failed",
+                .kill_switch = daemon_.config().routes.kill_switch};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
   if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
-    out["via"] = lookup_peer(daemon_.node(), route->router).name;
-    out["state"] = "proxy-only";
+    out.via = lookup_peer(daemon_.node(), route->router).name;
+    out.state = "proxy-only";
   }
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
     if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
-    const json route = advertised_route_json(daemon_.node(), entry, broken);
-    out["via"] = route["via"];
-    if (out["state"] != "active") out["state"] = route["state"];
+    const doc::Route route = route_row(daemon_.node(), entry, broken);
+    out.via = route.via;
+    if (out.state != "active") out.state = route.state;
   }
   return out;
 }
@@ -223,19 +217,19 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   }
   Explanation out;
   if (best)
-    out.route =
-        advertised_route_json(node, *best, manager ? manager->broken() : std::map<Prefix, Error>());
+    out.route.advertised =
+        route_row(node, *best, manager ? manager->broken() : std::map<Prefix, Error>());
   if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
-  out.route["address"] = address->text();
-  out.route["interface"] = text_or_null(interface);
-  out.route["tunneled"] = is_tunneled;
+  out.route.address = address->text();
+  out.route.device = interface;
+  out.route.tunneled = is_tunneled;
   return out;
 }
 
-RouteApi::EditResult RouteApi::add(const json& body, Routes& routes) const {
-  auto route = AdvertisedRoute::parse(string_at(body, "range"));
-  if (!route) return Fail(invalid_range_error(body));
-  route->masquerade = bool_at(body, "masquerade", true);
+RouteApi::EditResult RouteApi::add(const doc::RouteChange& request, Routes& routes) const {
+  auto route = AdvertisedRoute::parse(request.range);
+  if (!route) return Fail(invalid_range_error(request));
+  route->masquerade = request.masquerade.value_or(true);
   for (const Prefix& overlay : daemon_.node().local_endpoints().overlay()) {
     if (!covers(overlay, route->range)) continue;
     return Fail(route_conflict_error(route->range, {overlay, "for the overlay"}));
@@ -268,14 +262,14 @@ Result<std::string, Error> RouteApi::find_sole_router(const AcceptRule& rule) co
       Error{Errc::kUsage, "multiple nodes advertise " + rule.range->text() + ": " + list, hint});
 }
 
-RouteApi::EditResult RouteApi::accept(const json& body, Routes& routes) const {
-  auto rule = rule_for_range(body);
-  if (!rule) return Fail(invalid_range_error(body));
+RouteApi::EditResult RouteApi::accept(const doc::RouteChange& request, Routes& routes) const {
+  auto rule = rule_for_range(request);
+  if (!rule) return Fail(invalid_range_error(request));
   if (rule->is_for_exit() &&
       std::ranges::any_of(routes.advertise, is_exit, &AdvertisedRoute::range)) {
     return Fail(exit_conflict_error());
   }
-  std::vector<std::string> routers = strings_at(body, "via");
+  std::vector<std::string> routers = request.via;
   std::erase_if(routes.refuse, [&](const RouteScope& scope) {
     return is_same_range(AcceptRule{scope.range, ""}, *rule);
   });
@@ -301,9 +295,9 @@ RouteApi::EditResult RouteApi::accept(const json& body, Routes& routes) const {
   return {};
 }
 
-RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
-  const auto rule = rule_for_range(body);
-  if (!rule) return Fail(invalid_range_error(body));
+RouteApi::EditResult RouteApi::remove(const doc::RouteChange& request, Routes& routes) const {
+  const auto rule = rule_for_range(request);
+  if (!rule) return Fail(invalid_range_error(request));
   const auto is_same = [&](const AcceptRule& old) { return is_same_range(old, *rule); };
   const auto is_own = [&](const AdvertisedRoute& own) { return own.range == rule->range; };
   const bool was_accepted = std::erase_if(routes.accept, is_same) > 0;
@@ -315,14 +309,14 @@ RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
     return {};
   }
   if (was_accepted) return {};
-  return Fail(Error{
-      Errc::kUsage,
-      "this node does not advertise " + string_at(body, "range") + " and has no accept rule for it",
-      "`ginnel config get routes.accept` shows the rules"});
+  return Fail(
+      Error{Errc::kUsage,
+            "this node does not advertise " + request.range + " and has no accept rule for it",
+            "`ginnel config get routes.accept` shows the rules"});
 }
 
 // Reloads first, in case the file was edited by hand.
-Result<bool, Error> RouteApi::change(Edit edit, const json& body) {
+Result<bool, Error> RouteApi::change(Edit edit, const doc::RouteChange& request) {
   const RouteManager* manager = daemon_.routes();
   const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !daemon_.is_userspace());
   if (needs_tun && !manager) {
@@ -332,9 +326,9 @@ Result<bool, Error> RouteApi::change(Edit edit, const json& body) {
   if (const auto loaded = daemon_.reload(); !loaded) return Fail(loaded.error());
   const Routes before = daemon_.config().routes;
   Routes after = before;
-  EditResult done = edit == Edit::kAdd      ? add(body, after)
-                    : edit == Edit::kAccept ? accept(body, after)
-                                            : remove(body, after);
+  EditResult done = edit == Edit::kAdd      ? add(request, after)
+                    : edit == Edit::kAccept ? accept(request, after)
+                                            : remove(request, after);
   if (done) done = store(after);
   if (!done) return Fail(done.error());
   const bool changed = after.advertise != before.advertise || after.accept != before.accept ||

@@ -3,10 +3,9 @@
 #pragma once
 #include <ginnel/id.h>
 
-#include <nlohmann/json.hpp>
-
 #include "runtime/api_server/message.h"
 #include "runtime/config/config.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 
@@ -17,16 +16,16 @@ class RouteApi {
   explicit RouteApi(Daemon& daemon) : daemon_(daemon) {}
 
   void list(const local_api::Responder& responder);
-  void add_route(const nlohmann::json& body, const local_api::Responder& responder);
-  void accept_route(const nlohmann::json& body, const local_api::Responder& responder);
-  void remove_route(const nlohmann::json& body, const local_api::Responder& responder);
-  // [{"range","via","state","note"}]. `broken` is the result of RouteManager::broken().
-  nlohmann::json routes_json(const std::map<Prefix, Error>& broken) const;
-  // {"via","state","kill_switch"}, or null if no exit node is configured.
-  nlohmann::json exit_json(const std::map<Prefix, Error>& broken) const;
+  void add_route(const doc::RouteChange& request, const local_api::Responder& responder);
+  void accept_route(const doc::RouteChange& request, const local_api::Responder& responder);
+  void remove_route(const doc::RouteChange& request, const local_api::Responder& responder);
+  // `broken` is the result of RouteManager::broken().
+  std::vector<doc::Route> route_rows(const std::map<Prefix, Error>& broken) const;
+  // Returns nullopt if no exit node is configured.
+  std::optional<doc::Exit> exit_status(const std::map<Prefix, Error>& broken) const;
 
   struct Explanation {
-    nlohmann::json route;  // {"address","interface","tunneled","range","via","state","note"}
+    doc::RouteLookup route;
     std::optional<Id> router;
   };
   // Describes where packets for an address go. Returns nullopt if `target` is not an address
@@ -38,14 +37,14 @@ class RouteApi {
   using EditResult = Result<void, Error>;
   enum class Edit : std::uint8_t { kAdd, kAccept, kRemove };
 
-  nlohmann::json listing() const;
+  doc::RouteList listing() const;
   void respond(const Result<bool, Error>& changed, const local_api::Responder& responder) const;
-  EditResult add(const nlohmann::json& body, Routes& routes) const;
-  EditResult accept(const nlohmann::json& body, Routes& routes) const;
-  EditResult remove(const nlohmann::json& body, Routes& routes) const;
+  EditResult add(const doc::RouteChange& request, Routes& routes) const;
+  EditResult accept(const doc::RouteChange& request, Routes& routes) const;
+  EditResult remove(const doc::RouteChange& request, Routes& routes) const;
   Result<std::string, Error> find_sole_router(const AcceptRule& rule) const;
   // Returns true if the configured routes changed.
-  Result<bool, Error> change(Edit edit, const nlohmann::json& body);
+  Result<bool, Error> change(Edit edit, const doc::RouteChange& request);
   EditResult store(const Routes& routes);
 
   Daemon& daemon_;

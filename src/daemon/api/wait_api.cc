@@ -6,7 +6,6 @@
 #include "daemon/daemon.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
 
@@ -31,16 +30,11 @@ WaitApi::WaitApi(Daemon& daemon)
 
 WaitApi::~WaitApi() { daemon_.loop().remove(alarm_); }
 
-void WaitApi::wait(const nlohmann::json& body, const local_api::Responder& responder) {
-  const std::string kind = string_at(body, "for", "online");
+void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& responder) {
   const Instant now = io::now();
-  Condition condition{responder,
-                      kind,
-                      string_at(body, "peer"),
-                      strings_at(body, "at"),
-                      std::nullopt,
-                      now + kWaitNoticeDelay};
-  if (number_at(body, "timeout")) condition.deadline = now + seconds_at(body, "timeout", 0s);
+  Condition condition{responder,  request.condition, request.peer,
+                      request.at, std::nullopt,      now + kWaitNoticeDelay};
+  if (request.timeout) condition.deadline = now + *request.timeout;
   conditions_.push_back(std::move(condition));
   check_all();
 }
@@ -56,7 +50,7 @@ void WaitApi::check_all() {
 bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& status,
                            Instant now) const {
   if (const node::HubStatus* hub = find_matching_hub(condition, status)) {
-    condition.responder.ok(dump({{"v", 1}, {"hub", hub_json(*hub)}}));
+    condition.responder.ok(doc::encode(doc::WaitResult{doc::Hub{*hub}}));
     return true;
   }
   condition.awaits_name = is_satisfied(condition, status);
@@ -119,7 +113,7 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
   if (!id) return is_online_wg_client(status, condition.peer);
   if (*id == status.id) return true;
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
-  if (condition.kind == "direct") return is_direct(info.path.kind);
+  if (condition.kind == "direct") return doc::is_direct(info.path.kind);
   return info.state == PeerState::kOnline;
 }
 

@@ -2,11 +2,11 @@
 // thread only.
 #pragma once
 #include <list>
-#include <nlohmann/json.hpp>
 
 #include "io/event_loop.h"
 #include "node/common/snapshot.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/calls.h"
 
 namespace ginnel::daemon {
 
@@ -19,7 +19,7 @@ class WaitApi {
   WaitApi(const WaitApi&) = delete;
   WaitApi& operator=(const WaitApi&) = delete;
 
-  void wait(const nlohmann::json& body, const local_api::Responder& responder);
+  void wait(const doc::WaitRequest& request, const local_api::Responder& responder);
 
  private:
   // One invocation of `ginnel wait`.

@@ -25,38 +25,47 @@ class SwimEventVisitor {
  public:
   SwimEventVisitor(const swim::Agent& agent, const ClockReading& at) : agent_(agent), at_(at) {}
 
-  json operator()(const swim::Joined& e) const { return member_event("join", e.member); }
-  json operator()(const swim::Updated& e) const { return member_event("update", e.member); }
-  json operator()(const swim::SuspicionCleared& e) const { return member_event("alive", e.member); }
-  json operator()(const swim::Left& e) const { return member_event("leave", e.member); }
-  json operator()(const swim::Reaped& e) const { return member_event("reap", e.member); }
-  json operator()(const swim::Suspected& e) const {
+  doc::ClusterEvent operator()(const swim::Joined& e) const {
+    return member_event("join", e.member);
+  }
+  doc::ClusterEvent operator()(const swim::Updated& e) const {
+    return member_event("update", e.member);
+  }
+  doc::ClusterEvent operator()(const swim::SuspicionCleared& e) const {
+    return member_event("alive", e.member);
+  }
+  doc::ClusterEvent operator()(const swim::Left& e) const {
+    return member_event("leave", e.member);
+  }
+  doc::ClusterEvent operator()(const swim::Reaped& e) const {
+    return member_event("reap", e.member);
+  }
+  doc::ClusterEvent operator()(const swim::Suspected& e) const {
     return member_event("suspect", e.member, e.by);
   }
-  json operator()(const swim::Failed& e) const { return member_event("fail", e.member, e.by); }
-  json operator()(const swim::Refuted& e) const {
-    return event_json("refute", {{"incarnation", e.incarnation.value()}, {"by", e.by}}, at_);
+  doc::ClusterEvent operator()(const swim::Failed& e) const {
+    return member_event("fail", e.member, e.by);
   }
-  json operator()(const swim::Conflict& e) const {
-    return event_json("conflict",
-                      {{"member", member_json(e.existing, agent_, at_)}, {"other", e.other.text()}},
-                      at_);
+  doc::ClusterEvent operator()(const swim::Refuted& e) const {
+    return {.event = "refute", .incarnation = e.incarnation.value(), .by = e.by};
   }
-  json operator()(const swim::UserMessage& e) const {
-    return event_json("user", {{"data", crypto::to_base64(e.bytes)}}, at_);
+  doc::ClusterEvent operator()(const swim::Conflict& e) const {
+    return {.event = "conflict",
+            .member = member_document(e.existing, agent_, at_),
+            .other = e.other.text()};
+  }
+  doc::ClusterEvent operator()(const swim::UserMessage& e) const {
+    return {.event = "user", .data = crypto::to_base64(e.bytes)};
   }
   template <class Other>
-  json operator()(const Other&) const {
+  doc::ClusterEvent operator()(const Other&) const {
     return {};
   }
 
  private:
-  json member_event(std::string_view name, const swim::MemberInfo& member) const {
-    return event_json(name, {{"member", member_json(member, agent_, at_)}}, at_);
-  }
-  json member_event(std::string_view name, const swim::MemberInfo& member,
-                    const std::string& by) const {
-    return event_json(name, {{"member", member_json(member, agent_, at_)}, {"by", by}}, at_);
+  doc::ClusterEvent member_event(const char* name, const swim::MemberInfo& member,
+                                 const std::optional<std::string>& by = {}) const {
+    return {.event = name, .member = member_document(member, agent_, at_), .by = by};
   }
 
   const swim::Agent& agent_;
@@ -67,39 +76,31 @@ class SerfEventVisitor {
  public:
   explicit SerfEventVisitor(const ClockReading& at) : at_(at) {}
 
-  json operator()(const swim::serf::EventReceived& e) const {
-    return event_json(
-        "event", {{"name", e.name}, {"data", crypto::to_base64(e.payload)}, {"ltime", e.ltime}},
-        at_);
+  doc::ClusterEvent operator()(const swim::serf::EventReceived& e) const {
+    return {
+        .event = "event", .name = e.name, .data = crypto::to_base64(e.payload), .ltime = e.ltime};
   }
-  json operator()(const swim::serf::QueryReceived& e) const {
-    return event_json("query",
-                      {{"name", e.name},
-                       {"data", crypto::to_base64(e.payload)},
-                       {"ltime", e.ltime},
-                       {"from", e.from},
-                       {"ticket", std::to_string(e.ticket)},
-                       {"remaining", to_seconds(e.deadline - at_.now)},
-                       {"max_bytes", e.response_bytes_max}},
-                      at_);
+  doc::ClusterEvent operator()(const swim::serf::QueryReceived& e) const {
+    return {.event = "query",
+            .name = e.name,
+            .data = crypto::to_base64(e.payload),
+            .ltime = e.ltime,
+            .from = e.from,
+            .ticket = std::to_string(e.ticket),
+            .remaining = e.deadline - at_.now,
+            .max_bytes = e.response_bytes_max};
   }
-  json operator()(const swim::serf::KeyChanged& e) const {
-    return event_json("key", {{"op", op_name(e.op)}, {"fingerprint", e.fingerprint}}, at_);
+  doc::ClusterEvent operator()(const swim::serf::KeyChanged& e) const {
+    return {.event = "key", .op = std::string(op_name(e.op)), .fingerprint = e.fingerprint};
   }
   template <class Other>
-  json operator()(const Other&) const {
+  doc::ClusterEvent operator()(const Other&) const {
     return {};
   }
 
  private:
   const ClockReading& at_;
 };
-
-std::string at(const json& object, const char* key) {
-  const auto found = object.find(key);
-  if (found == object.end()) return "";
-  return found->is_string() ? found->get<std::string>() : found->dump();
-}
 
 // Returns the payload if it is printable, otherwise its size.
 std::string payload_preview(const std::string& base64) {
@@ -110,27 +111,25 @@ std::string payload_preview(const std::string& base64) {
   return " (" + std::to_string(bytes->size()) + " bytes)";
 }
 
-std::string event_detail(const json& event, const std::string& name) {
-  if (name == "ready") {
-    return at(event, "name") + " on " + at(event, "bind") + " as " + at(event, "advertise") +
-           ", app " + at(event, "app");
-  }
-  if (name == "joined") return "via " + at(event, "via") + ", members " + at(event, "members");
-  if (name == "join_failed") {
-    return at(event, "address") + ": " + at(event, "text") + " [" + at(event, "code") + "]";
-  }
-  if (name == "refute") {
-    const std::string by = at(event, "by");
+std::string event_detail(const doc::ClusterEvent& event) {
+  const std::string& kind = event.event;
+  const std::string name = event.name.value_or("");
+  const std::string by = event.by.value_or("");
+  const std::string preview = payload_preview(event.data.value_or(""));
+  if (kind == "ready")
+    return name + " on " + event.bind + " as " + event.advertise + ", app " + event.app;
+  if (kind == "joined")
+    return "via " + event.via + ", members " + std::to_string(event.members.value_or(0));
+  if (kind == "join_failed") return event.address + ": " + event.text + " [" + event.code + "]";
+  if (kind == "refute") {
     return (by.empty() ? "" : "suspected by " + by + "; ") + "incarnation " +
-           at(event, "incarnation");
+           std::to_string(event.incarnation.value_or(0));
   }
-  if (name == "conflict") return " retained; name also claimed by " + at(event, "other");
-  if (name == "user") return payload_preview(at(event, "data"));
-  if (name == "key") return at(event, "op") + " " + at(event, "fingerprint");
-  if (name == "query")
-    return at(event, "name") + " from " + at(event, "from") + payload_preview(at(event, "data"));
-  if (name == "event") return at(event, "name") + payload_preview(at(event, "data"));
-  const std::string by = at(event, "by");
+  if (kind == "conflict") return " retained; name also claimed by " + event.other;
+  if (kind == "user") return preview;
+  if (kind == "key") return event.op + " " + event.fingerprint;
+  if (kind == "query") return name + " from " + event.from.value_or("") + preview;
+  if (kind == "event") return name + preview;
   return by.empty() ? "" : ", reported by " + by;
 }
 
@@ -182,35 +181,27 @@ json members_json(const swim::Agent& agent, const ClockReading& at) {
           {"members", std::move(rows)}};
 }
 
-json event_json(std::string_view name, const json& extra, const ClockReading& at) {
-  json out = {{"v", 1}, {"time", rfc3339(at.wall)}, {"event", name}};
-  if (extra.is_object()) out.update(extra);
+std::optional<doc::ClusterEvent> event_document(const swim::AgentEvent& event,
+                                                const swim::Agent& agent, const ClockReading& at) {
+  doc::ClusterEvent out;
+  if (const auto* swim_event = std::get_if<swim::Event>(&event)) {
+    out = std::visit(SwimEventVisitor(agent, at), *swim_event);
+  } else if (const auto* serf_event = std::get_if<swim::serf::SerfEvent>(&event)) {
+    out = std::visit(SerfEventVisitor(at), *serf_event);
+  }
+  if (out.event.empty()) return std::nullopt;
   return out;
 }
 
-json event_json(const swim::AgentEvent& event, const swim::Agent& agent, const ClockReading& at) {
-  if (const auto* swim_event = std::get_if<swim::Event>(&event)) {
-    return std::visit(SwimEventVisitor(agent, at), *swim_event);
-  }
-  if (const auto* serf_event = std::get_if<swim::serf::SerfEvent>(&event)) {
-    return std::visit(SerfEventVisitor(at), *serf_event);
-  }
-  return {};
+std::string format_event_line(const doc::ClusterEvent& event) {
+  return event.time.substr(11, 12) + " " + describe_event(event);
 }
 
-std::string format_event_line(const json& event) {
-  return at(event, "time").substr(11, 12) + " " + describe_event(event);
-}
-
-std::string describe_event(const json& event) {
-  const std::string name = at(event, "event");
-  const std::string& out = name;
-  if (const auto member = event.find("member"); member != event.end()) {
-    return out + " " + at(*member, "name") + " " + at(*member, "address") +
-           event_detail(event, name);
-  }
-  const std::string detail = event_detail(event, name);
-  return detail.empty() ? out : out + " " + detail;
+std::string describe_event(const doc::ClusterEvent& event) {
+  const std::string detail = event_detail(event);
+  if (event.member)
+    return event.event + " " + event.member->name + " " + event.member->address + detail;
+  return detail.empty() ? event.event : event.event + " " + detail;
 }
 
 }  // namespace ginnel::gossip

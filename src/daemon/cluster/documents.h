@@ -4,6 +4,7 @@
 #include <string>
 
 #include "proto/swim/agent.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 
@@ -24,16 +25,13 @@ nlohmann::json member_json(const swim::MemberInfo& member, const swim::Agent& ag
                            const ClockReading& at);
 nlohmann::json members_json(const swim::Agent& agent, const ClockReading& at);
 
-// {"v":1,"time":…,"event":name} merged with `extra`.
-nlohmann::json event_json(std::string_view name, const nlohmann::json& extra,
-                          const ClockReading& at);
-// Returns null for events that are not shown to users.
-nlohmann::json event_json(const swim::AgentEvent& event, const swim::Agent& agent,
-                          const ClockReading& at);
+// Returns nullopt for events that are not shown to users. EventLog sets the time.
+std::optional<doc::ClusterEvent> event_document(const swim::AgentEvent& event,
+                                                const swim::Agent& agent, const ClockReading& at);
 
 // For example "fail s2 127.0.0.2:7946, reported by s1".
-std::string describe_event(const nlohmann::json& event);
+std::string describe_event(const doc::ClusterEvent& event);
 // describe_event() prefixed with the time of day.
-std::string format_event_line(const nlohmann::json& event);
+std::string format_event_line(const doc::ClusterEvent& event);
 
 }  // namespace ginnel::gossip

@@ -1,14 +1,14 @@
 #include "daemon/cluster/event_log.h"
 
-#include <nlohmann/json.hpp>
-
+#include "base/rfc3339.h"
 #include "daemon/cluster/documents.h"
-#include "runtime/local_api/json_util.h"
+#include "io/clock.h"
 
 namespace ginnel::gossip {
 
-void EventLog::add(const nlohmann::json& event) {
-  std::string line = dump(event);
+void EventLog::add(doc::ClusterEvent event) {
+  event.time = rfc3339(io::wall());
+  std::string line = doc::encode(event);
   if (out_) out_->write(json_ ? line : format_event_line(event));
   lines_.add(std::move(line), source_);
 }

@@ -1,10 +1,10 @@
 // Publishes events to stdout, `ginnel events -f` and GET /events. Event loop thread only.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 
 #include "daemon/cluster/line_writer.h"
 #include "runtime/api_server/line_ring.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 
@@ -16,7 +16,8 @@ class EventLog {
   explicit EventLog(local_api::LineRing lines)
       : json_(true), lines_(std::move(lines)), source_(local_api::LineRing::Source::kRemote) {}
 
-  void add(const nlohmann::json& event);
+  // Stamps the event with the current time.
+  void add(doc::ClusterEvent event);
   // Sends the `last` buffered events (oldest first), then new ones if `follow`.
   void stream(const local_api::Responder& responder, bool follow, std::size_t last);
   // The errno of the first failed write to stdout, or 0.

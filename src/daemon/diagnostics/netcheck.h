@@ -1,8 +1,9 @@
 // Builds the `ginnel netcheck` report from survey results.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 
 #include "daemon/diagnostics/survey.h"
+#include "daemon/diagnostics/tcp_survey.h"
+#include "runtime/doc/status.h"
 #include "runtime/engine/host_network.h"
 
 namespace ginnel::diagnostics {
@@ -16,11 +17,44 @@ struct NetcheckInput {
   std::string daemon_filtering;
 };
 
-// Unknown values are null.
-//
-//   {"v":1,"udp","nat":{"mapping","filtering","of"},"ipv4":{"address","udp","mapped"},
-//    "ipv6":{…},"mtu","clock_offset","hubs":[{"name","endpoint","state","rtt","mtu",
-//    "black_hole","mapped","clock_offset"}]}
-nlohmann::ordered_json netcheck_json(const NetcheckInput& input);
+// Unknown values are null in JSON.
+struct NetcheckReport {
+  struct Nat : doc::Nat {
+    std::string of;  // "daemon" or "own socket"
+    GINNEL_FIELDS(mapping, filtering, of)
+  };
+  struct Family {
+    std::string address;
+    std::optional<bool> udp;  // unset if no hub of this address family is known
+    std::string mapped;
+    GINNEL_FIELDS(doc::or_null(address), udp, doc::or_null(mapped))
+  };
+  struct Hub {
+    std::string name;
+    std::string endpoint;
+    std::string state = "down";
+    std::optional<Nanoseconds> rtt;
+    std::optional<std::size_t> mtu;
+    bool black_hole = false;
+    std::string mapped;
+    std::optional<Nanoseconds> clock_offset;
+    GINNEL_FIELDS(name, doc::or_null(endpoint), state, rtt, mtu, black_hole, doc::or_null(mapped),
+                  clock_offset)
+  };
+
+  std::optional<bool> udp;
+  TcpResults tcp;
+  std::string verdict;
+  Nat nat;
+  Family ipv4;
+  Family ipv6;
+  std::optional<std::size_t> mtu;  // the smallest to any hub
+  std::optional<Nanoseconds> clock_offset;
+  std::vector<Hub> hubs;
+  std::optional<portmap::Report> port_mapping;  // left to the caller
+  GINNEL_FIELDS(udp, tcp, verdict, nat, ipv4, ipv6, mtu, clock_offset, hubs, port_mapping)
+};
+
+NetcheckReport netcheck_report(const NetcheckInput& input);
 
 }  // namespace ginnel::diagnostics

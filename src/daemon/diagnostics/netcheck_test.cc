@@ -29,7 +29,7 @@ TEST(Netcheck, ReportsEachHubAndMinimumMtu) {
                  reachable_hub("203.0.113.8:7700", 40ms, 1400),
                  unreachable_hub("[2001:db8::1]:7700")};
   survey.nat = stun::NatClass{stun::Mapping::kEim, stun::Filtering::kApdf};
-  const auto out = netcheck_json({.survey = survey});
+  const auto out = doc::to_tree(netcheck_report({.survey = survey}));
   EXPECT_EQ(out["udp"], true);
   EXPECT_EQ(out["mtu"], 1400);
   EXPECT_EQ(out["clock_offset"], -2.0);
@@ -44,14 +44,14 @@ TEST(Netcheck, ReportsEachHubAndMinimumMtu) {
 }
 TEST(Netcheck, PrefersDaemonNatResult) {
   const Survey survey;
-  const auto out =
-      netcheck_json({.survey = survey, .daemon_mapping = "apdm", .daemon_filtering = "apdf"});
+  const auto out = doc::to_tree(
+      netcheck_report({.survey = survey, .daemon_mapping = "apdm", .daemon_filtering = "apdf"}));
   EXPECT_EQ(out["nat"]["mapping"], "apdm");
   EXPECT_EQ(out["nat"]["of"], "daemon");
 }
 TEST(Netcheck, UnknownValuesAreNull) {
   const Survey survey;
-  const auto out = netcheck_json({.survey = survey});
+  const auto out = doc::to_tree(netcheck_report({.survey = survey}));
   for (const char* key : {"udp", "mtu", "clock_offset"}) EXPECT_TRUE(out[key].is_null()) << key;
   EXPECT_TRUE(out["ipv6"]["udp"].is_null());
   EXPECT_EQ(out["nat"]["mapping"], "unknown");
@@ -59,7 +59,7 @@ TEST(Netcheck, UnknownValuesAreNull) {
 TEST(Netcheck, UnresolvedHubIsDown) {
   Survey survey;
   survey.unresolved = {"hub.example.net:7700"};
-  const auto out = netcheck_json({.survey = survey});
+  const auto out = doc::to_tree(netcheck_report({.survey = survey}));
   EXPECT_EQ(out["udp"], false);
   EXPECT_EQ(out["hubs"][0]["name"], "hub.example.net:7700");
 }

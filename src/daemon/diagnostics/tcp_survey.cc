@@ -1,7 +1,5 @@
 #include "daemon/diagnostics/tcp_survey.h"
 
-#include <nlohmann/json.hpp>
-
 #include "io/clock.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
@@ -31,12 +29,11 @@ Outcomes outcomes_of(const Survey& survey) {
   return out;
 }
 
-nlohmann::ordered_json outcome_json(const Outcome& outcome) {
-  if (!outcome) return nullptr;
+std::optional<TcpResult> tcp_result(const Outcome& outcome) {
+  if (!outcome) return std::nullopt;
   const bool works = outcome == path::Reason::kOk;
-  return {{"ok", works},
-          {"reason", reason_code(*outcome)},
-          {"text", works ? "ok" : reason_text(*outcome)}};
+  return TcpResult{works, std::string(reason_code(*outcome)),
+                   std::string(works ? "ok" : reason_text(*outcome))};
 }
 
 }  // namespace
@@ -66,11 +63,9 @@ void survey_tcp(const tcp_transport::DialPlanner& dial_options, Survey& survey) 
   for (const auto& [id, outcome] : pending) merge_outcome(*outcome, path::Reason::kTcpNoResponse);
 }
 
-nlohmann::ordered_json tcp_json(const Survey& survey) {
+TcpResults tcp_results(const Survey& survey) {
   const Outcomes all = outcomes_of(survey);
-  return {{"port", outcome_json(all.plain)},
-          {"443", outcome_json(all.https)},
-          {"proxy", outcome_json(all.proxy)}};
+  return {tcp_result(all.plain), tcp_result(all.https), tcp_result(all.proxy)};
 }
 
 std::string connectivity_summary(const Survey& survey) {

@@ -96,11 +96,11 @@ bool GossipApi::require_raw(std::string_view command, const Responder& responder
 
 // ---- status ----
 
-void GossipApi::kind(const Responder& responder) { responder.ok(R"({"v":1,"kind":"gossip"})"); }
+void GossipApi::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"gossip"})); }
 
-void GossipApi::events(const json& body, const Responder& responder) {
-  member_.events().stream(responder, body.value("follow", false),
-                          body.value("last", local_api::LineRing::kLinesMax));
+void GossipApi::events(const doc::LinesRequest& request, const Responder& responder) {
+  member_.events().stream(responder, request.follow,
+                          request.last.value_or(local_api::LineRing::kLinesMax));
 }
 
 void GossipApi::follow_events(const Responder& responder) {
@@ -120,42 +120,42 @@ void GossipApi::metrics(const Responder& responder) {
 
 // ---- messages ----
 
-void GossipApi::message(const json& body, const Responder& responder) {
+void GossipApi::message(const doc::MessageRequest& request, const Responder& responder) {
   if (!require_raw("msg", responder)) return;
-  const auto data = get_data(body);
-  if (!data) return responder.fail(local_api::malformed_request_error());
-  if (!bool_at(body, "all")) {
-    return bool_at(body, "udp") ? send_best_effort(body, *data, responder)
-                                : send_reliable(body, *data, responder);
+  if (!request.payload.bytes) return responder.fail(local_api::malformed_request_error());
+  const ByteVector data = to_vector(bytes_of(*request.payload.bytes));
+  if (!request.all) {
+    return request.udp ? send_best_effort(request, data, responder)
+                       : send_reliable(request, data, responder);
   }
-  const auto sent = member_.agent().broadcast(io::now(), *data);
+  const auto sent = member_.agent().broadcast(io::now(), data);
   if (!sent) return responder.fail(drop_error(sent.error(), "msg --all"));
-  responder.ok(dump({{"v", 1}, {"failed", json::array()}}));
+  responder.ok(doc::encode(doc::MessageResult()));
 }
 
-void GossipApi::send_best_effort(const json& body, const ByteVector& data,
+void GossipApi::send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
                                  const Responder& responder) {
-  json failed = json::array();
-  for (const std::string& peer : strings_at(body, "peers")) {
+  std::vector<Failed> failed;
+  for (const std::string& peer : request.peers) {
     const auto sent = member_.agent().send_best_effort(io::now(), peer, data);
-    if (!sent) failed.push_back(local_api::failed_json(peer, drop_error(sent.error(), "")));
+    if (!sent) failed.push_back({peer, drop_error(sent.error(), "")});
   }
-  responder.ok(dump({{"v", 1}, {"failed", std::move(failed)}}));
+  responder.ok(doc::encode(doc::MessageResult{.failed = failed}));
 }
 
-void GossipApi::send_reliable(const json& body, const ByteVector& data,
+void GossipApi::send_reliable(const doc::MessageRequest& request, const ByteVector& data,
                               const Responder& responder) {
   const std::uint64_t id = next_id_++;
   PendingSend& pending = pending_.emplace(id, PendingSend{responder, {}}).first->second;
-  for (const std::string& peer : strings_at(body, "peers")) {
+  for (const std::string& peer : request.peers) {
     const auto stream = member_.agent().send_reliable(io::now(), peer, data);
     if (stream)
       pending.open.emplace(*stream, peer);
     else
-      pending.failed.push_back(local_api::failed_json(peer, drop_error(stream.error(), "")));
+      pending.failed.push_back({peer, drop_error(stream.error(), "")});
   }
   if (!pending.open.empty()) return;
-  responder.ok(dump({{"v", 1}, {"failed", std::move(pending.failed)}}));
+  responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
   pending_.erase(id);
 }
 
@@ -165,12 +165,11 @@ void GossipApi::complete_send(swim::StreamId stream, bool sent) {
     const auto found = pending.open.find(stream);
     if (found == pending.open.end()) continue;
     if (!sent) {
-      pending.failed.push_back(
-          local_api::failed_json(found->second, {Errc::kUnreachable, "no response", ""}));
+      pending.failed.push_back({found->second, {Errc::kUnreachable, "no response", ""}});
     }
     pending.open.erase(found);
     if (!pending.open.empty()) return;
-    pending.responder.ok(dump({{"v", 1}, {"failed", std::move(pending.failed)}}));
+    pending.responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
     pending_.erase(it);
     return;
   }

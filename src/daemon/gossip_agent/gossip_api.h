@@ -9,6 +9,8 @@
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/calls.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 
@@ -32,7 +34,7 @@ class GossipApi {
   struct PendingSend {
     Responder responder;
     std::map<swim::StreamId, std::string> open;  // values are member names
-    json failed = json::array();
+    std::vector<Failed> failed;
   };
   // A cluster-wide keyring operation.
   struct KeyChange {
@@ -56,14 +58,16 @@ class GossipApi {
   void dispatch(std::span<const Route> routes, const local_api::Request& request,
                 const Responder& responder, const char* hint);
   void kind(const Responder& responder);
-  void events(const json& body, const Responder& responder);
+  void events(const doc::LinesRequest& request, const Responder& responder);
   void follow_events(const Responder& responder);
   void leave(const Responder& responder);
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);
-  void message(const json& body, const Responder& responder);
-  void send_reliable(const json& body, const ByteVector& data, const Responder& responder);
-  void send_best_effort(const json& body, const ByteVector& data, const Responder& responder);
+  void message(const doc::MessageRequest& request, const Responder& responder);
+  void send_reliable(const doc::MessageRequest& request, const ByteVector& data,
+                     const Responder& responder);
+  void send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
+                        const Responder& responder);
   void complete_send(swim::StreamId stream, bool sent);
   template <swim::serf::KeyOp kOp>
   void key(const json& body, const Responder& responder) {

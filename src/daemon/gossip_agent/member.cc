@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cstring>
-#include <nlohmann/json.hpp>
 
 #include "daemon/cluster/documents.h"
 #include "daemon/gossip_agent/gossip_api.h"
@@ -18,8 +17,6 @@
 
 namespace ginnel::gossip {
 namespace {
-
-using nlohmann::json;
 
 constexpr int kInterrupted = 130;
 // How often to check for rejected messages, and to log each kind.
@@ -131,10 +128,11 @@ Result<void, Error> Member::watch_signals() {
 
 Result<int, Error> Member::run() {
   const Endpoint local = engine_.local();
-  emit("ready", {{"name", options_.name},
-                 {"bind", local.text()},
-                 {"advertise", engine_.advertise().text()},
-                 {"app", app_name(agent().app())}});
+  events_->add({.event = "ready",
+                .name = options_.name,
+                .bind = local.text(),
+                .advertise = engine_.advertise().text(),
+                .app = std::string(app_name(agent().app()))});
   if (auto started = engine_.start(); !started) return Fail(started.error());
   for (const std::string& address : options_.join) (void)engine_.seeds().add(address);
   engine_.loop().run();
@@ -149,7 +147,10 @@ void Member::open_joiner() {
   SeedJoiner::Handlers handlers;
   handlers.joined = [this](const Endpoint& via) { on_joined(via); };
   handlers.failed = [this](const std::string& address, Errc code, const std::string& text) {
-    emit("join_failed", {{"address", address}, {"code", code_name(code)}, {"text", text}});
+    events_->add({.event = "join_failed",
+                  .address = address,
+                  .code = std::string(code_name(code)),
+                  .text = text});
   };
   handlers.all_failed = [this] {
     if (!options_.join_once) return;
@@ -169,17 +170,13 @@ Result<void, Error> Member::change_tags(const swim::serf::Tags& set,
                     "shorten them, or remove some with `ginnel tags --del`"});
 }
 
-void Member::emit(std::string_view name, const json& extra) {
-  events_->add(event_json(name, extra, read_clocks()));
-}
-
 void Member::on_joined(const Endpoint& via) {
-  emit("joined", {{"via", via.text()}, {"members", agent().swim().alive_count()}});
+  events_->add({.event = "joined", .via = via.text(), .members = agent().swim().alive_count()});
 }
 
 void Member::handle(const swim::AgentEvent& event) {
-  const json document = event_json(event, agent(), read_clocks());
-  if (!document.is_null()) events_->add(document);
+  const auto document = event_document(event, agent(), read_clocks());
+  if (document) events_->add(*document);
   if (const auto* swim_event = std::get_if<swim::Event>(&event)) handle_swim(*swim_event);
   if (const auto* serf_event = std::get_if<swim::serf::SerfEvent>(&event)) {
     if (std::holds_alternative<swim::serf::KeyChanged>(*serf_event)) save_keys();
@@ -213,8 +210,9 @@ void Member::log_key_mismatch(const swim::KeyMismatch& mismatch) {
 
 void Member::on_name_taken(const swim::NameTaken& taken) {
   if (engine_.seeds().has_ever_joined()) return;
-  emit("conflict", {{"member", member_json(taken.holder, agent(), read_clocks())},
-                    {"other", engine_.advertise().text()}});
+  events_->add({.event = "conflict",
+                .member = member_document(taken.holder, agent(), read_clocks()),
+                .other = engine_.advertise().text()});
   stop(Fail(Error{Errc::kNameTaken,
                   "join " + taken.via.text() + ": the name " + options_.name + " is in use by " +
                       taken.holder.endpoint.text(),
@@ -235,7 +233,7 @@ void Member::leave() {
 }
 
 void Member::on_left() {
-  emit("left", json::object());
+  events_->add({.event = "left"});
   stop(0);
 }
 

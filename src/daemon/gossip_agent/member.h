@@ -79,7 +79,6 @@ class Member final : public ClusterHost {
   void open_joiner();
   void handle(const swim::AgentEvent& event);
   void handle_swim(const swim::Event& event);
-  void emit(std::string_view name, const nlohmann::json& extra);
   void on_joined(const Endpoint& via);
   void on_name_taken(const swim::NameTaken& taken);
   void log_key_mismatch(const swim::KeyMismatch& mismatch);

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <nlohmann/json.hpp>
 
 #include "base/printable.h"
 #include "base/rfc3339.h"
 #include "daemon/systemd/systemd.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -115,9 +115,7 @@ void open_log(const config::Config::Log& log, const local_api::LineRing* ring) {
 void set_log_level(LogLevel level) { spdlog::set_level(to_spdlog_level(level)); }
 
 std::string json_log_line(std::string_view time, std::string_view level, std::string_view text) {
-  const nlohmann::ordered_json line{{"v", 1}, {"time", time}, {"level", level}, {"text", text}};
-  // Replace invalid UTF-8, on which dump() would throw.
-  return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return doc::encode_output(doc::LogLine{std::string(time), std::string(level), std::string(text)});
 }
 
 }  // namespace ginnel::daemon

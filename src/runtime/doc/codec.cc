@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/assert.h"
 #include "base/printable.h"
 #include "base/rfc3339.h"
 #include "runtime/local_api/json_util.h"
@@ -183,7 +182,7 @@ std::string_view take_member_name(std::string_view& source) {
   std::string_view name = source.substr(0, end);
   source.remove_prefix(std::min(end + 1, source.size()));
   name = name.substr(0, name.find_last_not_of(") ") + 1);
-  return name.substr(name.find_last_of("( ") + 1);
+  return name.substr(name.find_last_of("(. ") + 1);
 }
 
 Field with_form(Field field, Form form) {
@@ -242,7 +241,7 @@ void describe(Coder& coder, Payload& value) {
 }
 
 void describe(Coder& coder, Object& value) {
-  GINNEL_ASSERT(!coder.is_decoding());
+  if (coder.is_decoding()) return;
   coder.begin_map();
   for (const Entry& entry : value) coder.field(entry.key, Raw{entry.json});
 }

@@ -8,7 +8,7 @@
 //   encode(Link{.rtt = 250ms});  // {"rtt":0.25,"v":1,"via":null}
 //   const Result<Link, Error> link = decode<Link>(text);
 //
-// A type that is declared elsewhere gets an overload of describe() instead of GINNEL_FIELDS.
+// A type whose members need converting gets a hand-written overload of describe().
 //
 // To tolerate other versions, decoding ignores unknown keys, and a missing or null value leaves the
 // member at its default. A value of the wrong type is an error. Encoding replaces invalid UTF-8.
@@ -18,6 +18,7 @@
 #include <ginnel/id.h>
 
 #include <concepts>
+#include <cstdint>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
@@ -30,6 +31,12 @@
 // Lists the members of a struct. A member's name is its key, unless named() overrides it.
 #define GINNEL_FIELDS(...) \
   void describe(::ginnel::doc::Coder& coder) { coder.fields(#__VA_ARGS__, {__VA_ARGS__}); }
+
+// The same for a type that is declared elsewhere, whose members are written as `it.name`.
+#define GINNEL_FIELDS_OF(Type, ...)                             \
+  inline void describe(::ginnel::doc::Coder& coder, Type& it) { \
+    coder.fields(#__VA_ARGS__, {__VA_ARGS__});                  \
+  }
 
 namespace ginnel::doc {
 
@@ -86,7 +93,7 @@ struct Entry {
   std::string key;
   std::string json;
 };
-// For output that no C++ code reads, and that therefore needs no struct. Cannot be decoded.
+// For output that no C++ code reads, and that therefore needs no struct. Decoding skips it.
 using Object = std::vector<Entry>;
 
 // With kPrintable, decoding escapes control characters in strings and map keys, for a terminal.
@@ -146,7 +153,7 @@ void describe(Coder& coder, T& value) {
 
 template <class T>
 void describe(Coder& coder, std::optional<T>& value) {
-  if (coder.is_decoding()) value = T();
+  if (coder.is_decoding()) value = T{};
   if (value) describe(coder, *value);
 }
 

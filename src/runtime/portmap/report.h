@@ -15,19 +15,6 @@ struct Report {
   std::string protocol{};
   std::string router{};
   std::vector<std::string> protocols{};
-
-  template <class Json>
-  Json document() const {
-    const auto or_null = [](const std::string& value) {
-      return value.empty() ? Json() : Json(value);
-    };
-    return {{"state", state},
-            {"external", or_null(external)},
-            {"protocol", or_null(protocol)},
-            {"router", or_null(router)},
-            {"offers", protocols},
-            {"text", text}};
-  }
 };
 
 Report make_report(const Mapper& mapper);

@@ -1,13 +1,13 @@
-// JSON documents returned by the local API.
+// Builds the status documents from a node's snapshot.
 #pragma once
 #include <map>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
 #include "node/common/snapshot.h"
 #include "node/core/events.h"
 #include "proto/path/uplink.h"
+#include "runtime/doc/status.h"
 #include "runtime/portmap/report.h"
 #include "runtime/status/traffic_rates.h"
 
@@ -38,20 +38,9 @@ struct DaemonInfo {
   const TrafficRates* rates = nullptr;
 };
 
-nlohmann::json text_or_null(const std::string& text);
-nlohmann::json seconds_or_null(const std::optional<Nanoseconds>& time);
-// Returns true if the path is not relayed through a hub.
-bool is_direct(PathKind kind);
-
-nlohmann::json path_json(const PathInfo& path);
-nlohmann::json repair_json(const RepairInfo& repair);
-nlohmann::json losses_json(const Losses& losses);
-nlohmann::json peer_json(const PeerInfo& peer, const TrafficRate& rate);
-nlohmann::json hub_json(const node::HubStatus& hub);
-// When the peer was last seen, and which hub reported it offline.
-nlohmann::json offline_json(const PeerInfo& peer, const std::vector<node::HubStatus>& hubs);
-nlohmann::json attempt_json(const Attempt& attempt);
-nlohmann::json comparison_json(const std::vector<node::PathCost>& paths);
-nlohmann::json status_json(const node::StatusSnapshot& status, const DaemonInfo& info);
+// The rows are sorted by name.
+std::vector<doc::Peer> peer_rows(const std::vector<PeerInfo>& peers, const TrafficRates& rates);
+std::vector<doc::Hub> hub_rows(const std::vector<node::HubStatus>& hubs);
+doc::Status status_document(const node::StatusSnapshot& status, const DaemonInfo& info);
 
 }  // namespace ginnel

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <nlohmann/json.hpp>
-
 namespace ginnel {
 namespace {
 
@@ -15,7 +13,7 @@ TEST(StatusDocument, GivesHubsTimeToRespondAfterStartup) {
     info.uptime_seconds = uptime_seconds;
     node::StatusSnapshot status;
     status.hubs.emplace_back().diagnosis = Error{code, "text", "hint"};
-    return !status_json(status, info)["health"].empty();
+    return !status_document(status, info).health.empty();
   };
   for (const Errc code : {Errc::kHubUnreachable, Errc::kHandshake}) {
     EXPECT_FALSE(is_reported(code, 0.05));
@@ -28,13 +26,13 @@ TEST(StatusDocument, SuggestsFixForMissingTun) {
   const TrafficRates rates;
   DaemonInfo info;
   info.rates = &rates;
-  EXPECT_TRUE(status_json({}, info)["health"].empty());
+  EXPECT_TRUE(status_document({}, info).health.empty());
   info.tun_error =
       Error{Errc::kNoTun, "open /dev/net/tun: No such file or directory", "modprobe tun"};
-  const auto health = status_json({}, info)["health"];
+  const auto health = status_document({}, info).health;
   ASSERT_EQ(health.size(), 1u);
-  EXPECT_EQ(health[0]["code"], "E_NO_TUN");
-  EXPECT_EQ(health[0]["fix"], "modprobe tun");
+  EXPECT_EQ(health[0].code, "E_NO_TUN");
+  EXPECT_EQ(health[0].fix, "modprobe tun");
 }
 
 TEST(StatusDocument, WarnsAboutHubWithoutPublicAddress) {
@@ -42,9 +40,9 @@ TEST(StatusDocument, WarnsAboutHubWithoutPublicAddress) {
   DaemonInfo info;
   info.rates = &rates;
   info.hub = info.lacks_public_address = true;
-  const auto health = status_json({}, info)["health"];
+  const auto health = status_document({}, info).health;
   ASSERT_EQ(health.size(), 1u);
-  EXPECT_EQ(health[0]["code"], "E_HUB_PUBLIC");
+  EXPECT_EQ(health[0].code, "E_HUB_PUBLIC");
 }
 
 }  // namespace

@@ -1,17 +1,13 @@
 #include "runtime/status/election_status.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/hub_errors.h"
 #include "io/clock.h"
 #include "proto/raft/voters.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel {
-
-using nlohmann::json;
 
 std::string_view election_role_name(const raft::Member& member) {
   if (member.is_demoted) return "out";
@@ -19,56 +15,50 @@ std::string_view election_role_name(const raft::Member& member) {
   return member.is_voter ? "voter" : "standby";
 }
 
-void add_election_status(const node::Node& node, json& document) {
-  const auto outage = node.election_manager().diagnose(io::now());
-  // A peer that reaches no hub already reports why.
-  const bool has_hub = node.is_hub() || std::ranges::any_of(document["hubs"], [](const json& hub) {
-                         return string_at(hub, "state") == "online";
-                       });
-  if (outage && has_hub && document.contains("health")) {
-    document["health"].push_back({{"code", code_name(Errc::kNoQuorum)},
-                                  {"cause", outage->cause},
-                                  {"severity", "error"},
-                                  {"text", "no Master: " + outage->text},
-                                  {"fix", outage->hint}});
-  }
+void add_hub_roles(const node::Node& node, doc::HubRoles& document) {
   const auto master = node.election_manager().master(io::now());
   if (!master) return;
   const auto provisional = node.election_manager().provisional(io::now());
-  const bool lacks_witness = raft::provisional_leader(master->members).has_value();
-  if (lacks_witness && node.is_hub() && document.contains("health")) {
-    const Error warning = make_no_witness_error();
-    document["health"].push_back({{"code", "E_WITNESS"},
-                                  {"severity", "warning"},
-                                  {"text", warning.text},
-                                  {"fix", warning.hint}});
-  }
-  if (document.contains("master") && master->is_present) {
-    document["master"] = sender_json(node, master->id);
-    document["master"]["fence"] = master->fence;
-    document["master"]["lacks_witness"] = lacks_witness;
-  }
-  if (provisional) document["provisional"] = sender_json(node, *provisional);
-  json witnesses = json::array();
+  if (provisional) document.provisional = node_ref(node, *provisional);
+  std::vector<doc::Witness>& witnesses = document.witnesses.emplace();
   for (const raft::Member& member : master->members) {
     if (!member.is_witness()) continue;
-    json& witness = witnesses.emplace_back(sender_json(node, member.id));
     const bool is_self = member.id == node.self().id;
     const PeerState state = is_self ? PeerState::kOnline : lookup_peer(node, member.id).state;
-    witness["state"] = peer_state_name(state);
-    witness["role"] = election_role_name(member);
+    witnesses.push_back(
+        {node_ref(node, member.id), state, std::string(election_role_name(member))});
   }
-  document["witnesses"] = sorted_by(std::move(witnesses), "name");
-  for (json& hub : document["hubs"]) {
-    if (master->is_present && hub["id"] == master->id.text()) hub["role"] = "master";
-    const auto matches = [&](const auto& member) { return hub["id"] == member.id.text(); };
-    const auto member = std::ranges::find_if(master->members, matches);
-    if (member == master->members.end()) continue;
-    const bool is_master = member->id == master->id && master->is_present;
-    hub["role"] = is_master                   ? "master"
-                  : member->id == provisional ? "provisional"
-                                              : election_role_name(*member);
+  std::ranges::sort(witnesses, {}, [](const doc::Witness& witness) { return witness.node.name; });
+  for (doc::Hub& hub : document.hubs) {
+    const auto member = std::ranges::find(master->members, hub.id, &raft::Member::id);
+    if (master->is_present && hub.id == master->id) {
+      hub.role = "master";
+    } else if (member != master->members.end()) {
+      hub.role = hub.id == provisional ? "provisional" : election_role_name(*member);
+    }
   }
+}
+
+void add_election_status(const node::Node& node, doc::Status& status) {
+  add_hub_roles(node, status);
+  const auto outage = node.election_manager().diagnose(io::now());
+  // A peer that reaches no hub already reports why.
+  if (outage && (node.is_hub() || status.has_online_hub())) {
+    status.health.push_back({.code = std::string(code_name(Errc::kNoQuorum)),
+                             .severity = "error",
+                             .text = "no Master: " + outage->text,
+                             .fix = outage->hint,
+                             .cause = std::string(outage->cause)});
+  }
+  const auto master = node.election_manager().master(io::now());
+  if (!master) return;
+  const bool lacks_witness = raft::provisional_leader(master->members).has_value();
+  if (lacks_witness && node.is_hub()) {
+    const Error warning = make_no_witness_error();
+    status.health.push_back({"E_WITNESS", "warning", warning.text, warning.hint});
+  }
+  if (master->is_present)
+    status.master = {node_ref(node, master->id), master->fence, lacks_witness};
 }
 
 }  // namespace ginnel

@@ -1,13 +1,15 @@
 // The election's part of the status documents.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 
 #include "node/node.h"
+#include "runtime/doc/status.h"
 
 namespace ginnel {
 
 std::string_view election_role_name(const raft::Member& member);
-// Adds `master`, `provisional`, `witnesses` and each hub's `role` to a `status` or `hubs` response.
-void add_election_status(const node::Node& node, nlohmann::json& document);
+// Adds `provisional`, `witnesses` and each hub's `role`.
+void add_hub_roles(const node::Node& node, doc::HubRoles& document);
+// Also adds `master` and the election's health problems.
+void add_election_status(const node::Node& node, doc::Status& status);
 
 }  // namespace ginnel

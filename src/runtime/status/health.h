@@ -11,7 +11,8 @@ inline constexpr Nanoseconds kHealthInterval = 3s;
 
 // Returns the time of the next call.
 Instant report_health(runtime::Engine& engine, const DaemonInfo& info);
-// A node's problems as {code, severity, text}. Null if it is offline or has not reported.
-nlohmann::json reported_health(const node::Node& node, const Id& id);
+// A node's problems, or nullopt if it is offline or has not reported.
+std::optional<std::vector<doc::ReportedProblem>> reported_health(const node::Node& node,
+                                                                 const Id& id);
 
 }  // namespace ginnel

@@ -1,7 +1,5 @@
 #include "runtime/status/kv_status.h"
 
-#include <nlohmann/json.hpp>
-
 #include "node/kv/kv_service.h"
 
 namespace ginnel {
@@ -15,33 +13,28 @@ std::string store_hub_name(const records::Authority& authority, const Id& hub) {
 
 }  // namespace
 
-void add_kv_status(const node::Node& node, nlohmann::json& document) {
-  nlohmann::json& out = document["kv"];
+void add_kv_status(const node::Node& node, doc::Status& status) {
   const node::KvService& service = node.kv();
   if (!service.location()) return;
   const kv::StoreAddress& store = service.location()->current;
-  out = {{"backend", store.hub ? "sqlite" : "etcd"},
-         {"hub", nullptr},
-         {"generation", store.generation},
-         {"survives_hub_loss", !store.hub},
-         {"problem", nullptr}};
-  if (store.hub) out["hub"] = store_hub_name(node.authority(), *store.hub);
-  if (store.hub && node.election_manager().uses_etcd()) out["hint"] = "ginnel kv move etcd";
+  status.kv = {.backend = store.hub ? "sqlite" : "etcd",
+               .generation = store.generation,
+               .survives_hub_loss = !store.hub};
+  if (store.hub) status.kv->hub = store_hub_name(node.authority(), *store.hub);
+  if (store.hub && node.election_manager().uses_etcd()) status.kv->hint = "ginnel kv move etcd";
 
   auto problem = service.server() ? service.server()->problem() : std::nullopt;
   const auto hubs = service.client().find_hubs();
   if (!hubs) problem = hubs.error();
   if (!problem) return;
-  out["problem"] = problem->text;
-  out["hint"] = problem->hint;
+  status.kv->problem = problem->text;
+  status.kv->hint = problem->hint;
   // An unreachable hub is reported by itself.
   if (!node.is_hub() ||
       (store.hub != node.self().id && store.hub && node.authority().is_hub(*store.hub)))
     return;
-  document["health"].push_back({{"code", code_name(problem->code)},
-                                {"severity", "warning"},
-                                {"text", problem->text},
-                                {"fix", problem->hint}});
+  status.health.push_back(
+      {std::string(code_name(problem->code)), "warning", problem->text, problem->hint});
 }
 
 }  // namespace ginnel

@@ -1,12 +1,12 @@
 // Where the key-value store is, and whether it works.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 
 #include "node/node.h"
+#include "runtime/doc/status.h"
 
 namespace ginnel {
 
 // Adds `kv` to a status document and, on a hub, any problem to its `health`.
-void add_kv_status(const node::Node& node, nlohmann::json& document);
+void add_kv_status(const node::Node& node, doc::Status& status);
 
 }  // namespace ginnel

@@ -1,7 +1,5 @@
 #include "runtime/status/peers.h"
 
-#include <nlohmann/json.hpp>
-
 #include "io/clock.h"
 
 namespace ginnel {
@@ -22,18 +20,13 @@ Result<Id, Error> resolve_remote_peer(const node::Node& node, const std::string&
       Error{Errc::kUsage, peer + " is the local node", "run `ginnel peers` to list other nodes"});
 }
 
-nlohmann::json sender_json(const node::Node& node, const Id& id) {
+doc::NodeRef node_ref(const node::Node& node, const Id& id) {
   const PeerInfo peer = lookup_peer(node, id);
-  nlohmann::json out{{"id", id.text()}, {"name", peer.name}};
-  for (const Id& former : peer.former_ids) out["former_ids"].push_back(former.text());
-  return out;
+  return {id, peer.name, peer.former_ids};
 }
 
-nlohmann::json peer_name_json(const PeerInfo& peer) {
-  return {{"id", peer.id.text()},
-          {"name", peer.name},
-          {"address",
-           peer.addresses.empty() ? nlohmann::json() : nlohmann::json(peer.addresses.front())}};
+doc::PeerName name_and_address(const PeerInfo& peer) {
+  return {peer.id, peer.name, peer.addresses.empty() ? "" : peer.addresses.front()};
 }
 
 }  // namespace ginnel

@@ -2,9 +2,8 @@
 #pragma once
 #include <ginnel/error.h>
 
-#include <nlohmann/json_fwd.hpp>
-
 #include "node/node.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel {
 
@@ -13,9 +12,7 @@ PeerInfo lookup_peer(const node::Node& node, const Id& id);
 // Like Node::resolve(), but fails with kUsage for the local node.
 Result<Id, Error> resolve_remote_peer(const node::Node& node, const std::string& peer);
 
-// {"id","name"} of the sender of a message, request or stream.
-nlohmann::json sender_json(const node::Node& node, const Id& id);
-// {"id","name","address"}
-nlohmann::json peer_name_json(const PeerInfo& peer);
+doc::NodeRef node_ref(const node::Node& node, const Id& id);
+doc::PeerName name_and_address(const PeerInfo& peer);
 
 }  // namespace ginnel

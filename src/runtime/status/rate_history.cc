@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "runtime/local_api/json_util.h"
+#include "runtime/doc/codec.h"
 
 namespace ginnel {
 namespace {
@@ -29,17 +29,22 @@ void RateHistory::expire(Instant now) {
 }
 
 std::string RateHistory::document(Instant now) const {
-  auto peers = nlohmann::json::object();
+  struct Series {
+    std::vector<std::int64_t> rx;
+    std::vector<std::int64_t> tx;
+    GINNEL_FIELDS(rx, tx)
+  };
+  std::map<std::string, Series> peers;
   for (const auto& [peer, entry] : entries_) {
     auto& out = peers[peer.first.is_nil() ? peer.second : peer.first.text()];
     for (std::int64_t step = step_of(now) - kSteps; step < step_of(now); ++step) {
       const auto index = static_cast<std::size_t>(entry.newest - step);
       const Bits bits = index < entry.steps.size() ? entry.steps[index] : Bits{};
-      out["rx"].push_back(std::llround(bits.rx) / kStep.count());
-      out["tx"].push_back(std::llround(bits.tx) / kStep.count());
+      out.rx.push_back(std::llround(bits.rx) / kStep.count());
+      out.tx.push_back(std::llround(bits.tx) / kStep.count());
     }
   }
-  return dump({{"v", 1}, {"step", kStep.count()}, {"peers", std::move(peers)}});
+  return doc::encode(doc::Object{{"step", kStep.count()}, {"peers", peers}});
 }
 
 }  // namespace ginnel

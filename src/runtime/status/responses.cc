@@ -1,18 +1,13 @@
 #include "runtime/status/responses.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/disk_tag.h"
 #include "runtime/status/election_status.h"
 #include "runtime/status/kv_status.h"
 
 namespace ginnel {
-
-using nlohmann::json;
 
 namespace {
 
@@ -106,12 +101,6 @@ void add_authority_problems(const node::Node& node, std::vector<Error>& out) {
   }
 }
 
-json pending_policy_json(const node::NetworkRules& rules) {
-  if (!rules.rollback_at()) return {};
-  return {{"id", records::short_id(rules.in_effect()->hash)},
-          {"trial_left", std::chrono::duration<double>(*rules.rollback_at() - io::now()).count()}};
-}
-
 }  // namespace
 
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
@@ -142,34 +131,30 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   return out;
 }
 
-json status_response(const node::Node& node, const DaemonInfo& info) {
-  json out = status_json(node.status().snapshot(io::now()), info);
-  out["routes"] = json::array();
-  out["exit"] = nullptr;
-  out["pending_policy"] = pending_policy_json(node.access().network());
+doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
+  doc::Status out = status_document(node.status().snapshot(io::now()), info);
+  if (const node::NetworkRules& rules = node.access().network(); rules.rollback_at()) {
+    out.pending_policy = {records::short_id(rules.in_effect()->hash),
+                          *rules.rollback_at() - io::now()};
+  }
   if (const auto& server = node.relay_server(); !info.hub && server.capacity() > 0) {
-    out["self"]["relay"] = {
-        {"clients", server.slots_in_use()},
-        {"rate", server.rate() == relay::kUnlimited ? json() : json(server.rate() * 8)}};
+    out.self.relay = doc::PeerRelay{.clients = server.slots_in_use()};
+    if (server.rate() != relay::kUnlimited) out.self.relay->rate = server.rate() * 8;
   }
   add_election_status(node, out);
   add_kv_status(node, out);
   return out;
 }
 
-json peers_response(const node::Node& node, const TrafficRates& rates) {
-  json rows = json::array();
-  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers)
-    rows.push_back(peer_json(peer, rates.rate_for(peer)));
-  return {{"v", 1}, {"peers", sorted_by(std::move(rows), "name")}};
+doc::Peers peers_response(const node::Node& node, const TrafficRates& rates) {
+  return {peer_rows(node.status().snapshot(io::now()).peers, rates)};
 }
 
-json hubs_response(const node::Node& node) {
-  json rows = json::array();
-  for (const auto& hub : node.status().snapshot(io::now()).hubs) rows.push_back(hub_json(hub));
-  json out{{"v", 1}, {"hubs", sorted_by(std::move(rows), "name")}, {"full_disks", json::array()}};
-  for (const Error& full : DiskFullTag::problems(node)) out["full_disks"].push_back(full.text);
-  add_election_status(node, out);
+doc::Hubs hubs_response(const node::Node& node) {
+  doc::Hubs out;
+  out.hubs = hub_rows(node.status().snapshot(io::now()).hubs);
+  for (const Error& full : DiskFullTag::problems(node)) out.full_disks.push_back(full.text);
+  add_hub_roles(node, out);
   return out;
 }
 

@@ -10,8 +10,8 @@ namespace ginnel {
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
                        const RecentWarnings& warnings, const TrafficRates& rates);
 
-nlohmann::json status_response(const node::Node& node, const DaemonInfo& info);
-nlohmann::json peers_response(const node::Node& node, const TrafficRates& rates);
-nlohmann::json hubs_response(const node::Node& node);
+doc::Status status_response(const node::Node& node, const DaemonInfo& info);
+doc::Peers peers_response(const node::Node& node, const TrafficRates& rates);
+doc::Hubs hubs_response(const node::Node& node);
 
 }  // namespace ginnel

@@ -1,9 +1,7 @@
 #include "runtime/status/status_socket.h"
 
-#include <nlohmann/json.hpp>
-
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
+#include "runtime/doc/calls.h"
 #include "runtime/status/health.h"
 #include "runtime/status/responses.h"
 
@@ -35,12 +33,12 @@ void StatusSocket::handle(const node::Event& event) {
 
 void StatusSocket::respond(const std::string& call, const local_api::Responder& responder) const {
   const node::Node& node = engine_.node();
-  if (call == "GET /v1/kind") return responder.ok(R"({"v":1,"kind":"node"})");
-  if (call == "GET /v1/peers") return responder.ok(dump(peers_response(node, rates_)));
-  if (call == "GET /v1/hubs") return responder.ok(dump(hubs_response(node)));
+  if (call == "GET /v1/kind") return responder.ok(doc::encode(doc::Kind{"node"}));
+  if (call == "GET /v1/peers") return responder.ok(doc::encode(peers_response(node, rates_)));
+  if (call == "GET /v1/hubs") return responder.ok(doc::encode(hubs_response(node)));
   if (call == "GET /v1/status") {
     const DaemonInfo info = engine_info(engine_, started_, warnings_, rates_);
-    return responder.ok(dump(status_response(node, info)));
+    return responder.ok(doc::encode(status_response(node, info)));
   }
   responder.fail({Errc::kUsage,
                   "this node is embedded in an application and only reports its status",

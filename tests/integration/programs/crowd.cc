@@ -3,7 +3,6 @@
 #include <cstdio>
 
 #include "daemon/api/map_api.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/documents.h"
 #include "sim/network.h"
 
@@ -40,8 +39,9 @@ class LargeNetwork final : Workload {
     const Id queried = hub.link_map().request().value();
     const auto known = std::get<node::LinksReceived>(hub.poll_event().value());
     const DaemonInfo facts{.version = "simulated", .hub = true, .rates = &rates_};
-    return dump({{"status", status_json(hub.status().snapshot(world_.now()), facts)},
-                 {"map", daemon::map_json(hub, world_.now(), queried, known.links)}});
+    return doc::encode_request(
+        doc::Object{{"status", status_document(hub.status().snapshot(world_.now()), facts)},
+                    {"map", daemon::map_document(hub, world_.now(), queried, known.links)}});
   }
 
  private:

@@ -1,0 +1,124 @@
+// The documents of GET /v1/why, GET /v1/map and POST /v1/ping.
+#pragma once
+#include "runtime/doc/status.h"
+
+namespace ginnel::doc {
+
+GINNEL_FIELDS_OF(Attempt, or_null(it.local), it.remote, it.kind, it.result, or_null(it.reason),
+                 or_null(it.fix), it.at)
+GINNEL_FIELDS_OF(node::PathCost, or_null(it.via), it.rtt, it.loss, it.cost, it.age,
+                 named("selected", it.is_selected), it.carries_less)
+
+struct PeerName {
+  Id id;
+  std::string name;
+  std::string address;
+  GINNEL_FIELDS(id, name, or_null(address))
+};
+
+// Where the kernel sends packets for an address.
+struct RouteLookup {
+  std::string address;
+  std::string device;
+  bool tunneled = false;
+  std::optional<Route> advertised;  // decodes with an empty range if there is none
+  GINNEL_FIELDS(address, named("interface", or_null(device)), tunneled, flatten(advertised))
+};
+
+struct DropCount {
+  std::string reason;
+  std::string text;
+  std::uint64_t packets = 0;
+  Wall at;
+  GINNEL_FIELDS(reason, text, packets, at)
+};
+
+struct Denial {
+  std::string text;
+  Wall at;
+  GINNEL_FIELDS(text, at)
+};
+
+// The whole response for an address that is not reached through a peer.
+struct WhyAddress {
+  std::optional<RouteLookup> route;
+  std::vector<DropCount> drops;
+  GINNEL_FIELDS(route, drops)
+};
+
+struct Why : WhyAddress {
+  struct Userspace {
+    bool self = false;
+    bool peer = false;
+    GINNEL_FIELDS(self, peer)
+  };
+  struct Selection {
+    std::string reason;
+    std::string last_change;
+    GINNEL_FIELDS(reason, omit_empty(last_change))
+  };
+  struct Offline {
+    std::optional<std::chrono::system_clock::time_point> since;
+    std::string reported_by;  // a hub's name
+    GINNEL_FIELDS(since, or_null(reported_by))
+  };
+
+  PeerName peer;
+  PathInfo path;
+  RepairInfo repair;
+  Losses losses;
+  std::vector<Denial> refused;
+  Userspace userspace;
+  std::vector<Attempt> attempts;
+  std::vector<node::PathCost> comparison;
+  std::optional<Selection> selection;
+  std::string pinned_by;  // "self" or "peer"
+  std::optional<std::vector<ReportedProblem>> health;
+  std::optional<std::uint64_t> relay_rate;
+  std::optional<Offline> away;
+  std::optional<Hub> hub;  // if the peer is one
+  GINNEL_FIELDS(omit_null(route), drops, peer, path, path.loss, repair, losses, refused, userspace,
+                attempts, comparison, omit_null(selection), or_null(pinned_by), health,
+                omit_null(relay_rate), omit_null(away), omit_null(hub))
+};
+
+struct LinkMap {
+  struct Vertex {
+    NodeRef node;
+    bool hub = false;
+    GINNEL_FIELDS(flatten(node), hub)
+  };
+  struct Link {
+    Id from;
+    Id to;
+    PathKind path = PathKind::kNone;
+    std::optional<Nanoseconds> rtt;
+    double loss = 0;
+    GINNEL_FIELDS(from, to, path, or_null(rtt), loss)
+  };
+
+  NodeRef reported_by;
+  std::vector<Vertex> nodes;
+  std::vector<Link> links;
+  bool has_more = false;
+  GINNEL_FIELDS(reported_by, nodes, links, has_more)
+};
+
+struct PingRequest {
+  std::string peer;
+  Nanoseconds interval = 1s;
+  bool until_direct = false;
+  std::uint32_t count = 0;  // 0: unlimited
+  std::optional<std::size_t> size;
+  GINNEL_FIELDS(peer, interval, until_direct, omit_empty(count), omit_null(size))
+};
+
+struct Pong {
+  std::uint32_t seq = 0;
+  PeerName peer;
+  PathInfo path;
+  std::optional<Nanoseconds> rtt;  // unset if there was no reply
+  GINNEL_FIELDS(seq, peer, path, rtt)
+};
+
+}  // namespace ginnel::doc
