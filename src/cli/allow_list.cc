@@ -7,11 +7,10 @@
 namespace ginnel::cli {
 namespace {
 
-void warn_unknown_peer(Context& context, const Arguments& arguments, const Json& status,
+void warn_unknown_peer(Context& context, const Arguments& arguments, const doc::Status& status,
                        const std::string& name) {
-  std::vector<std::string> names;
-  for (const Json& peer : child(status, "peers")) names.push_back(string_at(peer, "name"));
-  const std::vector<std::string_view> known(names.begin(), names.end());
+  std::vector<std::string_view> known;
+  for (const doc::Peer& peer : status.peers) known.push_back(peer.name);
   const std::string_view suggestion = config::closest_match(name, known);
   context.err << "ginnel: " << arguments.command << ": no peer named " << name << " yet"
               << (suggestion.empty() ? "" : "; did you mean " + std::string(suggestion) + "?")
@@ -24,10 +23,10 @@ void warn_unknown_peer(Context& context, const Arguments& arguments, const Json&
 Result<std::vector<PeerSpec>, Error> allowed_peers(Context& context, const Arguments& arguments) {
   std::vector<PeerSpec> out;
   if (!arguments.has("--allow")) return out;
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
+  const auto response = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
   if (!response) return Fail(response.error());
-  const Json status = parse_document(*response);
-  const std::string network = string_at(status, "network");
+  const doc::Status& status = *response;
+  const std::string network = status.network;
   for (const std::string& name : arguments.all("--allow")) {
     out.push_back(PeerSpec::parse(name, network));
     if (out.back().has_foreign_domain()) return Fail(foreign_domain_error(name, network));

@@ -99,7 +99,7 @@ Outcome run_bugreport(Context& context, const Arguments& arguments) {
     return Fail(written.error());
   context.err << "Keys and tokens are redacted; names and addresses are not. Nothing was uploaded. "
                  "Review the archive before sharing it.\n";
-  context.out << (arguments.json ? dump({{"v", 1}, {"path", path}}) : path) << "\n";
+  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : path) << "\n";
   return 0;
 }
 

@@ -340,6 +340,13 @@ TEST_F(CommandTest, JsonOutputIsVerbatim) {
     EXPECT_EQ(ginnel({command, "--json"}).out, "{\"v\":1,  \"odd\" : \"spacing\"}\n");
   EXPECT_EQ(request_log(), "GET /v1/status\nGET /v1/peers\nGET /v1/hubs\n");
 }
+TEST_F(CommandTest, ReportsMistypedResponse) {
+  respond_with(R"({"peers":[{"name":7}],"hubs":[[]],"attempts":"x"})");
+  EXPECT_THAT(ginnel({"status"}).err, HasSubstr("[E_INTERNAL]"));
+  EXPECT_THAT(ginnel({"peers"}).err, HasSubstr("peers[0].name must be a string"));
+  EXPECT_THAT(ginnel({"hubs"}).err, HasSubstr("hubs[0] must be an object"));
+  EXPECT_THAT(ginnel({"why", "bob"}).err, HasSubstr("attempts must be an array"));
+}
 TEST_F(CommandTest, StatusFiltersByPeer) {
   const std::string id = "C66b64b1a-5326-8bb3-a2ee-8233c903b763";
   const std::string bob = R"({"id":")" + id + R"(","name":"bob","state":"online"})";

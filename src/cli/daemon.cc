@@ -42,17 +42,20 @@ Result<std::string, Error> call_daemon(const Context& context, const Arguments& 
   return client->call(query);
 }
 
+local_api::HttpRequest wait_query(const doc::WaitRequest& request) {
+  return {"POST", "/v1/wait", doc::encode_request(request)};
+}
+
 bool wait_for_first_hub(const Context& context, const Arguments& arguments) {
   constexpr double kStartupSeconds = 10;
-  const auto is_online = [](const Json& hub) { return string_at(hub, "state") == "online"; };
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
-  const Json status = response ? parse_document(*response) : Json();
-  const Json &self = child(status, "self"), &hubs = child(status, "hubs");
-  const double remaining = kStartupSeconds - number_at(self, "uptime").value_or(kStartupSeconds);
-  const bool is_starting = remaining > 0 && string_at(self, "role") != "hub" && !hubs.empty() &&
-                           std::ranges::none_of(hubs, is_online);
-  const std::string body = dump({{"for", "online"}, {"timeout", remaining}});
-  return is_starting && call_daemon(context, arguments, {"POST", "/v1/wait", body});
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  if (!status || status->self.role == "hub") return false;
+  if (status->hubs.empty() || status->has_online_hub()) return false;
+  const std::chrono::duration<double> remaining(kStartupSeconds -
+                                                status->self.uptime.value_or(kStartupSeconds));
+  if (remaining <= 0s) return false;
+  const auto timeout = std::chrono::duration_cast<Nanoseconds>(remaining);
+  return call_daemon(context, arguments, wait_query({.timeout = timeout})).has_value();
 }
 
 Result<void, Error> follow(local_api::Client& client, const local_api::HttpRequest& query,
@@ -65,57 +68,25 @@ Result<void, Error> follow(local_api::Client& client, const local_api::HttpReque
 }
 
 DaemonKind daemon_kind(local_api::Client& client) {
-  const auto response = client.call({"GET", "/v1/kind"});
-  const bool gossip = response && string_at(parse_document(*response), "kind") == "gossip";
+  const auto response = doc::decode_response<doc::Kind>(client.call({"GET", "/v1/kind"}));
+  const bool gossip = response && response->kind == "gossip";
   return gossip ? DaemonKind::kGossip : DaemonKind::kNode;
 }
 
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
                     std::string_view what) {
   if (arguments.json) return;
-  const auto response =
-      call_daemon(context, arguments, {"POST", "/v1/served", dump({{"channel", channel}})});
-  if (!response || !bool_at(parse_document(*response), "served")) return;
+  const auto response = fetch<doc::Served>(
+      context, arguments, {"POST", "/v1/served", doc::encode_request(doc::ServedRequest{channel})});
+  if (!response || !response->served) return;
   context.err << "ginnel: " << arguments.command << ": another `ginnel " << arguments.command
               << "` on this node is already receiving " << what
               << "; this one takes over when it exits\n"
               << std::flush;
 }
 
-namespace {
-
-void make_printable(Json& value) {
-  if (value.is_string()) {
-    value = ginnel::printable(value.get_ref<const std::string&>());
-  } else if (value.is_object()) {
-    Json out = Json::object();  // keys, such as tag names, are untrusted too
-    for (auto& [key, entry] : value.items()) {
-      make_printable(entry);
-      out[ginnel::printable(key)] = std::move(entry);
-    }
-    value = std::move(out);
-  } else if (value.is_array()) {
-    for (Json& entry : value) make_printable(entry);
-  }
-}
-
-}  // namespace
-
-Json sanitize(const Context& context, Json document) {
-  if (!context.terminal) return document;
-  make_printable(document);
-  return document;
-}
-
 std::string sanitize_text(const Context& context, std::string_view text) {
   return context.terminal ? ginnel::printable(text, Newlines::kPreserved) : std::string(text);
-}
-
-bool print_line(Context& context, const Arguments& arguments, std::string_view document,
-                const std::function<std::string(const Json&)>& render) {
-  const std::string line =
-      arguments.json ? std::string(document) : render(parse_document(document));
-  return print_line(context, line);
 }
 
 bool print_line(Context& context, std::string_view line) {
@@ -124,20 +95,9 @@ bool print_line(Context& context, std::string_view line) {
   return static_cast<bool>(context.out);
 }
 
-Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
-             const std::function<std::string(const Json&)>& render) {
-  const auto response = call_daemon(context, arguments, query);
-  if (!response) return Fail(response.error());
-  if (arguments.json) {
-    context.out << sanitize_text(context, *response) << "\n";
-  } else {
-    context.out << render(sanitize(context, parse_document(*response)));
-  }
-  return 0;
-}
-
 void print_changed(Context& context, const Arguments& arguments, bool changed) {
-  if (arguments.json) context.out << dump({{"v", 1}, {"changed", changed}}) << "\n" << std::flush;
+  if (arguments.json)
+    context.out << doc::encode_output(doc::Object{{"changed", changed}}) << "\n" << std::flush;
 }
 
 Style style_of(const Context& context) { return {context.terminal, context.color, io::wall()}; }

@@ -7,7 +7,7 @@
 #include "cli/command.h"
 #include "cli/document.h"
 #include "cli/render.h"
-#include "runtime/doc/codec.h"
+#include "runtime/doc/calls.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
@@ -38,6 +38,7 @@ auto retry_while(Errc code, std::chrono::milliseconds timeout, const Operation& 
   return done;
 }
 
+local_api::HttpRequest wait_query(const doc::WaitRequest& request);
 // If the daemon has just started and has no hub yet, waits for one. Returns true if one came
 // online.
 bool wait_for_first_hub(const Context& context, const Arguments& arguments);
@@ -63,8 +64,6 @@ Result<void, Error> follow(local_api::Client& client, const local_api::HttpReque
 enum class DaemonKind : std::uint8_t { kNode, kGossip };
 DaemonKind daemon_kind(local_api::Client& client);
 
-// On a terminal, escapes control characters in all strings, which may come from other nodes.
-Json sanitize(const Context& context, Json document);
 // Warns if another client already serves `channel`, since the first one gets all streams. `what`
 // describes them, for example "files".
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
@@ -72,15 +71,6 @@ void warn_if_served(Context& context, const Arguments& arguments, const std::str
 
 // On a terminal, escapes control characters other than newlines.
 std::string sanitize_text(const Context& context, std::string_view text);
-
-// Prints a streamed document as one line: verbatim with --json, otherwise through `render`. Returns
-// false if the write failed.
-bool print_line(Context& context, const Arguments& arguments, std::string_view document,
-                const std::function<std::string(const Json&)>& render);
-
-// Sends one request and prints the response: verbatim with --json, otherwise through `render`.
-Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
-             const std::function<std::string(const Json&)>& render);
 
 // How to decode a document whose strings, which may come from other nodes, will be printed.
 inline doc::Strings for_display(const Context& context) {

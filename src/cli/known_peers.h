@@ -3,14 +3,14 @@
 #include <string_view>
 
 #include "cli/command.h"
-#include "cli/document.h"
+#include "runtime/doc/status.h"
 
 namespace ginnel::cli {
 
-// Finds a peer in a `status` or `peers` document, or returns null.
-const Json* find_peer(const Json& document, std::string_view name);
+// Returns null if no peer matches.
+const doc::Peer* find_peer(const doc::Status& status, std::string_view name);
 // Returns every match. Names can collide in a shared-secret network.
-std::vector<const Json*> find_peers(const Json& document, std::string_view name);
+std::vector<const doc::Peer*> find_peers(const doc::Status& status, std::string_view name);
 
 // Returns false if the daemon does not respond.
 bool is_known_peer(const Context& context, const Arguments& arguments, std::string_view name);

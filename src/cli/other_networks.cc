@@ -36,8 +36,8 @@ std::string network_at(const fs::path& socket) {
   auto client = local_api::Client::connect(socket);
   if (!client) return "";
   client->set_timeout(500ms);
-  const auto response = client->call({"GET", "/v1/status"});
-  return response ? string_at(parse_document(*response), "network") : "";
+  const auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status"}));
+  return status ? status->network : "";
 }
 
 // Arguments with a network domain, as in "bob.lab.ginnel.internal:80".
@@ -78,9 +78,9 @@ Error suggest_other_network(Error error, const Context& context, const Arguments
 Result<void, Error> check_domain(const Context& context, const Arguments& arguments,
                                  const std::string& peer) {
   if (!PeerSpec::parse(peer, "").has_foreign_domain()) return {};
-  const auto status = call_daemon(context, arguments, {"GET", "/v1/status"});
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
   if (!status) return Fail(status.error());
-  const std::string network = string_at(parse_document(*status), "network");
+  const std::string& network = status->network;
   if (PeerSpec::parse(peer, network).has_foreign_domain())
     return Fail(foreign_domain_error(peer, network));
   return {};

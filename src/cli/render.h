@@ -3,6 +3,7 @@
 #include <string>
 
 #include "cli/document.h"
+#include "runtime/doc/paths.h"
 
 namespace ginnel::cli {
 
@@ -13,31 +14,36 @@ struct Style {
 };
 
 // Renders /v1/status: network and node summary, peer table and health problems.
-std::string render_status(const Json& status, const Style& style);
+std::string render_status(const doc::Status& status, const Style& style);
 // One line per health problem.
-std::string render_health(const Json& health, const Style& style);
+std::string render_health(const std::vector<doc::Problem>& health, const Style& style);
+// The same for the problems that the node `name` has reported.
+std::string reported_problems(const std::string& name,
+                              const std::optional<std::vector<doc::ReportedProblem>>& health,
+                              const Style& style);
 // The peer table for a single peer.
-std::string render_peer(const Json& peer, const Style& style);
-std::string render_peers(const Json& peers, const Style& style);
-std::string render_hubs(const Json& hubs, const Style& style);
+std::string render_peer(const doc::Peer& peer, const Style& style);
+std::string render_peers(const doc::Peers& peers, const Style& style);
+std::string render_hubs(const doc::Hubs& hubs, const Style& style);
 // Renders a hub's registry (/v1/nodes).
 std::string render_nodes(const Json& nodes, const Style& style);
 // "role=db,site=berlin"
 std::string render_node_tags(const Json& node);
 std::string render_invites(const Json& invites, const Style& style);
-std::string render_why(const Json& report, const Style& style);
+std::string render_why(const doc::Why& report, const Style& style);
 // `pong from bob (10.66.0.3) via punched udp4 198.51.100.7:4164 in 3.1 ms`, without a newline.
-std::string render_pong(const Json& line);
+std::string render_pong(const doc::Pong& line);
 
 // "direct udp4 198.51.100.7:4164", "relay hub-b udp (symmetric NAT)", "-".
-std::string path_text(const Json& path);
+std::string path_text(const PathInfo& path);
 // The other cells of a peer's row.
-std::string state_text(const Json& row, const Style& style);
-std::string rtt_text(const Json& row);
-std::string loss_text(const Json& peer);
-std::string repair_text(const Json& row);
-std::string rate_cell(const Json& row, std::string_view key, const Style& style);
-std::optional<double> loss_of(const Json& peer);
+std::string state_text(std::string_view state, const Style& style);
+std::string rtt_text(std::optional<Nanoseconds> rtt);
+std::string loss_text(const PeerInfo& peer);
+std::string repair_text(const RepairInfo& repair);
+std::string rate_cell(std::optional<double> rate, const Style& style);
+std::string age_cell(std::optional<Wall> time, const Style& style);
+std::optional<double> loss_of(const PeerInfo& peer);
 // `code` is an SGR parameter, such as "31" for red.
 std::string colored(const std::string& text, const Style& style, const char* code);
 

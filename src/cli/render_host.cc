@@ -1,13 +1,16 @@
 #include "cli/render_host.h"
 
-#include <cmath>
+#include <algorithm>
 #include <cstdio>
 
+#include "base/printable.h"
 #include "cli/humanize.h"
 #include "cli/table.h"
 
 namespace ginnel::cli {
 namespace {
+
+using diagnostics::NetcheckReport;
 
 constexpr std::size_t kLabelColumn = 10;
 
@@ -24,65 +27,53 @@ std::string labeled(std::string label, const std::string& text) {
   return label + text + "\n";
 }
 
-std::string offset_text(const Json& row) {
-  const auto offset = number_at(row, "clock_offset");
+std::string offset_text(const NetcheckReport::Hub& row) {
+  const auto offset = row.clock_offset;
   if (!offset) return "-";
-  return (*offset < 0 ? "-" : "+") + milliseconds_text(std::abs(*offset));
+  return (*offset < 0s ? "-" : "+") + rtt_text(std::chrono::abs(*offset));
 }
 
-std::string clock_text(const Json& document) {
-  const auto offset = number_at(document, "clock_offset");
+std::string clock_text(const NetcheckReport& report) {
+  const auto offset = report.clock_offset;
   if (!offset) return "not checked (needs a reachable remote hub)";
-  return "hub is " + milliseconds_text(std::abs(*offset)) + (*offset < 0 ? " behind" : " ahead");
+  return "hub is " + rtt_text(std::chrono::abs(*offset)) + (*offset < 0s ? " behind" : " ahead");
 }
 
-std::string family_text(const Json& family) {
-  const std::string address = string_at(family, "address");
-  const std::string mapped = string_at(family, "mapped");
-  std::string out = address.empty() ? "no address" : address;
-  if (!mapped.empty()) out += ", seen as " + mapped;
-  const Json& udp = child(family, "udp");
-  if (udp.is_boolean() && !udp.get<bool>()) out += ", no hub reachable over UDP";
+std::string family_text(const NetcheckReport::Family& family) {
+  std::string out = family.address.empty() ? "no address" : family.address;
+  if (!family.mapped.empty()) out += ", seen as " + family.mapped;
+  if (family.udp == false) out += ", no hub reachable over UDP";
   return out;
 }
 
-std::string nat_line(const Json& nat) {
-  const std::string mapping = string_at(nat, "mapping");
-  const std::string filtering = string_at(nat, "filtering");
-  return nat_text(mapping, filtering) + " (mapping " + mapping + ", filtering " + filtering +
-         "; measured on the " +
-         (string_at(nat, "of") == "daemon" ? "daemon's socket" : "netcheck socket") + ")";
+std::string nat_line(const NetcheckReport::Nat& nat) {
+  return nat_text(nat.mapping, nat.filtering) + " (mapping " + nat.mapping + ", filtering " +
+         nat.filtering + "; measured on the " +
+         (nat.of == "daemon" ? "daemon's socket" : "netcheck socket") + ")";
 }
 
-std::string udp_text(const Json& document) {
-  const Json& udp = child(document, "udp");
-  if (!udp.is_boolean()) return "no hub is known yet";
-  if (udp.get<bool>()) return "ok";
-  const auto is_by_tcp = [](const Json& hub) { return string_at(hub, "state") == "tcp"; };
-  const Json& hubs = child(document, "hubs");
-  return std::any_of(hubs.begin(), hubs.end(), is_by_tcp) ? "blocked" : "blocked, or no hub is up";
+std::string udp_text(const NetcheckReport& report) {
+  if (!report.udp) return "no hub is known yet";
+  if (*report.udp) return "ok";
+  const bool has_tcp = std::ranges::count(report.hubs, "tcp", &NetcheckReport::Hub::state) > 0;
+  return has_tcp ? "blocked" : "blocked, or no hub is up";
 }
 
-std::string tcp_lines(const Json& document) {
-  const std::string verdict = string_at(document, "verdict");
-  if (verdict.empty()) return "";
-  const auto result_text = [&](const char* method, const char* if_not_tried) {
-    const std::string text = string_at(child(child(document, "tcp"), method), "text");
-    return text.empty() ? if_not_tried : text;
-  };
-  return labeled("TCP", result_text("port", "not tried")) +
+std::string tcp_lines(const NetcheckReport& report) {
+  if (report.verdict.empty()) return "";
+  const auto& [port, https, proxy] = report.tcp;
+  return labeled("TCP", port ? port->text : "not tried") +
          labeled("TCP 443",
-                 result_text("443", "not tried: no hub listens on this port (hub.tcp)")) +
-         labeled("proxy", result_text("proxy", "none")) + labeled("summary", verdict);
+                 https ? https->text : "not tried: no hub listens on this port (hub.tcp)") +
+         labeled("proxy", proxy ? proxy->text : "none") + labeled("summary", report.verdict);
 }
 
 // Advice is shown only for symmetric NATs; hole punching handles the others.
-std::string port_mapping_lines(const Json& document) {
-  const Json& mapping = child(document, "port_mapping");
-  if (!mapping.is_object()) return "";
-  const std::string state = string_at(mapping, "state");
-  const std::string nat = string_at(child(document, "nat"), "mapping");
-  std::string out = labeled("port map", string_at(mapping, "text"));
+std::string port_mapping_lines(const NetcheckReport& report) {
+  if (!report.port_mapping) return "";
+  const std::string& state = report.port_mapping->state;
+  const std::string nat = report.nat.mapping;
+  std::string out = labeled("port map", report.port_mapping->text);
   if ((state == "silent" || state == "refused") && (nat == "adm" || nat == "apdm")) {
     out += labeled("",
                    "-> for direct paths, enable UPnP on the router, or forward a UDP port manually "
@@ -91,46 +82,44 @@ std::string port_mapping_lines(const Json& document) {
   return out;
 }
 
-std::string mtu_cell(const Json& row) {
-  const auto mtu = number_at(row, "mtu");
+std::string mtu_cell(const NetcheckReport::Hub& row) {
+  const auto mtu = row.mtu;
   if (!mtu) return "-";
-  return std::to_string(static_cast<int>(*mtu)) + (bool_at(row, "black_hole") ? "!" : "");
+  return std::to_string(*mtu) + (row.black_hole ? "!" : "");
 }
 
 }  // namespace
 
-std::string render_checks(const Json& document, const Style& style) {
+std::string render_checks(const diagnostics::Diagnosis& diagnosis, const Style& style) {
+  const auto shown = [&](const std::string& text) {
+    return style.terminal ? printable(text) : text;
+  };
   std::string out;
-  for (const Json& line : child(document, "fixed")) {
-    if (line.is_string()) out += line.get<std::string>() + "\n";
-  }
-  for (const Json& check : child(document, "checks")) {
-    const std::string severity = string_at(check, "severity");
-    out += severity_cell(severity, style) + string_at(check, "text");
-    if (severity != "ok") out += " [" + string_at(check, "code") + "]";
+  for (const std::string& line : diagnosis.fixes) out += shown(line) + "\n";
+  for (const diagnostics::Check& check : diagnosis.checks) {
+    out += severity_cell(std::string(severity_name(check.severity)), style) + shown(check.text);
+    if (check.severity != diagnostics::Severity::kOk) out += " [" + std::string(check.code) + "]";
     out += "\n";
-    const std::string fix = string_at(check, "fix");
-    if (!fix.empty()) out += std::string(kLabelColumn, ' ') + "-> " + fix + "\n";
+    if (!check.fix.empty()) out += labeled("", "-> " + shown(check.fix));
   }
   return out;
 }
 
-std::string render_netcheck(const Json& document, const Style&) {
-  const auto mtu = number_at(document, "mtu");
-  std::string out = labeled("UDP", udp_text(document));
-  out += tcp_lines(document);
-  out += labeled("NAT", nat_line(child(document, "nat")));
-  out += labeled("IPv4", family_text(child(document, "ipv4")));
-  out += labeled("IPv6", family_text(child(document, "ipv6")));
-  out += port_mapping_lines(document);
-  out += labeled("MTU", mtu ? std::to_string(static_cast<int>(*mtu)) + " bytes to the hubs" : "-");
-  out += labeled("clock", clock_text(document));
-  if (child(document, "hubs").empty()) return out;
+std::string render_netcheck(const NetcheckReport& report) {
+  const auto mtu = report.mtu;
+  std::string out = labeled("UDP", udp_text(report));
+  out += tcp_lines(report);
+  out += labeled("NAT", nat_line(report.nat));
+  out += labeled("IPv4", family_text(report.ipv4));
+  out += labeled("IPv6", family_text(report.ipv6));
+  out += port_mapping_lines(report);
+  out += labeled("MTU", mtu ? std::to_string(*mtu) + " bytes to the hubs" : "-");
+  out += labeled("clock", clock_text(report));
+  if (report.hubs.empty()) return out;
   Table table({"HUB", "ENDPOINT", "STATE", "RTT", "MTU", "CLOCK"});
-  for (const Json& hub : child(document, "hubs")) {
-    const auto rtt = number_at(hub, "rtt");
-    table.add({string_at(hub, "name"), or_dash(string_at(hub, "endpoint")), string_at(hub, "state"),
-               rtt ? milliseconds_text(*rtt) : "-", mtu_cell(hub), offset_text(hub)});
+  for (const NetcheckReport::Hub& hub : report.hubs) {
+    table.add({hub.name, or_dash(hub.endpoint), hub.state, rtt_text(hub.rtt), mtu_cell(hub),
+               offset_text(hub)});
   }
   return out + "\n" + table.text();
 }

@@ -17,13 +17,13 @@ namespace {
 
 using config::Problem;
 
-Json problem_json(std::string_view path, const Problem& problem) {
+doc::Object problem_json(std::string_view path, const Problem& problem) {
   return {{"path", path},
           {"line", problem.position.line},
           {"column", problem.position.column},
           {"code", code_name(problem.code)},
           {"text", problem.text},
-          {"suggestion", problem.suggestion.empty() ? Json() : Json(problem.suggestion)}};
+          {"suggestion", doc::or_null(problem.suggestion)}};
 }
 
 // Prints one line per problem. With --json, they go into the error document instead.
@@ -58,16 +58,10 @@ Outcome report_invalid(Context& context, const Arguments& arguments, const std::
     print_problems(context, arguments, path, problems);
     return Fail(error);
   }
-  Json list = Json::array();
-  for (const Problem& problem : problems) list.push_back(problem_json(path, problem));
-  context.err << dump({{"v", 1},
-                       {"error",
-                        {{"code", code_name(error.code)},
-                         {"text", error.text},
-                         {"hint", error.hint},
-                         {"exit", exit_code(error.code)},
-                         {"problems", list}}}})
-              << "\n";
+  doc::CallError details{error};
+  for (const Problem& problem : problems)
+    details.problems.push_back({doc::encode_request(problem_json(path, problem))});
+  context.err << doc::encode_output(doc::ErrorResponse{details}) << "\n";
   return exit_code(error.code);
 }
 
@@ -79,7 +73,8 @@ Outcome run_check(Context& context, const Arguments& arguments) {
     return report_invalid(context, arguments, path, file->loaded.problems);
   if (auto checked = runtime::check_secret_files(*file); !checked) return Fail(checked.error());
   if (arguments.json) {
-    context.out << dump({{"v", 1}, {"path", path}, {"ok", true}, {"problems", Json::array()}})
+    context.out << doc::encode_output(
+                       doc::Object{{"path", path}, {"ok", true}, {"problems", doc::Raw{"[]"}}})
                 << "\n";
   } else {
     context.out << path << ": ok\n";
@@ -87,21 +82,21 @@ Outcome run_check(Context& context, const Arguments& arguments) {
   return 0;
 }
 
-Json setting_value(const config::Setting& setting) {
+doc::Raw setting_value(const config::Setting& setting) {
   if (setting.toml.empty()) return {};
-  if (config::is_secret(setting.path)) return config::kHidden;
+  if (config::is_secret(setting.path)) return {doc::encode_request(std::string(config::kHidden))};
   const auto parsed = config::parse_toml("x = " + setting.toml + "\n");
-  if (!parsed) return setting.toml;
+  if (!parsed) return {doc::encode_request(setting.toml)};
   const config::Value& value = parsed->fields.at(0).value;
   switch (value.type) {
-    case config::ValueType::kInteger: return value.integer;
-    case config::ValueType::kBoolean: return value.boolean;
+    case config::ValueType::kInteger: return {doc::encode_request(value.integer)};
+    case config::ValueType::kBoolean: return {doc::encode_request(value.boolean)};
     case config::ValueType::kList: {
-      Json out = Json::array();
+      std::vector<std::string> out;
       for (const config::Value& item : value.items) out.push_back(item.text);
-      return out;
+      return {doc::encode_request(out)};
     }
-    default: return value.text;
+    default: return {doc::encode_request(value.text)};
   }
 }
 
@@ -114,10 +109,12 @@ Outcome print_all_settings(Context& context, const Arguments& arguments) {
     context.out << config::show(file->loaded.settings, {.origin = arguments.has("--origin")});
     return 0;
   }
-  Json values = Json::object();
+  doc::Object values;
   for (const config::Setting& setting : file->loaded.settings)
-    values[setting.path] = {{"value", setting_value(setting)}, {"origin", setting.origin}};
-  context.out << dump({{"v", 1}, {"path", file->path.string()}, {"values", values}}) << "\n";
+    values.push_back(
+        {setting.path, doc::Object{{"value", setting_value(setting)}, {"origin", setting.origin}}});
+  context.out << doc::encode_output(doc::Object{{"path", file->path.string()}, {"values", values}})
+              << "\n";
   return 0;
 }
 
@@ -141,10 +138,8 @@ Outcome run_get(Context& context, const Arguments& arguments) {
   const config::Setting setting =
       found == settings.end() ? config::Setting{key, "", "default"} : *found;
   if (arguments.json) {
-    context.out << dump({{"v", 1},
-                         {"key", key},
-                         {"value", setting_value(setting)},
-                         {"origin", setting.origin}})
+    context.out << doc::encode_output(doc::Object{
+                       {"key", key}, {"value", setting_value(setting)}, {"origin", setting.origin}})
                 << "\n";
   } else {
     context.out << config::plain_value(setting)
@@ -206,7 +201,9 @@ Outcome save_edit(Context& context, const Arguments& arguments, const std::strin
       return Fail(written.error());
   }
   if (arguments.json)
-    context.out << dump({{"v", 1}, {"changed", changed}, {"key", key}, {"path", path}}) << "\n";
+    context.out << doc::encode_output(
+                       doc::Object{{"changed", changed}, {"key", key}, {"path", path}})
+                << "\n";
   if (connect(context, arguments)) context.err << apply_hint(text, *edited) << std::flush;
   return 0;
 }
@@ -240,14 +237,13 @@ Outcome run_set(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_reload(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"POST", "/v1/config/reload"}, [](const Json& json) {
+  const auto render = [](const doc::Reloaded& result) {
     std::string out;
-    for (const Json& key : child(json, "changed"))
-      if (key.is_string()) out += "changed " + key.get<std::string>() + "\n";
-    for (const Json& key : child(json, "restart"))
-      if (key.is_string()) out += "restart required for " + key.get<std::string>() + "\n";
+    for (const std::string& key : result.changed) out += "changed " + key + "\n";
+    for (const std::string& key : result.restart) out += "restart required for " + key + "\n";
     return out;
-  });
+  };
+  return show<doc::Reloaded>(context, arguments, {"POST", "/v1/config/reload"}, render);
 }
 
 }  // namespace

@@ -16,16 +16,14 @@ constexpr int kUnreachableExit = 6;
 constexpr std::int64_t kPingBytesMax = 1440;
 constexpr double kPingSecondsMin = 0.01;  // the daemon's limit
 
-bool is_direct(const Json& line) {
-  const std::string kind = string_at(child(line, "path"), "kind");
-  return number_at(line, "rtt") &&
-         (kind == "lan" || kind.starts_with("direct") || kind == "punched");
+bool is_direct_reply(const doc::Pong& pong) {
+  return pong.rtt && (doc::is_direct(pong.path.kind) || pong.path.kind == PathKind::kDirectTcp);
 }
 
 // Default count when stdout is not a terminal, so that scripts terminate.
-constexpr std::int64_t kNonInteractivePingCount = 4;
+constexpr std::uint32_t kNonInteractivePingCount = 4;
 
-Result<Json, Error> ping_body(const Context& context, const Arguments& arguments) {
+Result<doc::PingRequest, Error> ping_body(const Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--count", {1, 1'000'000'000});
   const auto interval = seconds_flag(arguments, "--interval", "ping");
   const auto size = integer_flag(arguments, "--size", {0, kPingBytesMax});
@@ -34,16 +32,16 @@ Result<Json, Error> ping_body(const Context& context, const Arguments& arguments
   if (!size) return Fail(size.error());
   if (interval->value_or(1) < kPingSecondsMin)
     return Fail(usage("ping", "--interval must be at least 10ms"));
-  const bool until_direct = arguments.has("--until-direct");
-  Json body = {{"peer", arguments.positional[0]},
-               {"interval", interval->value_or(1.0)},
-               {"until_direct", until_direct}};
-  if (*count || until_direct) {
-    body["count"] = count->value_or(10);
+  const std::chrono::duration<double> seconds(interval->value_or(1));
+  doc::PingRequest body{.peer = arguments.positional[0],
+                        .interval = std::chrono::round<Nanoseconds>(seconds),
+                        .until_direct = arguments.has("--until-direct"),
+                        .size = *size};
+  if (*count || body.until_direct) {
+    body.count = static_cast<std::uint32_t>(count->value_or(10));
   } else if (!context.terminal) {
-    body["count"] = kNonInteractivePingCount;
+    body.count = kNonInteractivePingCount;
   }
-  if (*size) body["size"] = **size;
   return body;
 }
 
@@ -80,21 +78,21 @@ Outcome ping_result(const Arguments& arguments, const PingTotals& totals) {
                     "ginnel why " + arguments.positional[0]});
 }
 
-Result<void, Error> ping_once(Context& context, const Arguments& arguments, const Json& body,
-                              PingTotals& totals) {
+Result<void, Error> ping_once(Context& context, const Arguments& arguments,
+                              const doc::PingRequest& body, PingTotals& totals) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const local_api::HttpRequest query{"POST", "/v1/ping", dump(body)};
+  const local_api::HttpRequest query{"POST", "/v1/ping", doc::encode_request(body)};
   const auto on_line = [&](std::string_view text) {
-    const Json line = parse_document(text);
-    if (!print_line(context, arguments, text, render_pong)) return false;
+    const doc::Pong line = doc::decode<doc::Pong>(text).value_or(doc::Pong());
+    if (!print_line<doc::Pong>(context, arguments, text, render_pong)) return false;
     ++totals.sent;
-    totals.received += number_at(line, "rtt") ? 1 : 0;
-    totals.reason = string_at(child(line, "path"), "reason");
-    totals.direct = is_direct(line);
+    totals.received += line.rtt ? 1 : 0;
+    totals.reason = line.path.reason;
+    totals.direct = is_direct_reply(line);
     return !(arguments.has("--until-direct") && totals.direct);
   };
-  return body.contains("count") ? client->stream(query, on_line) : follow(*client, query, on_line);
+  return body.count > 0 ? client->stream(query, on_line) : follow(*client, query, on_line);
 }
 
 Outcome run_ping(Context& context, const Arguments& arguments) {
@@ -109,9 +107,9 @@ Outcome run_ping(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_why(Context& context, const Arguments& arguments) {
-  return show(context, arguments,
-              {"GET", "/v1/why/" + local_api::percent_encoded(arguments.positional[0])},
-              [&](const Json& json) { return render_why(json, style_of(context)); });
+  return show<doc::Why>(context, arguments,
+                        {"GET", "/v1/why/" + local_api::percent_encoded(arguments.positional[0])},
+                        [&](const doc::Why& why) { return render_why(why, style_of(context)); });
 }
 
 // How long to retry connecting. The control socket may not exist yet if `up` was just started in
@@ -141,13 +139,12 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
   }
   if (condition == "direct" && peer.empty())
     return Fail(Error{Errc::kUsage, "wait --for direct: a peer is required", "add --peer NAME"});
-  const auto timeout = seconds_flag(arguments, "--timeout", "wait");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  Json body = {{"peer", peer.empty() ? Json() : Json(peer)}, {"for", condition}};
-  if (*timeout) body["timeout"] = **timeout;
   auto client = connect_with_retry(context, arguments);
   if (!client) return Fail(client.error());
-  const auto response = client->call({"POST", "/v1/wait", dump(body)});
+  const auto response =
+      client->call(wait_query({.peer = peer, .condition = condition, .timeout = *timeout}));
   if (!response) return Fail(response.error());
   if (arguments.json) context.out << *response << "\n";
   return 0;

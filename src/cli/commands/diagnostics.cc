@@ -11,7 +11,6 @@
 #include "daemon/diagnostics/netcheck.h"
 #include "daemon/diagnostics/tcp_survey.h"
 #include "runtime/engine/forwarded_port.h"
-#include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
 namespace {
@@ -22,18 +21,18 @@ constexpr int kNoHubExit = 6;
 constexpr auto kStatusTimeout = std::chrono::seconds(3);
 
 // Returns nullopt if the daemon does not respond.
-std::optional<Json> running_status(const Context& context, const Arguments& arguments) {
+std::optional<doc::Status> running_status(const Context& context, const Arguments& arguments) {
   auto client = connect(context, arguments);
   if (!client) return std::nullopt;
   client->set_timeout(kStatusTimeout);
-  const auto response = client->call({"GET", "/v1/status"});
-  if (!response) return std::nullopt;
-  return std::make_optional(parse_document(*response));
+  auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status"}));
+  if (!status) return std::nullopt;
+  return *std::move(status);
 }
 
 // Returns `code` with static lifetime, or an empty view if it is not a known health code.
 std::string_view intern_code(const std::string& code) {
-  const auto known = local_api::errc_from_name(code);
+  const auto known = doc::errc_from_name(code);
   if (known && (known == Errc::kNoQuorum || find_hub_error(*known) != nullptr))
     return code_name(*known);
   const auto checks = check_codes();
@@ -41,56 +40,50 @@ std::string_view intern_code(const std::string& code) {
   return found == checks.end() ? std::string_view() : *found;
 }
 
-diagnostics::Daemon daemon_view(const std::optional<Json>& status) {
+diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   if (!status) return std::nullopt;
-  const Json& self = child(*status, "self");
-  const Json& listen = child(self, "listen");
   diagnostics::DaemonView out;
-  out.tun = number_at(self, "mtu").has_value();
-  out.lacks_witness = child(child(*status, "master"), "lacks_witness") == Json(true);
-  if (listen.is_array() && !listen.empty() && listen[0].is_string()) out.listen = listen[0];
-  for (const Json& uplink : child(*status, "uplinks")) {
-    if (bool_at(uplink, "selected")) out.selected_uplink = string_at(uplink, "name");
+  out.tun = status->self.mtu > 0;
+  out.lacks_witness = status->master && status->master->lacks_witness;
+  if (!status->self.listen.empty()) out.listen = status->self.listen.front();
+  for (const doc::Uplink& uplink : status->uplinks) {
+    if (uplink.selected) out.selected_uplink = uplink.name;
   }
-  for (const Json& entry : child(*status, "health")) {
-    if (string_at(entry, "code") == "E_HOST_CHANGED")
-      out.host_changes.push_back(string_at(entry, "text"));
-    const std::string_view code = intern_code(string_at(entry, "code"));
+  for (const doc::Problem& entry : status->health) {
+    if (entry.code == "E_HOST_CHANGED") out.host_changes.push_back(entry.text);
+    const std::string_view code = intern_code(entry.code);
     if (code.empty()) continue;
-    const bool is_warning = string_at(entry, "severity") == "warning";
+    const bool is_warning = entry.severity == "warning";
     const auto severity =
         is_warning ? diagnostics::Severity::kWarning : diagnostics::Severity::kError;
-    out.problems.push_back({code, severity, string_at(entry, "text"), string_at(entry, "fix")});
+    out.problems.push_back({code, severity, entry.text, entry.fix});
   }
   return out;
 }
 
 // An ephemeral node stores no hub addresses, so only its daemon knows them.
-std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<Json>& status) {
+std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<doc::Status>& status) {
   std::vector<diagnostics::KnownHub> out;
   if (!status) return out;
-  for (const Json& hub : child(*status, "hubs")) {
-    if (string_at(hub, "id") == string_at(child(*status, "self"), "id")) continue;
-    const std::string text = string_at(hub, "endpoint");
-    if (const auto endpoint = Endpoint::parse(text))
-      out.push_back({string_at(hub, "name"), {text}, {*endpoint}});
+  for (const doc::Hub& hub : status->hubs) {
+    if (hub.id == status->self.id) continue;
+    if (const auto endpoint = Endpoint::parse(hub.endpoint))
+      out.push_back({hub.name, {hub.endpoint}, {*endpoint}});
   }
   return out;
 }
 
-Json check_json(const diagnostics::Check& check) {
-  return {{"code", check.code},
-          {"severity", diagnostics::severity_name(check.severity)},
-          {"text", check.text},
-          {"fix", check.fix.empty() ? Json() : Json(check.fix)}};
-}
-
-Json diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
-  Json checks = Json::array();
-  for (const diagnostics::Check& check : found.checks) checks.push_back(check_json(check));
-  Json out = {{"v", 1}, {"checks", std::move(checks)}};
-  if (with_fixes) out["fixed"] = found.fixes;
-  return out;
+std::string diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
+  std::vector<doc::Object> checks;
+  for (const diagnostics::Check& check : found.checks) {
+    checks.push_back({{"code", check.code},
+                      {"severity", severity_name(check.severity)},
+                      {"text", check.text},
+                      {"fix", doc::or_null(check.fix)}});
+  }
+  doc::Object out{{"checks", checks}};
+  if (with_fixes) out.push_back({"fixed", found.fixes});
+  return doc::encode_output(out);
 }
 
 Outcome run_doctor(Context& context, const Arguments& arguments) {
@@ -102,9 +95,8 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
                                      .fix = fix,
                                      .daemon_hubs = hubs_in_status(status)};
   const diagnostics::Diagnosis found = diagnostics::diagnose(options);
-  const Json document = diagnosis_json(found, fix);
-  context.out << (arguments.json ? dump(document) + "\n"
-                                 : render_checks(sanitize(context, document), style_of(context)));
+  context.out << (arguments.json ? diagnosis_json(found, fix) + "\n"
+                                 : render_checks(found, style_of(context)));
   const bool healthy = std::ranges::all_of(found.checks, [](const diagnostics::Check& check) {
     return check.severity == diagnostics::Severity::kOk;
   });
@@ -119,15 +111,17 @@ std::vector<Address> overlay_of(const diagnostics::NodeFacts& node) {
   return out;
 }
 
-Json port_mapping_json(const std::optional<Json>& status, const diagnostics::NodeFacts& node,
-                       const diagnostics::Survey& survey) {
-  if (status) return child(child(*status, "self"), "port_mapping");
+std::optional<portmap::Report> port_mapping_report(const std::optional<doc::Status>& status,
+                                                   const diagnostics::NodeFacts& node,
+                                                   const diagnostics::Survey& survey) {
+  if (status) return status->self.port_mapping;
   std::optional<Address> hub;
   for (const diagnostics::SurveyedHub& surveyed : survey.hubs) {
     if (surveyed.result.rtt) hub = surveyed.result.endpoint.address;
   }
   const auto network = runtime::read_host_network();
-  return network ? runtime::probe_router(node.config, *network, hub).document<Json>() : Json();
+  if (!network) return std::nullopt;
+  return runtime::probe_router(node.config, *network, hub);
 }
 
 Outcome run_netcheck(Context& context, const Arguments& arguments) {
@@ -137,7 +131,7 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
   if (node.identity_error) return Fail(*node.identity_error);
   if (status && !node.joined) {
     node.hubs = hubs_in_status(status);
-    node.addresses = strings_at(child(*status, "self"), "addresses");
+    node.addresses = status->self.addresses;
   }
   diagnostics::SurveyOptions options{.want_nat = !status, .uplinks = node.config.uplinks};
   if (status) options.selected_uplink = daemon_view(status)->selected_uplink;
@@ -146,15 +140,15 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
   if (survey.error) return Fail(*survey.error);
   if (node.config.link.tcp) diagnostics::survey_tcp(node.tcp, survey);
   const auto network = runtime::read_host_network();
-  const Json nat = status ? child(child(*status, "self"), "nat") : Json();
-  Json document = diagnostics::netcheck_json({.survey = survey,
+  const doc::Nat nat = status ? status->self.nat : doc::Nat();
+  auto report = diagnostics::netcheck_report({.survey = survey,
                                               .network = network ? &*network : nullptr,
                                               .overlay = overlay_of(node),
-                                              .daemon_mapping = string_at(nat, "mapping"),
-                                              .daemon_filtering = string_at(nat, "filtering")});
-  document["port_mapping"] = port_mapping_json(status, node, survey);
-  context.out << (arguments.json ? dump(document) + "\n"
-                                 : render_netcheck(sanitize(context, document), style_of(context)));
+                                              .daemon_mapping = nat.mapping,
+                                              .daemon_filtering = nat.filtering});
+  report.port_mapping = port_mapping_report(status, node, survey);
+  context.out << (arguments.json ? doc::encode_output(report) + "\n"
+                                 : sanitize_text(context, render_netcheck(report)));
   const bool by_tcp =
       std::ranges::any_of(survey.hubs, &diagnostics::SurveyedHub::is_reachable_by_tcp);
   return node.hubs.empty() || survey.any_response() || by_tcp ? 0 : kNoHubExit;

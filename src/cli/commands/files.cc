@@ -50,13 +50,6 @@ Nanoseconds nanoseconds(double seconds) {
 
 std::string hex(const crypto::Digest& digest) { return to_hex(digest); }
 
-// {"path": text}, or {"path_b64": base64} if the bytes are not UTF-8.
-void set_path(Json& json, std::string_view path) {
-  Json data;
-  put_data(data, bytes_of(path));
-  for (const auto& [key, value] : data.items()) json["path" + key.substr(4)] = value;
-}
-
 std::size_t terminal_columns() {
   winsize size{};
   const bool known = ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
@@ -128,20 +121,20 @@ void print_sent(Context& context, const Arguments& arguments,
   const std::string path = (to.directory.empty() ? "" : to.directory + "/") + delivery.name +
                            (delivery.is_directory ? "/" : "");
   if (arguments.json) {
-    Json line = {{"v", 1}, {"to", to.peer}};
-    set_path(line, path);
-    line.update({{"bytes", delivery.size},
-                 {"sha256", hex(delivery.sent.digest)},
-                 {"resumed_at", delivery.sent.resumed},
-                 {"was_there", delivery.sent.already_present}});
+    doc::Object line{{"to", to.peer},
+                     doc::bytes_entry("path", path),
+                     {"bytes", delivery.size},
+                     {"sha256", hex(delivery.sent.digest)},
+                     {"resumed_at", delivery.sent.resumed},
+                     {"was_there", delivery.sent.already_present}};
     const apps::SendJob::Counts& counts = delivery.counts;
     if (delivery.is_directory) {
-      line["files"] = {{"sent", counts.sent},
-                       {"equal", counts.unchanged},
-                       {"refused", counts.rejected},
-                       {"failed", counts.failed}};
+      line.push_back({"files", doc::Object{{"sent", counts.sent},
+                                           {"equal", counts.unchanged},
+                                           {"refused", counts.rejected},
+                                           {"failed", counts.failed}}});
     }
-    context.out << dump(line) << "\n" << std::flush;
+    context.out << doc::encode_output(line) << "\n" << std::flush;
   } else if (!context.terminal) {
     context.out << to.peer << " " << printable(path) << " " << delivery.size << " "
                 << hex(delivery.sent.digest) << "\n"
@@ -267,12 +260,11 @@ std::string received_text(const apps::ReceivedFile& file, const std::string& nam
   if (!json) {
     return name + " " + printable(path) + " " + std::to_string(file.size) + " " + hex(file.digest);
   }
-  Json line = {
-      {"v", 1}, {"at", rfc3339(io::wall())}, {"from", {{"id", file.from}, {"name", name}}}};
-  set_path(line, path);
-  line["bytes"] = file.size;
-  line["sha256"] = hex(file.digest);
-  return dump(line);
+  return doc::encode_output(doc::Object{{"at", io::wall()},
+                                        {"from", doc::Object{{"id", file.from}, {"name", name}}},
+                                        doc::bytes_entry("path", path),
+                                        {"bytes", file.size},
+                                        {"sha256", hex(file.digest)}});
 }
 
 Outcome run_recv(Context& context, const Arguments& arguments) {

@@ -11,15 +11,15 @@ namespace {
 // Returns the addresses of the requested node, IPv4 first.
 Result<std::vector<std::string>, Error> overlay_addresses(const Context& context,
                                                           const Arguments& arguments) {
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
-  if (!response) return Fail(response.error());
-  Json status = parse_document(*response);
-  const Json self = child(status, "self");
-  if (arguments.positional.empty()) return strings_at(self, "addresses");
+  auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  if (!status) return Fail(status.error());
+  const doc::Self& self = status->self;
+  if (arguments.positional.empty()) return self.addresses;
   const std::string& name = arguments.positional[0];
-  status["peers"].push_back(self);
-  const std::vector<const Json*> matches = find_peers(status, name);
-  if (matches.size() == 1) return strings_at(*matches.front(), "addresses");
+  status->peers.push_back(
+      {PeerInfo{.id = self.id, .name = self.name, .addresses = self.addresses}});
+  const std::vector<const doc::Peer*> matches = find_peers(*status, name);
+  if (matches.size() == 1) return matches.front()->addresses;
   const char* problem = matches.empty() ? "no peer named " : "several peers are named ";
   return Fail(Error{Errc::kUnknownPeer, problem + name, "ginnel peers"});
 }
@@ -34,9 +34,8 @@ Outcome print_endpoints(Context& context, const Arguments& arguments) {
   const auto found = reply.get();
   if (!found) return Fail(found.error());
   if (arguments.json) {
-    context.out << dump({{"v", 1},
-                         {"public", found->public_addresses},
-                         {"lan", found->lan_addresses}})
+    context.out << doc::encode_output(doc::Object{{"public", found->public_addresses},
+                                                  {"lan", found->lan_addresses}})
                 << "\n";
     return 0;
   }
@@ -55,7 +54,8 @@ Outcome run_ip(Context& context, const Arguments& arguments) {
   });
   if (addresses->empty())
     return Fail(Error{Errc::kUnknownPeer, "the node has no such address", "ginnel peers"});
-  context.out << (arguments.json ? dump({{"v", 1}, {"addresses", *addresses}}) : addresses->front())
+  context.out << (arguments.json ? doc::encode_output(doc::Object{{"addresses", *addresses}})
+                                 : addresses->front())
               << "\n";
   return 0;
 }

@@ -11,26 +11,24 @@
 namespace ginnel::cli {
 namespace {
 
-std::map<std::string, std::string> node_names_by_id(const Json& map) {
-  std::map<std::string, std::string> out;
-  for (const Json& node : child(map, "nodes")) {
-    const std::string id = string_at(node, "id"), name = string_at(node, "name");
-    out[id] = name.empty() ? id : name;
+std::map<Id, std::string> node_names_by_id(const doc::LinkMap& map) {
+  std::map<Id, std::string> out;
+  for (const auto& [node, is_hub] : map.nodes) {
+    out[node.id] = node.name.empty() ? node.id.text() : node.name;
   }
   return out;
 }
 
-std::string render_map(const Json& map) {
+std::string render_map(const doc::LinkMap& map) {
   const auto names = node_names_by_id(map);
   std::vector<std::vector<std::string>> rows;
-  std::map<std::string, std::string> isolated = names;
-  for (const Json& link : child(map, "links")) {
-    const std::string from = string_at(link, "from"), to = string_at(link, "to");
-    isolated.erase(from);
-    isolated.erase(to);
-    const auto [first, second] = std::minmax(names.at(from), names.at(to));
-    rows.push_back({first, second, string_at(link, "path"), rtt_text(link),
-                    percent_text(number_at(link, "loss").value_or(0))});
+  std::map<Id, std::string> isolated = names;
+  for (const doc::LinkMap::Link& link : map.links) {
+    isolated.erase(link.from);
+    isolated.erase(link.to);
+    const auto [first, second] = std::minmax(names.at(link.from), names.at(link.to));
+    rows.push_back({first, second, std::string(path_kind_name(link.path)), rtt_text(link.rtt),
+                    percent_text(link.loss)});
   }
   std::ranges::sort(rows);
   Table table({"NODE", "NODE", "PATH", "RTT", "LOSS"});
@@ -39,7 +37,7 @@ std::string render_map(const Json& map) {
   std::multiset<std::string> sorted;
   for (const auto& [id, name] : isolated) sorted.insert(name);
   for (const std::string& name : sorted) out += name + " has no links\n";
-  if (bool_at(map, "has_more")) out += "… list truncated by the hub\n";
+  if (map.has_more) out += "… list truncated by the hub\n";
   return out;
 }
 
@@ -53,25 +51,23 @@ std::string dot_quoted(std::string_view text) {
 }
 
 // Direct paths are solid, relayed ones dashed.
-std::string render_dot(const Json& map) {
+std::string render_dot(const doc::LinkMap& map) {
   const auto names = node_names_by_id(map);
   std::string out = "graph ginnel {\n  node [shape=ellipse]\n";
-  for (const Json& node : child(map, "nodes")) {
-    out += "  " + dot_quoted(names.at(string_at(node, "id"))) +
-           (bool_at(node, "hub") ? " [shape=box]" : "") + "\n";
+  for (const auto& [node, is_hub] : map.nodes) {
+    out += "  " + dot_quoted(names.at(node.id)) + (is_hub ? " [shape=box]" : "") + "\n";
   }
-  for (const Json& link : child(map, "links")) {
-    const bool relayed = string_at(link, "path").starts_with("relay");
-    out += "  " + dot_quoted(names.at(string_at(link, "from"))) + " -- " +
-           dot_quoted(names.at(string_at(link, "to"))) + " [label=" + dot_quoted(rtt_text(link)) +
-           (relayed ? ", style=dashed" : "") + "]\n";
+  for (const doc::LinkMap::Link& link : map.links) {
+    const bool relayed = path_kind_name(link.path).starts_with("relay");
+    out += "  " + dot_quoted(names.at(link.from)) + " -- " + dot_quoted(names.at(link.to)) +
+           " [label=" + dot_quoted(rtt_text(link.rtt)) + (relayed ? ", style=dashed" : "") + "]\n";
   }
   return out + "}\n";
 }
 
 Outcome run_map(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/map"},
-              arguments.has("--dot") ? render_dot : render_map);
+  return show<doc::LinkMap>(context, arguments, {"GET", "/v1/map"},
+                            arguments.has("--dot") ? render_dot : render_map);
 }
 
 }  // namespace

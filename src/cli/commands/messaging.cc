@@ -40,7 +40,8 @@ Error recipient_error(Failed failed) {
 // With a single peer, a failure is the command's error. With several, failures are listed on
 // stdout.
 Outcome report_failures(Context& context, const Arguments& arguments,
-                        const std::vector<Failed>& failed, Json document = {{"v", 1}}) {
+                        const doc::MessageResult& result) {
+  const std::vector<Failed>& failed = result.failed;
   const std::vector<std::string> peers = recipient_names(arguments);
   const std::string& data = arguments.positional.back();
   if (peers.size() == 1 && !failed.empty()) {
@@ -49,13 +50,11 @@ Outcome report_failures(Context& context, const Arguments& arguments,
       error.hint = "the peer comes first: ginnel msg " + data + " " + peers[0];
     return Fail(std::move(error));
   }
-  document["failed"] = Json::array();
   std::string text;
   for (const auto& [peer, error] : failed) {
-    document["failed"].push_back(Json(local_api::failed_json(peer, error)));
     text += peer + " " + std::string(code_name(error.code)) + " " + error.text + "\n";
   }
-  context.out << sanitize_text(context, arguments.json ? dump(document) + "\n" : text)
+  context.out << sanitize_text(context, arguments.json ? doc::encode_output(result) + "\n" : text)
               << std::flush;
   // Catches `msg bob chat hello` (missing --channel) and `msg bob hello world` (missing quotes).
   const bool is_last_unknown =
@@ -70,22 +69,17 @@ Outcome report_failures(Context& context, const Arguments& arguments,
 }
 
 // A gossip member is not a node, so the library cannot attach to it. All of stdin is one message.
-Outcome send_from_member(Context& context, const Arguments& arguments, local_api::Client& client,
-                         std::optional<Nanoseconds> timeout) {
+Outcome send_from_member(Context& context, const Arguments& arguments, local_api::Client& client) {
   std::string data = arguments.positional.back();
   if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
-  Json body = {{"peers", recipient_names(arguments)},
-               {"udp", arguments.has("--udp")},
-               {"all", arguments.has("--all")}};
-  put_data(body, bytes_of(data));
-  if (timeout) body["timeout"] = to_seconds(*timeout);
-  const auto response = client.call({"POST", "/v1/msg", dump(body)});
-  if (!response) return Fail(response.error());
-  const auto document = nlohmann::json::parse(*response, nullptr, false);
-  std::vector<Failed> failed;
-  for (const auto& row : child(document, "failed"))
-    failed.push_back({string_at(row, "peer"), local_api::error_from_json(row)});
-  return report_failures(context, arguments, failed);
+  const doc::MessageRequest request{.peers = recipient_names(arguments),
+                                    .udp = arguments.has("--udp"),
+                                    .all = arguments.has("--all"),
+                                    .payload = {std::move(data)}};
+  const auto result = doc::decode_response<doc::MessageResult>(
+      client.call({"POST", "/v1/msg", doc::encode_request(request)}));
+  if (!result) return Fail(result.error());
+  return report_failures(context, arguments, *result);
 }
 
 // Sends the messages of one `msg` command through a node.
@@ -218,12 +212,10 @@ class Sender {
   }
 
   Outcome report() {
-    Json document = {{"v", 1}};
     if (is_unconfirmed_) {
-      document["unconfirmed"] = true;
       print_note(context_, arguments_, "queued, but delivery is unconfirmed; --ack waits for it");
     }
-    return report_failures(context_, arguments_, std::exchange(failed_, {}), std::move(document));
+    return report_failures(context_, arguments_, {is_unconfirmed_, std::exchange(failed_, {})});
   }
 
   Context& context_;
@@ -271,7 +263,7 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
   if (*timeout) client->set_timeout(**timeout + kResponseMargin);
   const DaemonKind kind = daemon_kind(*client);
   if (auto checked = check_flags(arguments, kind); !checked) return Fail(checked.error());
-  if (kind == DaemonKind::kGossip) return send_from_member(context, arguments, *client, *timeout);
+  if (kind == DaemonKind::kGossip) return send_from_member(context, arguments, *client);
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
   Sender sender(context, arguments, *attachment, *timeout);

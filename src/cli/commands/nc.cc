@@ -143,7 +143,7 @@ Outcome run_netcat(Context& context, const Arguments& arguments, const std::stri
     if (!client) return Fail(client.error());
     client->set_interrupt_fd(context.interrupt_fd);
     return client->upgrade(
-        {"POST", "/v1/connect", dump_compact(Json{{"host", host}, {"port", port}})});
+        {"POST", "/v1/connect", doc::encode_request(doc::ConnectRequest{host, port})});
   });
   if (!socket) return Fail(socket.error());
   return relay_standard_streams(context, socket->get());

@@ -43,7 +43,7 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   if (!*is_settled)
     return Fail(
         Error{Errc::kTimeout, "delivery was not confirmed in time, but may still succeed", ""});
-  if (arguments.json && status == 0) context.out << dump({{"v", 1}}) << "\n";
+  if (arguments.json && status == 0) context.out << doc::encode_output(doc::Object{}) << "\n";
   return status;
 }
 
@@ -77,10 +77,10 @@ class MessagePrinter {
   std::string format(const Message& message) const {
     std::string line;
     if (arguments_.json) {
-      Json document = message_document(message);
-      document["at"] = rfc3339(io::wall());
-      document["channel"] = message.channel();
-      line = dump(document);
+      doc::Object document = message_document(message);
+      document.push_back({"at", rfc3339(io::wall())});
+      document.push_back({"channel", message.channel()});
+      line = doc::encode_output(document);
     } else {
       line = message.from_name().empty() ? message.from().text() : std::string(message.from_name());
       line += " " + std::string(message.channel()) + " " + message.text();

@@ -14,6 +14,7 @@
 #include "crypto/base64.h"
 #include "io/clock.h"
 #include "io/linux/signals.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::cli {
 namespace {
@@ -76,7 +77,8 @@ Outcome run_req(Context& context, const Arguments& arguments) {
     return Fail(std::move(error));
   }
   // No newline is added, so piped output is byte-exact.
-  const std::string output = arguments.json ? dump(message_document(*reply)) + "\n" : reply->text();
+  const std::string output =
+      arguments.json ? doc::encode_output(message_document(*reply)) + "\n" : reply->text();
   context.out << sanitize_text(context, output);
   return 0;
 }
@@ -94,15 +96,14 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
   return 0;
 }
 
-broker::IncomingQuery parse_query_event(const Json& event) {
-  return {
-      .ticket = std::strtoull(string_at(event, "ticket").c_str(), nullptr, 10),
-      .from = {},
-      .from_name = string_at(event, "from"),
-      .name = string_at(event, "name"),
-      .data = crypto::from_base64(string_at(event, "data")).value_or(ByteVector()),
-      .deadline = io::now() + seconds_at(event, "remaining", 0ns),
-      .response_bytes_max = static_cast<std::uint32_t>(number_at(event, "max_bytes").value_or(0))};
+broker::IncomingQuery parse_query_event(const doc::ClusterEvent& event) {
+  return {.ticket = std::strtoull(event.ticket.c_str(), nullptr, 10),
+          .from = {},
+          .from_name = event.from.value_or(""),
+          .name = event.name.value_or(""),
+          .data = crypto::from_base64(event.data.value_or("")).value_or(ByteVector()),
+          .deadline = io::now() + event.remaining.value_or(0ns),
+          .response_bytes_max = static_cast<std::uint32_t>(event.max_bytes.value_or(0))};
 }
 
 // Uses HTTP, because the library cannot attach to a standalone agent.
@@ -111,9 +112,10 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   if (arguments.has("--allow"))
     return Fail(usage("reply", "--allow needs a node: a standalone agent cannot verify senders"));
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
-    Json body = {{"ticket", std::to_string(response.ticket)}};
-    put_data(body, response.data);
-    const auto sent = call_daemon(context, arguments, {"POST", "/v1/respond", dump(body)});
+    const doc::RespondRequest body{std::to_string(response.ticket),
+                                   {std::string(as_string_view(response.data))}};
+    const auto sent =
+        call_daemon(context, arguments, {"POST", "/v1/respond", doc::encode_request(body)});
     if (!sent) return Fail(sent.error());
     return {};
   };
@@ -121,13 +123,14 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   ReplyJobs jobs({arguments.positional.begin() + 1, arguments.positional.end()}, jobs_max,
                  context.err);
   const auto handle = [&](std::string_view line) {
-    const Json event = parse_document(line);
-    if (string_at(event, "event") == "query" &&
-        broker::matches_query(arguments.positional[0], string_at(event, "name")))
-      jobs.handle(api::make_query_request(parse_query_event(event), io::now, respond));
+    const auto event = doc::decode<doc::ClusterEvent>(line);
+    if (event && event->event == "query" &&
+        broker::matches_query(arguments.positional[0], event->name.value_or("")))
+      jobs.handle(api::make_query_request(parse_query_event(*event), io::now, respond));
     return true;
   };
-  const auto ended = client.stream({"POST", "/v1/events", R"({"follow":true,"last":0})"}, handle);
+  const doc::LinesRequest request{.follow = true, .last = 0};
+  const auto ended = client.stream({"POST", "/v1/events", doc::encode_request(request)}, handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }
 

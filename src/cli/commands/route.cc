@@ -5,43 +5,45 @@
 namespace ginnel::cli {
 namespace {
 
-std::string render_routes(const Json& response) {
+std::string render_routes(const doc::RouteList& response) {
   std::vector<std::vector<std::string>> rows;
-  for (const Json& route : child(response, "routes")) {
-    rows.push_back({string_at(route, "range"), string_at(route, "via"), string_at(route, "state"),
-                    or_dash(string_at(route, "note"))});
+  for (const doc::Route& route : response.routes) {
+    rows.push_back({route.range, route.via, route.state, or_dash(route.note)});
   }
   if (rows.empty()) return "no routes; advertise one with `ginnel route add RANGE` on a router\n";
   std::ranges::sort(rows);
   Table table({"RANGE", "VIA", "STATE", "NOTE"});
   for (auto& row : rows) table.add(std::move(row));
   std::string out = table.text();
-  for (const Json& warning : child(response, "warnings")) {
-    out += "warning: " + string_at(warning, "text") + "\n  -> " + string_at(warning, "fix") + "\n";
+  for (const auto& warning : response.warnings) {
+    out += "warning: " + warning.text + "\n  -> " + warning.fix + "\n";
   }
   return out;
 }
 
 Outcome run_route_ls(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/routes"}, render_routes);
+  return show<doc::RouteList>(context, arguments, {"GET", "/v1/routes"}, render_routes);
 }
 
 Outcome run_route_add(Context& context, const Arguments& arguments) {
-  const Json body = {{"range", arguments.positional[0]},
-                     {"masquerade", !arguments.has("--no-masquerade")}};
-  return show(context, arguments, {"POST", "/v1/route/add", dump(body)}, render_routes);
+  const doc::RouteChange body{.range = arguments.positional[0],
+                              .masquerade = !arguments.has("--no-masquerade")};
+  return show<doc::RouteList>(context, arguments,
+                              {"POST", "/v1/route/add", doc::encode_request(body)}, render_routes);
 }
 
 Outcome run_route_accept(Context& context, const Arguments& arguments) {
-  const Json body = {{"range", arguments.positional[0]}, {"via", arguments.all("--via")}};
+  const doc::RouteChange body{.range = arguments.positional[0], .via = arguments.all("--via")};
   return retry_if_unknown_peer(context, arguments, [&] {
-    return show(context, arguments, {"POST", "/v1/route/accept", dump(body)}, render_routes);
+    return show<doc::RouteList>(
+        context, arguments, {"POST", "/v1/route/accept", doc::encode_request(body)}, render_routes);
   });
 }
 
 Outcome run_route_rm(Context& context, const Arguments& arguments) {
-  const Json body = {{"range", arguments.positional[0]}};
-  return show(context, arguments, {"POST", "/v1/route/rm", dump(body)}, render_routes);
+  const doc::RouteChange body{.range = arguments.positional[0]};
+  return show<doc::RouteList>(context, arguments,
+                              {"POST", "/v1/route/rm", doc::encode_request(body)}, render_routes);
 }
 
 }  // namespace

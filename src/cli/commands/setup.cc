@@ -72,12 +72,11 @@ void print_next_step(Context& context, const Arguments& arguments, std::string_v
 int print_summary(Context& context, const Arguments& arguments, const runtime::NodeSummary& summary,
                   std::string_view action, std::string_view next_command) {
   if (arguments.json) {
-    context.out << dump({{"v", 1},
-                         {"changed", summary.changed},
-                         {"id", summary.id.text()},
-                         {"name", summary.name},
-                         {"network", summary.network},
-                         {"addresses", summary.addresses}})
+    context.out << doc::encode_output(doc::Object{{"changed", summary.changed},
+                                                  {"id", summary.id.text()},
+                                                  {"name", summary.name},
+                                                  {"network", summary.network},
+                                                  {"addresses", summary.addresses}})
                 << "\n";
   } else {
     context.out << summary.id.text() << "\n" << std::flush;
@@ -222,9 +221,8 @@ constexpr Nanoseconds kMembershipCheckTimeout = 3s;
 Result<void, Error> check_membership(const runtime::JoinOptions& options) {
   auto daemon = connect_to_own_node(options.paths);
   if (!daemon) return Fail(daemon.error());
-  const std::chrono::duration<double> timeout = std::min(options.timeout, kMembershipCheckTimeout);
-  const auto online =
-      daemon->call({"POST", "/v1/wait", dump({{"for", "online"}, {"timeout", timeout.count()}})});
+  const Nanoseconds timeout = std::min(options.timeout, kMembershipCheckTimeout);
+  const auto online = daemon->call(wait_query({.condition = "online", .timeout = timeout}));
   if (online) return {};
   const Errc code = online.error().code;
   if (code == Errc::kRevoked || code == Errc::kCertificate || code == Errc::kDuplicateIdentity) {
@@ -312,29 +310,21 @@ Outcome run_join(Context& context, const Arguments& arguments) {
 // Includes the health warnings, because the user may never run `status`.
 void print_running(Context& context, const Arguments& arguments, bool started) {
   if (arguments.json) return;
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
-  if (!response) return;
-  const Json status = sanitize(context, parse_document(*response));
-  Json problems = Json::array();
-  for (const Json& entry : child(status, "health")) {
-    const std::string code = string_at(entry, "code");
-    // Omit hub connection errors, because the hubs have not had time to respond yet.
-    const bool is_transient =
-        code == code_name(Errc::kHubUnreachable) || code == code_name(Errc::kHandshake);
-    if (!is_transient) problems.push_back(entry);
-  }
-  const Json& self = child(status, "self");
-  const Json& addresses = child(self, "addresses");
-  context.err << "Node " << string_at(self, "name");
-  if (!addresses.empty() && addresses.front().is_string())
-    context.err << " (" << addresses.front().get<std::string>() << ")";
-  context.err << (started ? " is" : " is already") << " running in network "
-              << string_at(status, "network") << ".\n"
-              << render_health(problems, {});
-  const bool is_lone_hub = child(status, "peers").empty() &&
-                           std::ranges::any_of(child(status, "hubs"), [&](const Json& hub) {
-                             return string_at(hub, "id") == string_at(self, "id");
-                           });
+  auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"}, for_display(context));
+  if (!status) return;
+  // Omit hub connection errors, because the hubs have not had time to respond yet.
+  std::erase_if(status->health, [](const doc::Problem& problem) {
+    return problem.code == code_name(Errc::kHubUnreachable) ||
+           problem.code == code_name(Errc::kHandshake);
+  });
+  const doc::Self& self = status->self;
+  context.err << "Node " << self.name;
+  if (!self.addresses.empty()) context.err << " (" << self.addresses.front() << ")";
+  context.err << (started ? " is" : " is already") << " running in network " << status->network
+              << ".\n"
+              << render_health(status->health, {});
+  const bool is_lone_hub =
+      status->peers.empty() && std::ranges::count(status->hubs, self.id, &doc::Hub::id) > 0;
   print_next_step(context, arguments, is_lone_hub ? "invite" : "status");
 }
 
@@ -342,14 +332,13 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
 void wait_until_usable(const Context& context, const Arguments& arguments) {
   // A new node denies all traffic until it has the access rules.
   constexpr std::chrono::seconds kRulesTimeout{10};
-  constexpr double kSeconds = 2;
+  constexpr Nanoseconds kNamesTimeout = 2s;
   auto client = local_api::Client::connect(control_socket_path(context, arguments));
   if (!client) return;
   client->set_timeout(kRulesTimeout + 1s);
-  (void)client->call(
-      {"POST", "/v1/wait", dump({{"for", "rules"}, {"timeout", kRulesTimeout.count()}})});
+  (void)client->call(wait_query({.condition = "rules", .timeout = kRulesTimeout}));
   client->set_timeout(std::chrono::seconds(3));
-  (void)client->call({"POST", "/v1/wait", dump({{"for", "names"}, {"timeout", kSeconds}})});
+  (void)client->call(wait_query({.condition = "names", .timeout = kNamesTimeout}));
 }
 
 // GINNEL_TOKEN may be meant for another program, so only a node without an identity uses it.

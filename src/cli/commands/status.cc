@@ -38,26 +38,32 @@ Outcome run_or_watch(Context& context, const Arguments& arguments,
   }
 }
 
-bool is_degraded(const Json& status) {
+bool is_degraded(const doc::Status& status) {
   // A node that is still connecting has no health problem, but is not usable either.
-  const Json& hubs = child(status, "hubs");
-  const auto is_online = [](const Json& hub) { return string_at(hub, "state") == "online"; };
-  if (!hubs.empty() && std::ranges::none_of(hubs, is_online)) return true;
-  return std::ranges::any_of(child(status, "health"), [](const Json& entry) {
-    return string_at(entry, "severity") == "warning" || string_at(entry, "severity") == "error";
+  if (!status.hubs.empty() && !status.has_online_hub()) return true;
+  return std::ranges::any_of(status.health, [](const doc::Problem& entry) {
+    return entry.severity == "warning" || entry.severity == "error";
   });
 }
 
-Outcome print_peer(Context& context, const Arguments& arguments, const Json& status) {
+// For --json, which also passes on the keys that this version does not know.
+struct VerbatimPeers {
+  std::vector<doc::Raw> peers;
+  GINNEL_FIELDS(peers)
+};
+
+Outcome print_peer(Context& context, const Arguments& arguments, const doc::Status& status,
+                   std::string_view response) {
   const std::string& name = arguments.positional[0];
-  const Json* peer = find_peer(status, name);
-  const std::string network = string_at(status, "network");
+  const doc::Peer* peer = find_peer(status, name);
+  const std::string network = status.network;
   if (peer == nullptr && PeerSpec::parse(name, network).has_foreign_domain())
     return Fail(foreign_domain_error(name, network));
   if (peer == nullptr)
     return Fail(Error{Errc::kUnknownPeer, "status: no peer named " + name, "ginnel peers"});
   if (arguments.json) {
-    context.out << sanitize_text(context, dump({{"v", 1}, {"peer", *peer}})) << "\n";
+    const doc::Raw row = doc::decode<VerbatimPeers>(response)->peers[peer - status.peers.data()];
+    context.out << sanitize_text(context, doc::encode_output(doc::Object{{"peer", row}})) << "\n";
   } else {
     context.out << render_peer(*peer, style_of(context));
   }
@@ -66,70 +72,79 @@ Outcome print_peer(Context& context, const Arguments& arguments, const Json& sta
 
 Outcome status_once(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
-  if (!response) return Fail(response.error());
-  Json status = parse_document(*response);
-  if (!arguments.json) status = sanitize(context, std::move(status));
+  const auto status = doc::decode_response<doc::Status>(response, for_display(context));
+  if (!status) return Fail(status.error());
   if (!arguments.positional.empty()) {
-    if (auto printed = print_peer(context, arguments, status); !printed) return printed;
+    if (auto printed = print_peer(context, arguments, *status, *response); !printed) return printed;
   } else if (arguments.json) {
     context.out << sanitize_text(context, *response) << "\n";
   } else {
-    context.out << render_status(status, style_of(context));
+    context.out << render_status(*status, style_of(context));
   }
-  return arguments.has("--check") && is_degraded(status) ? kDegraded : 0;
+  return arguments.has("--check") && is_degraded(*status) ? kDegraded : 0;
 }
 
 Outcome run_status(Context& context, const Arguments& arguments) {
   if (arguments.has("--ui")) {
-    return show(context, arguments, {"POST", "/v1/ui", "{}"},
-                [](const Json& json) { return string_at(json, "url") + "\n"; });
+    return show<doc::WebUiLink>(context, arguments, {"POST", "/v1/ui", "{}"},
+                                [](const doc::WebUiLink& link) { return link.url + "\n"; });
   }
   return run_or_watch(context, arguments, [&] { return status_once(context, arguments); });
 }
 
 Outcome run_peers(Context& context, const Arguments& arguments) {
   return run_or_watch(context, arguments, [&] {
-    return show(context, arguments, {"GET", "/v1/peers"},
-                [&](const Json& json) { return render_peers(json, style_of(context)); });
+    return show<doc::Peers>(context, arguments, {"GET", "/v1/peers"}, [&](const doc::Peers& peers) {
+      return render_peers(peers, style_of(context));
+    });
   });
 }
 
 Outcome run_hubs(Context& context, const Arguments& arguments) {
   return run_or_watch(context, arguments, [&] {
-    return show(context, arguments, {"GET", "/v1/hubs"},
-                [&](const Json& json) { return render_hubs(json, style_of(context)); });
+    return show<doc::Hubs>(context, arguments, {"GET", "/v1/hubs"}, [&](const doc::Hubs& hubs) {
+      return render_hubs(hubs, style_of(context));
+    });
   });
 }
 
-// Formats a node event or a cluster event.
-std::string event_line(const Json& event) {
-  const std::string time = string_at(event, "time") + " ";
-  if (string_at(event, "severity").empty())
-    return time + gossip::describe_event(nlohmann::json(event));
-  const std::string code = string_at(event, "code");
-  return time + string_at(event, "event") + "  " + string_at(event, "text") +
-         (code.empty() ? "" : " [" + code + "]");
+// The stream mixes two kinds of events.
+struct AnyEvent {
+  doc::NodeEvent node;
+  doc::ClusterEvent cluster;
+
+  void describe(doc::Coder& coder) {
+    node.describe(coder);
+    if (node.severity.empty()) cluster.describe(coder);
+  }
+};
+
+std::string event_line(const AnyEvent& any) {
+  const doc::NodeEvent& event = any.node;
+  if (event.severity.empty()) return event.time + " " + gossip::describe_event(any.cluster);
+  return event.time + " " + event.event + "  " + event.text +
+         (event.code.empty() ? "" : " [" + event.code + "]");
 }
 
-std::string log_line(const Json& line) {
-  return string_at(line, "time") + " " + string_at(line, "level") + " " + string_at(line, "text");
+std::string log_line(const doc::LogLine& line) {
+  return line.time + " " + line.level + " " + line.text;
 }
 
 // Prints buffered lines, and new ones with --follow. Returns the line count.
+template <class Line>
 Result<int, Error> print_lines(Context& context, const Arguments& arguments,
-                               const std::string& target, std::string (*render)(const Json&)) {
+                               const std::string& target, std::string (*render)(const Line&)) {
   const auto last = integer_flag(arguments, "--last", {0, kLastLinesMax});
   if (!last) return Fail(last.error());
-  Json body = {{"follow", arguments.has("--follow")}};
-  if (*last) body["last"] = **last;
+  const doc::LinesRequest request{.follow = arguments.has("--follow"), .last = *last};
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   if (arguments.has("--follow")) client->set_output_fd(context.output_fd);
   int lines = 0;
-  const local_api::HttpRequest query{"POST", target, dump(body)};
+  const local_api::HttpRequest query{"POST", target, doc::encode_request(request)};
   const auto print = [&](std::string_view text) {
     ++lines;
-    return print_line(context, arguments, text, render);
+    return print_line<Line>(context, arguments, text, render);
   };
   const auto done =
       arguments.has("--follow") ? follow(*client, query, print) : client->stream(query, print);

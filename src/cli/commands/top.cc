@@ -13,11 +13,17 @@ constexpr std::chrono::milliseconds kTopRefreshInterval{1000};
 // Signals are deferred in full-screen mode, so a hung daemon must not block for long.
 constexpr std::chrono::seconds kTopStatusTimeout{10};
 
-Result<std::string, Error> status_for_top(const Context& context, const Arguments& arguments) {
+// Adds the current status to `view`, and returns it as JSON.
+Result<std::string, Error> refresh_top(const Context& context, const Arguments& arguments,
+                                       TopView& view) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   client->set_timeout(kTopStatusTimeout);
-  return client->call({"GET", "/v1/status"});
+  auto response = client->call({"GET", "/v1/status"});
+  auto status = doc::decode_response<doc::Status>(response, for_display(context));
+  if (!status) return Fail(status.error());
+  view.add(*std::move(status));
+  return response;
 }
 
 Outcome top_outcome(const Error& error) {
@@ -30,9 +36,8 @@ Outcome run_top_interactive(Context& context, const Arguments& arguments) {
   Screen screen(context);
   TopView view;
   while (context.out) {
-    const auto status = status_for_top(context, arguments);
+    const auto status = refresh_top(context, arguments, view);
     if (!status) return top_outcome(status.error());
-    view.add(sanitize(context, parse_document(*status)));
     const Instant next = io::now() + kTopRefreshInterval;
     for (std::optional key = Screen::kRedraw; key; key = screen.read_key(next)) {
       if (key == Screen::kQuit) return 0;
@@ -48,9 +53,8 @@ Outcome run_top_batch(Context& context, const Arguments& arguments, std::int64_t
   pollfd interrupt{context.interrupt_fd, POLLIN};
   for (std::int64_t i = 0; i < count && context.out; ++i) {
     if (i > 0 && poll(&interrupt, 1, kTopRefreshInterval.count()) != 0) break;
-    const auto status = status_for_top(context, arguments);
+    const auto status = refresh_top(context, arguments, view);
     if (!status) return top_outcome(status.error());
-    view.add(sanitize(context, parse_document(*status)));
     context.out << (arguments.json ? *status : view.text(style_of(context))) << '\n' << std::flush;
   }
   return 0;

@@ -15,12 +15,11 @@ namespace {
 
 using Cells = std::vector<std::string>;
 
-std::string top_key(const Json& peer) { return string_at(peer, "id", string_at(peer, "name")); }
+std::string top_key(const doc::Peer& peer) { return peer.id.is_nil() ? peer.name : peer.id.text(); }
 
 // Ignores heartbeat traffic, so that idle peers keep a stable order.
-double traffic_of(const Json& peer) {
-  const double total =
-      number_at(peer, "rx_rate").value_or(0) + number_at(peer, "tx_rate").value_or(0);
+double traffic_of(const doc::Peer& peer) {
+  const double total = peer.rx_rate.value_or(0) + peer.tx_rate.value_or(0);
   return total < RateHistory::kIdleRate ? 0 : total;
 }
 
@@ -56,10 +55,10 @@ void drop_column(std::vector<Cells>& rows, const std::string& title) {
 
 }  // namespace
 
-void TopView::add(Json status) {
+void TopView::add(doc::Status status) {
   status_ = std::move(status);
   auto before = std::exchange(traffic_, {});
-  for (const Json& peer : child(status_, "peers")) {
+  for (const doc::Peer& peer : status_.peers) {
     auto& rates = traffic_[top_key(peer)] = before[top_key(peer)];
     rates.push_back(traffic_of(peer));
     if (rates.size() > kSamples) rates.pop_front();
@@ -70,59 +69,56 @@ void TopView::sort_by(char key) {
   if (std::string_view("tnrl").find(key) != std::string_view::npos) order_ = key;
 }
 
-double TopView::weight(const Json& peer) const {
+double TopView::weight(const doc::Peer& peer) const {
   if (order_ == 'n') return 0;
-  if (order_ == 'r') return number_at(peer, "rtt").value_or(-1);
+  if (order_ == 'r') return to_seconds(peer.path.rtt.value_or(-1s));
   if (order_ == 'l') return loss_of(peer).value_or(-1);
   const auto& rates = traffic_.at(top_key(peer));
-  return string_at(peer, "state") == "down" ? -1 : std::accumulate(rates.begin(), rates.end(), 0.0);
+  return peer.state == PeerState::kDown ? -1 : std::accumulate(rates.begin(), rates.end(), 0.0);
 }
 
-std::vector<const Json*> TopView::sorted() const {
-  std::multimap<std::pair<double, std::string>, const Json*> ranks;
-  for (const Json& peer : child(status_, "peers")) {
-    ranks.emplace(std::pair(-weight(peer), string_at(peer, "name")), &peer);
+std::vector<const doc::Peer*> TopView::sorted() const {
+  std::multimap<std::pair<double, std::string>, const doc::Peer*> ranks;
+  for (const doc::Peer& peer : status_.peers) {
+    ranks.emplace(std::pair(-weight(peer), peer.name), &peer);
   }
-  std::vector<const Json*> out;
+  std::vector<const doc::Peer*> out;
   for (const auto& [rank, peer] : ranks) out.push_back(peer);
   return out;
 }
 
 std::string TopView::summary() const {
-  const Json& peers = child(status_, "peers");
+  const std::vector<doc::Peer>& peers = status_.peers;
   double rx = 0, tx = 0;
   std::size_t online = 0;
-  for (const Json& peer : peers) {
-    rx += number_at(peer, "rx_rate").value_or(0);
-    tx += number_at(peer, "tx_rate").value_or(0);
-    if (string_at(peer, "state") == "online") ++online;
+  for (const doc::Peer& peer : peers) {
+    rx += peer.rx_rate.value_or(0);
+    tx += peer.tx_rate.value_or(0);
+    if (peer.state == PeerState::kOnline) ++online;
   }
-  return string_at(child(status_, "self"), "name") + " in " + string_at(status_, "network") +
-         " · " + std::to_string(online) + " of " + std::to_string(peers.size()) + " online · in " +
-         rate_text(rx) + "bit/s · out " + rate_text(tx) + "bit/s";
+  return status_.self.name + " in " + status_.network + " · " + std::to_string(online) + " of " +
+         std::to_string(peers.size()) + " online · in " + rate_text(rx) + "bit/s · out " +
+         rate_text(tx) + "bit/s";
 }
 
-Cells TopView::cells(const Json& peer, const Style& style) const {
-  const Json& path = child(peer, "path");
-  const std::string kind = string_at(path, "kind");
-  return {or_dash(string_at(peer, "name")),
-          state_text(peer, style),
-          rate_cell(peer, "rx_rate", style),
-          rate_cell(peer, "tx_rate", style),
+Cells TopView::cells(const doc::Peer& peer, const Style& style) const {
+  const PathInfo& path = peer.path;
+  return {or_dash(peer.name),
+          state_text(peer_state_name(peer.state), style),
+          rate_cell(peer.rx_rate, style),
+          rate_cell(peer.tx_rate, style),
           colored(trend_text(traffic_.at(top_key(peer))), style, "36"),
-          kind == "none" ? "-" : kind,
-          rtt_text(peer),
+          path.kind == PathKind::kNone ? "-" : std::string(path_kind_name(path.kind)),
+          rtt_text(peer.path.rtt),
           loss_text(peer),
-          repair_text(peer),
-          string_at(path, "via", string_at(path, "endpoint", "-"))};
+          repair_text(peer.repair),
+          or_dash(path.via.empty() ? path.endpoint : path.via)};
 }
 
 std::string TopView::text(const Style& style, const ScreenSize& size) const {
   constexpr std::size_t kOtherLines = 3;  // summary, header and "… and N more"
-  Json health = Json::array();
-  for (const Json& problem : child(status_, "health")) {
-    if (health.size() < size.rows / 6) health.push_back(problem);
-  }
+  std::vector<doc::Problem> health = status_.health;
+  health.resize(std::min(health.size(), size.rows / 6));
   const auto peers = sorted();
   const std::size_t visible_rows = size.rows - std::min(size.rows, kOtherLines + health.size());
   std::vector<Cells> rows{

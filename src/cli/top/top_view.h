@@ -18,19 +18,19 @@ class TopView {
   static constexpr std::size_t kSamples = 16;  // width of the TREND column
 
   // Adds the next `status` document.
-  void add(Json status);
+  void add(doc::Status status);
   // t: traffic, n: name, r: RTT, l: loss. Other keys are ignored.
   void sort_by(char key);
   // Omits columns and peers that do not fit.
   std::string text(const Style& style, const ScreenSize& size = {}) const;
 
  private:
-  double weight(const Json& peer) const;
-  std::vector<const Json*> sorted() const;
+  double weight(const doc::Peer& peer) const;
+  std::vector<const doc::Peer*> sorted() const;
   std::string summary() const;
-  std::vector<std::string> cells(const Json& peer, const Style& style) const;
+  std::vector<std::string> cells(const doc::Peer& peer, const Style& style) const;
 
-  Json status_;
+  doc::Status status_;
   std::map<std::string, std::deque<double>> traffic_;  // by peer, oldest first
   char order_ = 't';
 };

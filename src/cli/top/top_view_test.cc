@@ -8,11 +8,12 @@ namespace {
 TopView top_of_three() {
   TopView view;
   for (const std::string rate : {"0", "1000000", "2000000"}) {
-    view.add(parse_document(R"({"network":"home","self":{"name":"me"},"peers":[
+    view.add(doc::decode<doc::Status>(R"({"network":"home","self":{"name":"me"},"peers":[
         {"name":"ann","state":"down","path":{"kind":"none"}},
         {"name":"bob","state":"online","rtt":0.2,"path":{"kind":"relay-udp","via":"hub"}},
         {"name":"cyd","state":"online","rtt":0.003,"path":{"kind":"lan"},"rx_rate":)" +
-                            rate + "}]}"));
+                                      rate + "}]}")
+                 .value());
   }
   return view;
 }

@@ -214,6 +214,11 @@ void Entry::assign(std::string_view name, Field value) {
   if (value.form == Form::kOrNull && is_empty_value(json)) json = "null";
 }
 
+Entry bytes_entry(const std::string& key, std::string_view bytes) {
+  if (is_compact_as_json(bytes_of(bytes)) && is_utf8(bytes)) return {key, bytes};
+  return {key + "_b64", crypto::to_base64(bytes_of(bytes))};
+}
+
 void Coder::fields(std::string_view source, std::initializer_list<Field> values) {
   for (const Field& value : values) {
     const std::string_view name = take_member_name(source);
@@ -227,12 +232,12 @@ void describe(Coder& coder, std::string& value) { coder.scalar(value); }
 void describe(Coder& coder, Raw& value) { coder.scalar(value); }
 
 void describe(Coder& coder, Payload& value) {
-  std::optional<std::string> base64;
-  if (value.bytes && !(is_compact_as_json(bytes_of(*value.bytes)) && is_utf8(*value.bytes))) {
-    base64 = crypto::to_base64(bytes_of(*value.bytes));
-  } else {
-    coder.field("data", omit_null(value.bytes));
+  if (value.bytes && !coder.is_decoding()) {
+    Entry entry = bytes_entry("data", *value.bytes);
+    return coder.field(entry.key, Raw{std::move(entry.json)});
   }
+  std::optional<std::string> base64;
+  coder.field("data", omit_null(value.bytes));
   coder.field("data_b64", omit_null(base64));
   if (value.bytes || !base64) return;
   const auto bytes = crypto::from_base64(*base64);

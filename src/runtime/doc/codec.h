@@ -96,6 +96,9 @@ struct Entry {
 // For output that no C++ code reads, and that therefore needs no struct. Decoding skips it.
 using Object = std::vector<Entry>;
 
+// Returns `key` with the bytes if they are compact as a JSON string, otherwise `key`_b64.
+Entry bytes_entry(const std::string& key, std::string_view bytes);
+
 // With kPrintable, decoding escapes control characters in strings and map keys, for a terminal.
 enum class Strings : std::uint8_t { kVerbatim, kPrintable };
 
