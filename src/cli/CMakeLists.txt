@@ -28,7 +28,8 @@ ginnel_module(cli COLD
   SOURCES allow_list.cc attachment.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
     filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc input.cc known_peers.cc
     lock_guard.cc lock_holder.cc message_writer.cc no_daemon.cc other_networks.cc parse.cc progress.cc
-    qr_code.cc render.cc render_host.cc reply_jobs.cc
+    qr_code.cc render.cc render_host.cc
+    render_nodes.cc reply_jobs.cc
     run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     admin_call.cc commands/admin_keys.cc
     commands/policy.cc commands/admin.cc commands/backup.cc commands/cluster.cc

@@ -34,53 +34,57 @@ Result<std::string, Error> prompt_passphrase(const Context& context, const std::
   return line;
 }
 
-Result<Json, Error> call_as_admin(const Context& context, const Arguments& arguments,
-                                  const char* target, Json& body) {
-  if (const std::string given = passphrase_variable(context, "GINNEL_PASSPHRASE"); !given.empty())
-    body["passphrase"] = given;
-  auto response = call_daemon(context, arguments, {"POST", target, dump(body)});
-  if (!response && context.can_prompt && store::is_passphrase_required(response.error())) {
-    const auto entered = prompt_passphrase(context, "Passphrase of the admin key");
-    if (!entered) return Fail(entered.error());
-    body["passphrase"] = *entered;
-    response = call_daemon(context, arguments, {"POST", target, dump(body)});
-  }
-  if (!response) return Fail(response.error());
-  return parse_document(*response);
+AdminClient::AdminClient(const Context& context, const Arguments& arguments,
+                         doc::Credentials credentials)
+    : context_(context), arguments_(arguments), credentials_(std::move(credentials)) {
+  credentials_.passphrase = passphrase_variable(context, "GINNEL_PASSPHRASE");
 }
 
-Outcome print_response(Context& context, const Arguments& arguments,
-                       const Result<Json, Error>& response, const Render& render) {
-  if (!response) return Fail(response.error());
-  context.out << (arguments.json ? sanitize_text(context, dump(*response)) + "\n"
-                                 : render(sanitize(context, *response)));
+Result<std::string, Error> AdminClient::post(const char* target, doc::Field request) {
+  const auto send = [&] {
+    const doc::WithCredentials<doc::Field> body{request, credentials_};
+    return call_daemon(context_, arguments_, {"POST", target, doc::encode_request(body)});
+  };
+  auto response = send();
+  if (response || !context_.can_prompt || !store::is_passphrase_required(response.error()))
+    return response;
+  const auto entered = prompt_passphrase(context_, "Passphrase of the admin key");
+  if (!entered) return Fail(entered.error());
+  credentials_.passphrase = *entered;
+  return send();
+}
+
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text) {
+  context.out << (arguments.json ? sanitize_text(context, json) + "\n" : text);
   return 0;
 }
 
-std::string names_line(const Json& json, std::string_view key, const std::string& title) {
-  std::string names;
-  for (const std::string& name : strings_at(json, key)) names += (names.empty() ? "" : ", ") + name;
-  return names.empty() ? "" : title + ": " + names + "\n";
+std::string names_line(const std::vector<std::string>& names, const std::string& title) {
+  std::string list;
+  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + name;
+  return list.empty() ? "" : title + ": " + list + "\n";
 }
 
-Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body) {
+Result<doc::TenureChange, Error> tenure_flags(const Arguments& arguments) {
   constexpr Nanoseconds kDurationMax = 100 * 365 * 24h;
   const std::string owner = arguments.get("--owner"), until = arguments.get("--until");
-  if (arguments.has("--owner")) body["owner"] = owner == "none" ? "" : owner;
-  if (!arguments.has("--until")) return {};
+  doc::TenureChange out;
+  if (arguments.has("--owner")) out.owner = owner == "none" ? "" : owner;
+  if (!arguments.has("--until")) return out;
   if (until == "never" || parse_rfc3339(until)) {
-    body["end"] = until;
+    out.end = until;
   } else if (parse_rfc3339(until + "T23:59:59Z")) {
-    body["end"] = until + "T23:59:59Z";
+    out.end = until + "T23:59:59Z";
   } else if (const auto duration = config::parse_duration(until);
              duration && *duration <= kDurationMax) {
-    body["end"] = rfc3339(io::wall() + *duration);
+    out.end = rfc3339(io::wall() + *duration);
   } else {
     return Fail(usage(
         arguments.command,
         "--until " + until + ": expected 2030-06-30, 2030-06-30T18:00:00+02:00, 30d or never"));
   }
-  return {};
+  return out;
 }
 
 }  // namespace ginnel::cli

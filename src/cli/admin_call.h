@@ -1,6 +1,7 @@
 // Calls to the daemon that may need the passphrase of its admin key.
 #pragma once
 #include "cli/daemon.h"
+#include "runtime/doc/admin.h"
 
 namespace ginnel::cli {
 
@@ -10,10 +11,20 @@ std::string passphrase_variable(const Context& context, const char* name);
 // terminal. Errors: kCancelled.
 Result<std::string, Error> prompt_passphrase(const Context& context, const std::string& prompt);
 
-// POSTs `body` with GINNEL_PASSPHRASE, or prompts if the daemon needs a passphrase. That stays in
-// `body` for further calls.
-Result<Json, Error> call_as_admin(const Context& context, const Arguments& arguments,
-                                  const char* target, Json& body);
+// Sends GINNEL_PASSPHRASE with each call, or prompts once if the daemon needs a passphrase.
+class AdminClient {
+ public:
+  AdminClient(const Context& context, const Arguments& arguments,
+              doc::Credentials credentials = {});
+
+  // Returns the response body.
+  Result<std::string, Error> post(const char* target, doc::Field request);
+
+ private:
+  const Context& context_;
+  const Arguments& arguments_;
+  doc::Credentials credentials_;
+};
 
 inline constexpr Flag kOwnerFlag{
     .name = "--owner", .value = "NAME", .description = "who it belongs to, or none"};
@@ -21,20 +32,36 @@ inline constexpr Flag kUntilFlag{
     .name = "--until",
     .value = "DATE",
     .description = "end of access: 2030-06-30 (inclusive, UTC), 30d or never"};
-// Copies these two flags to a request. Errors: kUsage.
-Result<void, Error> add_tenure_flags(const Arguments& arguments, Json& body);
+// Parses these two flags. Errors: kUsage.
+Result<doc::TenureChange, Error> tenure_flags(const Arguments& arguments);
 
-using Render = std::function<std::string(const Json&)>;
-// Prints a response: verbatim with --json, otherwise through `render`.
-Outcome print_response(Context& context, const Arguments& arguments,
-                       const Result<Json, Error>& response, const Render& render);
-inline Outcome show_as_admin(Context& context, const Arguments& arguments, const char* target,
-                             Json body, const Render& render) {
-  return print_response(context, arguments, call_as_admin(context, arguments, target, body),
-                        render);
+// Prints the line `json` with --json, otherwise `text`. Returns 0.
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text);
+
+// Prints a response: verbatim with --json, otherwise through `render`. Returns it as printed.
+template <class Document, class Render>
+Result<Document, Error> print_response(Context& context, const Arguments& arguments,
+                                       const Result<std::string, Error>& response,
+                                       const Render& render) {
+  auto document = doc::decode_response<Document>(response, for_display(context));
+  if (document) print_either(context, arguments, *response, render(*document));
+  return document;
 }
 
-// A line with `title` and the strings under `key`, or nothing if there are none.
-std::string names_line(const Json& json, std::string_view key, const std::string& title);
+Outcome to_outcome(const auto& result) {
+  if (!result) return Fail(result.error());
+  return 0;
+}
+
+template <class Document, class Render>
+Outcome show_as_admin(Context& context, const Arguments& arguments, const char* target,
+                      doc::Field request, const Render& render) {
+  const auto response = AdminClient(context, arguments).post(target, request);
+  return to_outcome(print_response<Document>(context, arguments, response, render));
+}
+
+// A line with `title` and the names, or nothing if there are none.
+std::string names_line(const std::vector<std::string>& names, const std::string& title);
 
 }  // namespace ginnel::cli

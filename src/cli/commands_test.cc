@@ -468,16 +468,16 @@ TEST_F(CommandTest, RevokeWarnsAboutValidToken) {
 TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
   respond_with(
       R"({"v":1,"nodes":[{"id":"C1","name":"bob","state":"left","address":"10.1.0.1",)"
-      R"("until":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null},)"
-      R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2","tags":{"role":"db","a":"b"},)"
-      R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b"}]})");
+      R"("until":"2026-12-20T12:28:23.000Z","token":"7f25","enrolled_by":null},)"
+      R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2","tags":{"a":"b","role":"db"},)"
+      R"("ephemeral":true,"version":"0.1.0","token":"82bf","enrolled_by":"hub-b"}]})");
   EXPECT_EQ(
       ginnel({"nodes"}).out,
       "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  HEALTH  EXPIRES     ENROLLED VIA         "
       "TAGS\n"
       "bob   C1  10.1.0.1  left    -          -        -       2026-12-20  token 7f25           -\n"
       "eve   C2  10.1.0.2  online  -          0.1.0    -       ephemeral   token 82bf by hub-b  "
-      "role=db,a=b\n");
+      "a=b,role=db\n");
 }
 
 TEST_F(CommandTest, MsgSendsAllOfStdinToGossipAgent) {

@@ -8,9 +8,9 @@
 #include <cstring>
 
 #include "api/daemon_client/daemon_client.h"
-#include "cli/document.h"
 #include "io/clock.h"
 #include "io/system_error.h"
+#include "runtime/doc/election.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
@@ -54,17 +54,15 @@ std::string lock_wait_reason(const LockJob& job) {
   auto client = local_api::Client::connect(job.socket);
   if (!client) return "";
   client->set_timeout(kLockStatusTimeout);
-  const auto master = client->call({"GET", "/v1/master"});
+  const auto master = doc::decode_response<doc::Master>(client->call({"GET", "/v1/master"}));
   if (!master) return "";
-  if (string_at(parse_document(*master), "state") != "online") return "no Master is elected";
-  const auto response = client->call({"GET", "/v1/locks"});
-  if (!response) return "";
-  const Json document = parse_document(*response);
-  for (const Json& lock : child(document, "locks")) {
-    if (string_at(lock, "name") != job.name) continue;
-    const Json& holder = child(lock, "holder");
-    return holder.is_null() ? "the new Master is still in its grace period"
-                            : string_at(holder, "name") + " holds it";
+  if (master->state != "online") return "no Master is elected";
+  const auto list = doc::decode_response<doc::Locks>(client->call({"GET", "/v1/locks"}));
+  if (!list) return "";
+  for (const doc::LockRow& lock : list->locks) {
+    if (lock.name != job.name) continue;
+    return lock.holder ? lock.holder->name + " holds it"
+                       : "the new Master is still in its grace period";
   }
   return "";
 }

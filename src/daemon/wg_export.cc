@@ -8,15 +8,14 @@
 namespace ginnel::daemon {
 namespace {
 
-using nlohmann::json;
-
-Error export_usage_error(const ExportRequest& request, const std::string& reason,
+Error export_usage_error(const doc::WgExportRequest& request, const std::string& reason,
                          std::string hint) {
   return {Errc::kUsage, "wg export " + request.name + ": " + reason, std::move(hint)};
 }
 
 // The overlay plus the routes that this node advertises or uses.
-Result<json, Error> exported_ranges(const Daemon& daemon, const ExportRequest& request) {
+Result<std::vector<std::string>, Error> exported_ranges(const Daemon& daemon,
+                                                        const doc::WgExportRequest& request) {
   const node::Node& node = daemon.node();
   std::vector<Prefix> ranges = node.local_endpoints().overlay();
   for (const AdvertisedRoute& own : daemon.config().routes.advertise) ranges.push_back(own.range);
@@ -24,18 +23,18 @@ Result<json, Error> exported_ranges(const Daemon& daemon, const ExportRequest& r
     if (is_in_use(node, entry)) ranges.push_back(entry.range);
   }
   const bool has_exit = std::erase_if(ranges, is_exit) > 0;
-  if (request.as_exit && !has_exit) {
+  if (request.exit && !has_exit) {
     return Fail(export_usage_error(request,
                                    node.self().name + " is not an exit node and does not use one",
                                    "on " + node.self().name + ": ginnel route add 0.0.0.0/0"));
   }
-  if (request.as_exit) ranges = {kAllIpv4, kAllIpv6};
-  json out = json::array();
+  if (request.exit) ranges = {kAllIpv4, kAllIpv6};
+  std::vector<std::string> out;
   for (const Prefix& range : ranges) out.push_back(range.text());
   return out;
 }
 
-Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest& request) {
+Result<std::string, Error> exported_endpoint(Daemon& daemon, const doc::WgExportRequest& request) {
   if (!request.endpoint.empty()) {
     const auto parsed = config::parse_hub_address(request.endpoint);
     if (parsed && !parsed->key) return request.endpoint;
@@ -59,7 +58,8 @@ Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest
 
 }  // namespace
 
-Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& request) {
+Result<doc::WgExport, Error> export_wg_client(Daemon& daemon, const doc::WgExportRequest& request,
+                                              const Id& creator) {
   node::Node& node = daemon.node();
   wire::WgClient peer;
   peer.name = request.name;
@@ -71,7 +71,7 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   if (!tags)
     return Fail(export_usage_error(request, "tags must be KEY=VALUE", "example: --tag role=ops"));
   peer.tags = *tags;
-  peer.creator = request.creator;
+  peer.creator = creator;
   const auto key = crypto::SessionPublic::from_base64(request.public_key);
   if (!key) {
     return Fail(export_usage_error(
@@ -84,29 +84,26 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   if (!ranges) return Fail(ranges.error());
   const auto addresses = node.wg_clients().free_addresses(*key);
   if (!addresses) return Fail(addresses.error());
-  json texts = json::array();
+  std::vector<std::string> texts;
   for (const Address& address : *addresses) {
     peer.addresses.push_back(address);
     texts.push_back(address.text());
   }
   if (auto done = daemon.add_wg_client(peer); !done) return Fail(done.error());
   const node::StatusSnapshot status = node.status().snapshot(io::now());
-  const std::string domain = daemon.overlay_dns().names().domain();
-  const DnsServer* dns = daemon.overlay_dns().server();
-  const auto& dns_error = daemon.overlay_dns().failure();
-  return json{{"v", 1},
-              {"name", peer.name},
-              {"public_key", request.public_key},
-              {"addresses", std::move(texts)},
-              {"mtu", daemon.status_info().mtu},
-              {"allowed_ips", *ranges},
-              {"dns", dns ? json::array({dns->local().address.text(), domain}) : json()},
-              {"warning", dns_error ? json(dns_error->text) : json()},
-              {"node",
-               {{"name", status.name},
-                {"public_key", status.session_key},
-                {"endpoint", *endpoint},
-                {"addresses", status.addresses}}}};
+  doc::WgExport out{.name = peer.name,
+                    .public_key = request.public_key,
+                    .addresses = std::move(texts),
+                    .mtu = daemon.status_info().mtu,
+                    .allowed_ips = *ranges,
+                    .node = {.name = status.name,
+                             .public_key = status.session_key,
+                             .endpoint = *endpoint,
+                             .addresses = status.addresses}};
+  if (const DnsServer* dns = daemon.overlay_dns().server())
+    out.dns = {dns->local().address.text(), daemon.overlay_dns().names().domain()};
+  if (const auto& failure = daemon.overlay_dns().failure()) out.warning = failure->text;
+  return out;
 }
 
 }  // namespace ginnel::daemon

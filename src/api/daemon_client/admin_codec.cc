@@ -11,6 +11,14 @@ namespace {
 
 using admin::AdminApi;
 
+// The fields that the library returns, from whichever response has them.
+struct AdminTexts {
+  std::optional<std::string> token;
+  std::optional<std::string> diff;
+  std::string toml;
+  GINNEL_FIELDS(token, diff, toml)
+};
+
 AdminCall encode_action(const Invitation& x) {
   return {"/v1/invite",
           &AdminApi::sign<admin::invite>,
@@ -90,12 +98,11 @@ Result<AdminCall, Error> to_admin_call(const AdminRequest& request) {
   return out;
 }
 
-AdminResult to_admin_result(const Result<nlohmann::json, Error>& response) {
-  if (!response) return Fail(response.error());
-  for (const char* key : {"token", "diff", "toml"}) {
-    if (response->contains(key)) return string_at(*response, key);
-  }
-  return std::string();
+AdminResult to_admin_result(const admin::Response& response) {
+  const auto texts = doc::decode_response<AdminTexts>(response);
+  if (!texts) return Fail(texts.error());
+  if (texts->token) return *texts->token;
+  return texts->diff.value_or(texts->toml);
 }
 
 }  // namespace ginnel::api

@@ -19,6 +19,6 @@ struct AdminCall {
 
 // Errors: kUsage (not UTF-8), and those of reading and decrypting the root key.
 Result<AdminCall, Error> to_admin_call(const AdminRequest& request);
-AdminResult to_admin_result(const Result<nlohmann::json, Error>& response);
+AdminResult to_admin_result(const admin::Response& response);
 
 }  // namespace ginnel::api

@@ -14,125 +14,123 @@ namespace ginnel::cli {
 namespace {
 
 // Warns that a revoked machine could use its token to rejoin under a new identity.
-std::string open_token_line(const Json& token) {
-  if (!token.is_object()) return "";
-  const auto left = static_cast<std::int64_t>(number_at(token, "left").value_or(0));
-  return "its join token is still valid (" + std::to_string(left) + (left == 1 ? " use" : " uses") +
-         " left): `ginnel invite --cancel " + string_at(token, "id") + "`\n";
+std::string open_token_line(const doc::OpenToken& token) {
+  return "its join token is still valid (" + std::to_string(token.left) +
+         (token.left == 1 ? " use" : " uses") + " left): `ginnel invite --cancel " + token.id +
+         "`\n";
 }
 
 // Lists what lost access together with the revoked node.
-std::string dependents_text(const Json& json) {
-  std::string out = names_line(json, "unconfirmed",
+std::string dependents_text(const doc::Revoked& revoked) {
+  std::string out = names_line(revoked.unconfirmed,
                                "no other hub vouches for these nodes, which are now unconfirmed");
   if (!out.empty()) out += "confirm each one that you recognize with `ginnel nodes readmit NAME`\n";
-  if (!child(json, "hubs").empty())
+  if (!revoked.hubs.empty())
     out +=
         "existing tokens still list that hub and none that was added later; replace long-lived "
         "ones\n";
-  out += names_line(json, "wg_clients", "these WireGuard clients lost access");
-  for (const std::string& name : strings_at(json, "admin_keys"))
+  out += names_line(revoked.wg_clients, "these WireGuard clients lost access");
+  for (const std::string& name : revoked.admin_keys)
     out += "warning: it holds an admin key, which stays valid until `ginnel admin remove " + name +
            "`\n";
-  return names_line(json, "hubs", "remaining hubs") + out;
+  return names_line(revoked.hubs, "remaining hubs") + out;
 }
 
-std::string still_owned_text(const Json& owned) {
-  if (!owned.is_object()) return "";
-  const std::string owner = string_at(owned, "owner");
-  return names_line(owned, "devices", "owner " + owner + " still has devices") +
-         names_line(owned, "tokens", "owner " + owner + " still has tokens") +
+std::string still_owned_text(const doc::StillOwned& owned) {
+  const std::string& owner = owned.owner;
+  return names_line(owned.devices, "owner " + owner + " still has devices") +
+         names_line(owned.tokens, "owner " + owner + " still has tokens") +
          "to revoke those too: `ginnel revoke --owner " + owner + "`\n";
 }
 
-std::string revoked_text(const Json& json) {
+std::string revoked_text(const doc::Revoked& revoked) {
   std::string out = "revoked";
-  for (const char* key : {"name", "id"}) {
-    if (const std::string text = string_at(json, key); !text.empty()) out += " " + text;
-  }
-  if (string_at(json, "name").empty())
-    out += "\nthere is no record of that Id; check that it is correct";
-  return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token")) +
-         still_owned_text(child(json, "still_owned"));
+  if (!revoked.name.empty()) out += " " + revoked.name;
+  if (!revoked.id.empty()) out += " " + revoked.id;
+  if (revoked.name.empty()) out += "\nthere is no record of that Id; check that it is correct";
+  out += "\n" + dependents_text(revoked);
+  if (revoked.open_token) out += open_token_line(*revoked.open_token);
+  if (revoked.still_owned) out += still_owned_text(*revoked.still_owned);
+  return out;
 }
 
 // Verifies that `via` has stopped advertising the client, instead of trusting its response.
 Outcome check_wg_client_removed(Context& context, const Arguments& arguments,
-                                const std::string& client, const Json& revoked) {
-  const std::string via = string_at(revoked, "via");
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/peers"});
-  if (!response) return Fail(response.error());
-  const Json document = parse_document(*response);
-  for (const Json& peer : child(document, "peers")) {
-    if (string_at(peer, "name") != client) continue;
+                                const std::string& client, const std::string& via) {
+  const auto list = fetch<doc::Peers>(context, arguments, {"GET", "/v1/peers"});
+  if (!list) return Fail(list.error());
+  for (const doc::Peer& peer : list->peers) {
+    if (peer.name != client) continue;
     return Fail(Error{Errc::kTimeout, via + " confirmed, but the network still lists this client",
                       "if `ginnel nodes` still lists it, run: ginnel revoke " + via});
   }
   return 0;
 }
 
-std::string offboarded_text(const Json& json) {
-  std::string out = "offboarded " + string_at(json, "owner") + "\n" +
-                    names_line(json, "nodes", "revoked nodes") +
-                    names_line(json, "wg_clients", "revoked WireGuard clients") +
-                    names_line(json, "tokens", "canceled tokens");
-  for (const std::string& id : strings_at(json, "open_tokens"))
+std::string offboarded_text(const doc::Offboarded& result) {
+  std::string out = "offboarded " + result.owner + "\n" +
+                    names_line(result.nodes, "revoked nodes") +
+                    names_line(result.wg_clients, "revoked WireGuard clients") +
+                    names_line(result.tokens, "canceled tokens");
+  for (const std::string& id : result.open_tokens)
     out +=
         "warning: one of these nodes joined with another token, which is still valid: `ginnel "
         "invite --cancel " +
         id + "`\n";
-  if (const std::string rest = string_at(json, "incomplete"); !rest.empty())
-    out += "incomplete: " + rest + "\n";
+  if (!result.incomplete.empty()) out += "incomplete: " + result.incomplete + "\n";
   return out;
 }
 
 Outcome offboard_owner(Context& context, const Arguments& arguments) {
-  Json body = {{"owner", arguments.get("--owner")}};
-  const auto result = call_as_admin(context, arguments, "/v1/offboard", body);
-  const Outcome printed = print_response(context, arguments, result, offboarded_text);
-  return result && !string_at(*result, "incomplete").empty() ? Outcome(1) : printed;
+  const doc::OffboardRequest request{.owner = arguments.get("--owner")};
+  const auto response = AdminClient(context, arguments).post("/v1/offboard", request);
+  const auto result =
+      print_response<doc::Offboarded>(context, arguments, response, offboarded_text);
+  if (!result) return Fail(result.error());
+  return result->incomplete.empty() ? 0 : 1;
 }
 
-Outcome revoke_peer(Context& context, const Arguments& arguments, Json& body) {
-  const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
+Outcome revoke_peer(Context& context, const Arguments& arguments, AdminClient& admin,
+                    const std::string& peer) {
+  const auto response = admin.post("/v1/revoke", doc::PeerRequest{peer});
+  const auto revoked = doc::decode_response<doc::Revoked>(response, for_display(context));
   if (!revoked) return Fail(revoked.error());
-  if (!string_at(*revoked, "via").empty()) {
+  if (!revoked->via.empty()) {
     const Outcome removed = retry_while(Errc::kTimeout, std::chrono::seconds(10), [&] {
-      return check_wg_client_removed(context, arguments, string_at(body, "peer"), *revoked);
+      return check_wg_client_removed(context, arguments, peer, revoked->via);
     });
     if (!removed) return removed;
   }
-  return print_response(context, arguments, revoked, revoked_text);
+  return print_either(context, arguments, *response, revoked_text(*revoked));
 }
 
-std::string retired_text(const Json& json) {
-  const std::string name = string_at(json, "name");
+std::string retired_text(const doc::Revoked& revoked) {
+  const std::string& name = revoked.name;
   std::string out = "retired " + name;
-  if (bool_at(json, "name_retired"))
-    out += "; reusing its name takes `ginnel invite --name " + name + "`";
-  return out + "\n" + dependents_text(json);
+  if (revoked.name_retired) out += "; reusing its name takes `ginnel invite --name " + name + "`";
+  return out + "\n" + dependents_text(revoked);
 }
 
-Outcome retire_peer(Context& context, const Arguments& arguments, Json& body) {
-  body["yes"] = arguments.has("--yes");
-  auto retired = call_as_admin(context, arguments, "/v1/retire", body);
+Outcome retire_peer(Context& context, const Arguments& arguments, AdminClient& admin,
+                    const std::string& peer) {
+  const doc::RetireRequest request{.peer = peer, .yes = arguments.has("--yes")};
+  auto retired = admin.post("/v1/retire", request);
   if (!retired && retired.error().code == Errc::kConflict) {
-    const auto moved = move_empty_store(context, arguments, body);
+    const auto moved = move_empty_store(context, arguments, admin);
     if (!moved) return Fail(moved.error());
-    if (*moved) retired = call_as_admin(context, arguments, "/v1/retire", body);
+    if (*moved) retired = admin.post("/v1/retire", request);
   }
-  return print_response(context, arguments, retired, retired_text);
+  return to_outcome(print_response<doc::Revoked>(context, arguments, retired, retired_text));
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
   if (arguments.positional.empty())
     return Fail(usage("revoke", "missing arguments; expected PEER"));
-  Json body;  // keeps the passphrase
+  AdminClient admin(context, arguments);
   for (const std::string& peer : arguments.positional) {
-    body["peer"] = peer;
-    Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, body)
-                                             : revoke_peer(context, arguments, body);
+    Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, admin, peer)
+                                             : revoke_peer(context, arguments, admin, peer);
     if (!done) return done;
   }
   return 0;
@@ -140,7 +138,8 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
 
 Outcome run_version(Context& context, const Arguments& arguments) {
   if (arguments.json) {
-    context.out << dump({{"v", 1}, {"version", kVersion}, {"commit", kCommit}}) << "\n";
+    context.out << doc::encode_output(doc::Object{{"version", kVersion}, {"commit", kCommit}})
+                << "\n";
   } else {
     context.out << "ginnel " << kVersion << " (" << kCommit << ")\n";
   }
@@ -155,12 +154,13 @@ Outcome run_completion(Context& context, const Arguments& arguments) {
               "completion " + arguments.positional[0] + ": supported shells are bash, zsh and fish",
               "ginnel completion --help"});
   }
-  context.out << (arguments.json ? dump({{"v", 1}, {"text", *script}}) + "\n" : *script);
+  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", *script}}) + "\n"
+                                 : *script);
   return 0;
 }
 
 int print_help(Context& context, const Arguments& arguments, const std::string& text) {
-  context.out << (arguments.json ? dump({{"v", 1}, {"text", text}}) + "\n" : text);
+  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", text}}) + "\n" : text);
   return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/table.h"
+#include "crypto/base64.h"
 #include "runtime/keys.h"
 #include "runtime/store/signing_key_file.h"
 
@@ -30,8 +31,8 @@ Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string&
   return UnlockedKey{*std::move(key), file->comment()};
 }
 
-Result<Json, Error> call_with_root_key(const Context& context, const Arguments& arguments,
-                                       const char* target, Json body) {
+Result<std::string, Error> call_with_root_key(const Context& context, const Arguments& arguments,
+                                              const char* target, doc::Field request) {
   if (const auto daemon = connect(context, arguments); !daemon) return Fail(daemon.error());
   std::string path = arguments.get("--root-key");
   if (path.empty()) {
@@ -42,37 +43,36 @@ Result<Json, Error> call_with_root_key(const Context& context, const Arguments& 
   }
   const auto root = unlock_key(context, path, kRootPassphrase);
   if (!root) return Fail(root.error());
-  body["root_key"] = crypto::to_base64(root->key.bytes());
+  doc::Credentials credentials{.root_key = crypto::to_base64(root->key.bytes())};
   if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
-    body["new_passphrase"] = given;
-  return call_as_admin(context, arguments, target, body);
+    credentials.new_passphrase = given;
+  return AdminClient(context, arguments, std::move(credentials)).post(target, request);
 }
 
-std::string admin_key_text(const Json& key) {
-  return "the admin key " + string_at(key, "name") + " (" + string_at(key, "fingerprint") + ")";
+std::string admin_key_text(const doc::AdminKey& key) {
+  return "the admin key " + key.name + " (" + key.fingerprint + ")";
 }
 
-std::string new_admin_key_line(const Json& key) {
+std::string new_admin_key_line(const doc::AdminKey& key) {
   return "this node now has " + admin_key_text(key) + "\n";
 }
 
-std::string records_table(const Json& list) {
+std::string records_table(const std::vector<doc::AuditRecord>& list) {
   Table table({"ID", "PREVIOUS", "TIME", "WHO", "WHAT"});
-  for (const Json& record : list) {
+  for (const doc::AuditRecord& record : list) {
     std::string notes;
-    for (const auto& [key, text] : {std::pair("void", "void"), std::pair("fork", "fork"),
-                                    std::pair("head", "last signed here")}) {
-      if (bool_at(record, key)) notes.append(notes.empty() ? "" : ", ").append(text);
+    for (const auto& [applies, text] :
+         {std::pair(record.is_void, "void"), std::pair(record.fork, "fork"),
+          std::pair(record.head.value_or(false), "last signed here")}) {
+      if (applies) notes.append(notes.empty() ? "" : ", ").append(text);
     }
     // A thief's tags must not be able to forge a row, even if the output goes to a pager.
-    table.add({string_at(record, "id"), or_dash(string_at(record, "previous")),
-               or_dash(string_at(record, "time")), string_at(record, "admin"),
-               (notes.empty() ? "" : "[" + notes + "] ") + printable(string_at(record, "what"))});
-    for (const Json& change : child(record, "changes"))
-      table.add(
-          {"", "", "", "",
-           "  " + printable(string_at(change, "field") + ": " + string_at(change, "old", "(none)") +
-                            " -> " + string_at(change, "new", "(none)"))});
+    table.add({record.id, or_dash(record.previous), or_dash(record.time), record.admin,
+               (notes.empty() ? "" : "[" + notes + "] ") + printable(record.what)});
+    for (const doc::AuditChange& change : record.changes)
+      table.add({"", "", "", "",
+                 "  " + printable(change.field + ": " + change.before.value_or("(none)") + " -> " +
+                                  change.after.value_or("(none)"))});
   }
   return table.text();
 }
@@ -80,19 +80,19 @@ std::string records_table(const Json& list) {
 Outcome run_admin_add(Context& context, const Arguments& arguments) {
   const char* target = arguments.has("--replace") ? "/v1/admin/rotate" : "/v1/admin/add";
   const auto added =
-      call_with_root_key(context, arguments, target, {{"name", arguments.get("--name")}});
-  return print_response(context, arguments, added, new_admin_key_line);
+      call_with_root_key(context, arguments, target, doc::AddKeyRequest{arguments.get("--name")});
+  return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
 }
 
-std::string removal_text(const Json& removal) {
-  const bool is_done = bool_at(removal, "done");
-  std::string out = is_done ? "removed " + admin_key_text(removal) + "\n" : "";
-  if (const Json& voided = child(removal, "voided"); !voided.empty())
+std::string removal_text(const doc::KeyRemoval& removal) {
+  const bool is_done = removal.done;
+  std::string out = is_done ? "removed " + admin_key_text(removal.key) + "\n" : "";
+  if (!removal.voided.empty())
     out += (is_done ? "these records are void:\n" : "these records would be void:\n") +
-           records_table(voided);
-  if (!bool_at(removal, "synced"))
+           records_table(removal.voided);
+  if (!removal.synced)
     out += "this node was not in sync with a hub; any record that it lacks is not kept\n";
-  return out + names_line(removal, "lose_access",
+  return out + names_line(removal.lose_access,
                           is_done ? "these nodes lost access" : "these nodes would lose access");
 }
 
@@ -100,48 +100,44 @@ Outcome run_admin_remove(Context& context, const Arguments& arguments) {
   if (arguments.has("--keep-all") + arguments.has("--last-good") + arguments.has("--keep-none") !=
       1)
     return Fail(usage("admin remove", "specify one of --keep-all, --last-good ID and --keep-none"));
-  const Json body = {{"name", arguments.positional[0]},
-                     {"keep_all", arguments.has("--keep-all")},
-                     {"last_good", arguments.all("--last-good")},
-                     {"keep", arguments.all("--keep")},
-                     {"yes", arguments.has("--yes")}};
-  const auto removal = call_with_root_key(context, arguments, "/v1/admin/remove", body);
-  Outcome printed = print_response(context, arguments, removal, removal_text);
-  if (!printed || bool_at(*removal, "done")) return printed;
+  const doc::RemoveKeyRequest body{.name = arguments.positional[0],
+                                   .keep_all = arguments.has("--keep-all"),
+                                   .last_good = arguments.all("--last-good"),
+                                   .keep = arguments.all("--keep"),
+                                   .yes = arguments.has("--yes")};
+  const auto response = call_with_root_key(context, arguments, "/v1/admin/remove", body);
+  const auto removal = print_response<doc::KeyRemoval>(context, arguments, response, removal_text);
+  if (!removal || removal->done) return to_outcome(removal);
   context.out << std::flush;
   return Fail(Error{Errc::kUsage, "admin remove: nothing was changed",
                     "repeat with --yes to void these records, or keep some with --keep ID"});
 }
 
 Outcome run_admin_ls(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/admins"}, [](const Json& json) {
+  return show<doc::AdminKeys>(context, arguments, {"GET", "/v1/admins"}, [](const auto& list) {
     Table table({"NAME", "FINGERPRINT", "NODE", "STATE"});
-    for (const Json& key : child(json, "admins"))
-      table.add({string_at(key, "name"), string_at(key, "fingerprint"),
-                 or_dash(string_at(key, "node")), string_at(key, "state")});
+    for (const doc::AdminKey& key : list.admins)
+      table.add({key.name, key.fingerprint, or_dash(key.node), key.state});
     return table.text();
   });
 }
 
 Outcome run_audit(Context& context, const Arguments& arguments) {
-  const auto response = call_daemon(
-      context, arguments, {"GET", arguments.has("--all") ? "/v1/audit/all" : "/v1/audit"});
-  if (!response) return Fail(response.error());
-  const Json all = parse_document(*response);
-  const std::string admin = arguments.get("--admin");
-  Json out = {{"v", 1}, {"records", Json::array()}};
-  for (const Json& record : child(all, "records")) {
-    if (admin.empty() || string_at(record, "admin") == admin ||
-        string_at(record, "fingerprint") == admin)
-      out["records"].push_back(record);
+  const char* target = arguments.has("--all") ? "/v1/audit/all" : "/v1/audit";
+  auto log = fetch<doc::AuditLog>(context, arguments, {"GET", target});
+  if (!log) return Fail(log.error());
+  if (const std::string admin = arguments.get("--admin"); !admin.empty()) {
+    std::erase_if(log->records, [&](const doc::AuditRecord& record) {
+      return record.admin != admin && record.fingerprint != admin;
+    });
   }
-  return print_response(context, arguments, out,
-                        [](const Json& json) { return records_table(child(json, "records")); });
+  const auto render = [](const doc::AuditLog& shown) { return records_table(shown.records); };
+  return to_outcome(print_response<doc::AuditLog>(context, arguments, doc::encode(*log), render));
 }
 
 int report_key_file(Context& context, const Arguments& arguments, const std::string& path,
                     const std::string& text) {
-  context.out << (arguments.json ? dump({{"v", 1}, {"path", path}}) : text) << "\n";
+  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : text) << "\n";
   return 0;
 }
 

@@ -27,7 +27,8 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
   note_held_keys(context, arguments, arguments.positional[0]);
-  if (arguments.json) context.out << dump({{"v", 1}, {"path", arguments.positional[0]}}) << "\n";
+  if (arguments.json)
+    context.out << doc::encode_output(doc::Object{{"path", arguments.positional[0]}}) << "\n";
   return 0;
 }
 
@@ -44,7 +45,9 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
   if (restored->id.is_hub()) note_suspended_tokens(context, arguments);
   note_held_keys(context, arguments, "the state directory");
   if (arguments.json) {
-    context.out << dump({{"v", 1}, {"id", restored->id.text()}, {"name", restored->name}}) << "\n";
+    context.out << doc::encode_output(
+                       doc::Object{{"id", restored->id.text()}, {"name", restored->name}})
+                << "\n";
   } else {
     context.out << restored->id.text() << "\n";
     context.err << "ginnel: hub restore: " << restored->name

@@ -2,46 +2,36 @@
 #include <iterator>
 
 #include "cli/daemon.h"
+#include "cli/render_nodes.h"
 #include "cli/table.h"
 #include "cli/tag_args.h"
+#include "crypto/base64.h"
+#include "runtime/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {
 
 constexpr std::size_t kTagArgsMax = 256;
 
-std::string joined_texts(const Json& list, std::string_view separator) {
-  std::string out;
-  for (const Json& entry : list) {
-    if (entry.is_string())
-      out += (out.empty() ? "" : std::string(separator)) + entry.get<std::string>();
-  }
-  return out;
-}
-
-std::string render_members(const Json& document) {
+std::string render_members(const doc::Members& document) {
   Table table({"NAME", "ADDRESS", "STATE", "INC", "TAGS", "SUSPECTED BY"});
-  for (const Json& row : child(document, "members")) {
-    std::string tags;
-    for (const auto& [key, value] : child(row, "tags").items()) {
-      tags += (tags.empty() ? "" : ",") + key + "=" +
-              (value.is_string() ? value.get<std::string>() : "");
-    }
-    const std::string suspected_by = joined_texts(child(row, "suspected_by"), ",");
-    table.add({string_at(row, "name"), string_at(row, "address"), string_at(row, "state"),
-               std::to_string(static_cast<std::int64_t>(number_at(row, "incarnation").value_or(0))),
-               tags.empty() ? "-" : tags, suspected_by.empty() ? "-" : suspected_by});
+  for (const doc::Member& row : document.members) {
+    std::string accusers;
+    for (const std::string& name : row.suspected_by)
+      accusers += (accusers.empty() ? "" : ",") + name;
+    table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
+               or_dash(render_tags(row.tags)), or_dash(accusers)});
   }
   return table.text();
 }
 
 Outcome run_members(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/members"}, render_members);
+  return show<doc::Members>(context, arguments, {"GET", "/v1/members"}, render_members);
 }
 
 Outcome call_quietly(Context& context, const Arguments& arguments,
                      const local_api::HttpRequest& query) {
-  return show(context, arguments, query, [](const Json&) { return std::string(); });
+  return show<doc::Raw>(context, arguments, query, [](const doc::Raw&) { return std::string(); });
 }
 
 Outcome run_tags(Context& context, const Arguments& arguments) {
@@ -49,54 +39,54 @@ Outcome run_tags(Context& context, const Arguments& arguments) {
     return Fail(usage("tags", "expected K=V or --del K; `ginnel members` lists the tags"));
   const auto tags = parse_tag_args(arguments.positional, "tags");
   if (!tags) return Fail(tags.error());
-  const Json body = {{"set", *tags}, {"del", arguments.all("--del")}};
-  return call_quietly(context, arguments, {"POST", "/v1/tags", dump(body)});
+  const doc::MemberTagsRequest body{.set = *tags, .del = arguments.all("--del")};
+  return call_quietly(context, arguments, {"POST", "/v1/tags", doc::encode_request(body)});
 }
 
-// Builds a request body from the arguments NAME [DATA|-].
-Json named_data(Context& context, const Arguments& arguments) {
+// Reads DATA from the arguments NAME [DATA|-].
+doc::Payload data_argument(Context& context, const Arguments& arguments) {
   std::string data = arguments.positional.size() > 1 ? arguments.positional[1] : "";
   if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
-  Json body = {{"name", arguments.positional[0]}};
-  put_data(body, bytes_of(data));
-  return body;
+  return {std::move(data)};
 }
 
 Outcome run_event(Context& context, const Arguments& arguments) {
-  Json body = named_data(context, arguments);
-  body["coalesce"] = !arguments.has("--no-coalesce");
-  return call_quietly(context, arguments, {"POST", "/v1/event", dump(body)});
+  const doc::UserEventRequest body{.name = arguments.positional[0],
+                                   .data = data_argument(context, arguments),
+                                   .coalesce = !arguments.has("--no-coalesce")};
+  return call_quietly(context, arguments, {"POST", "/v1/event", doc::encode_request(body)});
 }
 
-std::string query_text(const Json& line) {
-  const std::string kind = string_at(line, "event");
-  const auto count = [&](const char* plural, const char* singular) {
-    const auto number = static_cast<std::int64_t>(number_at(line, plural).value_or(0));
-    return std::to_string(number) + " " + (number == 1 ? singular : plural);
+std::string query_text(const doc::QueryProgress& line) {
+  const auto count = [](std::optional<std::size_t> number, const std::string& noun) {
+    return std::to_string(number.value_or(0)) + " " + noun + (number == 1u ? "" : "s");
   };
-  if (kind == "ack") return "ack from " + string_at(line, "from");
-  if (kind == "done") return count("acks", "ack") + ", " + count("responses", "response");
-  const auto bytes = crypto::from_base64(string_at(line, "data"));
-  return "response from " + string_at(line, "from") + ": " +
+  if (line.event == "ack") return "ack from " + line.from.value_or("");
+  if (line.event == "done")
+    return count(line.acks, "ack") + ", " + count(line.responses, "response");
+  const auto bytes = crypto::from_base64(line.data.value_or(""));
+  return "response from " + line.from.value_or("") + ": " +
          (bytes ? std::string(as_string_view(*bytes)) : "");
 }
 
 Outcome run_query(Context& context, const Arguments& arguments) {
-  const auto timeout = seconds_flag(arguments, "--timeout", "query");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
   const std::vector<std::string> args = arguments.all("--tag");
   const auto tags = parse_tag_args(args, "query");
   if (!tags) return Fail(tags.error());
-  Json body = named_data(context, arguments);
-  body["ack"] = !arguments.has("--no-ack");
-  body["nodes"] = arguments.all("--node");
-  body["tags"] = *tags;
-  if (*timeout) body["timeout"] = **timeout;
+  const doc::QueryRequest body{.name = arguments.positional[0],
+                               .data = data_argument(context, arguments),
+                               .ack = !arguments.has("--no-ack"),
+                               .nodes = arguments.all("--node"),
+                               .tags = *tags,
+                               .timeout = timeout->value_or(0ns)};
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const auto done = client->stream({"POST", "/v1/query", dump(body)}, [&](std::string_view text) {
-    return print_line(context, arguments, text, query_text);
-  });
+  const auto done =
+      client->stream({"POST", "/v1/query", doc::encode_request(body)}, [&](std::string_view text) {
+        return print_line<doc::QueryProgress>(context, arguments, text, query_text);
+      });
   if (!done) return Fail(done.error());
   return 0;
 }

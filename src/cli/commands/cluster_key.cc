@@ -1,46 +1,42 @@
 // key ls, keyring: key management for encrypted gossip clusters.
+#include "cli/admin_call.h"
 #include "cli/commands/key.h"
-#include "cli/daemon.h"
 #include "cli/input.h"
 #include "cli/table.h"
+#include "runtime/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {
 
 constexpr std::size_t kKeyFileMax = 4096;
 
-std::string render_keys(const Json& document) {
+std::string render_keys(const doc::Keyring& document) {
   Table table({"FINGERPRINT", "MEMBERS", "PRIMARY"});
-  for (const Json& key : child(document, "keys")) {
-    table.add({string_at(key, "fingerprint"),
-               std::to_string(static_cast<std::int64_t>(number_at(key, "members").value_or(0))),
-               bool_at(key, "primary") ? "yes" : "-"});
+  for (const doc::KeyringKey& key : document.keys) {
+    table.add({key.fingerprint, std::to_string(key.members), key.primary ? "yes" : "-"});
   }
   return table.text();
 }
 
-// Lists the members that failed, and succeeds only if all applied the change.
-Outcome key_outcome(Context& context, const Arguments& arguments, const std::string& command,
-                    const std::string& response) {
-  const Json document = parse_document(response);
-  if (arguments.json) context.out << sanitize_text(context, response) << "\n";
-  const Json& failed = child(document, "failed");
-  for (const Json& row : failed) {
-    if (arguments.json) break;
-    const std::string text =
-        string_at(row, "peer") + " " + string_at(row, "code") + " " + string_at(row, "text") + "\n";
-    context.out << sanitize_text(context, text);
-  }
-  if (string_at(document, "scope") == "member") {
+std::string failure_lines(const doc::Keyring& keyring) {
+  std::string out;
+  for (const auto& [peer, error] : keyring.failed)
+    out += peer + " " + std::string(code_name(error.code)) + " " + error.text + "\n";
+  return out;
+}
+
+// Succeeds only if all members applied the change.
+Outcome key_outcome(Context& context, const std::string& command,
+                    const Result<doc::Keyring, Error>& keyring) {
+  if (!keyring) return Fail(keyring.error());
+  if (keyring->scope == "member") {
     context.err << "ginnel: applies to this member only: plain memberlist cannot distribute keys, "
                    "so run this on every member\n";
   }
-  const double missing =
-      number_at(document, "members").value_or(0) - number_at(document, "answered").value_or(0);
-  if (!failed.empty()) return 1;
-  if (missing <= 0) return 0;
+  if (!keyring->failed.empty()) return 1;
+  if (keyring->answered >= keyring->members) return 0;
   return Fail(Error{Errc::kTimeout,
-                    command + ": " + std::to_string(static_cast<std::int64_t>(missing)) +
+                    command + ": " + std::to_string(keyring->members - keyring->answered) +
                         " of the members did not respond",
                     "ginnel key ls shows how many members have each key; then retry"});
 }
@@ -52,11 +48,10 @@ Outcome run_keyring(Context& context, const Arguments& arguments) {
   const std::string op = flag == "--remove" ? "rm" : flag.substr(2);
   const auto key = read_input(context, arguments.get(flag), kKeyFileMax);
   if (!key) return Fail(key.error());
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  const auto response = client->call({"POST", "/v1/key/" + op, dump({{"key", *key}})});
-  if (!response) return Fail(response.error());
-  return key_outcome(context, arguments, "keyring", *response);
+  const std::string body = doc::encode_request(doc::KeyringRequest{*key});
+  const auto response = call_daemon(context, arguments, {"POST", "/v1/key/" + op, body});
+  return key_outcome(context, "keyring",
+                     print_response<doc::Keyring>(context, arguments, response, failure_lines));
 }
 
 Outcome run_key_ls(Context& context, const Arguments& arguments) {
@@ -67,9 +62,11 @@ Outcome run_key_ls(Context& context, const Arguments& arguments) {
   }
   if (!client) return Fail(client.error());
   const auto response = client->call({"GET", "/v1/key"});
-  if (!response) return Fail(response.error());
-  if (!arguments.json) context.out << render_keys(parse_document(*response));
-  return key_outcome(context, arguments, "key ls", *response);
+  const auto render = [](const doc::Keyring& keyring) {
+    return render_keys(keyring) + failure_lines(keyring);
+  };
+  return key_outcome(context, "key ls",
+                     print_response<doc::Keyring>(context, arguments, response, render));
 }
 
 }  // namespace

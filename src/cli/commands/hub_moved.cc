@@ -1,15 +1,16 @@
 // The `hub moved` command.
 #include "base/host_port.h"
 #include "base/printable.h"
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "io/resolve.h"
 #include "runtime/config/config.h"
+#include "runtime/doc/calls.h"
 
 namespace ginnel::cli {
 namespace {
 
 // How long to wait for the hub at its new address. One round trip suffices unless packets are lost.
-constexpr int kHubWaitSeconds = 10;
+constexpr Nanoseconds kMovedHubTimeout = 10s;
 
 Outcome run_hub_moved(Context& context, const Arguments& arguments) {
   const std::string& text = arguments.positional[0];
@@ -25,18 +26,16 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
                       "check the name, or use the hub's IP address"});
   }
   const auto notified =
-      call_daemon(context, arguments, {"POST", "/v1/hub/moved", Json{{"at", endpoints}}.dump()});
+      call_daemon(context, arguments,
+                  {"POST", "/v1/hub/moved", doc::encode_request(doc::HubMovedRequest{endpoints})});
   if (!notified) return Fail(notified.error());
-  const Json request = {{"for", "hub"}, {"at", endpoints}, {"timeout", kHubWaitSeconds}};
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/wait", request.dump()});
+  const doc::WaitRequest request{.condition = "hub", .at = endpoints, .timeout = kMovedHubTimeout};
+  const auto response = fetch<doc::WaitResult>(context, arguments,
+                                               {"POST", "/v1/wait", doc::encode_request(request)});
   if (response) {
-    Json hub = child(parse_document(*response), "hub");
-    hub["v"] = 1;
-    context.out << (arguments.json ? hub.dump()
-                                   : printable(string_at(hub, "name")) + " is at " +
-                                         string_at(hub, "endpoint") + " now")
-                << "\n";
-    return 0;
+    const doc::Hub hub = response->hub.value_or(doc::Hub());
+    return print_either(context, arguments, doc::encode(hub),
+                        printable(hub.name) + " is at " + hub.endpoint + " now\n");
   }
   const bool aborted =
       response.error().code == Errc::kCancelled || response.error().code == Errc::kNotRunning;

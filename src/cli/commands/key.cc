@@ -4,13 +4,14 @@
 #include "base/rfc3339.h"
 #include "cli/daemon.h"
 #include "cli/table.h"
+#include "runtime/doc/admin.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {
 namespace {
 
 int report_written(Context& context, const Arguments& arguments, const std::string& path) {
-  if (arguments.json) context.out << dump({{"v", 1}, {"path", path}}) << "\n";
+  if (arguments.json) context.out << doc::encode_output(doc::Object{{"path", path}}) << "\n";
   return 0;
 }
 
@@ -24,7 +25,7 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
     return report_written(context, arguments, path);
   }
   if (arguments.json) {
-    context.out << dump({{"v", 1}, {"secret", *secret}}) << "\n";
+    context.out << doc::encode_output(doc::Object{{"secret", *secret}}) << "\n";
   } else {
     context.out << *secret << "\n";
   }
@@ -32,26 +33,24 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_key_rotate(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"POST", "/v1/key/rotate"}, [](const Json& json) {
-    return "session key " + string_at(json, "fingerprint") + " of " + string_at(json, "id") + "\n";
-  });
+  return show<doc::RotatedSessionKey>(
+      context, arguments, {"POST", "/v1/key/rotate"},
+      [](const auto& key) { return "session key " + key.fingerprint + " of " + key.id + "\n"; });
 }
 
-Json key_info_json(const runtime::KeyInfo& info) {
-  return {
-      {"v", 1},
-      {"id", info.id.text()},
-      {"name", info.name},
-      {"network",
-       {{"id", info.network}, {"name", info.network_name}, {"by_secret", info.uses_shared_secret}}},
-      {"identity", {{"fingerprint", info.identity}}},
-      {"session", {{"fingerprint", info.session}, {"public_key", info.session_key}}},
-      {"certificate",
-       {{"serial", info.serial},
-        {"not_before", rfc3339(info.not_before)},
-        {"not_after", rfc3339(info.not_after)},
-        {"issuer", info.issuer},
-        {"admin", info.admin}}}};
+doc::Object key_info_json(const runtime::KeyInfo& info) {
+  return {{"id", info.id.text()},
+          {"name", info.name},
+          {"network", doc::Object{{"id", info.network},
+                                  {"name", info.network_name},
+                                  {"by_secret", info.uses_shared_secret}}},
+          {"identity", doc::Object{{"fingerprint", info.identity}}},
+          {"session", doc::Object{{"fingerprint", info.session}, {"public_key", info.session_key}}},
+          {"certificate", doc::Object{{"serial", info.serial},
+                                      {"not_before", rfc3339(info.not_before)},
+                                      {"not_after", rfc3339(info.not_after)},
+                                      {"issuer", info.issuer},
+                                      {"admin", info.admin}}}};
 }
 
 std::string key_info_text(const runtime::KeyInfo& info) {
@@ -73,7 +72,8 @@ std::optional<Outcome> show_node_keys(Context& context, const Arguments& argumen
   if (!runtime::has_identity(paths)) return std::nullopt;
   const auto info = runtime::key_info(paths);
   if (!info) return Outcome(Fail(info.error()));
-  context.out << (arguments.json ? dump(key_info_json(*info)) + "\n" : key_info_text(*info));
+  context.out << (arguments.json ? doc::encode_output(key_info_json(*info)) + "\n"
+                                 : key_info_text(*info));
   return Outcome(0);
 }
 

@@ -2,6 +2,7 @@
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/commands/kv_move.h"
+#include "cli/document.h"
 #include "cli/input.h"
 #include "cli/table.h"
 
@@ -41,10 +42,17 @@ std::string prefix_argument(const Arguments& arguments) {
   return arguments.positional.empty() ? "" : arguments.positional[0];
 }
 
-Json entry_document(const KvEntry& entry, Json out = {{"v", 1}}) {
-  out["key"] = entry.key;
-  out["revision"] = entry.revision;
-  if (!entry.deleted) put_data(out, entry.data);
+struct KvRow {
+  std::string event;  // in a watch, "put" or "del"
+  std::string key;
+  std::uint64_t revision = 0;
+  doc::Payload data;
+  GINNEL_FIELDS(doc::omit_empty(event), key, revision, doc::flatten(data))
+};
+
+KvRow kv_row(const KvEntry& entry) {
+  KvRow out{.key = entry.key, .revision = entry.revision};
+  if (!entry.deleted) out.data.bytes = entry.text();
   return out;
 }
 
@@ -56,7 +64,7 @@ Outcome get_key(Context& context, const Arguments& arguments) {
   if (!entry) return Fail(entry.error());
   if (!*entry) return Fail(Error{Errc::kUnknownKey, "no such key: " + key, "ginnel kv ls"});
   context.out << sanitize_text(
-      context, arguments.json ? dump(entry_document(**entry)) + "\n" : (*entry)->text());
+      context, arguments.json ? doc::encode_output(kv_row(**entry)) + "\n" : (*entry)->text());
   return 0;
 }
 
@@ -77,8 +85,9 @@ Outcome write_key(Context& context, const Arguments& arguments,
         value ? kv.put(key, bytes_of(*value), options, done) : kv.erase(key, options, done);
       });
   if (!revision) return Fail(revision.error());
-  return print_response(context, arguments, Json{{"v", 1}, {"key", key}, {"revision", *revision}},
-                        [&](const Json&) { return std::to_string(*revision) + "\n"; });
+  return print_either(context, arguments,
+                      doc::encode_output(doc::Object{{"key", key}, {"revision", *revision}}),
+                      std::to_string(*revision) + "\n");
 }
 
 Outcome put_key(Context& context, const Arguments& arguments) {
@@ -101,14 +110,15 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
                 done);
       });
   if (!list) return Fail(list.error());
-  Json document{{"v", 1}, {"revision", list->revision}, {"keys", Json::array()}};
+  std::vector<KvRow> rows;
   Table table({"KEY", "BYTES", "REVISION"});
   for (const KvEntry& entry : list->entries) {
-    if (arguments.json) document["keys"].push_back(entry_document(entry, Json::object()));
+    if (arguments.json) rows.push_back(kv_row(entry));
     table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
   }
-  context.out << sanitize_text(context, arguments.json ? dump(document) + "\n" : table.text());
-  return 0;
+  const doc::Object document{{"revision", list->revision}, {"keys", rows}};
+  return print_either(context, arguments, doc::encode_output(document),
+                      sanitize_text(context, table.text()));
 }
 
 Outcome watch_prefix(Context& context, const Arguments& arguments) {
@@ -119,10 +129,12 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
   std::int64_t remaining = count->value_or(-1);
   std::optional<Outcome> outcome;
   const auto print = [&](const KvEntry& entry) {
-    const Json change = entry_document(entry, {{"v", 1}, {"event", entry.deleted ? "del" : "put"}});
-    if (!outcome &&
-        (!print_line(context, arguments, dump(change), change_text) || --remaining == 0))
-      outcome = 0;
+    if (outcome) return;
+    KvRow change = kv_row(entry);
+    change.event = entry.deleted ? "del" : "put";
+    const std::string line =
+        arguments.json ? doc::encode_output(change) : change_text(change.key, change.data);
+    if (!print_line(context, line) || --remaining == 0) outcome = 0;
   };
   const auto report = [&, was_interrupted = false](const Result<void, Error>& status) mutable {
     if (!status && status.error().code != Errc::kUnavailable) {
@@ -150,8 +162,8 @@ Outcome print_request_id(Context& context, const Arguments& arguments) {
       context, arguments,
       [](Kv kv, Nanoseconds timeout, auto done) { kv.new_request_id(timeout, done); });
   if (!id) return Fail(id.error());
-  return print_response(context, arguments, Json{{"v", 1}, {"request_id", *id}},
-                        [&](const Json&) { return *id + "\n"; });
+  return print_either(context, arguments, doc::encode_output(doc::Object{{"request_id", *id}}),
+                      *id + "\n");
 }
 
 }  // namespace

@@ -10,8 +10,8 @@ namespace {
 // Replaces the store with a new generation. If it is interrupted, the old one keeps its data.
 class StoreTransfer {
  public:
-  StoreTransfer(Context& context, const Arguments& arguments, Json body = Json::object())
-      : context_(context), arguments_(arguments), body_(std::move(body)) {}
+  StoreTransfer(Context& context, const Arguments& arguments, AdminClient& admin)
+      : context_(context), arguments_(arguments), admin_(admin) {}
 
   // Checks that the destination responds. Changes nothing.
   Result<void, Error> plan(const std::string& to);
@@ -41,7 +41,9 @@ class StoreTransfer {
 
   Context& context_;
   const Arguments& arguments_;
-  Json body_;  // the plan, and the passphrase
+  AdminClient& admin_;
+  std::string destination_;  // as given to plan()
+  doc::StorePlan plan_;
   Side source_;
   Side target_;
   std::size_t keys_ = 0;
@@ -55,14 +57,15 @@ Error interrupted_transfer_error(Error cause) {
 }
 
 Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operation) {
-  Json body{{"hub", side.hub}};
-  put_data(body, kv::encode(kv::Request{{}, side.store, std::move(operation)}));
-  const auto text = call_daemon(context_, arguments_, {"POST", "/v1/kv/transfer", dump(body)});
-  if (!text)
-    return Fail(Error{text.error().code, side.name + ": " + text.error().text, text.error().hint});
-  const Json document = parse_document(*text);
-  side.hub = string_at(document, "hub");
-  return kv::parse_response(bytes_of(data_text(document)))
+  const ByteVector request = kv::encode(kv::Request{{}, side.store, std::move(operation)});
+  const doc::StoreMessage body{.hub = side.hub, .data = {std::string(as_string_view(request))}};
+  const auto reply = fetch<doc::StoreMessage>(
+      context_, arguments_, {"POST", "/v1/kv/transfer", doc::encode_request(body)});
+  if (!reply)
+    return Fail(
+        Error{reply.error().code, side.name + ": " + reply.error().text, reply.error().hint});
+  side.hub = reply->hub;
+  return kv::parse_response(bytes_of(reply->data.bytes.value_or("")))
       .value_or(kv::failure(kv::Status::kUnavailable, "malformed response"));
 }
 
@@ -73,22 +76,21 @@ Result<kv::Response, Error> StoreTransfer::require(Side& side, kv::Operation ope
 }
 
 Result<void, Error> StoreTransfer::plan(const std::string& to) {
-  body_["to"] = to;
-  body_["force"] = arguments_.has("--force");
-  const auto document = call_as_admin(context_, arguments_, "/v1/kv/plan", body_);
+  destination_ = to;
+  const doc::StoreMoveRequest request{.to = to, .force = arguments_.has("--force")};
+  const auto document = doc::decode_response<doc::StorePlan>(admin_.post("/v1/kv/plan", request));
   if (!document) return Fail(document.error());
-  body_["plan"] = string_at(*document, "plan");
-  const auto plan = kv::parse_plan(string_at(body_, "plan"));
+  plan_ = *document;
+  const auto plan = kv::parse_plan(plan_.plan);
   if (!plan) return Fail(Error{Errc::kVersion, "malformed plan from the daemon", "ginnel version"});
-  source_ = {plan->current, string_at(*document, "from")};
-  target_ = {*plan->successor, string_at(*document, "to")};
+  source_ = {plan->current, plan_.from};
+  target_ = {*plan->successor, plan_.to};
   if (const auto state = call(target_, kv::Inspect()); !state) return Fail(state.error());
   return {};
 }
 
 Result<void, Error> StoreTransfer::sign(const char* target) {
-  if (const auto done = call_as_admin(context_, arguments_, target, body_); !done)
-    return Fail(done.error());
+  if (const auto done = admin_.post(target, plan_); !done) return Fail(done.error());
   return {};
 }
 
@@ -144,8 +146,7 @@ Result<void, Error> StoreTransfer::move() {
   if (!final_rows) return Fail(interrupted_transfer_error(final_rows.error()));
   if (*final_rows == *rows) return sign("/v1/kv/start");
   const kv::StoreAddress stopped = source_.store;
-  if (auto done = plan(string_at(body_, "to")); !done)
-    return Fail(interrupted_transfer_error(done.error()));
+  if (auto done = plan(destination_); !done) return Fail(interrupted_transfer_error(done.error()));
   if (source_.store != stopped)
     return Fail(Error{Errc::kConflict, "another admin has moved the store", "ginnel status"});
   return restore(*final_rows, false);
@@ -163,20 +164,19 @@ Result<void, Error> StoreTransfer::restore(const kv::Entries& rows, bool stops_s
 
 Outcome StoreTransfer::report() {
   const std::string previous = kv::storage_name(source_.store);
-  const Json document{{"v", 1},
-                      {"location", target_.name},
-                      {"generation", target_.store.generation},
-                      {"keys", keys_},
-                      {"previous", previous}};
-  return print_response(context_, arguments_, document, [&](const Json&) {
-    return "generation " + std::to_string(target_.store.generation) + " is on " + target_.name +
-           ", keys: " + std::to_string(keys_) + "\n" + previous + " on " + source_.name +
-           " is no longer used\n";
-  });
+  const doc::Object document{{"location", target_.name},
+                             {"generation", target_.store.generation},
+                             {"keys", keys_},
+                             {"previous", previous}};
+  return print_either(context_, arguments_, doc::encode_output(document),
+                      "generation " + std::to_string(target_.store.generation) + " is on " +
+                          target_.name + ", keys: " + std::to_string(keys_) + "\n" + previous +
+                          " on " + source_.name + " is no longer used\n");
 }
 
 Outcome run_kv_move(Context& context, const Arguments& arguments) {
-  StoreTransfer transfer(context, arguments);
+  AdminClient admin(context, arguments);
+  StoreTransfer transfer(context, arguments, admin);
   auto done = transfer.plan(arguments.positional.empty() ? "" : arguments.positional[0]);
   if (done) done = transfer.move();
   return done ? transfer.report() : Fail(done.error());
@@ -195,7 +195,8 @@ Outcome run_kv_restore(Context& context, const Arguments& arguments) {
     return Fail(usage("kv restore", "give either a backup file or --empty"));
   auto rows = arguments.has("--empty") ? kv::Entries() : read_backup_rows(arguments.positional[0]);
   if (!rows) return Fail(rows.error());
-  StoreTransfer transfer(context, arguments);
+  AdminClient admin(context, arguments);
+  StoreTransfer transfer(context, arguments, admin);
   if (auto done = transfer.plan(arguments.get("--to")); !done) return Fail(done.error());
   const auto state = transfer.inspect_source();
   if (!state && state.error().code != Errc::kUnavailable) return Fail(state.error());
@@ -215,20 +216,18 @@ Outcome run_kv_restore(Context& context, const Arguments& arguments) {
 }  // namespace
 
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
-                                     const Json& body) {
-  const auto text = call_daemon(context, arguments, {"GET", "/v1/status"});
-  if (!text) return Fail(text.error());
-  const Json status = parse_document(*text);
-  for (const Json& hub : child(status, "hubs")) {
-    const std::string name = string_at(hub, "name");
-    if (string_at(hub, "state") != "online" || name == string_at(child(status, "kv"), "hub"))
-      continue;
-    StoreTransfer transfer(context, arguments, body);
-    if (auto done = transfer.plan(string_at(hub, "id")); !done) return Fail(done.error());
+                                     AdminClient& admin) {
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  if (!status) return Fail(status.error());
+  for (const doc::Hub& hub : status->hubs) {
+    if (hub.state != PeerState::kOnline) continue;
+    if (status->kv && hub.name == status->kv->hub) continue;
+    StoreTransfer transfer(context, arguments, admin);
+    if (auto done = transfer.plan(hub.id.text()); !done) return Fail(done.error());
     if (const auto state = transfer.inspect_source(); !state || !state->ok() || state->has_more)
       break;
     if (auto done = transfer.move(); !done) return Fail(done.error());
-    print_note(context, arguments, "moved the empty key-value store to " + name);
+    print_note(context, arguments, "moved the empty key-value store to " + hub.name);
     return true;
   }
   return false;

@@ -1,7 +1,6 @@
 // kv move and kv restore.
 #pragma once
-#include "cli/command.h"
-#include "cli/document.h"
+#include "cli/admin_call.h"
 
 namespace ginnel::cli {
 
@@ -9,8 +8,8 @@ Command kv_move_command();
 Command kv_restore_command();
 
 // Moves the store to any other hub if it holds no keys, so that a network that does not use it can
-// retire its first hub with one command. Returns false otherwise. See call_as_admin() for `body`.
+// retire its first hub with one command. Returns false otherwise.
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
-                                     const Json& body);
+                                     AdminClient& admin);
 
 }  // namespace ginnel::cli

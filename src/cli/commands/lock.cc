@@ -4,6 +4,7 @@
 #include "cli/daemon.h"
 #include "cli/lock_guard.h"
 #include "cli/table.h"
+#include "runtime/doc/election.h"
 
 namespace ginnel::cli {
 namespace {
@@ -24,19 +25,20 @@ Outcome run_locked_command(Context& context, const Arguments& arguments) {
        .on_note = [&](std::string_view note) { print_note(context, arguments, note); }});
 }
 
-std::string render_locks(const Json& document) {
+std::string render_locks(const doc::Locks& document) {
   Table table({"LOCK", "HOLDER", "FENCE", "WAITING"});
-  for (const Json& lock : child(document, "locks")) {
-    const Json& holder = child(lock, "holder");
-    const std::string name = string_at(holder, "name");
-    table.add({string_at(lock, "name"), or_dash(name.empty() ? string_at(holder, "id") : name),
-               child(lock, "fence").dump(), child(lock, "waiting").dump()});
+  for (const doc::LockRow& lock : document.locks) {
+    std::string holder = "-";
+    if (lock.holder)
+      holder = lock.holder->name.empty() ? lock.holder->id.text() : lock.holder->name;
+    table.add({lock.name, holder, std::to_string(lock.fence), std::to_string(lock.waiting)});
   }
   return table.text();
 }
 
 Outcome run_lock(Context& context, const Arguments& arguments) {
-  if (arguments.has("--list")) return show(context, arguments, {"GET", "/v1/locks"}, render_locks);
+  if (arguments.has("--list"))
+    return show<doc::Locks>(context, arguments, {"GET", "/v1/locks"}, render_locks);
   if (arguments.positional.size() < 2)
     return Fail(usage("lock", "missing arguments; expected NAME -- CMD…"));
   return run_locked_command(context, arguments);

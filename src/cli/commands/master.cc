@@ -6,54 +6,55 @@
 #include "cli/admin_call.h"
 #include "cli/table.h"
 #include "io/linux/child_process.h"
+#include "runtime/doc/election.h"
 
 namespace ginnel::cli {
 namespace {
 
 // Returns true if the Master is online, or is provisional and accepted by --allow-provisional.
-bool has_master(const Json& master) {
-  const std::string state = string_at(master, "state");
-  return state == "online" || state == "provisional";
+bool has_master(const doc::Master& master) {
+  return master.state == "online" || master.state == "provisional";
 }
 
 // With --allow-provisional, substitutes the provisional Master.
-Json with_provisional(const Arguments& arguments, Json master) {
-  const auto provisional = master.find("provisional");
-  if (!arguments.has("--allow-provisional") || provisional == master.end()) return master;
-  for (const char* key : {"id", "name", "here"}) master[key] = (*provisional)[key];
-  master["state"] = "provisional";
-  master["fence"] = nullptr;
-  master.erase("provisional");
-  return master;
+Result<std::string, Error> with_provisional(const Arguments& arguments,
+                                            Result<std::string, Error> response) {
+  auto master = doc::decode_response<doc::Master>(response);
+  if (!master || !master->provisional || !arguments.has("--allow-provisional")) return response;
+  master->node = master->provisional->node;
+  master->here = master->provisional->here;
+  master->state = "provisional";
+  master->fence.reset();
+  master->provisional.reset();
+  return doc::encode(*master);
 }
 
-std::string master_line(const Json& master) {
+std::string master_line(const doc::Master& master) {
   if (!has_master(master)) return "no Master\n";
-  const std::string label = string_at(master, "name") + "  " + string_at(master, "id");
-  if (string_at(master, "state") == "provisional")
-    return label + "  provisional, no fencing token\n";
-  return label + "  fence " + master.find("fence")->dump() + "\n";
+  const std::string label = master.node.name + "  " + master.node.id.text();
+  if (!master.fence) return label + "  provisional, no fencing token\n";
+  return label + "  fence " + std::to_string(*master.fence) + "\n";
 }
 
-std::string render_master(const Json& master) {
-  if (child(master, "members").empty()) return master_line(master);
+std::string render_master(const doc::Master& master) {
+  if (master.members.empty()) return master_line(master);
   Table table({"MEMBER", "ID", "ROLE"});
-  for (const Json& member : child(master, "members")) {
-    const bool is_master = has_master(master) && string_at(member, "id") == string_at(master, "id");
-    table.add({or_dash(string_at(member, "name")), string_at(member, "id"),
-               is_master ? "master" : string_at(member, "role")});
+  for (const doc::Voter& member : master.members) {
+    const bool is_master = has_master(master) && member.node.id == master.node.id;
+    table.add(
+        {or_dash(member.node.name), member.node.id.text(), is_master ? "master" : member.role});
   }
   return master_line(master) + table.text();
 }
 
 // Runs the --exec command and waits for it.
-Result<void, Error> run_exec_hook(const std::string& command, const Json& master) {
+Result<void, Error> run_exec_hook(const std::string& command, const doc::Master& master) {
   const bool is_present = has_master(master);
   const io::Environment environment = {
-      {"GINNEL_MASTER", is_present ? string_at(master, "name") : ""},
-      {"GINNEL_MASTER_ID", is_present ? string_at(master, "id") : ""},
-      {"GINNEL_FENCE", is_present ? child(master, "fence").dump() : ""},
-      {"GINNEL_MASTER_HERE", is_present && bool_at(master, "here") ? "1" : "0"}};
+      {"GINNEL_MASTER", is_present ? master.node.name : ""},
+      {"GINNEL_MASTER_ID", is_present ? master.node.id.text() : ""},
+      {"GINNEL_FENCE", is_present ? doc::encode_request(master.fence) : ""},
+      {"GINNEL_MASTER_HERE", is_present && master.here ? "1" : "0"}};
   auto started = io::ChildProcess::spawn({"/bin/sh", "-c", command}, {.environment = environment});
   if (!started) return Fail(started.error());
   started->wait();
@@ -68,14 +69,16 @@ Outcome watch(Context& context, const Arguments& arguments) {
   if (!client) return Fail(client.error());
   client->set_output_fd(context.output_fd);
   // Only the JSON output includes the members.
-  const char* body = arguments.json && command.empty() ? "{}" : R"({"members":false})";
+  const std::string body =
+      doc::encode_request(doc::MasterWatchRequest{.members = arguments.json && command.empty()});
   const auto done = follow(*client, {"POST", "/v1/master/watch", body}, [&](std::string_view line) {
-    const Json status = with_provisional(arguments, parse_document(line));
+    const auto status = with_provisional(arguments, std::string(line));
     if (!command.empty()) {
-      result = run_exec_hook(command, status);
+      const auto master = doc::decode_response<doc::Master>(status);
+      result = master ? run_exec_hook(command, *master) : Fail(master.error());
       return result.has_value();
     }
-    return print_line(context, arguments, dump(status), [](const Json& master) {
+    return print_line<doc::Master>(context, arguments, *status, [](const doc::Master& master) {
       std::string text = master_line(master);
       text.pop_back();
       return text;
@@ -92,23 +95,20 @@ Outcome run_master(Context& context, const Arguments& arguments) {
   }
   if (arguments.has("--watch")) return watch(context, arguments);
   const auto response = call_daemon(context, arguments, {"GET", "/v1/master"});
-  if (!response) return Fail(response.error());
-  const Json status = with_provisional(arguments, parse_document(*response));
-  const Json master = sanitize(context, status);
-  context.out << (arguments.json ? sanitize_text(context, dump(status)) + "\n"
-                                 : render_master(master));
-  if (has_master(master)) return 0;
-  if (string_at(master, "backend") == "etcd") {
+  const auto master = print_response<doc::Master>(
+      context, arguments, with_provisional(arguments, response), render_master);
+  if (!master || has_master(*master)) return to_outcome(master);
+  if (master->backend == "etcd") {
     return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
                       "check the etcd cluster, and run `ginnel status` on the hubs"});
   }
-  if (const Json& other = child(master, "provisional"); other.is_object()) {
+  if (master->provisional) {
+    const doc::NodeRef& other = master->provisional->node;
     return Fail(Error{
         Errc::kNoQuorum,
-        "master: the Master is unreachable. " + string_at(other, "name") +
+        "master: the Master is unreachable. " + other.name +
             " is provisional, but the Master may still be running",
-        "if the Master is permanently lost, run `ginnel hub recover --yes " +
-            string_at(other, "name") +
+        "if the Master is permanently lost, run `ginnel hub recover --yes " + other.name +
             "`; if two Masters at once are acceptable, use `ginnel master --allow-provisional`"});
   }
   return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
@@ -127,22 +127,22 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
   }
   const auto slot = integer_flag(arguments, "--slot", {0, 31});
   if (!slot) return Fail(slot.error());
-  Json body = Json::object();
-  if (!arguments.positional.empty()) body["peer"] = arguments.positional[0];
-  if (*slot) body["slot"] = **slot;
+  AdminClient admin(context, arguments);
+  doc::RecoverRequest body;
+  if (!arguments.positional.empty()) body.peer = arguments.positional[0];
+  if (*slot) body.slot = static_cast<std::uint8_t>(**slot);
   // The hub first waits for the other nodes to respond.
-  const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30), [&] {
-    return call_as_admin(context, arguments, "/v1/hub/recover", body);
-  });
+  const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30),
+                                    [&] { return admin.post("/v1/hub/recover", body); });
   if (!response) return Fail(response.error());
-  if (arguments.json) context.out << dump(*response) << "\n";
+  if (arguments.json) context.out << *response << "\n";
   return 0;
 }
 
 // Describes the member's new role.
-std::string role_change_line(const Json& member) {
-  const std::string name = string_at(member, "name");
-  const std::string role = string_at(member, "role");
+std::string role_change_line(const doc::Voter& member) {
+  const std::string& name = member.node.name;
+  const std::string& role = member.role;
   if (role == "witness") return name + " is now a voting witness\n";
   if (role == "idle witness") {
     return name + " is now a witness and will vote whenever the number of voting hubs is even\n";
@@ -155,8 +155,8 @@ std::string role_change_line(const Json& member) {
 }
 
 Outcome change_membership(Context& context, const Arguments& arguments, const char* target) {
-  const Json body = {{"peer", arguments.positional[0]}};
-  return show_as_admin(context, arguments, target, body, role_change_line);
+  const doc::PeerRequest body{.peer = arguments.positional[0]};
+  return show_as_admin<doc::Voter>(context, arguments, target, body, role_change_line);
 }
 
 Outcome run_promote(Context& context, const Arguments& arguments) {

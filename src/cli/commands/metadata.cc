@@ -3,118 +3,103 @@
 
 #include "base/printable.h"
 #include "base/rfc3339.h"
+#include "cli/admin_call.h"
 #include "cli/attachment.h"
-#include "cli/daemon.h"
+#include "cli/document.h"
 #include "cli/table.h"
 #include "proto/swim/metadata/version.h"
+#include "runtime/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {
 
-// Adds the value to the body, reading stdin if the argument is "-".
-void add_value(Context& context, const std::string& arg, Json& body) {
-  std::string data = arg;
-  if (arg == "-") data.assign(std::istreambuf_iterator(context.in), {});
-  put_data(body, bytes_of(data));
-}
-
-// Adds the owner flags to the body.
-void add_key_flags(const Arguments& arguments, Json& body) {
-  if (arguments.has("--own")) body["own"] = true;
-  if (arguments.has("--node")) body["node"] = arguments.get("--node");
+// Reads the key or prefix, and the flags that select its owner.
+doc::MetadataRequest metadata_request(const Arguments& arguments) {
+  if (arguments.has("--published")) return {};
+  return {.key = arguments.positional.empty() ? "" : arguments.positional[0],
+          .node = arguments.get("--node"),
+          .own = arguments.has("--own")};
 }
 
 // JSON would turn different invalid keys into the same one.
-Result<void, Error> check_key_encoding(const Arguments& arguments, const Json& body) {
-  if (is_utf8(string_at(body, "key"))) return {};
+Result<void, Error> check_key_encoding(const Arguments& arguments,
+                                       const doc::MetadataRequest& body) {
+  if (is_utf8(body.key)) return {};
   return Fail(usage(arguments.command, "the key is not valid UTF-8"));
 }
 
 // Sends a write and prints the new version.
 Outcome write_value(Context& context, const Arguments& arguments, const char* path,
-                    const Json& body) {
+                    const doc::MetadataRequest& body) {
   if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
-  return show(context, arguments, {"POST", path, dump(body)},
-              [](const Json& document) { return string_at(document, "version") + "\n"; });
+  return show<doc::MetadataEntry>(context, arguments, {"POST", path, doc::encode_request(body)},
+                                  [](const auto& entry) { return entry.version + "\n"; });
 }
 
 // Prints the raw value without a newline, so that it can be redirected to a file.
-Outcome read_value(Context& context, const Arguments& arguments, const char* path,
-                   const Json& body) {
-  if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
-  const auto response = call_daemon(context, arguments, {"POST", path, dump(body)});
-  if (!response) return Fail(response.error());
-  const std::string output =
-      arguments.json ? *response + "\n" : data_text(parse_document(*response));
-  context.out << sanitize_text(context, output);
-  return 0;
-}
-
 Outcome run_metadata_get(Context& context, const Arguments& arguments) {
-  if (arguments.has("--published"))
-    return read_value(context, arguments, "/v1/metadata/read", Json::object());
-  Json body = {{"key", arguments.positional[0]}};
-  add_key_flags(arguments, body);
-  return read_value(context, arguments, "/v1/metadata/get", body);
+  const doc::MetadataRequest body = metadata_request(arguments);
+  if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
+  const char* path = arguments.has("--published") ? "/v1/metadata/read" : "/v1/metadata/get";
+  const auto response = call_daemon(context, arguments, {"POST", path, doc::encode_request(body)});
+  const auto entry = doc::decode_response<doc::MetadataEntry>(response);
+  if (!entry) return Fail(entry.error());
+  return print_either(context, arguments, *response,
+                      sanitize_text(context, entry->data.bytes.value_or("")));
 }
 
 Outcome run_metadata_put(Context& context, const Arguments& arguments) {
-  Json body = Json::object();
-  add_value(context, arguments.positional.back(), body);
-  if (arguments.has("--published"))
-    return write_value(context, arguments, "/v1/metadata/publish", body);
-  body["key"] = arguments.positional[0];
-  add_key_flags(arguments, body);
-  return write_value(context, arguments, "/v1/metadata/put", body);
+  doc::MetadataRequest body = metadata_request(arguments);
+  std::string& data = body.data.bytes.emplace(arguments.positional.back());
+  if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
+  const char* path = arguments.has("--published") ? "/v1/metadata/publish" : "/v1/metadata/put";
+  return write_value(context, arguments, path, body);
 }
 
 Outcome run_metadata_del(Context& context, const Arguments& arguments) {
-  Json body = {{"key", arguments.positional[0]}};
-  add_key_flags(arguments, body);
-  return write_value(context, arguments, "/v1/metadata/del", body);
+  return write_value(context, arguments, "/v1/metadata/del", metadata_request(arguments));
 }
 
-std::string render_metadata_list(const Json& document) {
+std::string render_metadata_list(const doc::MetadataKeys& document) {
   Table table({"KEY", "BYTES", "WRITER", "TIME"});
-  for (const Json& row : child(document, "keys")) {
-    table.add({printable(string_at(row, "key")),
-               std::to_string(static_cast<std::int64_t>(number_at(row, "bytes").value_or(0))),
-               string_at(row, "writer"), string_at(row, "time")});
+  for (const doc::MetadataEntry& row : document.keys) {
+    table.add({printable(row.key), std::to_string(row.bytes.value_or(0)), row.writer, row.time});
   }
   return table.text();
 }
 
-Json change_document(const SharedValue& value) {
+doc::MetadataEntry change_document(const SharedValue& value) {
   const auto version = swim::metadata::Version::parse(value.version);
-  Json out = {{"v", 1},
-              {"event", value.deleted ? "del" : "put"},
-              {"version", value.version},
-              {"writer", value.writer},
-              {"time", rfc3339(Wall{version ? static_cast<std::int64_t>(version->time) : 0})}};
-  if (!value.key.empty()) out["key"] = value.key;
-  if (!value.deleted) put_data(out, value.data);
+  doc::MetadataEntry out{
+      .event = value.deleted ? "del" : "put",
+      .version = value.version,
+      .writer = value.writer,
+      .time = rfc3339(Wall{version ? static_cast<std::int64_t>(version->time) : 0}),
+      .key = value.key};
+  if (!value.deleted) out.data.bytes = as_string_view(value.data);
   return out;
 }
 
-// Runs until `on_line` returns false. Without a key in `body`, watches the published value.
-Outcome watch_attached(Context& context, const Arguments& arguments, const Json& body,
+// Runs until `on_line` returns false.
+Outcome watch_attached(Context& context, const Arguments& arguments,
+                       const doc::MetadataRequest& body,
                        const std::function<bool(std::string_view)>& on_line) {
   auto attachment = Attachment::open(context, arguments, Loop::kExternal);
   if (!attachment) return Fail(attachment.error());
   Node& node = attachment->node();
   bool is_wanted = true;
   const auto handler = [&](const SharedValue& value) {
-    Json change = change_document(value);
-    if (body.contains("node")) change["node"] = value.writer;
-    is_wanted = is_wanted && on_line(dump(change));
+    doc::MetadataEntry change = change_document(value);
+    if (!body.node.empty()) change.node = value.writer;
+    is_wanted = is_wanted && on_line(doc::encode_output(change));
   };
-  const std::string prefix = string_at(body, "key");
   Subscription subscription;
-  if (body.contains("node")) {
-    subscription = attachment->watch_member_keys(string_at(body, "node"), prefix, handler);
+  if (!body.node.empty()) {
+    subscription = attachment->watch_member_keys(body.node, body.key, handler);
+  } else if (body.published) {
+    subscription = node.metadata().watch_published(handler);
   } else {
-    subscription = body.contains("key") ? node.metadata().watch(prefix, handler)
-                                        : node.metadata().watch_published(handler);
+    subscription = node.metadata().watch(body.key, handler);
   }
   if (!subscription.status()) return Fail(subscription.status().error());
   while (true) {
@@ -126,7 +111,7 @@ Outcome watch_attached(Context& context, const Arguments& arguments, const Json&
   }
 }
 
-Outcome watch(Context& context, const Arguments& arguments, const Json& body) {
+Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataRequest& body) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
   auto client = connect(context, arguments);
@@ -136,13 +121,17 @@ Outcome watch(Context& context, const Arguments& arguments, const Json& body) {
                 << std::flush;
   client->set_output_fd(context.output_fd);
   std::int64_t remaining = count->value_or(-1);
+  const auto render = [](const doc::MetadataEntry& change) {
+    return change_text(change.key, change.data);
+  };
   const auto on_line = [&](std::string_view text) {
-    return print_line(context, arguments, text, change_text) && --remaining != 0;
+    return print_line<doc::MetadataEntry>(context, arguments, text, render) && --remaining != 0;
   };
   // The standalone gossip agent has no Broker.
   if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
-  const auto done = follow(*client, {"POST", "/v1/metadata/watch", dump(body)}, on_line);
+  const auto done =
+      follow(*client, {"POST", "/v1/metadata/watch", doc::encode_request(body)}, on_line);
   if (!done) return Fail(done.error());
   return 0;
 }
@@ -151,11 +140,10 @@ Outcome run_metadata_watch(Context& context, const Arguments& arguments) {
   if (arguments.has("--published")) {
     if (arguments.has("--node") || !arguments.positional.empty())
       return Fail(Error{Errc::kUsage, "--published cannot be combined with PREFIX or --node", ""});
-    return watch(context, arguments, {{"published", true}});
+    return watch(context, arguments, {.published = true});
   }
-  Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]},
-               {"prefix", true}};
-  add_key_flags(arguments, body);
+  doc::MetadataRequest body = metadata_request(arguments);
+  body.prefix = true;
   return watch(context, arguments, body);
 }
 
@@ -163,9 +151,10 @@ Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   if (arguments.has("--watch")) return run_metadata_watch(context, arguments);
   if (arguments.has("--number") || arguments.has("--published"))
     return Fail(usage("metadata ls", "--number or --published requires --watch"));
-  Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]}};
-  add_key_flags(arguments, body);
-  return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
+  const doc::MetadataRequest body = metadata_request(arguments);
+  return show<doc::MetadataKeys>(context, arguments,
+                                 {"POST", "/v1/metadata/ls", doc::encode_request(body)},
+                                 render_metadata_list);
 }
 
 const Flag kPublished = {.name = "--published",

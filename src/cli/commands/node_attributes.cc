@@ -1,27 +1,35 @@
 // The `nodes set` command.
 #include "cli/admin_call.h"
+#include "cli/render_nodes.h"
 #include "cli/tag_args.h"
 
 namespace ginnel::cli {
 namespace {
 
-std::string render_attributes(const Json& node) {
-  const std::string all = render_node_tags(node);
-  const std::string owner = string_at(node, "owner"), end = string_at(node, "end");
-  return string_at(node, "name") + (all.empty() ? " has no tags" : " has tags " + all) +
+struct RenamedAndTagged {
+  doc::Renamed renamed;
+  std::map<std::string, std::string> tags;
+  doc::Tenure tenure;
+  GINNEL_FIELDS(doc::flatten(renamed), tags, doc::flatten(tenure))
+};
+
+std::string render_attributes(const doc::NodeAttributes& node) {
+  const std::string all = render_tags(node.tags);
+  const auto& [owner, end] = node.tenure;
+  return node.name + (all.empty() ? " has no tags" : " has tags " + all) +
          (owner.empty() ? "" : "; owner " + owner) + (end.empty() ? "" : "; access ends " + end) +
          "\n";
 }
 
-std::string render_renamed(const Json& node) {
-  const std::string old_name = string_at(node, "former"), name = string_at(node, "name");
-  if (old_name == name) return "approved the name " + name + " for " + string_at(node, "id") + "\n";
+std::string render_renamed(const doc::Renamed& node) {
+  const std::string old_name = node.former, name = node.name;
+  if (old_name == name) return "approved the name " + name + " for " + node.id + "\n";
   std::string out = old_name + " was renamed to " + name + "\n";
-  if (bool_at(node, "in_policy")) {
+  if (node.in_policy) {
     return out + "warning: the policy refers to " + old_name +
            ", which no longer matches this node. Update it with `ginnel policy apply`\n";
   }
-  if (number_at(node, "rules").value_or(0) == 0) return out;
+  if (node.rules == 0) return out;
   return out + "warning: rules in ginnel.toml refer to " + old_name +
          ", and will match any node that takes that name\n";
 }
@@ -39,26 +47,37 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
     if (tags->contains(key))
       return Fail(usage("nodes set", "the tag " + key + " cannot be both set and removed"));
   }
-  Json body = {{"peer", arguments.positional[0]}, {"set", *tags}, {"del", arguments.all("--del")}};
-  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
+  const auto tenure = tenure_flags(arguments);
+  if (!tenure) return Fail(tenure.error());
+  doc::TagRequest request{.peer = arguments.positional[0],
+                          .set = *tags,
+                          .del = arguments.all("--del"),
+                          .tenure = *tenure};
   if (!arguments.has("--name"))
-    return show_as_admin(context, arguments, "/v1/nodes/tag", body, render_attributes);
-  body["name"] = arguments.get("--name");
-  const auto renamed = call_as_admin(context, arguments, "/v1/nodes/rename", body);
-  if (!renamed || !changes_attributes)
-    return print_response(context, arguments, renamed, render_renamed);
+    return show_as_admin<doc::NodeAttributes>(context, arguments, "/v1/nodes/tag", request,
+                                              render_attributes);
+  AdminClient admin(context, arguments);
+  const auto response =
+      admin.post("/v1/nodes/rename", doc::RenameRequest{request.peer, arguments.get("--name")});
+  if (!changes_attributes)
+    return to_outcome(print_response<doc::Renamed>(context, arguments, response, render_renamed));
 
-  body["peer"] = string_at(*renamed, "id");
-  auto changed = call_as_admin(context, arguments, "/v1/nodes/tag", body);
+  const auto renamed = doc::decode_response<doc::Renamed>(response);
+  if (!renamed) return Fail(renamed.error());
+  request.peer = renamed->id;
+  const auto changed =
+      doc::decode_response<doc::NodeAttributes>(admin.post("/v1/nodes/tag", request));
   if (!changed) {
     Error error = changed.error();
     error.text = "the node was renamed, but " + error.text;
     return Fail(std::move(error));
   }
-  changed->update(*renamed);
-  return print_response(context, arguments, changed, [](const Json& both) {
-    return render_renamed(both) + render_attributes(both);
-  });
+  const std::string both = doc::encode(RenamedAndTagged{*renamed, changed->tags, changed->tenure});
+  const auto render = [](const RenamedAndTagged& node) {
+    return render_renamed(node.renamed) +
+           render_attributes({.name = node.renamed.name, .tags = node.tags, .tenure = node.tenure});
+  };
+  return to_outcome(print_response<RenamedAndTagged>(context, arguments, both, render));
 }
 
 }  // namespace

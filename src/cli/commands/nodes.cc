@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "cli/admin_call.h"
-#include "cli/render.h"
+#include "cli/render_nodes.h"
 #include "cli/tag_args.h"
 
 namespace ginnel::cli {
@@ -19,14 +19,12 @@ struct NodeFilter {
   swim::serf::Tags tags;            // all of them
   std::string owner;                // empty matches all
 
-  bool matches(const Json& node) const {
-    const auto has_tag = [&](const auto& tag) {
-      return child(child(node, "tags"), tag.first) == Json(tag.second);
-    };
-    return (name.empty() || ::fnmatch(name.c_str(), string_at(node, "name").c_str(), 0) == 0) &&
-           (states.empty() || std::ranges::count(states, string_at(node, "state")) > 0) &&
-           (owner.empty() || string_at(node, "owner", "none") == owner) &&
-           std::ranges::all_of(tags, has_tag);
+  bool matches(const doc::NodeRow& node) const {
+    if (!name.empty() && ::fnmatch(name.c_str(), node.name.c_str(), 0) != 0) return false;
+    if (!states.empty() && std::ranges::count(states, node.state) == 0) return false;
+    const std::string node_owner = node.tenure.owner.empty() ? "none" : node.tenure.owner;
+    if (!owner.empty() && node_owner != owner) return false;
+    return std::ranges::includes(node.tags, tags);
   }
 };
 
@@ -44,30 +42,24 @@ Result<NodeFilter, Error> parse_node_filter(const Arguments& arguments) {
 Outcome run_nodes(Context& context, const Arguments& arguments) {
   const auto filter = parse_node_filter(arguments);
   if (!filter) return Fail(filter.error());
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/nodes"});
-  if (!response) return Fail(response.error());
-  const Json all = parse_document(*response);
-  Json out = {{"v", 1}, {"nodes", Json::array()}};
-  std::size_t hidden = 0;
-  for (const Json& node : child(all, "nodes")) {
-    if (!filter->matches(node)) continue;
-    if (bool_at(node, "ephemeral") && bool_at(node, "stopped") && !arguments.has("--all")) {
-      ++hidden;
-    } else {
-      out["nodes"].push_back(node);
-    }
-  }
-  out["hidden"] = hidden;
+  auto list = fetch<doc::Nodes>(context, arguments, {"GET", "/v1/nodes"});
+  if (!list) return Fail(list.error());
+  std::erase_if(list->nodes, [&](const doc::NodeRow& node) { return !filter->matches(node); });
+  const auto is_hidden = [](const doc::NodeRow& node) { return node.ephemeral && node.stopped; };
+  const std::size_t hidden = arguments.has("--all") ? 0 : std::erase_if(list->nodes, is_hidden);
+  list->hidden = hidden;
   const std::string footer = std::to_string(hidden) + " stopped ephemeral " +
                              (hidden == 1 ? "node is" : "nodes are") + " listed only with --all\n";
-  return print_response(context, arguments, out, [&](const Json& json) {
-    return render_nodes(json, style_of(context)) + (hidden > 0 ? footer : "");
-  });
+  const auto render = [&](const doc::Nodes& shown) {
+    return render_nodes(shown, style_of(context)) + (hidden > 0 ? footer : "");
+  };
+  return to_outcome(print_response<doc::Nodes>(context, arguments, doc::encode(*list), render));
 }
 
 Outcome run_nodes_readmit(Context& context, const Arguments& arguments) {
-  return show_as_admin(context, arguments, "/v1/nodes/readmit", {{"peer", arguments.positional[0]}},
-                       [&](const Json& json) { return render_nodes(json, style_of(context)); });
+  return show_as_admin<doc::Nodes>(
+      context, arguments, "/v1/nodes/readmit", doc::PeerRequest{arguments.positional[0]},
+      [&](const doc::Nodes& shown) { return render_nodes(shown, style_of(context)); });
 }
 
 }  // namespace

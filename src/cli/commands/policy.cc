@@ -5,30 +5,37 @@
 #include "cli/input.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/toml_file.h"
+#include "runtime/doc/policy.h"
 
 namespace ginnel::cli {
 namespace {
 
-std::string network_rules_line(const Json& policy) {
-  const std::size_t count = child(policy, "network").size();
+std::string warning_lines(const std::vector<std::string>& warnings, const std::string& prefix) {
+  std::string out;
+  for (const std::string& text : warnings) out += prefix + "warning: " + text + "\n";
+  return out;
+}
+
+std::string network_rules_line(const doc::Policy& policy) {
+  const std::size_t count = policy.network.size();
   std::string out = "the network has ";
   out += count == 0   ? "no rules, so all traffic is allowed"
          : count == 1 ? "1 rule"
                       : std::to_string(count) + " rules";
-  const auto remaining = number_at(policy, "trial_left");
-  if (!remaining) return out + "\n";
-  return out + "; rolling back in " + std::to_string(std::lround(*remaining)) +
+  if (!policy.trial_left) return out + "\n";
+  return out + "; rolling back in " + std::to_string(std::lround(to_seconds(*policy.trial_left))) +
          " s unless you run `ginnel policy confirm`\n";
 }
 
-std::string rules_toml(const Json& rules, const std::string& prefix) {
+std::string rules_toml(const std::vector<doc::PolicyRule>& rules, const std::string& prefix) {
   std::string out;
   std::size_t number = 0;
-  for (const Json& rule : rules) {
+  for (const doc::PolicyRule& rule : rules) {
     out += "\n" + prefix + "[[allow]]  # rule " + std::to_string(++number) + "\n";
-    for (const char* key : {"from", "to", "what"}) {
+    for (const auto& [key, terms] : {std::pair("from", &rule.from), std::pair("to", &rule.to),
+                                     std::pair("what", &rule.what)}) {
       config::Value list{.type = config::ValueType::kList};
-      for (const std::string& term : strings_at(rule, key)) list.items.push_back({.text = term});
+      for (const std::string& term : *terms) list.items.push_back({.text = term});
       out += prefix + key + " = " + config::to_toml(list) + "\n";
     }
   }
@@ -36,61 +43,66 @@ std::string rules_toml(const Json& rules, const std::string& prefix) {
 }
 
 // The output is valid input for `policy apply`, so everything else is commented out.
-std::string render_policy(const Json& policy) {
+std::string render_policy(const doc::Policy& policy) {
   std::string out = "# " + network_rules_line(policy);
-  if (const std::string id = string_at(policy, "id"); !id.empty())
-    out += "# policy " + id + ", signed " + string_at(policy, "signed") + "\n";
-  const std::string target = string_at(policy, "published_in");
+  if (!policy.id.empty()) out += "# policy " + policy.id + ", signed " + policy.signed_at + "\n";
+  const std::string& target = policy.published_in;
   out += target.empty()
              ? "# names are not published on this host: no TUN device, or dns.names is off\n"
              : "# names are published in " + target + "\n";
-  out += warning_lines(policy, "# ") + "\n" + string_at(policy, "toml");
-  if (child(policy, "own").empty()) return out;
+  out += warning_lines(policy.warnings, "# ") + "\n" + policy.toml;
+  if (policy.own.empty()) return out;
   return out + "\n# traffic to and from this node must also match a rule in its ginnel.toml:\n" +
-         rules_toml(child(policy, "own"), "# ");
+         rules_toml(policy.own, "# ");
 }
 
-std::string approval_lines(const Json& policy, const std::string& verb) {
+std::string approval_lines(const std::vector<doc::NameApproval>& approved,
+                           const std::string& verb) {
   std::string out;
-  for (const Json& node : child(policy, "approved"))
-    out += verb + " the name " + string_at(node, "name") + " for " + string_at(node, "id") + "\n";
+  for (const doc::NameApproval& node : approved)
+    out += verb + " the name " + node.name + " for " + node.id + "\n";
   return out;
 }
 
-std::string render_policy_change(const Json& policy) {
-  return (bool_at(policy, "changed") ? string_at(policy, "diff") : "no changes\n") +
-         approval_lines(policy, "approved") + network_rules_line(policy) +
-         warning_lines(policy, "");
+std::string render_policy_change(const doc::PolicyChange& change) {
+  std::string out = change.changed ? change.diff : "no changes\n";
+  if (change.approved) out += approval_lines(*change.approved, "approved");
+  return out + network_rules_line(change.policy) + warning_lines(change.policy.warnings, "");
 }
 
 // Unlike print_response(), keeps the line breaks in strings.
-Outcome print_policy(Context& context, const Arguments& arguments,
-                     const Result<Json, Error>& response, const Render& render) {
-  if (!response) return Fail(response.error());
-  context.out << sanitize_text(context,
-                               arguments.json ? dump(*response) + "\n" : render(*response));
-  return 0;
+template <class Document, class Render>
+Result<Document, Error> print_policy(Context& context, const Arguments& arguments,
+                                     const Result<std::string, Error>& response,
+                                     const Render& render) {
+  auto document = doc::decode_response<Document>(response);
+  if (document)
+    print_either(context, arguments, *response, sanitize_text(context, render(*document)));
+  return document;
 }
 
-Result<Json, Error> policy_file_body(Context& context, const Arguments& arguments) {
+Result<doc::PolicyFileRequest, Error> policy_file_body(Context& context,
+                                                       const Arguments& arguments) {
   const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   if (!is_utf8(*text))
     return Fail(Error{Errc::kConfigSyntax, arguments.positional[0] + " is not valid UTF-8",
                       "check that this is the right file"});
-  return Json{{"file", arguments.positional[0]}, {"toml", *text}};
+  return doc::PolicyFileRequest{.file = arguments.positional[0], .toml = *text};
 }
 
-Json policy_id_body(const Arguments& arguments) {
-  return {{"id", arguments.positional.empty() ? "" : arguments.positional[0]}};
+doc::PolicyIdRequest policy_id_body(const Arguments& arguments) {
+  return {.id = arguments.positional.empty() ? "" : arguments.positional[0]};
 }
 
-Outcome change_policy(Context& context, const Arguments& arguments, const char* target, Json body) {
+Outcome change_policy(Context& context, const Arguments& arguments, const char* target, auto body) {
   const auto trial = seconds_flag(arguments, "--trial", arguments.command);
   if (!trial) return Fail(trial.error());
-  if (*trial || arguments.has("--confirm")) body["trial"] = trial->value_or(0);
-  return print_policy(context, arguments, call_as_admin(context, arguments, target, body),
-                      render_policy_change);
+  if (*trial || arguments.has("--confirm"))
+    body.trial = std::chrono::ceil<Nanoseconds>(std::chrono::duration<double>(trial->value_or(0)));
+  const auto response = AdminClient(context, arguments).post(target, body);
+  return to_outcome(
+      print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change));
 }
 
 Outcome run_policy_check(Context& context, const Arguments& arguments) {
@@ -99,25 +111,24 @@ Outcome run_policy_check(Context& context, const Arguments& arguments) {
   const auto policy = config::load_policy(*text, arguments.positional[0]);
   if (!policy) return Fail(policy.error());
   const std::size_t tests = policy->tests.size();
-  const Json result = {{"v", 1}, {"rules", policy->rules.size()}, {"tests", tests}};
-  return print_policy(context, arguments, result, [&](const Json&) {
-    return "the policy is valid; " + std::to_string(tests) +
-           (tests == 1 ? " test passed\n" : " tests passed\n");
-  });
+  const doc::Object result{{"rules", policy->rules.size()}, {"tests", tests}};
+  return print_either(context, arguments, doc::encode_output(result),
+                      "the policy is valid; " + std::to_string(tests) +
+                          (tests == 1 ? " test passed\n" : " tests passed\n"));
 }
 
 Outcome run_policy_diff(Context& context, const Arguments& arguments) {
   const auto body = policy_file_body(context, arguments);
   if (!body) return Fail(body.error());
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/policy/diff", dump(*body)});
-  if (!response) return Fail(response.error());
-  const Json result = parse_document(*response);
-  const Outcome printed = print_policy(context, arguments, result,
-                                       [](const Json& json) { return string_at(json, "diff"); });
+  const auto response =
+      call_daemon(context, arguments, {"POST", "/v1/policy/diff", doc::encode_request(*body)});
+  const auto result = print_policy<doc::PolicyDiff>(context, arguments, response,
+                                                    std::mem_fn(&doc::PolicyDiff::diff));
+  if (!result) return Fail(result.error());
   if (!arguments.json)
-    context.err << sanitize_text(
-        context, approval_lines(result, "would approve") + warning_lines(result, ""));
-  return arguments.has("--exit-code") && bool_at(result, "changed") ? Outcome(1) : printed;
+    context.err << sanitize_text(context, approval_lines(result->approved, "would approve") +
+                                              warning_lines(result->warnings, ""));
+  return arguments.has("--exit-code") && result->changed ? 1 : 0;
 }
 
 Outcome run_policy_apply(Context& context, const Arguments& arguments) {
@@ -127,8 +138,9 @@ Outcome run_policy_apply(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_policy_confirm(Context& context, const Arguments& arguments) {
-  return show_as_admin(context, arguments, "/v1/policy/confirm", policy_id_body(arguments),
-                       [](const Json& json) { return "confirmed: " + network_rules_line(json); });
+  return show_as_admin<doc::Policy>(
+      context, arguments, "/v1/policy/confirm", policy_id_body(arguments),
+      [](const doc::Policy& policy) { return "confirmed: " + network_rules_line(policy); });
 }
 
 Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
@@ -137,28 +149,29 @@ Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
 
 Outcome run_policy_show(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/policy"});
-  if (!response) return Fail(response.error());
-  return print_policy(context, arguments, parse_document(*response), render_policy);
+  return to_outcome(print_policy<doc::Policy>(context, arguments, response, render_policy));
 }
 
-std::string render_policy_test(const Json& verdict) {
-  if (!bool_at(verdict, "allowed")) return "denied: " + string_at(verdict, "reason");
+std::string render_policy_test(const doc::PolicyVerdict& verdict) {
+  if (!verdict.allowed) return "denied: " + verdict.reason.value_or("") + "\n";
   std::string by;
-  for (const auto& [key, label] :
-       {std::pair("network_rule", "network rule "), std::pair("own_rule", "local rule ")}) {
-    const Json& number = child(verdict, key);
-    if (number.is_number()) by.append(by.empty() ? " by " : " and ").append(label + number.dump());
+  if (verdict.network_rule) by = " by network rule " + std::to_string(*verdict.network_rule);
+  if (verdict.own_rule) {
+    by += by.empty() ? " by" : " and";
+    by += " local rule " + std::to_string(*verdict.own_rule);
   }
-  return "allowed" + (by.empty() ? ": there are no rules" : by);
+  return "allowed" + (by.empty() ? ": there are no rules" : by) + "\n";
 }
 
 Outcome run_policy_test(Context& context, const Arguments& arguments) {
   const std::vector<std::string>& args = arguments.positional;
-  const Json body = {{"from", args[0]}, {"to", args[1]}, {"what", args[2]}};
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/policy/test", dump(body)});
-  if (!response) return Fail(response.error());
-  print_line(context, arguments, *response, render_policy_test);
-  return bool_at(Json::parse(*response, nullptr, false), "allowed") ? 0 : 1;
+  const doc::PolicyTestRequest body{.from = args[0], .to = args[1], .what = args[2]};
+  const auto response =
+      call_daemon(context, arguments, {"POST", "/v1/policy/test", doc::encode_request(body)});
+  const auto verdict =
+      print_response<doc::PolicyVerdict>(context, arguments, response, render_policy_test);
+  if (!verdict) return Fail(verdict.error());
+  return verdict->allowed ? 0 : 1;
 }
 
 }  // namespace

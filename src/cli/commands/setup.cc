@@ -9,6 +9,7 @@
 #include "cli/commands/backup.h"
 #include "cli/input.h"
 #include "cli/render.h"
+#include "cli/render_nodes.h"
 #include "cli/tag_args.h"
 #include "crypto/keys.h"
 #include "daemon/host_network/nftables.h"
@@ -141,19 +142,18 @@ Outcome cancel_invite(Context& context, const Arguments& arguments) {
     if (flag != "--cancel" && flag != "--revoke-nodes")
       return Fail(usage("invite", "--cancel cannot be combined with " + flag));
   }
-  const Json body = {{"id", arguments.get("--cancel")},
-                     {"revoke_nodes", arguments.has("--revoke-nodes")}};
-  return show_as_admin(context, arguments, "/v1/invite/cancel", body, [](const Json& json) {
-    return "cancelled " + string_at(json, "id") + "\n" +
-           names_line(json, "revoked", "revoked its nodes");
-  });
+  const doc::CancelInviteRequest request{.id = arguments.get("--cancel"),
+                                         .revoke_nodes = arguments.has("--revoke-nodes")};
+  const auto render = [](const doc::CancelledInvite& invite) {
+    return "cancelled " + invite.id + "\n" + names_line(invite.revoked, "revoked its nodes");
+  };
+  return show_as_admin<doc::CancelledInvite>(context, arguments, "/v1/invite/cancel", request,
+                                             render);
 }
 
 Outcome run_invite(Context& context, const Arguments& arguments) {
-  if (arguments.has("--list")) {
-    return show(context, arguments, {"GET", "/v1/invites"},
-                [&](const Json& json) { return render_invites(json, style_of(context)); });
-  }
+  if (arguments.has("--list"))
+    return show<doc::Invites>(context, arguments, {"GET", "/v1/invites"}, render_invites);
   if (arguments.has("--cancel")) return cancel_invite(context, arguments);
   if (arguments.has("--revoke-nodes"))
     return Fail(usage("invite", "--revoke-nodes requires --cancel"));
@@ -164,16 +164,18 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.all("--tag"), "invite");
   if (!tags) return Fail(tags.error());
   if (ttl->value_or(1) < 1) return Fail(usage("invite", "--ttl must be at least 1s"));
-  Json body = {{"hub", arguments.has("--hub")},
-               {"ttl", ttl->value_or(3600)},
-               {"uses", uses->value_or(1)},
-               {"tags", *tags}};
-  if (arguments.has("--name")) body["name"] = arguments.get("--name");
-  if (arguments.has("--ephemeral")) body["ephemeral"] = true;
-  if (arguments.has("--replace")) body["replace"] = arguments.get("--replace");
-  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
-  return show_as_admin(context, arguments, "/v1/invite", body,
-                       [](const Json& json) { return string_at(json, "token") + "\n"; });
+  const auto tenure = tenure_flags(arguments);
+  if (!tenure) return Fail(tenure.error());
+  doc::InviteRequest request{.hub = arguments.has("--hub"),
+                             .uses = static_cast<std::uint32_t>(uses->value_or(1)),
+                             .tags = *tags,
+                             .name = arguments.get("--name"),
+                             .ephemeral = arguments.has("--ephemeral"),
+                             .replace = arguments.get("--replace"),
+                             .tenure = *tenure};
+  if (*ttl) request.ttl = std::chrono::round<Nanoseconds>(std::chrono::duration<double>(**ttl));
+  return show_as_admin<doc::NewToken>(context, arguments, "/v1/invite", request,
+                                      [](const auto& created) { return created.token + "\n"; });
 }
 
 constexpr std::size_t kTokenFileMax = 64 * 1024;

@@ -8,8 +8,10 @@
 #include "cli/admin_call.h"
 #include "cli/qr_code.h"
 #include "cli/tag_args.h"
+#include "crypto/base64.h"
 #include "crypto/dh.h"
 #include "io/entropy.h"
+#include "runtime/doc/wg_client.h"
 
 namespace ginnel::cli {
 namespace {
@@ -32,25 +34,21 @@ std::string wg_line(const std::string& key, const std::vector<std::string>& valu
 }
 
 // Builds a wg-quick(8) configuration. `private_key` is base64, or empty if the client has its own.
-std::string wg_quick_config(const Json& exported, const std::string& private_key) {
-  const Json& node = child(exported, "node");
-  const Json& mtu = child(exported, "mtu");
+std::string wg_quick_config(const doc::WgExport& exported, const std::string& private_key) {
+  const doc::WgGateway& node = exported.node;
   return "[Interface]\n" + wg_line("PrivateKey", {private_key}) +
-         wg_line("Address", host_ranges(strings_at(exported, "addresses"))) +
-         wg_line("DNS", strings_at(exported, "dns")) +
-         wg_line("MTU", {mtu.is_number() ? dump(mtu) : ""}) + "\n[Peer]\n" +
-         wg_line("PublicKey", {string_at(node, "public_key")}) +
-         wg_line("Endpoint", {string_at(node, "endpoint")}) +
-         wg_line("AllowedIPs", strings_at(exported, "allowed_ips")) +
+         wg_line("Address", host_ranges(exported.addresses)) + wg_line("DNS", exported.dns) +
+         wg_line("MTU", {exported.mtu ? std::to_string(*exported.mtu) : ""}) + "\n[Peer]\n" +
+         wg_line("PublicKey", {node.public_key}) + wg_line("Endpoint", {node.endpoint}) +
+         wg_line("AllowedIPs", exported.allowed_ips) +
          wg_line("PersistentKeepalive", {std::to_string(kKeepaliveSeconds)});
 }
 
-std::string wg_comments(const Json& exported, bool has_private_key) {
-  const std::string title = string_at(exported, "name") + ", a WireGuard client of " +
-                            string_at(child(exported, "node"), "name");
-  const std::string key =
-      has_private_key ? "This is the only copy of the private key."
-                      : "Add the PrivateKey that belongs to " + string_at(exported, "public_key");
+std::string wg_comments(const doc::WgExport& exported, bool has_private_key) {
+  const std::string title = exported.name + ", a WireGuard client of " + exported.node.name;
+  const std::string key = has_private_key
+                              ? "This is the only copy of the private key."
+                              : "Add the PrivateKey that belongs to " + exported.public_key;
   return "# " + printable(title) + "\n# " + printable(key) + "\n";
 }
 
@@ -62,20 +60,18 @@ void make_output_private(const Context& context) {
     (void)fchmod(context.output_fd, 0600);
 }
 
-void print_exported(Context& context, const Arguments& arguments, Json exported,
+void print_exported(Context& context, const Arguments& arguments, doc::WgExport exported,
                     const std::string& private_key) {
   if (!private_key.empty()) make_output_private(context);
   const std::string settings = wg_quick_config(exported, private_key);
   const std::string config = wg_comments(exported, !private_key.empty()) + settings;
   if (arguments.json) {
-    exported["config"] = config;
-    context.out << dump(exported) << "\n";
+    exported.config = config;
+    context.out << doc::encode(exported) << "\n";
     return;
   }
-  for (const char* key : {"warning", "note"}) {
-    const std::string text = printable(string_at(exported, key));
-    if (!text.empty()) context.err << key << ": " << text << "\n";
-  }
+  if (!exported.warning.empty()) context.err << "warning: " << printable(exported.warning) << "\n";
+  if (!exported.note.empty()) context.err << "note: " << printable(exported.note) << "\n";
   const auto code = arguments.has("--qr") ? qr_code(settings, context.color) : std::nullopt;
   if (arguments.has("--qr") && !code)
     context.err << "warning: the configuration is too long for a QR code\n";
@@ -104,14 +100,17 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
     return Fail(tags.error());
   const auto keys = client_keys(arguments);
   if (!keys) return Fail(keys.error());
-  const auto text_or_null = [&](std::string_view flag) {
-    return arguments.has(flag) ? Json(arguments.get(flag)) : Json();
-  };
-  Json body = {{"name", arguments.positional[0]}, {"public_key", keys->public_key},
-               {"via", text_or_null("--via")},    {"endpoint", text_or_null("--endpoint")},
-               {"tags", arguments.all("--tag")},  {"exit", arguments.has("--exit")}};
-  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
-  const auto response = call_as_admin(context, arguments, "/v1/wg/export", body);
+  const auto tenure = tenure_flags(arguments);
+  if (!tenure) return Fail(tenure.error());
+  doc::WgExportRequest request{.name = arguments.positional[0],
+                               .public_key = keys->public_key,
+                               .endpoint = arguments.get("--endpoint"),
+                               .tags = arguments.all("--tag"),
+                               .exit = arguments.has("--exit"),
+                               .tenure = *tenure};
+  if (arguments.has("--via")) request.via = arguments.get("--via");
+  const auto response = doc::decode_response<doc::WgExport>(
+      AdminClient(context, arguments).post("/v1/wg/export", request));
   if (!response) return Fail(response.error());
   print_exported(context, arguments, *response, keys->private_key);
   return 0;

@@ -157,7 +157,8 @@ void ApiRouter::wait(const json& body, const Responder& responder) {
 
 void ApiRouter::revoke(const json& body, const Responder& responder) {
   const admin::AdminApi::Done done = admin::respond_to(responder);
-  if (wg_clients_.revoke_at_gateway(string_at(body, "peer"), done)) return;
+  const auto request = doc::decode_request<doc::PeerRequest>(body);
+  if (request && wg_clients_.revoke_at_gateway(request->peer, done)) return;
   daemon_.admin().sign<admin::revoke>(body, done);
 }
 
@@ -176,9 +177,9 @@ void ApiRouter::stream_lines(const local_api::LineRing& ring, const json& body,
 }
 
 // Serves `ginnel hub moved`, in which the operator supplies the new hub addresses.
-void ApiRouter::relocate_hubs(const json& body, const Responder& responder) {
+void ApiRouter::relocate_hubs(const doc::HubMovedRequest& request, const Responder& responder) {
   std::vector<Endpoint> endpoints;
-  for (const std::string& text : strings_at(body, "at")) {
+  for (const std::string& text : request.at) {
     if (const auto at = Endpoint::parse(text)) endpoints.push_back(*at);
   }
   if (endpoints.empty()) return responder.fail(local_api::malformed_request_error());
@@ -214,7 +215,8 @@ void ApiRouter::on_key_rotated(const node::KeyRotated& rotated) {
   if (rotated.error) return responder.fail(*rotated.error);
   const node::PeerRecord& self = daemon_.node().self();
   const auto key = wire::key_hash(crypto::IdentityPublic(self.session_key.bytes()));
-  responder.ok(dump({{"v", 1}, {"id", self.id.text()}, {"fingerprint", to_hex(bytes_of(key))}}));
+  responder.ok(doc::encode(
+      doc::RotatedSessionKey{.id = self.id.text(), .fingerprint = to_hex(bytes_of(key))}));
 }
 
 // Deregisters this identity. Responds when a hub confirms or all attempts have failed.

@@ -71,7 +71,7 @@ class ApiRouter {
   void events(const json& body, const Responder& responder);
   void log(const json& body, const Responder& responder);
   void revoke(const json& body, const Responder& responder);
-  void relocate_hubs(const json& body, const Responder& responder);
+  void relocate_hubs(const doc::HubMovedRequest& request, const Responder& responder);
   void reload(const Responder& responder);
   void leave(const Responder& responder);
   void web_ui_link(const Responder& responder);

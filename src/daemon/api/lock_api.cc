@@ -2,7 +2,7 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
+#include "runtime/doc/election.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -21,15 +21,12 @@ void LockApi::handle(const node::LocksListed& listed) {
   const auto pending = pending_lists_.extract(listed.call);
   if (pending.empty()) return;
   if (!listed.locks) return pending.mapped().fail(listed.locks.error());
-  json rows = json::array();
+  doc::Locks out;
   for (const wire::LockEntry& row : *listed.locks) {
-    rows.push_back(
-        {{"name", row.name},
-         {"holder", row.holder.is_nil() ? json() : sender_json(daemon_.node(), row.holder)},
-         {"fence", row.fence},
-         {"waiting", row.waiters}});
+    out.locks.push_back({.name = row.name, .fence = row.fence, .waiting = row.waiters});
+    if (!row.holder.is_nil()) out.locks.back().holder = node_ref(daemon_.node(), row.holder);
   }
-  pending.mapped().ok(dump({{"v", 1}, {"locks", std::move(rows)}}));
+  pending.mapped().ok(doc::encode(out));
 }
 
 }  // namespace ginnel::daemon

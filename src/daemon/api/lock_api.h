@@ -2,7 +2,6 @@
 // only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "node/node.h"
 #include "runtime/api_server/message.h"
@@ -19,7 +18,6 @@ class LockApi {
   void handle(const node::Event& event);
 
  private:
-  using json = nlohmann::json;
   using Responder = local_api::Responder;
 
   void handle(const node::LocksListed& listed);

@@ -6,7 +6,6 @@
 #include "io/clock.h"
 #include "proto/raft/voters.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/election_status.h"
 #include "runtime/status/peers.h"
 
@@ -23,26 +22,28 @@ MasterApi::MasterApi(Daemon& daemon)
 
 MasterApi::~MasterApi() { daemon_.loop().remove(alarm_); }
 
-void MasterApi::show(const local_api::Responder& responder) { responder.ok(dump(master_json())); }
-
-void MasterApi::promote(const nlohmann::json& body, const local_api::Responder& responder) {
-  request_change(body, true, responder);
+void MasterApi::show(const local_api::Responder& responder) {
+  responder.ok(doc::encode(document()));
 }
 
-void MasterApi::demote(const nlohmann::json& body, const local_api::Responder& responder) {
-  request_change(body, false, responder);
+void MasterApi::promote(const VoteCall& call, const local_api::Responder& responder) {
+  request_change(call, true, responder);
 }
 
-void MasterApi::request_change(const json& body, bool participates,
+void MasterApi::demote(const VoteCall& call, const local_api::Responder& responder) {
+  request_change(call, false, responder);
+}
+
+void MasterApi::request_change(const VoteCall& call, bool participates,
                                const local_api::Responder& responder) {
   const auto change = std::make_shared<raft::ConfChangeRequest>();  // passed between the callbacks
   const auto vote = [=, this] {
     const auto request =
-        daemon_.node().admin().set_vote(io::now(), string_at(body, "peer"), participates);
+        daemon_.node().admin().set_vote(io::now(), call.request.peer, participates);
     if (request) *change = *request;
     return admin::to_response(request);
   };
-  daemon_.admin().run(body, vote, [=, this](const admin::Response& done) {
+  daemon_.admin().run(call.credentials, vote, [=, this](const admin::Response& done) {
     if (!done) return responder.fail(done.error());
     changes_.push_back({responder, *change, io::now() + node::kConfChangeTimeout});
     daemon_.pump();
@@ -62,7 +63,6 @@ bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
   if (!timed_out && !mastership.is_conf_change_complete(now, change.conf_change))
     return change.responder.cancelled();
   const auto master = mastership.master(now);
-  json out = sender_json(daemon_.node(), change.conf_change.id);
   if (!master || !raft::is_applied(change.conf_change, master->members)) {
     change.responder.fail(
         Error{Errc::kNoQuorum, "cannot change the voters: no quorum",
@@ -71,53 +71,49 @@ bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
     return true;
   }
   const auto member = std::ranges::find(master->members, change.conf_change.id, &raft::Member::id);
-  out["v"] = 1;
-  out["role"] = member == master->members.end() ? json() : json(election_role_name(*member));
-  change.responder.ok(dump(out));
+  doc::Voter out{.node = node_ref(daemon_.node(), change.conf_change.id)};
+  if (member != master->members.end()) out.role = election_role_name(*member);
+  change.responder.ok(doc::encode(out));
   return true;
 }
 
 // The first line reports the current Master.
-void MasterApi::watch(const json& body, const local_api::Responder& responder) {
+void MasterApi::watch(const doc::MasterWatchRequest& request,
+                      const local_api::Responder& responder) {
   const std::uint64_t watcher_id = next_id_++;
-  watchers_.emplace(watcher_id, Watcher{responder, bool_at(body, "members", true)});
+  watchers_.emplace(watcher_id, Watcher{responder, request.members});
   daemon_.on_disconnect(responder, [this, watcher_id] { watchers_.erase(watcher_id); });
   responder.begin();
-  (void)responder.write_line(dump(master_json()));
+  (void)responder.write_line(doc::encode(document()));
 }
 
 void MasterApi::handle(const node::Event& event) {
   const auto* changed = std::get_if<node::MasterChanged>(&event);
   if (watchers_.empty() || !changed) return;
-  const std::string line = dump(master_json());
+  const std::string line = doc::encode(document());
   for (auto& [watcher_id, watcher] : watchers_) {
     if (watcher.wants_members || !changed->members_only) (void)watcher.responder.write_line(line);
   }
 }
 
-nlohmann::json MasterApi::master_json() const {
+doc::Master MasterApi::document() const {
   const node::Node& node = daemon_.node();
   const auto master = node.election_manager().master(io::now());
-  const char* backend = node.election_manager().uses_etcd() ? "etcd" : "raft";
-  if (!master)
-    return {{"v", 1}, {"backend", backend}, {"state", "unknown"}, {"members", json::array()}};
-  json members = json::array();
+  doc::Master out{.backend = node.election_manager().uses_etcd() ? "etcd" : "raft"};
+  if (!master) return out;
   for (const raft::Member& member : master->members) {
-    members.push_back(sender_json(node, member.id));
-    members.back()["role"] = election_role_name(member);
-    members.back()["slot"] = member.slot;
+    out.members.push_back({.node = node_ref(node, member.id),
+                           .role = std::string(election_role_name(member)),
+                           .slot = member.slot});
   }
-  json out = sender_json(node, master->id);
-  out["v"] = 1;
-  out["backend"] = backend;
-  out["state"] = master->is_present ? "online" : "down";
-  out["here"] = node.election_manager().is_master(io::now());
-  out["fence"] = master->fence;
-  if (const auto provisional = node.election_manager().provisional(io::now())) {
-    out["provisional"] = sender_json(node, *provisional);
-    out["provisional"]["here"] = *provisional == node.self().id;
-  }
-  out["members"] = sorted_by(std::move(members), "name");
+  std::ranges::stable_sort(out.members, {},
+                           [](const doc::Voter& voter) { return voter.node.name; });
+  out.node = node_ref(node, master->id);
+  out.state = master->is_present ? "online" : "down";
+  out.here = node.election_manager().is_master(io::now());
+  out.fence = master->fence;
+  if (const auto id = node.election_manager().provisional(io::now()))
+    out.provisional = {.node = node_ref(node, *id), .here = *id == node.self().id};
   return out;
 }
 

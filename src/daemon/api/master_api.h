@@ -1,11 +1,12 @@
 // Handles `ginnel master` and `ginnel hub promote|demote`. Event loop thread only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "io/event_loop.h"
 #include "node/node.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/admin.h"
+#include "runtime/doc/election.h"
 
 namespace ginnel::daemon {
 
@@ -13,20 +14,20 @@ class Daemon;
 
 class MasterApi {
  public:
+  using VoteCall = doc::WithCredentials<doc::PeerRequest>;
+
   explicit MasterApi(Daemon& daemon);
   ~MasterApi();
   MasterApi(const MasterApi&) = delete;
   MasterApi& operator=(const MasterApi&) = delete;
 
   void show(const local_api::Responder& responder);
-  void watch(const nlohmann::json& body, const local_api::Responder& responder);
-  void promote(const nlohmann::json& body, const local_api::Responder& responder);
-  void demote(const nlohmann::json& body, const local_api::Responder& responder);
+  void watch(const doc::MasterWatchRequest& request, const local_api::Responder& responder);
+  void promote(const VoteCall& call, const local_api::Responder& responder);
+  void demote(const VoteCall& call, const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
-  using json = nlohmann::json;
-
   // A caller waiting for the Master to apply a membership change.
   struct PendingChange {
     local_api::Responder responder;
@@ -39,8 +40,8 @@ class MasterApi {
     bool wants_members;
   };
 
-  json master_json() const;
-  void request_change(const nlohmann::json& body, bool participates,
+  doc::Master document() const;
+  void request_change(const VoteCall& call, bool participates,
                       const local_api::Responder& responder);
   void check_changes();
   bool try_complete(const PendingChange& change, Instant now) const;

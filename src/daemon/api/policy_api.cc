@@ -35,7 +35,7 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
 }
 
 void add_dns_warnings(const NameTable::Sources& sources, const NamePublisher* publisher,
-                      json& warnings) {
+                      std::vector<std::string>& warnings) {
   for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
   if (publisher && publisher->uses_hosts_file() && !sources.settings.split.empty())
     warnings.emplace_back(kNoSplitDnsInHosts);
@@ -56,17 +56,21 @@ Result<acl::Principal, Error> find_destination(node::Node& node, const std::stri
 PolicyApi::PolicyApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
 
 void PolicyApi::show(const local_api::Responder& responder) {
-  respond_with_dns_state(responder)(admin::show_policy(node_));
+  doc::Policy policy = admin::show_policy(node_);
+  add_dns_state(policy);
+  responder.ok(doc::encode(policy));
 }
 
-void PolicyApi::diff(const nlohmann::json& body, const local_api::Responder& responder) {
-  const ApiResult result = admin::diff_policy(node_, body);
+void PolicyApi::diff(const doc::PolicyFileRequest& request, const local_api::Responder& responder) {
+  auto result = admin::diff_policy(node_, request);
   if (!result) return responder.fail(result.error());
-  responder.ok(dump(with_proposed_dns(*result, body)));
-}
-
-void PolicyApi::test(const nlohmann::json& body, const local_api::Responder& responder) {
-  admin::respond_to(responder)(evaluate(body));
+  // Warn about the DNS settings in the request, which are not in effect yet.
+  if (const auto proposed = config::load_policy(request.toml.value_or(""))) {
+    NameTable::Sources sources = daemon_.overlay_dns().sources();
+    sources.settings = proposed->dns;
+    add_dns_warnings(sources, daemon_.name_publisher(), result->warnings);
+  }
+  responder.ok(doc::encode(*result));
 }
 
 void PolicyApi::apply(const nlohmann::json& body, const local_api::Responder& responder) {
@@ -83,9 +87,11 @@ void PolicyApi::rollback(const nlohmann::json& body, const local_api::Responder&
 
 admin::AdminApi::Done PolicyApi::respond_with_dns_state(
     const local_api::Responder& responder) const {
-  return [this, responder](const ApiResult& policy) {
-    if (!policy) return responder.fail(policy.error());
-    responder.ok(dump(with_dns_state(*policy)));
+  return [this, responder](const admin::Response& response) {
+    auto change = doc::decode_response<doc::PolicyChange>(response);
+    if (!change) return responder.fail(change.error());
+    add_dns_state(change->policy);
+    responder.ok(doc::encode(*change));
   };
 }
 
@@ -123,58 +129,43 @@ std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
 }
 
 // Adds how the DNS settings apply on this host.
-json PolicyApi::with_dns_state(json policy) const {
+void PolicyApi::add_dns_state(doc::Policy& policy) const {
   const NameTable::Sources sources = daemon_.overlay_dns().sources();
   const NamePublisher* publisher = daemon_.name_publisher();
-  policy["published_in"] = nullptr;
   if (publisher)
-    policy["published_in"] = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
-  json& warnings = policy["warnings"];
-  add_dns_warnings(sources, publisher, warnings);
+    policy.published_in = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
+  add_dns_warnings(sources, publisher, policy.warnings);
   for (const Error& problem : daemon_.split_dns_problems())
-    warnings.push_back(problem.text + "; " + problem.hint);
-  return policy;
+    policy.warnings.push_back(problem.text + "; " + problem.hint);
 }
 
-// Adds the warnings for the DNS settings in the request, which are not in effect yet.
-json PolicyApi::with_proposed_dns(json diff, const json& body) const {
-  const auto proposed = config::load_policy(string_at(body, "toml"));
-  if (!proposed) return diff;
-  NameTable::Sources sources = daemon_.overlay_dns().sources();
-  sources.settings = proposed->dns;
-  add_dns_warnings(sources, daemon_.name_publisher(), diff["warnings"]);
-  return diff;
-}
-
-PolicyApi::ApiResult PolicyApi::evaluate(const json& body) const {
-  const auto service = acl::Service::parse(string_at(body, "what"));
+void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Responder& responder) {
+  const auto service = acl::Service::parse(request.what);
   if (!service || !service->is_concrete()) {
-    return Fail(Error{Errc::kUsage,
-                      "policy test: WHAT must be one of " + std::string(config::kServiceSyntax),
-                      "ginnel policy test --help"});
+    return responder.fail(
+        {Errc::kUsage, "policy test: WHAT must be one of " + std::string(config::kServiceSyntax),
+         "ginnel policy test --help"});
   }
-  const auto from = node_.access().find_principal(string_at(body, "from"));
-  const auto to = find_destination(node_, string_at(body, "to"), *service);
-  if (!from || !to) return Fail(from ? to.error() : from.error());
+  const auto from = node_.access().find_principal(request.from);
+  const auto to = find_destination(node_, request.to, *service);
+  if (!from || !to) return responder.fail(from ? to.error() : from.error());
   acl::Policy policy = node_.access().policy();
   // Local rules do not apply to traffic between two other nodes.
   const auto is_other = [&](const Id& id) { return !id.is_nil() && id != node_.self().id; };
   if (is_other(from->id) && is_other(to->id)) policy.local.clear();
   const auto matching_rule = [&](const acl::Rules& rules) {
-    const auto number = acl::find_allowing_rule(rules, *from, *to, *service);
-    return number ? json(*number) : json();
+    return acl::find_allowing_rule(rules, *from, *to, *service);
   };
   const auto denied_by = policy.denied_by(*from, *to, *service);
   std::optional<std::string> reason;
-  for (const char* end : {"to", "from"}) {
-    if (const auto ended = ended_access(string_at(body, end))) reason = ended->text;
+  for (const std::string& end : {request.to, request.from}) {
+    if (const auto ended = ended_access(end)) reason = ended->text;
   }
   if (!reason && denied_by) reason = policy.explain(*denied_by, *from, *to, *service);
-  return json{{"v", 1},
-              {"allowed", !reason},
-              {"network_rule", matching_rule(policy.network)},
-              {"own_rule", matching_rule(policy.local)},
-              {"reason", reason ? json(*reason) : json()}};
+  responder.ok(doc::encode(doc::PolicyVerdict{.allowed = !reason,
+                                              .network_rule = matching_rule(policy.network),
+                                              .own_rule = matching_rule(policy.local),
+                                              .reason = reason}));
 }
 
 }  // namespace ginnel::daemon

@@ -3,7 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "node/node.h"
-#include "runtime/api_server/message.h"
+#include "runtime/admin/admin_api.h"
+#include "runtime/doc/policy.h"
 
 namespace ginnel::daemon {
 
@@ -14,8 +15,8 @@ class PolicyApi {
   explicit PolicyApi(Daemon& daemon);
 
   void show(const local_api::Responder& responder);
-  void diff(const nlohmann::json& body, const local_api::Responder& responder);
-  void test(const nlohmann::json& body, const local_api::Responder& responder);
+  void diff(const doc::PolicyFileRequest& request, const local_api::Responder& responder);
+  void test(const doc::PolicyTestRequest& request, const local_api::Responder& responder);
   void apply(const nlohmann::json& body, const local_api::Responder& responder);
   void confirm(const nlohmann::json& body, const local_api::Responder& responder);
   void rollback(const nlohmann::json& body, const local_api::Responder& responder);
@@ -25,14 +26,8 @@ class PolicyApi {
   std::optional<Error> ended_access(std::string_view peer) const;
 
  private:
-  using json = nlohmann::json;
-  using ApiResult = Result<json, Error>;
-
-  std::function<void(const ApiResult&)> respond_with_dns_state(
-      const local_api::Responder& responder) const;
-  json with_dns_state(json policy) const;
-  json with_proposed_dns(json diff, const json& body) const;
-  ApiResult evaluate(const json& body) const;
+  admin::AdminApi::Done respond_with_dns_state(const local_api::Responder& responder) const;
+  void add_dns_state(doc::Policy& policy) const;
 
   Daemon& daemon_;
   node::Node& node_;

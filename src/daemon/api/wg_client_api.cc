@@ -32,13 +32,12 @@ json parse_remote_document(ConstBytes bytes) {
   return is_small ? json::parse(text, nullptr, false) : json();
 }
 
-ExportRequest export_request(const json& body, const Id& creator) {
-  return {.name = string_at(body, "name"),
-          .public_key = string_at(body, "public_key"),
-          .endpoint = string_at(body, "endpoint"),
-          .tags = strings_at(body, "tags"),
-          .as_exit = bool_at(body, "exit"),
-          .creator = creator};
+// An earlier note is kept, because it reports a failure.
+admin::Response with_note(const admin::Response& response, const std::string& note) {
+  auto exported = doc::decode_response<doc::WgExport>(response);
+  if (!exported) return Fail(exported.error());
+  if (exported->note.empty()) exported->note = note;
+  return doc::encode(*exported);
 }
 
 // Other nodes would ignore such a tag.
@@ -80,7 +79,7 @@ bool WgClientApi::revoke_at_gateway(const std::string& name, const Done& done) {
       (is_remote || node.is_hub() || node.replication().is_synced_with_a_hub()))
     return false;
   if (is_remote) {
-    forward_to(client->via, "revoke", {{"name", name}}, done);
+    forward_to(client->via, "revoke", doc::Object{{"name", name}}, done);
     return true;
   }
   if (!daemon_.revoke_wg_client(name)) return false;
@@ -90,21 +89,21 @@ bool WgClientApi::revoke_at_gateway(const std::string& name, const Done& done) {
 
 WgClientApi::ApiResult WgClientApi::save_removal(const std::string& name) {
   if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
-  return json{{"v", 1}, {"id", nullptr}, {"name", name}};
+  return doc::encode(doc::Object{{"id", Id()}, {"name", name}});
 }
 
 // The owner and end date are validated first, and signed once the gateway has accepted the key as
 // new. If that fails, the caller gets no configuration that could outlast them.
-void WgClientApi::add_client(const json& body, const local_api::Responder& responder) {
+void WgClientApi::add_client(const ExportCall& call, const local_api::Responder& responder) {
   const Done done = admin::respond_to(responder);
   const node::Node& node = daemon_.node();
-  const auto tenure = admin::tenure_at(body);
+  const auto tenure = admin::parse_tenure(call.request.tenure);
   if (!tenure) return done(Fail(tenure.error()));
-  const auto via = node.resolve(string_at(body, "via", node.self().id.text()));
+  const auto via = node.resolve(call.request.via.value_or(node.self().id.text()));
   if (!via) return done(Fail(via.error()));
-  const auto key = crypto::SessionPublic::from_base64(string_at(body, "public_key"));
-  if (tenure->empty() || !key) return export_client(body, done);
-  const wire::WgClient client{.name = string_at(body, "name"), .addresses = {}, .key = *key};
+  const auto key = crypto::SessionPublic::from_base64(call.request.public_key);
+  if (tenure->empty() || !key) return export_client(call, done);
+  const wire::WgClient client{.name = call.request.name, .addresses = {}, .key = *key};
   const auto ownership = daemon_.node().admin().plan_ownership(
       io::now(), client.id(node.authority().network(), *via), *tenure);
   if (!ownership) return done(Fail(ownership.error()));
@@ -117,7 +116,7 @@ void WgClientApi::add_client(const json& body, const local_api::Responder& respo
   };
   const Done on_exported = [=, this](const ApiResult& exported) {
     if (!exported) return done(exported);
-    daemon_.admin().run(body, sign, [=](const ApiResult& result) {
+    daemon_.admin().run(call.credentials, sign, [=](const ApiResult& result) {
       if (result) return done(exported);
       done(Fail(Error{
           result.error().code,
@@ -125,36 +124,35 @@ void WgClientApi::add_client(const json& body, const local_api::Responder& respo
           "run `ginnel revoke " + client.name + "`, and export it again"}));
     });
   };
-  daemon_.admin().run(body, check, [=, this](const ApiResult& checked) {
-    checked ? export_client(body, on_exported) : done(checked);
+  daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
+    checked ? export_client(call, on_exported) : done(checked);
   });
 }
 
-void WgClientApi::export_client(const json& body, const Done& done) {
+void WgClientApi::export_client(const ExportCall& call, const Done& done) {
   const node::Node& node = daemon_.node();
-  const auto via = node.resolve(string_at(body, "via", node.self().id.text()));
+  const auto via = node.resolve(call.request.via.value_or(node.self().id.text()));
   if (!via) return done(Fail(via.error()));
-  const auto tags = config::parse_tags(strings_at(body, "tags"));
-  const auto key = crypto::SessionPublic::from_base64(string_at(body, "public_key"));
+  const auto tags = config::parse_tags(call.request.tags);
+  const auto key = crypto::SessionPublic::from_base64(call.request.public_key);
   // The gateway reports invalid fields.
-  if (!tags || !key || node.hub().uses_shared_secret()) return export_at(*via, body, done);
+  if (!tags || !key || node.hub().uses_shared_secret()) return export_at(*via, call.request, done);
   const node::KnownWgClient client{
-      {.name = string_at(body, "name"), .addresses = {}, .tags = *tags, .key = *key}, *via};
+      {.name = call.request.name, .addresses = {}, .tags = *tags, .key = *key}, *via};
   const bool has_key = daemon_.admin().has_key();
-  if (has_key && via->is_hub()) return export_approved(client, body, done);
+  if (has_key && via->is_hub()) return export_approved(client, call, done);
   if (auto checked = check_gateway_has_tags(node, client); !checked)
     return done(Fail(checked.error()));
-  const Done add_note = [=](ApiResult exported) {
-    if (exported) exported->emplace("note", unapproved_note(client));
-    done(exported);
+  const Done add_note = [=](const ApiResult& exported) {
+    done(with_note(exported, unapproved_note(client)));
   };
   const bool signs_tags = has_key && !tags->empty() && *via != node.self().id;
-  signs_tags ? export_approved(client, body, add_note) : export_at(*via, body, add_note);
+  signs_tags ? export_approved(client, call, add_note) : export_at(*via, call.request, add_note);
 }
 
 // The approval follows the export, which rejects a name or key that is in use. It covers only what
 // the caller has asked for, and nothing from the gateway's response.
-void WgClientApi::export_approved(const node::KnownWgClient& client, const json& body,
+void WgClientApi::export_approved(const node::KnownWgClient& client, const ExportCall& call,
                                   const Done& done) {
   const auto check = [=, this] {
     return admin::to_response(daemon_.node().admin_signer().check("approve " + client.name));
@@ -165,26 +163,34 @@ void WgClientApi::export_approved(const node::KnownWgClient& client, const json&
   const Done on_exported = [=, this](const ApiResult& exported) {
     if (!exported) return done(exported);
     // The client exists by now, so the caller needs its configuration in any case.
-    daemon_.admin().run(body, approve, [=](const ApiResult& approved) {
-      json out = *exported;
-      if (!approved) out["note"] = "approving its name and tags: " + approved.error().text;
-      done(out);
+    daemon_.admin().run(call.credentials, approve, [=](const ApiResult& approved) {
+      if (approved) return done(exported);
+      done(with_note(exported, "approving its name and tags: " + approved.error().text));
     });
   };
-  json untagged = body;
-  untagged.erase("tags");
-  daemon_.admin().run(body, check, [=, this](const ApiResult& checked) {
+  doc::WgExportRequest untagged = call.request;
+  untagged.tags.clear();
+  daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
     checked ? export_at(client.via, untagged, on_exported) : done(checked);
   });
 }
 
-void WgClientApi::export_at(const Id& gateway, const json& body, const Done& done) {
-  if (gateway != daemon_.node().self().id) return forward_to(gateway, "export", body, done);
-  done(export_wg_client(daemon_, export_request(body, gateway)));
+void WgClientApi::export_at(const Id& gateway, const doc::WgExportRequest& request,
+                            const Done& done) {
+  if (gateway != daemon_.node().self().id) return forward_to(gateway, "export", request, done);
+  done(export_here(request, gateway));
 }
 
-void WgClientApi::forward_to(const Id& node, const char* command, json body, const Done& done) {
-  body.erase("passphrase");
+WgClientApi::ApiResult WgClientApi::export_here(const doc::WgExportRequest& request,
+                                                const Id& creator) {
+  const auto exported = export_wg_client(daemon_, request, creator);
+  if (!exported) return Fail(exported.error());
+  return doc::encode(*exported);
+}
+
+void WgClientApi::forward_to(const Id& node, const char* command, doc::Field request,
+                             const Done& done) {
+  json body = doc::to_tree(request);
   body["command"] = command;
   const std::uint64_t call = daemon_.next_call_id();
   pending_.emplace(call, done);
@@ -203,9 +209,8 @@ bool WgClientApi::handle(const node::Event& event) {
   node::Node& core = daemon_.node();
   while (const auto request = core.receiver().take(io::now(), ready->from, kWgClientChannel,
                                                    node::KcpStreamKind::kRequests)) {
-    const ApiResult handle_request = serve(ready->from, request->data);
-    const std::string reply =
-        handle_request ? dump(*handle_request) : local_api::error_document(handle_request.error());
+    const ApiResult response = serve(ready->from, request->data);
+    const std::string reply = response ? *response : local_api::error_document(response.error());
     core.messages().reply(io::now(), *request, {.data = bytes_of(reply)});
   }
   return true;
@@ -222,7 +227,7 @@ WgClientApi::ApiResult WgClientApi::read_reply(const node::RequestCompleted& com
   const auto error = local_api::parse_error_document(as_string_view(*completed.reply));
   if (error) return Fail(Error{error->code, printable(error->text), printable(error->hint)});
   reply["via"] = name;
-  return reply;
+  return dump(reply);
 }
 
 // Never uses this node's admin key.
@@ -241,7 +246,11 @@ WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
               "run the command on " + node.self().name + ", or add " + requester +
                   " to control.wg_admins there"});
   }
-  if (command == "export") return export_wg_client(daemon_, export_request(body, from));
+  if (command == "export") {
+    const auto wanted = doc::decode_request<doc::WgExportRequest>(body);
+    if (!wanted) return Fail(wanted.error());
+    return export_here(*wanted, from);
+  }
   if (command != "revoke" || !node.clients().find(name) || !daemon_.revoke_wg_client(name))
     return Fail(local_api::malformed_request_error());
   spdlog::info("{} revoked WireGuard client {}", requester, name);

@@ -23,32 +23,30 @@ bool ClusterApi::require_serf(std::string_view command, const Responder& respond
 }
 
 void ClusterApi::members(const Responder& responder) {
-  responder.ok(dump(members_json(host_.agent(), read_clocks())));
+  const swim::Agent& agent = host_.agent();
+  const ClockReading clocks = read_clocks();
+  doc::Members out{.self = agent.swim().config().name, .app = std::string(app_name(agent.app()))};
+  for (const swim::MemberInfo& member : agent.members())
+    out.members.push_back(member_document(member, agent, clocks));
+  responder.ok(doc::encode(out));
 }
 
 // ---- tags ----
 
-void ClusterApi::tags(const json& body, const Responder& responder) {
-  swim::serf::Tags set;
-  if (const auto given = body.find("set"); given != body.end() && given->is_object()) {
-    for (const auto& [name, value] : given->items()) {
-      if (!value.is_string()) return responder.fail(local_api::malformed_request_error());
-      set.insert_or_assign(name, value.get<std::string>());
-    }
-  }
-  const auto done = host_.change_tags(set, strings_at(body, "del"));
+void ClusterApi::tags(const doc::MemberTagsRequest& request, const Responder& responder) {
+  const auto done = host_.change_tags(request.set, request.del);
   if (!done) return responder.fail(done.error());
   responder.ok(kOk);
 }
 
 // ---- events and queries ----
 
-void ClusterApi::event(const json& body, const Responder& responder) {
+void ClusterApi::event(const doc::UserEventRequest& request, const Responder& responder) {
   if (!require_serf("event", responder)) return;
-  const auto data = get_data_or_empty(body);
-  const std::string name = string_at(body, "name");
-  if (!data || name.empty()) return responder.fail(local_api::malformed_request_error());
-  const auto sent = host_.agent().event(io::now(), name, *data, bool_at(body, "coalesce", true));
+  const std::string data = request.data.bytes.value_or("");
+  const std::string& name = request.name;
+  if (name.empty()) return responder.fail(local_api::malformed_request_error());
+  const auto sent = host_.agent().event(io::now(), name, bytes_of(data), request.coalesce);
   if (!sent) {
     return responder.fail({Errc::kTooLarge, "event " + name + ": name and payload exceed 512 bytes",
                            "reduce the payload"});
@@ -56,25 +54,20 @@ void ClusterApi::event(const json& body, const Responder& responder) {
   responder.ok(kOk);
 }
 
-void ClusterApi::query(const json& body, const Responder& responder) {
+void ClusterApi::query(const doc::QueryRequest& request, const Responder& responder) {
   if (!require_serf("query", responder)) return;
-  const auto data = get_data_or_empty(body);
-  const std::string name = string_at(body, "name");
-  if (!data || name.empty()) return responder.fail(local_api::malformed_request_error());
-  swim::serf::QueryOptions options{.timeout = seconds_at(body, "timeout", 0ns),
-                                   .ack = bool_at(body, "ack", true),
+  const std::string data = request.data.bytes.value_or("");
+  const std::string& name = request.name;
+  if (name.empty()) return responder.fail(local_api::malformed_request_error());
+  swim::serf::QueryOptions options{.timeout = std::max(request.timeout, 0ns),
+                                   .ack = request.ack,
                                    .names = {},
-                                   .tags = {}};
-  for (const std::string& node_name : strings_at(body, "nodes")) {
+                                   .tags = {request.tags.begin(), request.tags.end()}};
+  for (const std::string& node_name : request.nodes) {
     for (std::string& member : match_member_names(host_.agent(), node_name))
       options.names.push_back(std::move(member));
   }
-  if (const auto tags = body.find("tags"); tags != body.end() && tags->is_object()) {
-    for (const auto& [tag, pattern] : tags->items()) {
-      if (pattern.is_string()) options.tags.emplace_back(tag, pattern.get<std::string>());
-    }
-  }
-  const auto id = swim::start_query(host_.agent(), io::now(), name, *data, options);
+  const auto id = swim::start_query(host_.agent(), io::now(), name, bytes_of(data), options);
   if (!id) return responder.fail(id.error());
   queries_.emplace(*id, PendingQuery{responder});
 }
@@ -93,22 +86,21 @@ void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {
     const auto it = queries_.find(ack->query);
     if (it == queries_.end()) return;
     ++it->second.acks;
-    it->second.responder.write_line(dump({{"v", 1}, {"event", "ack"}, {"from", ack->from}}));
+    it->second.responder.write_line(
+        doc::encode(doc::QueryProgress{.event = "ack", .from = ack->from}));
   } else if (const auto* response = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
     const auto it = queries_.find(response->query);
     if (it == queries_.end()) return;
     ++it->second.responses;
-    it->second.responder.write_line(dump({{"v", 1},
-                                          {"event", "response"},
-                                          {"from", response->from},
-                                          {"data", crypto::to_base64(response->payload)}}));
+    it->second.responder.write_line(
+        doc::encode(doc::QueryProgress{.event = "response",
+                                       .from = response->from,
+                                       .data = crypto::to_base64(response->payload)}));
   } else if (const auto* done = std::get_if<swim::serf::QueryDone>(&event)) {
     const auto it = queries_.find(done->query);
     if (it == queries_.end()) return;
-    it->second.responder.write_line(dump({{"v", 1},
-                                          {"event", "done"},
-                                          {"acks", it->second.acks},
-                                          {"responses", it->second.responses}}));
+    it->second.responder.write_line(doc::encode(doc::QueryProgress{
+        .event = "done", .acks = it->second.acks, .responses = it->second.responses}));
     it->second.responder.finish();
     queries_.erase(it);
   }

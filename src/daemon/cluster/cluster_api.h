@@ -33,9 +33,9 @@ class ClusterApi {
         metadata_(host.agent(), host.loop(), std::bind_front(&ClusterHost::flush_metadata, &host)) {
   }
 
-  void tags(const nlohmann::json& body, const local_api::Responder& responder);
-  void event(const nlohmann::json& body, const local_api::Responder& responder);
-  void query(const nlohmann::json& body, const local_api::Responder& responder);
+  void tags(const doc::MemberTagsRequest& request, const local_api::Responder& responder);
+  void event(const doc::UserEventRequest& request, const local_api::Responder& responder);
+  void query(const doc::QueryRequest& request, const local_api::Responder& responder);
   void respond(const nlohmann::json& body, const local_api::Responder& responder);
   void members(const local_api::Responder& responder);
   void wait(const nlohmann::json& body, const local_api::Responder& responder);

@@ -12,13 +12,9 @@ namespace {
 using nlohmann::json;
 using swim::AppProtocol;
 
-json tags_json(const swim::MemberInfo& member, const swim::Agent& agent) {
-  const auto tags = agent.app() == AppProtocol::kSerf
-                        ? std::optional(swim::serf::decode_tags_or_role(member.meta))
-                        : agent.member_tags(member);
-  json out = json::object();
-  for (const auto& [key, value] : tags.value_or(swim::serf::Tags())) out[key] = value;
-  return out;
+swim::serf::Tags tags_of(const swim::MemberInfo& member, const swim::Agent& agent) {
+  if (agent.app() == AppProtocol::kSerf) return swim::serf::decode_tags_or_role(member.meta);
+  return agent.member_tags(member).value_or(swim::serf::Tags());
 }
 
 class SwimEventVisitor {
@@ -158,28 +154,18 @@ std::string_view op_name(swim::serf::KeyOp op) {
   return "";
 }
 
-json member_json(const swim::MemberInfo& member, const swim::Agent& agent, const ClockReading& at) {
+doc::Member member_document(const swim::MemberInfo& member, const swim::Agent& agent,
+                            const ClockReading& at) {
   const swim::Vsn& v = member.vsn;
-  return {{"name", member.name},
-          {"address", member.endpoint.text()},
-          {"state", state_name(member.state)},
-          {"incarnation", member.incarnation.value()},
-          {"tags", tags_json(member, agent)},
-          {"meta", crypto::to_base64(member.meta)},
-          {"vsn", {v.p_min, v.p_max, v.p_cur, v.d_min, v.d_max, v.d_cur}},
-          {"since", rfc3339(at.wall + (member.since - at.now))},
-          {"suspected_by", member.suspected_by}};
-}
-
-json members_json(const swim::Agent& agent, const ClockReading& at) {
-  json rows = json::array();
-  for (const swim::MemberInfo& member : agent.members()) {
-    rows.push_back(member_json(member, agent, at));
-  }
-  return {{"v", 1},
-          {"self", agent.swim().config().name},
-          {"app", app_name(agent.app())},
-          {"members", std::move(rows)}};
+  return {.name = member.name,
+          .address = member.endpoint.text(),
+          .state = std::string(state_name(member.state)),
+          .incarnation = member.incarnation.value(),
+          .tags = tags_of(member, agent),
+          .meta = crypto::to_base64(member.meta),
+          .vsn = {v.p_min, v.p_max, v.p_cur, v.d_min, v.d_max, v.d_cur},
+          .since = at.wall + (member.since - at.now),
+          .suspected_by = member.suspected_by};
 }
 
 json event_json(std::string_view name, const json& extra, const ClockReading& at) {

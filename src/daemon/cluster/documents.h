@@ -4,6 +4,7 @@
 #include <string>
 
 #include "proto/swim/agent.h"
+#include "runtime/doc/cluster.h"
 
 namespace ginnel::gossip {
 
@@ -20,9 +21,8 @@ std::string_view op_name(swim::serf::KeyOp op);  // "install", "use", "rm", "ls"
 // Response body for commands with no result.
 inline constexpr const char* kOk = R"({"v":1})";
 
-nlohmann::json member_json(const swim::MemberInfo& member, const swim::Agent& agent,
-                           const ClockReading& at);
-nlohmann::json members_json(const swim::Agent& agent, const ClockReading& at);
+doc::Member member_document(const swim::MemberInfo& member, const swim::Agent& agent,
+                            const ClockReading& at);
 
 // {"v":1,"time":…,"event":name} merged with `extra`.
 nlohmann::json event_json(std::string_view name, const nlohmann::json& extra,

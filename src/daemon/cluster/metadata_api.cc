@@ -1,7 +1,5 @@
 #include "daemon/cluster/metadata_api.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/rfc3339.h"
 #include "daemon/cluster/documents.h"
 #include "daemon/cluster/member_names.h"
@@ -9,7 +7,6 @@
 #include "proto/swim/metadata/write_error.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -31,48 +28,15 @@ bool is_sync_pending(const swim::Agent& agent, Instant now) {
   return !agent.shared().is_synced() && !agent.shared().is_skewed(now);
 }
 
-nlohmann::json entry_json(const Key& key, const Version& version) {
-  nlohmann::json out = {{"v", 1},
-                        {"version", version.text()},
-                        {"writer", version.writer},
-                        {"time", rfc3339(Wall{static_cast<std::int64_t>(version.time)})}};
-  if (key.space != Keyspace::kPublished) out["key"] = key.name;
-  if (key.space == Keyspace::kMember) out["node"] = key.owner;
-  return out;
-}
-
-nlohmann::json item_json(const Item& item) {
-  nlohmann::json out = entry_json(item.key, item.version);
-  put_data(out, item.value);
-  return out;
+doc::MetadataEntry metadata_entry(const Key& key, const Version& version) {
+  return {.version = version.text(),
+          .writer = version.writer,
+          .time = rfc3339(Wall{static_cast<std::int64_t>(version.time)}),
+          .key = key.name,
+          .node = key.owner};
 }
 
 }  // namespace
-
-// A parsed request body. Missing or mistyped fields use their defaults.
-class MetadataApi::Body {
- public:
-  Body(nlohmann::json body, Keyspace space, const swim::Agent& agent)
-      : json_(std::move(body)), space_(space), agent_(agent) {}
-
-  bool is_valid() const { return data().has_value(); }
-  std::string text(const char* name) const { return string_at(json_, name); }
-  bool flag(const char* name) const { return bool_at(json_, name); }
-  // `key` and its owner: `node`, or this member if `own` is set.
-  Key key() const {
-    if (space_ == Keyspace::kPublished) return {Keyspace::kPublished, "", ""};
-    std::string owner = text("node");
-    if (!owner.empty()) owner = match_member_names(agent_, owner).front();
-    if (flag("own")) owner = agent_.swim().config().name;
-    return {owner.empty() ? Keyspace::kShared : Keyspace::kMember, owner, text("key")};
-  }
-  std::optional<ByteVector> data() const { return get_data_or_empty(json_); }
-
- private:
-  nlohmann::json json_;
-  Keyspace space_;
-  const swim::Agent& agent_;
-};
 
 MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save)
     : agent_(agent),
@@ -105,8 +69,10 @@ void MetadataApi::list(const local_api::RoutedRequest& call) {
 }
 
 void MetadataApi::sync(const local_api::RoutedRequest& call) {
+  const auto request = doc::decode_request<doc::MetadataRequest>(call.body);
+  if (!request) return call.responder.fail(request.error());
   start(call, Keyspace::kShared, &MetadataApi::send_sync_state,
-        seconds_at(call.body, "timeout", kDefaultSyncTimeout));
+        request->timeout.value_or(kDefaultSyncTimeout));
 }
 
 void MetadataApi::watch(const local_api::RoutedRequest& call) {
@@ -118,8 +84,9 @@ void MetadataApi::start(const local_api::RoutedRequest& call, Keyspace space, Ac
   const Responder& responder = call.responder;
   if (agent_.app() != swim::AppProtocol::kGinnel)
     return responder.fail(metadata_unsupported_error(agent_.app(), "metadata"));
-  const Body body(call.body, space, agent_);
-  if (!body.is_valid()) return responder.fail(local_api::malformed_request_error());
+  auto request = doc::decode_request<doc::MetadataRequest>(call.body);
+  if (!request) return responder.fail(request.error());
+  const Body body{*std::move(request), space};
   const Instant now = io::now();
   const bool should_wait = delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax;
   if (!should_wait) return (this->*action)(body, responder);
@@ -131,6 +98,14 @@ void MetadataApi::start(const local_api::RoutedRequest& call, Keyspace space, Ac
   resume();
 }
 
+Key MetadataApi::key_of(const Body& body) const {
+  const doc::MetadataRequest& request = body.request;
+  if (body.space == Keyspace::kPublished) return {Keyspace::kPublished, "", ""};
+  if (request.own) return {Keyspace::kMember, agent_.swim().config().name, request.key};
+  if (request.node.empty()) return {Keyspace::kShared, "", request.key};
+  return {Keyspace::kMember, match_member_names(agent_, request.node).front(), request.key};
+}
+
 void MetadataApi::send_sync_state(const Body&, const Responder& responder) {
   const auto synced = check_synced(agent_.shared(), io::now());
   if (!synced) return responder.fail(synced.error());
@@ -138,21 +113,24 @@ void MetadataApi::send_sync_state(const Body&, const Responder& responder) {
 }
 
 void MetadataApi::send_value(const Body& body, const Responder& responder) {
-  const auto item = agent_.shared().get(body.key());
-  if (!item) return responder.fail(to_error(WriteError::kUnknownKey, body.key()));
-  responder.ok(dump(item_json(*item)));
+  const auto item = agent_.shared().get(key_of(body));
+  if (!item) return responder.fail(to_error(WriteError::kUnknownKey, key_of(body)));
+  doc::MetadataEntry entry = metadata_entry(item->key, item->version);
+  entry.data.bytes = as_string_view(item->value);
+  responder.ok(doc::encode(entry));
 }
 
 void MetadataApi::store(const Body& body, const Responder& responder) {
-  const auto done = agent_.put(io::now(), body.key(), *body.data());
-  if (!done) return responder.fail(to_error(done.error(), body.key()));
-  respond_when_saved(dump(entry_json(body.key(), *done)), responder);
+  const auto done =
+      agent_.put(io::now(), key_of(body), bytes_of(body.request.data.bytes.value_or("")));
+  if (!done) return responder.fail(to_error(done.error(), key_of(body)));
+  respond_when_saved(doc::encode(metadata_entry(key_of(body), *done)), responder);
 }
 
 void MetadataApi::erase(const Body& body, const Responder& responder) {
-  const auto done = agent_.erase(io::now(), body.key());
-  if (!done) return responder.fail(to_error(done.error(), body.key()));
-  respond_when_saved(dump(entry_json(body.key(), *done)), responder);
+  const auto done = agent_.erase(io::now(), key_of(body));
+  if (!done) return responder.fail(to_error(done.error(), key_of(body)));
+  respond_when_saved(doc::encode(metadata_entry(key_of(body), *done)), responder);
 }
 
 void MetadataApi::respond_when_saved(std::string document, const Responder& responder) {
@@ -163,14 +141,12 @@ void MetadataApi::respond_when_saved(std::string document, const Responder& resp
 }
 
 void MetadataApi::send_keys(const Body& body, const Responder& responder) {
-  nlohmann::json keys = nlohmann::json::array();
-  for (const Item& item : agent_.shared().list(body.key())) {
-    nlohmann::json entry = entry_json(item.key, item.version);
-    entry.erase("v");
-    entry["bytes"] = item.value.size();
-    keys.push_back(std::move(entry));
+  doc::MetadataKeys out;
+  for (const Item& item : agent_.shared().list(key_of(body))) {
+    out.keys.push_back(metadata_entry(item.key, item.version));
+    out.keys.back().bytes = item.value.size();
   }
-  responder.ok(dump({{"v", 1}, {"keys", std::move(keys)}}));
+  responder.ok(doc::encode(out));
 }
 
 void MetadataApi::add_watcher(const Body& body, const Responder& responder) {
@@ -182,8 +158,8 @@ void MetadataApi::add_watcher(const Body& body, const Responder& responder) {
         {Errc::kWouldBlock, "watch: too many watchers (limit 256)", "stop another watcher"});
   }
   responder.begin();
-  const auto match = body.flag("prefix") ? Watch::Match::kPrefix : Watch::Match::kExact;
-  const Key key = body.flag("published") ? Key{Keyspace::kPublished, "", ""} : body.key();
+  const auto match = body.request.prefix ? Watch::Match::kPrefix : Watch::Match::kExact;
+  const Key key = body.request.published ? Key{Keyspace::kPublished, "", ""} : key_of(body);
   watchers_.push_back({responder, Watch(key, match)});
   resume();
 }
@@ -203,10 +179,10 @@ void MetadataApi::handle(const swim::AgentEvent& event) {
 // Returns false if the watcher's buffer is full.
 bool MetadataApi::flush(Watcher& watcher) const {
   while (const auto update = watcher.watch.peek(agent_.shared().store())) {
-    nlohmann::json line = entry_json(update->key, update->version);
-    line["event"] = update->deleted ? "del" : "put";
-    if (!update->deleted) put_data(line, update->value);
-    if (!watcher.responder.try_write_line(dump(line))) return false;
+    doc::MetadataEntry line = metadata_entry(update->key, update->version);
+    line.event = update->deleted ? "del" : "put";
+    if (!update->deleted) line.data.bytes = as_string_view(update->value);
+    if (!watcher.responder.try_write_line(doc::encode(line))) return false;
     watcher.watch.pop(*update);
   }
   return true;

@@ -1,12 +1,12 @@
 // Local API endpoints for `ginnel metadata`. Event loop thread only.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 #include <vector>
 
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "proto/swim/metadata/watch.h"
 #include "runtime/api_server/routing.h"
+#include "runtime/doc/cluster.h"
 
 namespace ginnel::gossip {
 
@@ -47,7 +47,10 @@ class MetadataApi {
     local_api::Responder responder;
     std::function<void()> run;
   };
-  class Body;
+  struct Body {
+    doc::MetadataRequest request;
+    swim::metadata::Keyspace space;
+  };
   using Action = void (MetadataApi::*)(const Body&, const local_api::Responder&);
 
   // Validates the request, and runs `action` after waiting up to `delay` for the first sync.
@@ -60,6 +63,7 @@ class MetadataApi {
   void respond_when_saved(std::string document, const local_api::Responder& responder);
   void send_keys(const Body& body, const local_api::Responder& responder);
   void add_watcher(const Body& body, const local_api::Responder& responder);
+  swim::metadata::Key key_of(const Body& body) const;
   bool flush(Watcher& watcher) const;
   void resume();
 

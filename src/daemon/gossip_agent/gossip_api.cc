@@ -109,9 +109,9 @@ void GossipApi::follow_events(const Responder& responder) {
 
 void GossipApi::metadata(const Responder& responder) {
   const auto self = member_.agent().member(member_.agent().swim().config().name);
-  const json entry = member_json(*self, member_.agent(), read_clocks());
+  const doc::Member entry = member_document(*self, member_.agent(), read_clocks());
   responder.ok(
-      dump({{"v", 1}, {"self", entry["name"]}, {"meta", entry["meta"]}, {"tags", entry["tags"]}}));
+      doc::encode(doc::Object{{"self", entry.name}, {"meta", entry.meta}, {"tags", entry.tags}}));
 }
 
 void GossipApi::metrics(const Responder& responder) {
@@ -187,9 +187,10 @@ void GossipApi::handle_serf(const swim::serf::SerfEvent& event) {
   }
 }
 
-void GossipApi::run_key_op(KeyOp op, const json& body, const Responder& responder) {
+void GossipApi::run_key_op(KeyOp op, const doc::KeyringRequest& request,
+                           const Responder& responder) {
   const std::string command(op_name(op));
-  const auto parsed = parse_key(string_at(body, "key"));
+  const auto parsed = parse_key(request.key);
   if (op != KeyOp::kList && !parsed) {
     return responder.fail({Errc::kUsage, "key " + command + ": invalid key",
                            "keys must be 16, 24 or 32 bytes, base64-encoded"});
@@ -216,18 +217,14 @@ void GossipApi::change_local_keys(KeyOp op, ConstBytes key, const Responder& res
                            "key " + std::string(op_name(op)) + ": " + outcome.response.message,
                            "ginnel key ls"});
   }
-  json keys = json::array();
+  std::vector<doc::KeyringKey> keys;
   const swim::KeyRing& ring = member_.agent().keys();
   for (std::size_t i = 0; i < ring.size(); ++i) {
     keys.push_back(
-        {{"fingerprint", swim::key_fingerprint(ring.key(i))}, {"members", 1}, {"primary", i == 0}});
+        {.fingerprint = swim::key_fingerprint(ring.key(i)), .members = 1, .primary = i == 0});
   }
-  responder.ok(dump({{"v", 1},
-                     {"scope", "member"},
-                     {"members", 1},
-                     {"answered", 1},
-                     {"failed", json::array()},
-                     {"keys", std::move(keys)}}));
+  responder.ok(doc::encode(
+      doc::Keyring{.scope = "member", .members = 1, .answered = 1, .keys = std::move(keys)}));
 }
 
 void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
@@ -240,7 +237,7 @@ void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& chang
                               : Result<KeyResponse, swim::Drop>(Fail(swim::Drop::kMalformed));
   if (!response || !response->result) {
     const std::string reason = response ? response->message : "malformed response";
-    change.failed.push_back(local_api::failed_json(received.from, {Errc::kRefused, reason, ""}));
+    change.failed.push_back({received.from, {Errc::kRefused, reason, ""}});
   } else {
     for (const std::string& text : response->keys) {
       if (const auto key = parse_key(text)) ++change.holders[swim::key_fingerprint(key->bytes())];
@@ -257,18 +254,17 @@ void GossipApi::finish_key_change(swim::serf::QueryNumber id) {
   const auto it = key_changes_.find(id);
   KeyChange change = std::move(it->second);
   key_changes_.erase(it);
-  json keys = json::array();
+  std::vector<doc::KeyringKey> keys;
   for (const auto& [fingerprint, members] : change.holders) {
-    keys.push_back({{"fingerprint", fingerprint},
-                    {"members", members},
-                    {"primary", change.primaries.contains(fingerprint)}});
+    keys.push_back({.fingerprint = fingerprint,
+                    .members = members,
+                    .primary = change.primaries.contains(fingerprint)});
   }
-  change.responder.ok(dump({{"v", 1},
-                            {"scope", "cluster"},
-                            {"members", change.members},
-                            {"answered", change.responded},
-                            {"failed", std::move(change.failed)},
-                            {"keys", std::move(keys)}}));
+  change.responder.ok(doc::encode(doc::Keyring{.scope = "cluster",
+                                               .members = change.members,
+                                               .answered = change.responded,
+                                               .failed = std::move(change.failed),
+                                               .keys = std::move(keys)}));
 }
 
 void GossipApi::handle(const swim::AgentEvent& event) {

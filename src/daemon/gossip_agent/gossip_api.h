@@ -40,7 +40,7 @@ class GossipApi {
     swim::serf::KeyOp op = swim::serf::KeyOp::kList;
     std::size_t members = 0;  // expected responses
     std::size_t responded = 0;
-    json failed = json::array();
+    std::vector<Failed> failed;
     std::map<std::string, std::size_t> holders;  // member count by fingerprint
     std::set<std::string> primaries;
   };
@@ -66,10 +66,11 @@ class GossipApi {
   void send_best_effort(const json& body, const ByteVector& data, const Responder& responder);
   void complete_send(swim::StreamId stream, bool sent);
   template <swim::serf::KeyOp kOp>
-  void key(const json& body, const Responder& responder) {
-    run_key_op(kOp, body, responder);
+  void key(const doc::KeyringRequest& request, const Responder& responder) {
+    run_key_op(kOp, request, responder);
   }
-  void run_key_op(swim::serf::KeyOp op, const json& body, const Responder& responder);
+  void run_key_op(swim::serf::KeyOp op, const doc::KeyringRequest& request,
+                  const Responder& responder);
   void change_local_keys(swim::serf::KeyOp op, ConstBytes key, const Responder& responder);
   void handle_serf(const swim::serf::SerfEvent& event);
   void handle_key_response(swim::serf::QueryNumber id, KeyChange& change,

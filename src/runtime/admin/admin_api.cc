@@ -4,7 +4,6 @@
 #include "node/kv/kv_service.h"
 #include "runtime/admin/calls.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::admin {
 namespace {
@@ -25,29 +24,29 @@ AdminApi::AdminApi(runtime::Engine& engine)
 
 void AdminApi::add_key(const json& body, const Done& done) {
   const Step await_history = [this]() -> Response {
-    if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return json::object();
+    if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return std::string();
     return Fail(Error{Errc::kHubUnreachable,
                       "the key is saved here, but no hub has sent the network's history yet",
                       "ginnel hubs"});
   };
-  start({{[=, this] { return admin::add_key(engine_, body); }, await_history}, done});
+  start({{make_step(admin::add_key, engine_, body), await_history}, done});
 }
 
 void AdminApi::rotate_key(const json& body, const Done& done) {
-  start({{[=, this] { return admin::rotate_key(engine_, body); }}, done});
+  start({{make_step(admin::rotate_key, engine_, body)}, done});
 }
 
 void AdminApi::remove_key(const json& body, const Done& done) {
-  start({{[=, this] { return admin::remove_key(node_, body); }}, done, kRemovalDeliveryTimeout});
+  start({{make_step(admin::remove_key, node_, body)}, done, kRemovalDeliveryTimeout});
 }
 
-void AdminApi::run(const json& body, Step step, Done done) {
+void AdminApi::run(const doc::Credentials& credentials, Step step, Done done) {
   Job job{{std::move(step)}, std::move(done)};
   const auto file = read_admin_key(engine_);
   if (!file) return job.done(Fail(file.error()));
   // A key that cannot sign only improves the error message, which is not worth a passphrase.
   if (*file && (!(*file)->is_encrypted() || has_key())) {
-    auto key = (*file)->unlock(string_at(body, "passphrase"));
+    auto key = (*file)->unlock(credentials.passphrase);
     if (!key) return job.done(Fail(key.error()));
     job.key = *std::move(key);
   }
@@ -55,7 +54,9 @@ void AdminApi::run(const json& body, Step step, Done done) {
 }
 
 void AdminApi::transfer(const json& body, const Done& done) {
-  auto request = kv::parse_request(get_data(body).value_or(ByteVector()));
+  const auto message = doc::decode_request<doc::StoreMessage>(body);
+  if (!message) return done(Fail(message.error()));
+  auto request = kv::parse_request(bytes_of(message->data.bytes.value_or("")));
   if (!request || !kv::is_administrative(request->operation))
     return done(Fail(local_api::malformed_request_error()));
   const bool is_inspection = std::holds_alternative<kv::Inspect>(request->operation);
@@ -64,7 +65,7 @@ void AdminApi::transfer(const json& body, const Done& done) {
                             {.operation = std::move(request->operation),
                              .timeout = is_inspection ? kInspectTimeout : kTransferTimeout,
                              .store = request->store,
-                             .hub = Id::parse(string_at(body, "hub")).value_or(Id())});
+                             .hub = Id::parse(message->hub).value_or(Id())});
 }
 
 void AdminApi::handle(const node::Event& event) {
@@ -73,15 +74,13 @@ void AdminApi::handle(const node::Event& event) {
   if (!completed || !transfers_.contains(completed->call)) return;
   const Done done = transfers_.extract(completed->call).mapped();
   if (!completed->response) return done(Fail(completed->response.error()));
-  json out{{"v", 1}, {"hub", completed->hub.text()}};
-  put_data(out, *completed->response);
-  done(out);
+  done(doc::encode(doc::StoreMessage{.hub = completed->hub.text(),
+                                     .data = {std::string(as_string_view(*completed->response))}}));
 }
 
 bool AdminApi::has_key() { return active_admin_key(engine_).has_value(); }
 
 void AdminApi::start(Job job) {
-  job.result["v"] = 1;
   job.since = io::now();
   resume(std::move(job));
 }
@@ -105,7 +104,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
       return response;
     }
     job.steps.pop_front();
-    job.result.update(*response);
+    if (job.result.empty()) job.result = *response;
     job.since = io::now();
     job.awaits_delivery = records.pending_ticket() != ticket;
     if (!job.awaits_delivery) continue;
@@ -121,12 +120,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
 
 Response AdminApi::run_step(const Job& job) {
   if (job.key) node_.admin_signer().set_key(job.key->clone());
-  Response out = json();
-  try {
-    out = job.steps.front()();
-  } catch (const json::exception&) {
-    out = Fail(local_api::malformed_request_error());
-  }
+  Response out = job.steps.front()();
   node_.admin_signer().set_key(std::nullopt);
   return out;
 }

@@ -4,32 +4,33 @@
 //   1. reads the admin key, and decrypts it with the request's `passphrase`
 //   2. runs a step, and retries it for a while if the node is still syncing
 //   3. stores what the step has signed and, on a peer, waits until a hub has stored it too
-//   4. continues with the next step, or responds with the fields that the steps have returned
+//   4. continues with the next step, or responds with the document of the first
 //
 // The core has the key only during a step, so nothing that another node sends can make it sign.
 // Event loop thread only.
 #pragma once
 #include <list>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 
 #include "runtime/api_server/message.h"
+#include "runtime/doc/admin.h"
 #include "runtime/engine/engine.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::admin {
 
 using nlohmann::json;
-using Response = Result<json, Error>;
+using Response = Result<std::string, Error>;  // an encoded document
 
 // For a step that has nothing to report but its error.
 Response to_response(const auto& result) {
-  return result ? Response(json::object()) : Fail(result.error());
+  if (!result) return Fail(result.error());
+  return doc::encode(doc::Object());
 }
 
 // Returns a callback that answers a request of the local API.
 inline auto respond_to(const local_api::Responder& responder) {
   return [responder](const Response& response) {
-    response ? responder.ok(dump(*response)) : responder.fail(response.error());
+    response ? responder.ok(*response) : responder.fail(response.error());
   };
 }
 
@@ -50,15 +51,17 @@ class AdminApi {
   template <auto kCall>
   void read(const json& body, const Done& done) {
     if constexpr (std::is_invocable_v<decltype(kCall), node::Node&>) {
-      done(kCall(node_));
+      done(encoded(kCall(node_)));
     } else {
-      done(kCall(node_, body));
+      done(make_step(kCall, node_, body)());
     }
   }
   // Runs a function of calls.h with the admin key.
   template <auto kCall>
   void sign(const json& body, const Done& done) {
-    run(body, [this, body] { return kCall(node_, body); }, done);
+    const auto credentials = doc::decode_request<doc::Credentials>(body);
+    if (!credentials) return done(Fail(credentials.error()));
+    run(*credentials, make_step(kCall, node_, body), done);
   }
   void add_key(const json& body, const Done& done);
   void rotate_key(const json& body, const Done& done);
@@ -67,7 +70,7 @@ class AdminApi {
   void transfer(const json& body, const Done& done);
 
   // Runs a step that is not one of these calls.
-  void run(const json& body, Step step, Done done);
+  void run(const doc::Credentials& credentials, Step step, Done done);
   void handle(const node::Event& event);
 
   // Whether this node has an admin key that is appointed to it and not removed.
@@ -79,10 +82,26 @@ class AdminApi {
     Done done;
     Nanoseconds delivery_timeout = 10s;
     std::optional<records::SigningKey> key{};
-    json result{};
+    std::string result{};
     bool awaits_delivery = false;
     Instant since{};  // the start of the current wait
   };
+
+  template <class Document>
+  static Response encoded(const Result<Document, Error>& result) {
+    if (!result) return Fail(result.error());
+    return doc::encode(*result);
+  }
+  static Response encoded(doc::Field document) { return doc::encode(document); }
+  static Response encoded(const Result<void, Error>& result) { return to_response(result); }
+
+  template <class Output, class Host, class Request>
+  static Step make_step(Output (*call)(Host&, const Request&), Host& host, const json& body) {
+    return [call, &host, request = doc::decode_request<Request>(body)]() -> Response {
+      if (!request) return Fail(request.error());
+      return encoded(call(host, *request));
+    };
+  }
 
   void start(Job job);
   void resume(Job job);

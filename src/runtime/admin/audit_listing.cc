@@ -4,48 +4,43 @@
 
 namespace ginnel::admin {
 
-json audit_json(const records::AuditEntry& entry) {
+doc::AuditRecord audit_row(const records::AuditEntry& entry) {
   const records::RecordPtr& record = entry.record;
-  json changes = json::array();
+  doc::AuditRecord out{.id = records::short_id(entry.id),
+                       .time = rfc3339(records::to_wall(entry.time)),
+                       .admin = entry.who,
+                       .kind = std::string(entry.kind),
+                       .what = entry.what,
+                       .is_void = entry.is_void,
+                       .fork = entry.is_fork};
+  if (record && record->previous) out.previous = records::short_id(*record->previous);
+  if (record && record->is_administrative())
+    out.fingerprint = node::AdminKeys::fingerprint(record->signer);
   for (const auto& [field, before, after] : entry.changes)
-    changes.push_back({{"field", field},
-                       {"old", before ? json(*before) : json()},
-                       {"new", after ? json(*after) : json()}});
-  return {{"id", records::short_id(entry.id)},
-          {"previous",
-           record && record->previous ? json(records::short_id(*record->previous)) : json()},
-          {"time", rfc3339(records::to_wall(entry.time))},
-          {"admin", entry.who},
-          {"fingerprint", record && record->is_administrative()
-                              ? json(node::AdminKeys::fingerprint(record->signer))
-                              : json()},
-          {"kind", entry.kind},
-          {"what", entry.what},
-          {"changes", std::move(changes)},
-          {"void", entry.is_void},
-          {"fork", entry.is_fork}};
+    out.changes.push_back({field, before, after});
+  return out;
 }
 
 namespace {
 
-Response audit_listing(node::Node& node, records::AuditScope scope) {
+Result<doc::AuditLog, Error> audit_listing(node::Node& node, records::AuditScope scope) {
   if (auto allowed = check_history(node, "the audit log"); !allowed) return Fail(allowed.error());
-  json rows = json::array();
+  doc::AuditLog out;
   for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall(), scope)) {
-    rows.push_back(audit_json(entry));
+    out.records.push_back(audit_row(entry));
     if (scope == records::AuditScope::kWithVoid)
-      rows.back()["head"] = node.admin_signer().head() == entry.id;
+      out.records.back().head = node.admin_signer().head() == entry.id;
   }
-  return json{{"v", 1}, {"records", std::move(rows)}};
+  return out;
 }
 
 }  // namespace
 
-Response list_audit(node::Node& node) {
+Result<doc::AuditLog, Error> list_audit(node::Node& node) {
   return audit_listing(node, records::AuditScope::kStanding);
 }
 
-Response list_full_audit(node::Node& node) {
+Result<doc::AuditLog, Error> list_full_audit(node::Node& node) {
   return audit_listing(node, records::AuditScope::kWithVoid);
 }
 

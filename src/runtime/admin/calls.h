@@ -1,58 +1,64 @@
-// The implementations of AdminApi's calls. They may throw json::exception if a field is mistyped.
+// The implementations of AdminApi's calls.
 #pragma once
 #include "proto/records/audit.h"
 #include "runtime/admin/admin_api.h"
+#include "runtime/doc/policy.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::admin {
 
 // --- Calls that sign with the admin key (commands.cc)
-Response invite(node::Node& node, const json& body);
-Response cancel_invite(node::Node& node, const json& body);
-Response revoke(node::Node& node, const json& body);
-Response offboard(node::Node& node, const json& body);
-Response retire(node::Node& node, const json& body);
-Response readmit(node::Node& node, const json& body);
-Response tag(node::Node& node, const json& body);
-Response rename(node::Node& node, const json& body);
-Response recover_election(node::Node& node, const json& body);
-Response plan_store_move(node::Node& node, const json& body);
-Response abort_store_move(node::Node& node, const json& body);
-Response stop_store(node::Node& node, const json& body);
-Response start_store(node::Node& node, const json& body);
-// Reads the optional fields `owner` and `end`. Does not throw. Fails with kUsage.
-Result<node::TenureOptions, Error> tenure_at(const json& body);
+Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& request);
+Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,
+                                                  const doc::CancelInviteRequest& request);
+Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request);
+Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardRequest& request);
+Result<doc::Revoked, Error> retire(node::Node& node, const doc::RetireRequest& request);
+Result<doc::Nodes, Error> readmit(node::Node& node, const doc::PeerRequest& request);
+Result<doc::NodeAttributes, Error> tag(node::Node& node, const doc::TagRequest& request);
+Result<doc::Renamed, Error> rename(node::Node& node, const doc::RenameRequest& request);
+Result<void, Error> recover_election(node::Node& node, const doc::RecoverRequest& request);
+Result<doc::StorePlan, Error> plan_store_move(node::Node& node,
+                                              const doc::StoreMoveRequest& request);
+Result<void, Error> abort_store_move(node::Node& node, const doc::StorePlan& request);
+Result<void, Error> stop_store(node::Node& node, const doc::StorePlan& request);
+Result<void, Error> start_store(node::Node& node, const doc::StorePlan& request);
+// Fails with kUsage.
+Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change);
 
 // --- The policy (policy.cc). The last three sign with the admin key.
-json show_policy(const node::Node& node);
-Response diff_policy(node::Node& node, const json& body);
-Response apply_policy(node::Node& node, const json& body);
-Response confirm_policy(node::Node& node, const json& body);
-Response rollback_policy(node::Node& node, const json& body);
+doc::Policy show_policy(const node::Node& node);
+Result<doc::PolicyDiff, Error> diff_policy(node::Node& node, const doc::PolicyFileRequest& request);
+Result<doc::PolicyChange, Error> apply_policy(node::Node& node,
+                                              const doc::PolicyFileRequest& request);
+Result<doc::PolicyChange, Error> confirm_policy(node::Node& node,
+                                                const doc::PolicyIdRequest& request);
+Result<doc::PolicyChange, Error> rollback_policy(node::Node& node,
+                                                 const doc::PolicyIdRequest& request);
 
 // --- Calls that sign with the request's `root_key` (key_commands.cc)
-Response add_key(runtime::Engine& engine, const json& body);
-Response rotate_key(runtime::Engine& engine, const json& body);
-Response remove_key(node::Node& node, const json& body);
+Result<doc::AdminKey, Error> add_key(runtime::Engine& engine,
+                                     const doc::WithCredentials<doc::AddKeyRequest>& call);
+Result<doc::AdminKey, Error> rotate_key(runtime::Engine& engine,
+                                        const doc::Credentials& credentials);
+Result<doc::KeyRemoval, Error> remove_key(node::Node& node,
+                                          const doc::WithCredentials<doc::RemoveKeyRequest>& call);
 // Returns nullopt if there is no file. Fails like SigningKeyFile::read().
 Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine);
 // Returns this node's admin key if it can sign.
 std::optional<store::SigningKeyFile> active_admin_key(runtime::Engine& engine);
 
 // --- Views of the record set (listings.cc)
-Response list_nodes(node::Node& node);
-Response list_invitations(const node::Node& node);
-Response list_admins(const node::Node& node);
+Result<doc::Nodes, Error> list_nodes(node::Node& node);
+Result<doc::Invites, Error> list_invitations(const node::Node& node);
+Result<doc::AdminKeys, Error> list_admins(const node::Node& node);
 // Fails with kDenied unless this node has the history. `what` completes "cannot list ...".
 Result<void, Error> check_history(const node::Node& node, const std::string& what);
-// The fields `owner` and `end`.
-json tenure_json(const records::Tenure& tenure);
-json member_json(const node::Node& node, const records::Member& member);
-json admin_json(const node::Node& node, const records::Key& key);
-json tags_json(const auto& tags) {
-  json out = json::object();
-  for (const auto& [key, value] : tags) out[key] = value;
-  return out;
+doc::Tenure tenure_document(const records::Tenure& tenure);
+doc::NodeRow member_row(const node::Node& node, const records::Member& member);
+doc::AdminKey admin_key_row(const node::Node& node, const records::Key& key);
+inline std::map<std::string, std::string> tag_map(const NodeTags& tags) {
+  return {tags.begin(), tags.end()};
 }
 // The name of a member or WireGuard client, or else its Id.
 std::string name_of(const node::Node& node, const Id& id);
@@ -64,9 +70,9 @@ std::vector<std::string> lost_members(const std::vector<records::Member>& before
                                       const records::Registry& after);
 
 // --- The audit log (audit_listing.cc)
-Response list_audit(node::Node& node);
+Result<doc::AuditLog, Error> list_audit(node::Node& node);
 // Includes void records, and marks the last one that this node has signed.
-Response list_full_audit(node::Node& node);
-json audit_json(const records::AuditEntry& entry);
+Result<doc::AuditLog, Error> list_full_audit(node::Node& node);
+doc::AuditRecord audit_row(const records::AuditEntry& entry);
 
 }  // namespace ginnel::admin

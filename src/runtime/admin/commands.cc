@@ -4,15 +4,16 @@
 #include "proto/kv/messages.h"
 #include "runtime/admin/calls.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::admin {
 namespace {
 
-using TagMap = std::map<std::string, std::string>;
+std::vector<std::string> to_list(const std::set<std::string>& names) {
+  return {names.begin(), names.end()};
+}
 
-std::string current_name(node::Node& node, const json& body) {
-  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
+std::string current_name(node::Node& node, const std::string& peer) {
+  const auto id = node.admin().resolve(io::now(), peer);
   return id ? name_of(node, *id) : "";
 }
 
@@ -23,19 +24,20 @@ std::ptrdiff_t count_rules_naming(const node::Node& node, const std::string& nam
          std::ranges::count_if(policy.local, has_name);
 }
 
-// Returns the token that the node enrolled with if it is still redeemable, otherwise null.
-json open_token_json(const records::Registry& registry, const Id& id) {
+// Returns the token that the node enrolled with if it is still redeemable.
+std::optional<doc::OpenToken> open_token_of(const records::Registry& registry, const Id& id) {
   const auto member = registry.find(id);
   if (!member) return {};
   const records::Record& invitation = *member->membership.invitation;
   if (registry.state_of(invitation, io::wall()) != records::InvitationState::kOpen) return {};
-  return {{"id", records::short_id(invitation.hash)},
-          {"left", member->membership.terms().uses - registry.uses_of(invitation.hash)}};
+  return doc::OpenToken{
+      .id = records::short_id(invitation.hash),
+      .left = member->membership.terms().uses - registry.uses_of(invitation.hash)};
 }
 
 // The names of the admin keys that are still valid although their holders are not.
-json keys_of_former_members(const node::Node& node) {
-  json out = json::array();
+std::vector<std::string> keys_of_former_members(const node::Node& node) {
+  std::vector<std::string> out;
   for (const auto& [key, entry] : node.authority().admins()) {
     if (entry.removal) continue;
     const auto& appointed = entry.appointment->as<records::Appointment>();
@@ -58,8 +60,8 @@ std::set<std::string> open_tokens(const node::Node& node,
   return tokens;
 }
 
-// The devices and tokens that the owner of a revoked device still has, or null if there are none.
-json still_owned_json(const node::Node& node, const Id& revoked) {
+// The devices and tokens that the owner of a revoked device still has, if any.
+std::optional<doc::StillOwned> still_owned(const node::Node& node, const Id& revoked) {
   std::string owner;
   std::map<std::string, std::set<std::string>> devices;  // by owner
   for (const records::Member& member : node.registry().members()) {
@@ -74,36 +76,37 @@ json still_owned_json(const node::Node& node, const Id& revoked) {
   if (owner.empty()) return {};
   const std::set<std::string> tokens = open_tokens(node, owner);
   if (devices[owner].empty() && tokens.empty()) return {};
-  return {{"owner", owner}, {"devices", devices[owner]}, {"tokens", tokens}};
+  return doc::StillOwned{
+      .owner = owner, .devices = to_list(devices[owner]), .tokens = to_list(tokens)};
 }
 
-Response revoke_with(node::Node& node, const json& body, const node::RevokeOptions& options) {
+Result<doc::Revoked, Error> revoke_with(node::Node& node, const std::string& peer,
+                                        const node::RevokeOptions& options) {
   const records::Authority& authority = node.authority();
   const node::WgClientList clients = node.clients();
   auto others = node.registry().members();
-  const auto id = node.admin().revoke(io::now(), string_at(body, "peer"), options);
+  const auto id = node.admin().revoke(io::now(), peer, options);
   if (!id) return Fail(id.error());
   std::erase_if(others, [&](const records::Member& member) { return member.id == *id; });
   const auto revocation = authority.current<records::Revocation>(*id)->as<records::Revocation>();
-  json out{{"id", revocation.is_wg_client ? json() : json(id->text())},
-           {"name", revocation.name},
-           {"name_retired", node.registry().is_retired(revocation.name) ||
-                                node.registry().is_reserved(revocation.name, io::wall())},
-           {"open_token", open_token_json(node.registry(), *id)},
-           {"unconfirmed", lost_members(others, node.registry())}};
-  out["hubs"] = out["wg_clients"] = json::array();
+  doc::Revoked out{.id = revocation.is_wg_client ? "" : id->text(),
+                   .name = revocation.name,
+                   .name_retired = node.registry().is_retired(revocation.name) ||
+                                   node.registry().is_reserved(revocation.name, io::wall()),
+                   .open_token = open_token_of(node.registry(), *id),
+                   .unconfirmed = lost_members(others, node.registry())};
   for (const auto& [hub, membership] : authority.hubs()) {
-    if (id->is_hub()) out["hubs"].push_back(authority.name_of(membership));
+    if (id->is_hub()) out.hubs.push_back(authority.name_of(membership));
   }
   const auto is_lost = [&](const Id& other) {
     const auto member = node.registry().find(other);
     return other == *id || (member && member->verdict != records::Verdict::kValid);
   };
   for (const auto& [name, client] : clients.all()) {
-    if (is_lost(client.via) || is_lost(client.creator)) out["wg_clients"].push_back(name);
+    if (is_lost(client.via) || is_lost(client.creator)) out.wg_clients.push_back(name);
   }
-  out["admin_keys"] = keys_of_former_members(node);
-  out["still_owned"] = still_owned_json(node, *id);
+  out.admin_keys = keys_of_former_members(node);
+  out.still_owned = still_owned(node, *id);
   return out;
 }
 
@@ -141,83 +144,88 @@ std::string stranded_names(const records::Registry& registry, const Id& hub) {
   return out;
 }
 
-Response retire_hub(node::Node& node, const json& body, const Id& hub) {
+Result<doc::Revoked, Error> retire_hub(node::Node& node, const doc::RetireRequest& request,
+                                       const Id& hub) {
   // A revoked or unconfirmed hub may have enrolled a thief's nodes.
   const bool is_distrusted = !node.authority().is_hub(hub);
   if (is_distrusted) {
     const std::string stranded = stranded_names(node.registry(), hub);
-    if (stranded.empty()) return revoke_with(node, body, {.is_unlisted = true});
-    if (!bool_at(body, "yes"))
-      return Fail(Error{Errc::kUsage,
-                        "retiring " + string_at(body, "peer") +
-                            " would admit these unconfirmed nodes: " + stranded,
-                        "revoke those that you do not recognize, then add --yes"});
+    if (stranded.empty()) return revoke_with(node, request.peer, {.is_unlisted = true});
+    if (!request.yes)
+      return Fail(
+          Error{Errc::kUsage,
+                "retiring " + request.peer + " would admit these unconfirmed nodes: " + stranded,
+                "revoke those that you do not recognize, then add --yes"});
   }
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
-  if (auto done = hand_over_election(node, string_at(body, "peer")); !done)
-    return Fail(done.error());
-  return revoke_with(node, body, {.is_unlisted = is_distrusted, .is_retirement = true});
+  if (auto done = hand_over_election(node, request.peer); !done) return Fail(done.error());
+  return revoke_with(node, request.peer, {.is_unlisted = is_distrusted, .is_retirement = true});
 }
 
-json attributes_json(const node::Node& node, const Id& id) {
+doc::NodeAttributes attributes_of(const node::Node& node, const Id& id) {
   const records::Authority& authority = node.authority();
   const std::string name = name_of(node, id);
-  json out{{"id", nullptr}, {"name", name}};
+  doc::NodeAttributes out{.name = name};
   if (const auto member = node.registry().find(id)) {
-    out["id"] = id.text();
-    out["tags"] = tags_json(authority.tags_of(member->membership));
-    out.update(tenure_json(authority.tenure_of(member->membership.provenance())));
+    out.id = id.text();
+    out.tags = tag_map(authority.tags_of(member->membership));
+    out.tenure = tenure_document(authority.tenure_of(member->membership.provenance()));
     return out;
   }
   // The list of clients is rebuilt later.
   const node::KnownWgClient* client = node.clients().find(name);
-  out["tags"] = tags_json(authority.retag(id, client ? client->tags : NodeTags()));
+  out.tags = tag_map(authority.retag(id, client ? client->tags : NodeTags()));
   for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == id) out.update(tenure_json(entry.tenure));
+    if (entry.id == id) out.tenure = tenure_document(entry.tenure);
   }
   return out;
 }
 
 }  // namespace
 
-Response invite(node::Node& node, const json& body) {
-  const auto tenure = tenure_at(body);
+Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& request) {
+  const auto tenure = parse_tenure(request.tenure);
   if (!tenure) return Fail(tenure.error());
+  if (request.ttl < 0s) return Fail(Error{Errc::kUsage, "cannot invite: the ttl is negative", ""});
   const node::InviteOptions options{
-      .role = body.value("hub", false) ? Role::kHub : Role::kPeer,
-      .ttl = std::chrono::duration_cast<std::chrono::seconds>(seconds_at(body, "ttl", 1h)),
-      .uses = body.value("uses", 1u),
-      .tags = wire::to_tags(body.value("tags", TagMap())),
-      .name = string_at(body, "name"),
-      .is_ephemeral = body.value("ephemeral", false),
-      .replace = string_at(body, "replace"),
+      .role = request.hub ? Role::kHub : Role::kPeer,
+      .ttl = std::chrono::duration_cast<std::chrono::seconds>(request.ttl),
+      .uses = request.uses,
+      .tags = wire::to_tags(request.tags),
+      .name = request.name,
+      .is_ephemeral = request.ephemeral,
+      .replace = request.replace,
       .tenure = *tenure};
   const auto token = node.admin().invite(io::now(), options);
   if (!token) return Fail(token.error());
   const auto parsed = wire::parse_token(*token);
   if (!parsed)
     return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
-  return json{{"token", *token}, {"expires", rfc3339(records::to_wall(parsed->expiry_seconds))}};
+  return doc::NewToken{.token = *token,
+                       .expires = rfc3339(records::to_wall(parsed->expiry_seconds))};
 }
 
-Response cancel_invite(node::Node& node, const json& body) {
-  std::string id = string_at(body, "id");
+Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,
+                                                  const doc::CancelInviteRequest& request) {
+  std::string id = request.id;
   // A program that has created a token does not know its id.
-  if (const auto token = wire::parse_token(string_at(body, "token"))) {
+  if (const auto token = wire::parse_token(request.token)) {
     const auto list = records::parse_records(token->records);
     if (!list.empty()) id = records::short_id(list.back()->hash);
   }
   const auto before = node.registry().members();
-  const auto done = node.admin().cancel_invite(io::now(), id, body.value("revoke_nodes", false));
+  const auto done = node.admin().cancel_invite(io::now(), id, request.revoke_nodes);
   if (!done) return Fail(done.error());
-  return json{{"id", id}, {"revoked", lost_members(before, node.registry())}};
+  return doc::CancelledInvite{.id = id, .revoked = lost_members(before, node.registry())};
 }
 
-Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
+Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request) {
+  return revoke_with(node, request.peer, {});
+}
 
-Response offboard(node::Node& node, const json& body) {
+Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardRequest& request) {
   const records::Registry& registry = node.registry();
-  const std::string owner = string_at(body, "owner");
+  const std::string& owner = request.owner;
   const auto members = registry.members();
   std::set<Id> clients;
   for (const records::AdvertisedClient& entry : registry.wg_clients()) {
@@ -232,41 +240,38 @@ Response offboard(node::Node& node, const json& body) {
   for (const std::string& id : open_tokens(node)) tokens.erase(id);
   for (const records::Member& member : members) {
     if (node.authority().tenure_of(member.membership.provenance()).owner.name != owner) continue;
-    if (const json token = open_token_json(registry, member.id); !token.is_null())
-      other_tokens.insert(string_at(token, "id"));
+    if (const auto token = open_token_of(registry, member.id)) other_tokens.insert(token->id);
   }
   std::set<std::string> lost_clients;
   for (const records::AdvertisedClient& entry : registry.wg_clients()) {
     if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
   }
-  return json{{"owner", owner},
-              {"incomplete", done ? json() : json(done.error().text + "; " + done.error().hint)},
-              {"nodes", lost_members(members, registry)},
-              {"wg_clients", lost_clients},
-              {"tokens", tokens},
-              {"open_tokens", other_tokens}};
+  return doc::Offboarded{.owner = owner,
+                         .incomplete = done ? "" : done.error().text + "; " + done.error().hint,
+                         .nodes = lost_members(members, registry),
+                         .wg_clients = to_list(lost_clients),
+                         .tokens = to_list(tokens),
+                         .open_tokens = to_list(other_tokens)};
 }
 
-Response retire(node::Node& node, const json& body) {
-  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
-  if (id && id->is_hub()) return retire_hub(node, body, *id);
+Result<doc::Revoked, Error> retire(node::Node& node, const doc::RetireRequest& request) {
+  const auto id = node.admin().resolve(io::now(), request.peer);
+  if (id && id->is_hub()) return retire_hub(node, request, *id);
   // Any token holder could take a free name, and with it what local rules allow.
-  const bool is_in_rules = count_rules_naming(node, current_name(node, body)) > 0;
-  return revoke_with(node, body, {.retires_name = is_in_rules, .is_unlisted = true});
+  const bool is_in_rules = count_rules_naming(node, current_name(node, request.peer)) > 0;
+  return revoke_with(node, request.peer, {.retires_name = is_in_rules, .is_unlisted = true});
 }
 
-Response readmit(node::Node& node, const json& body) {
-  const auto id = node.admin().readmit(io::now(), string_at(body, "peer"));
+Result<doc::Nodes, Error> readmit(node::Node& node, const doc::PeerRequest& request) {
+  const auto id = node.admin().readmit(io::now(), request.peer);
   if (!id) return Fail(id.error());
-  return json{{"nodes", json::array({member_json(node, *node.registry().find(*id))})}};
+  return doc::Nodes{.nodes = {member_row(node, *node.registry().find(*id))}};
 }
 
 // Validates both changes before it signs either.
-Response tag(node::Node& node, const json& body) {
-  const std::string peer = string_at(body, "peer");
-  const TagMap set = body.value("set", TagMap());
-  const std::vector<std::string> del = strings_at(body, "del");
-  const auto tenure = tenure_at(body);
+Result<doc::NodeAttributes, Error> tag(node::Node& node, const doc::TagRequest& request) {
+  const auto& [peer, set, del, tenure_change] = request;
+  const auto tenure = parse_tenure(tenure_change);
   if (!tenure) return Fail(tenure.error());
   const auto ownership = node.admin().plan_ownership(io::now(), peer, *tenure);
   if (!ownership) return Fail(ownership.error());
@@ -277,72 +282,67 @@ Response tag(node::Node& node, const json& body) {
     if (auto done = node.admin().set_ownership(io::now(), *ownership); !done)
       return Fail(done.error());
   }
-  return attributes_json(node, ownership->id);
+  return attributes_of(node, ownership->id);
 }
 
-Response rename(node::Node& node, const json& body) {
-  const std::string former = current_name(node, body), name = string_at(body, "name");
-  const auto id = node.admin().rename(io::now(), string_at(body, "peer"), name);
+Result<doc::Renamed, Error> rename(node::Node& node, const doc::RenameRequest& request) {
+  const std::string former = current_name(node, request.peer), name = request.name;
+  const auto id = node.admin().rename(io::now(), request.peer, name);
   if (!id) return Fail(id.error());
-  return json{{"id", id->text()},
-              {"former", former},
-              {"name", name},
-              {"rules", count_rules_naming(node, former)},
-              {"in_policy", node.registry().is_reserved(former, io::wall())}};
+  return doc::Renamed{.id = id->text(),
+                      .former = former,
+                      .name = name,
+                      .rules = count_rules_naming(node, former),
+                      .in_policy = node.registry().is_reserved(former, io::wall())};
 }
 
-Response recover_election(node::Node& node, const json& body) {
-  std::optional<std::uint8_t> slot;
-  if (const json& given = child(body, "slot"); !given.is_null()) {
-    if (!given.is_number_unsigned() || given.get<std::uint64_t>() >= raft::kMembersMax)
-      return Fail(local_api::malformed_request_error());
-    slot = given.get<std::uint8_t>();
-  }
-  return to_response(node.admin().recover_election(io::now(), string_at(body, "peer"), slot));
+Result<void, Error> recover_election(node::Node& node, const doc::RecoverRequest& request) {
+  if (request.slot && *request.slot >= raft::kMembersMax)
+    return Fail(local_api::malformed_request_error());
+  return node.admin().recover_election(io::now(), request.peer, request.slot);
 }
 
-Response plan_store_move(node::Node& node, const json& body) {
-  const auto plan = node.admin().plan_store_move(io::now(), string_at(body, "to"));
+Result<doc::StorePlan, Error> plan_store_move(node::Node& node,
+                                              const doc::StoreMoveRequest& request) {
+  const auto plan = node.admin().plan_store_move(io::now(), request.to);
   if (!plan) return Fail(plan.error());
   // A restored hub may have missed a move, and would replace the store that is running.
-  if (!node.replication().is_up_to_date() && !body.value("force", false))
+  if (!node.replication().is_up_to_date() && !request.force)
     return Fail(
         Error{Errc::kHubUnreachable, "no other node has confirmed where the key-value store is",
               "wait until one is online or, if the store has not moved since, add --force"});
-  return json{{"plan", kv::plan_text(*plan)},
-              {"from", name_of(node, plan->current)},
-              {"to", name_of(node, *plan->successor)}};
+  return doc::StorePlan{.plan = kv::plan_text(*plan),
+                        .from = name_of(node, plan->current),
+                        .to = name_of(node, *plan->successor)};
 }
 
 // Withdraws the announcement of a successor that has not started.
-Response abort_store_move(node::Node& node, const json& body) {
-  const auto plan = kv::parse_plan(string_at(body, "plan"));
+Result<void, Error> abort_store_move(node::Node& node, const doc::StorePlan& request) {
+  const auto plan = kv::parse_plan(request.plan);
   if (!plan || plan != node.authority().store_location())
     return Fail(local_api::malformed_request_error());
-  return to_response(node.admin().stop_store(io::now(), {plan->current}));
+  return node.admin().stop_store(io::now(), {plan->current});
 }
 
-Response stop_store(node::Node& node, const json& body) {
-  const auto plan = kv::parse_plan(string_at(body, "plan"));
+Result<void, Error> stop_store(node::Node& node, const doc::StorePlan& request) {
+  const auto plan = kv::parse_plan(request.plan);
   if (!plan) return Fail(local_api::malformed_request_error());
-  return to_response(node.admin().stop_store(io::now(), *plan));
+  return node.admin().stop_store(io::now(), *plan);
 }
 
-Response start_store(node::Node& node, const json& body) {
-  const auto plan = kv::parse_plan(string_at(body, "plan"));
+Result<void, Error> start_store(node::Node& node, const doc::StorePlan& request) {
+  const auto plan = kv::parse_plan(request.plan);
   if (!plan) return Fail(local_api::malformed_request_error());
-  return to_response(node.admin().start_store(io::now(), *plan));
+  return node.admin().start_store(io::now(), *plan);
 }
 
-Result<node::TenureOptions, Error> tenure_at(const json& body) {
-  const json &owner = child(body, "owner"), &end = child(body, "end");
-  const auto date = parse_rfc3339(string_at(body, "end"));
-  if (!(owner.is_null() || owner.is_string()) || !(end.is_null() || date || end == "never"))
-    return Fail(local_api::malformed_request_error());
-  node::TenureOptions out;
-  if (owner.is_string()) out.owner = string_at(body, "owner");
+Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change) {
+  node::TenureOptions out{.owner = change.owner};
+  if (!change.end) return out;
+  const auto date = parse_rfc3339(*change.end);
+  if (!date && change.end != "never") return Fail(local_api::malformed_request_error());
   // A date before 1970 must not come to mean never.
-  if (end.is_string()) out.end = date ? std::max<std::uint64_t>(records::to_seconds(*date), 1) : 0;
+  out.end = date ? std::max<std::uint64_t>(records::to_seconds(*date), 1) : 0;
   return out;
 }
 

@@ -3,6 +3,7 @@
 //
 // A new admin key is first written to a file of its own. It replaces admin.key once its appointment
 // is stored, so a crash leaves the node with whichever key its records say that it has.
+#include "crypto/base64.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/setup/node_directory.h"
@@ -14,8 +15,9 @@ using store::SigningKeyFile;
 
 constexpr std::string_view kNextAdminKeyFile = "admin-next.key";
 
-Result<crypto::NetworkSecret, Error> root_key_at(const node::Node& node, const json& body) {
-  ByteVector bytes = crypto::from_base64(string_at(body, "root_key")).value_or(ByteVector());
+Result<crypto::NetworkSecret, Error> root_key_of(const node::Node& node,
+                                                 const doc::Credentials& credentials) {
+  ByteVector bytes = crypto::from_base64(credentials.root_key).value_or(ByteVector());
   auto key = crypto::NetworkSecret::from(bytes);
   crypto::wipe(bytes);
   if (!key) return Fail(local_api::malformed_request_error());
@@ -24,8 +26,9 @@ Result<crypto::NetworkSecret, Error> root_key_at(const node::Node& node, const j
                     "the first line of the file names its network"});
 }
 
-Response appoint_new_key(runtime::Engine& engine, const crypto::NetworkSecret& root,
-                         const std::string& name, std::string_view passphrase) {
+Result<doc::AdminKey, Error> appoint_new_key(runtime::Engine& engine,
+                                             const crypto::NetworkSecret& root,
+                                             const std::string& name, std::string_view passphrase) {
   const store::StateStore& store = engine.startup_state().store;
   if (store.is_discarding())
     return Fail(
@@ -37,7 +40,7 @@ Response appoint_new_key(runtime::Engine& engine, const crypto::NetworkSecret& r
   const records::Key key = crypto::derive_public_key(secret);
   auto done = SigningKeyFile::write(store.directory() / kNextAdminKeyFile, secret, passphrase);
   if (done) done = engine.node().admin_keys().appoint(io::now(), root, key, name);
-  if (done) return admin_json(engine.node(), key);
+  if (done) return admin_key_row(engine.node(), key);
   (void)store.erase(kNextAdminKeyFile);
   return Fail(done.error());
 }
@@ -89,33 +92,36 @@ std::optional<SigningKeyFile> active_admin_key(runtime::Engine& engine) {
   return *std::move(file);
 }
 
-Response add_key(runtime::Engine& engine, const json& body) {
+Result<doc::AdminKey, Error> add_key(runtime::Engine& engine,
+                                     const doc::WithCredentials<doc::AddKeyRequest>& call) {
+  const auto& [request, credentials] = call;
   node::Node& node = engine.node();
-  const auto root = root_key_at(node, body);
+  const auto root = root_key_of(node, credentials);
   if (!root) return Fail(root.error());
   if (active_admin_key(engine))
     return Fail(
         Error{Errc::kExists, "this node already has an admin key",
               "replace it with `ginnel admin add --replace`, or run `ginnel admin remove` first"});
-  std::string name = string_at(body, "name");
+  std::string name = request.name;
   if (name.empty()) name = node.self().name;
   if (const auto other = node.admin_keys().resolve(name);
       other && node.authority().is_admin(*other))
     return Fail(Error{Errc::kNameTaken, "another admin key is named " + name,
                       "choose another name with --name"});
-  return appoint_new_key(engine, *root, name, string_at(body, "new_passphrase"));
+  return appoint_new_key(engine, *root, name, credentials.new_passphrase.value_or(""));
 }
 
-Response rotate_key(runtime::Engine& engine, const json& body) {
+Result<doc::AdminKey, Error> rotate_key(runtime::Engine& engine,
+                                        const doc::Credentials& credentials) {
   node::Node& node = engine.node();
-  const auto root = root_key_at(node, body);
+  const auto root = root_key_of(node, credentials);
   if (!root) return Fail(root.error());
   const auto old = active_admin_key(engine);
   if (!old)
     return Fail(
         Error{Errc::kDenied, "cannot rotate: this node has no admin key", "ginnel admin add"});
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
-  const std::string name = string_at(admin_json(node, old->public_key()), "name");
+  const std::string name = admin_key_row(node, old->public_key()).name;
   if (!knows_all_records(node, fingerprint))
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot rotate: no other node has confirmed that this one has all records",
@@ -135,23 +141,23 @@ Response rotate_key(runtime::Engine& engine, const json& body) {
                       "review `ginnel audit`, then run `ginnel admin remove " + name +
                           "` and `ginnel admin add`"});
 
-  const std::string passphrase = old->is_encrypted() ? string_at(body, "passphrase") : "";
+  const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
   if (const auto key = old->unlock(passphrase); !key) return Fail(key.error());
-  Response out =
-      appoint_new_key(engine, *root, name, string_at(body, "new_passphrase", passphrase));
+  auto out = appoint_new_key(engine, *root, name, credentials.new_passphrase.value_or(passphrase));
   if (!out) return out;
   if (auto done = node.admin_keys().remove(io::now(), *root, *plan); !done)
     return Fail(done.error());
   return out;
 }
 
-Response remove_key(node::Node& node, const json& body) {
-  const auto root = root_key_at(node, body);
+Result<doc::KeyRemoval, Error> remove_key(node::Node& node,
+                                          const doc::WithCredentials<doc::RemoveKeyRequest>& call) {
+  const auto& [request, credentials] = call;
+  const auto root = root_key_of(node, credentials);
   if (!root) return Fail(root.error());
-  const auto plan = node.admin_keys().plan_removal(string_at(body, "name"),
-                                                   {.keep_all = bool_at(body, "keep_all"),
-                                                    .last_good = strings_at(body, "last_good"),
-                                                    .keep = strings_at(body, "keep")});
+  const auto plan = node.admin_keys().plan_removal(
+      request.name,
+      {.keep_all = request.keep_all, .last_good = request.last_good, .keep = request.keep});
   if (!plan) return Fail(plan.error());
   const records::Authority after = authority_after(node, *plan);
   if (after.hubs().empty())
@@ -159,21 +165,20 @@ Response remove_key(node::Node& node, const json& body) {
         Error{Errc::kUsage,
               "cannot remove the key: without the records that would be void, no hub would be left",
               "keep the hubs' invitations with --last-good or --keep; see `ginnel audit`"});
-  json out{
-      {"kept", plan->kept.size()},
-      {"voided", json::array()},
-      {"lose_access", lost_members(node.registry().members(), {after, node.self().identity_key})},
-      {"synced", knows_all_records(node, string_at(body, "name"))}};
+  doc::KeyRemoval out{
+      .kept = plan->kept.size(),
+      .lose_access = lost_members(node.registry().members(), {after, node.self().identity_key}),
+      .synced = knows_all_records(node, request.name)};
   const std::set voided(plan->voided.begin(), plan->voided.end());
   for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall())) {
-    if (voided.contains(entry.record)) out["voided"].push_back(audit_json(entry));
+    if (voided.contains(entry.record)) out.voided.push_back(audit_row(entry));
   }
-  out["done"] = bool_at(body, "yes") || (out["voided"].empty() && bool_at(out, "synced"));
-  if (bool_at(out, "done")) {
+  out.done = request.yes || (out.voided.empty() && out.synced);
+  if (out.done) {
     if (auto done = node.admin_keys().remove(io::now(), *root, *plan); !done)
       return Fail(done.error());
   }
-  out.update(admin_json(node, plan->admin));
+  out.key = admin_key_row(node, plan->admin);
   return out;
 }
 

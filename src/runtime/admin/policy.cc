@@ -11,18 +11,17 @@ namespace {
 constexpr Nanoseconds kDefaultRollbackTimeout = 60s;
 
 template <class Term>
-json rule_terms_json(const std::vector<Term>& terms) {
-  json out = json::array();
+std::vector<std::string> term_texts(const std::vector<Term>& terms) {
+  std::vector<std::string> out;
   for (const Term& term : terms) out.push_back(std::invoke(&Term::text, term));
   return out;
 }
 
-json rules_json(const acl::Rules& rules) {
-  json out = json::array();
+std::vector<doc::PolicyRule> rule_rows(const acl::Rules& rules) {
+  std::vector<doc::PolicyRule> out;
   for (const acl::Rule& rule : rules) {
-    out.push_back({{"from", rule_terms_json(rule.from)},
-                   {"to", rule_terms_json(rule.to)},
-                   {"what", rule_terms_json(rule.what)}});
+    out.push_back(
+        {.from = term_texts(rule.from), .to = term_texts(rule.to), .what = term_texts(rule.what)});
   }
   return out;
 }
@@ -44,7 +43,8 @@ std::vector<acl::Principal> known_principals(const node::Node& node) {
 }
 
 // Selectors that match no node are usually typos.
-json selector_warnings(const node::Node& node, const acl::Selectors& selectors) {
+std::vector<std::string> selector_warnings(const node::Node& node,
+                                           const acl::Selectors& selectors) {
   const std::vector<acl::Principal> principals = known_principals(node);
   std::set<std::string> out;
   for (const acl::PrincipalSelector& selector : selectors) {
@@ -52,16 +52,17 @@ json selector_warnings(const node::Node& node, const acl::Selectors& selectors) 
     if (selector.is_for_members() && std::ranges::none_of(principals, matches))
       out.insert(selector.text + " does not match any known node");
   }
+  return {out.begin(), out.end()};
+}
+
+std::vector<doc::NameApproval> approval_rows(const std::vector<records::Naming>& approvals) {
+  std::vector<doc::NameApproval> out;
+  for (const auto& [id, name] : approvals) out.push_back({.id = id.text(), .name = name});
   return out;
 }
 
-json approvals_json(const std::vector<records::Naming>& approvals) {
-  json out = json::array();
-  for (const auto& [id, name] : approvals) out.push_back({{"id", id.text()}, {"name", name}});
-  return out;
-}
-
-void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& policy, json& warnings,
+void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& policy,
+                           std::vector<std::string>& warnings,
                            const std::vector<records::Naming>& planned = {}) {
   const std::set<std::string> names = policy.names();
   std::set<Id> handled;
@@ -87,7 +88,8 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
 }
 
 // Runs the tests as if every name were approved, except that those in `strict` really have to be.
-Result<acl::NetworkPolicy, Error> load_tested_policy(const node::Node& node, const json& body,
+Result<acl::NetworkPolicy, Error> load_tested_policy(const node::Node& node,
+                                                     const doc::PolicyFileRequest& request,
                                                      const std::set<std::string>& strict) {
   const auto lookup = [&](const std::string& text) {
     auto found = node.access().find_principal(text);
@@ -100,105 +102,103 @@ Result<acl::NetworkPolicy, Error> load_tested_policy(const node::Node& node, con
     if (is_unapproved) found->is_name_approved = false;
     return is_member ? std::optional(*found) : std::nullopt;
   };
-  return config::load_policy(string_at(body, "toml"), string_at(body, "file", "-"), lookup);
+  return config::load_policy(request.toml.value_or(""), request.file, lookup);
 }
 
-Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node, const json& body) {
-  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
-  auto policy = load_tested_policy(node, body, {});
+Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node,
+                                                   const doc::PolicyFileRequest& request) {
+  if (!request.toml) return Fail(local_api::malformed_request_error());
+  auto policy = load_tested_policy(node, request, {});
   if (!policy) return policy;
   std::set<std::string> strict = policy->names();
   for (const records::Naming& approval : node.admin().plan_approvals(*policy))
     strict.erase(approval.name);
   // A node that has taken a name from the policy in effect must not be able to block changes.
   for (const std::string& name : node.access().network().policy().names()) strict.erase(name);
-  const auto tested = load_tested_policy(node, body, strict);
+  const auto tested = load_tested_policy(node, request, strict);
   if (tested) return policy;
   return Fail(Error{
       tested.error().code, tested.error().text,
       "approve the node's name with `ginnel nodes set NAME --name NAME`, or revoke the node"});
 }
 
-// A mistyped or negative value must not disable the rollback.
-std::chrono::seconds requested_trial(const json& body, Nanoseconds fallback) {
-  if (body.value("trial", 0.0) < 0) return -1s;
-  return std::chrono::ceil<std::chrono::seconds>(seconds_at(body, "trial", fallback));
+// A negative value must not be rounded to 0, which disables the rollback.
+std::chrono::seconds trial_seconds(Nanoseconds trial) {
+  return trial < 0s ? -1s : std::chrono::ceil<std::chrono::seconds>(trial);
 }
 
-json diff_json(const acl::NetworkPolicy& before, const acl::NetworkPolicy& after) {
-  const std::string diff = acl::policy_diff(before, after);
-  return {{"v", 1}, {"changed", !diff.empty()}, {"diff", diff}};
-}
-
-Response change_policy(node::Node& node, const auto& change) {
+Result<doc::PolicyChange, Error> change_policy(node::Node& node, const auto& change) {
   const acl::NetworkPolicy before = node.access().network().policy();
   if (const auto done = change(); !done) return Fail(done.error());
-  json out = show_policy(node);
-  out.update(diff_json(before, node.access().network().policy()));
-  return out;
+  const std::string diff = acl::policy_diff(before, node.access().network().policy());
+  return doc::PolicyChange{.policy = show_policy(node), .changed = !diff.empty(), .diff = diff};
 }
 
 }  // namespace
 
-json show_policy(const node::Node& node) {
+doc::Policy show_policy(const node::Node& node) {
   const node::NetworkRules& network = node.access().network();
   const acl::Policy rules = node.access().policy();
   const records::RecordPtr& record = network.in_effect();
   const auto end = network.rollback_at();
   acl::NetworkPolicy with_local = network.policy();
   with_local.rules.insert(with_local.rules.end(), rules.local.begin(), rules.local.end());
-  json warnings = selector_warnings(node, with_local.selectors());
+  std::vector<std::string> warnings = selector_warnings(node, with_local.selectors());
   warn_of_unbound_names(node, network.policy(), warnings);
   if (const auto closed = node.replication().incompleteness()) warnings.push_back(closed->text);
-  return {
-      {"v", 1},
-      // A lost policy must not be exported as one that allows all traffic.
-      {"toml", network.denies_all() && !record ? "" : config::policy_toml(network.policy())},
-      {"id", record ? json(records::short_id(record->hash)) : json()},
-      {"signed", record ? json(rfc3339(records::to_wall(record->time))) : json()},
-      {"trial_left", end ? json(std::chrono::duration<double>(*end - io::now()).count()) : json()},
-      {"network", rules_json(rules.network)},
-      {"own", rules_json(rules.local)},
-      {"warnings", warnings}};
-}
-
-Response diff_policy(node::Node& node, const json& body) {
-  const auto policy = requested_policy(node, body);
-  if (!policy) return Fail(policy.error());
-  json out = diff_json(node.access().network().policy(), *policy);
-  out["warnings"] = selector_warnings(node, policy->selectors());
-  const auto approvals = node.admin().plan_approvals(*policy);
-  out["approved"] = approvals_json(approvals);
-  warn_of_unbound_names(node, *policy, out["warnings"], approvals);
-  if (node.access().network().rollback_at())
-    out["warnings"].push_back("compared with a policy that is pending confirmation");
-  if (const auto closed = node.replication().incompleteness())
-    out["warnings"].push_back(closed->text);
+  doc::Policy out{.network = rule_rows(rules.network),
+                  .own = rule_rows(rules.local),
+                  .warnings = std::move(warnings)};
+  // A lost policy must not be exported as one that allows all traffic.
+  if (record || !network.denies_all()) out.toml = config::policy_toml(network.policy());
+  if (record) {
+    out.id = records::short_id(record->hash);
+    out.signed_at = rfc3339(records::to_wall(record->time));
+  }
+  if (end) out.trial_left = *end - io::now();
   return out;
 }
 
-Response apply_policy(node::Node& node, const json& body) {
+Result<doc::PolicyDiff, Error> diff_policy(node::Node& node,
+                                           const doc::PolicyFileRequest& request) {
+  const auto policy = requested_policy(node, request);
+  if (!policy) return Fail(policy.error());
+  doc::PolicyDiff out{.diff = acl::policy_diff(node.access().network().policy(), *policy)};
+  out.changed = !out.diff.empty();
+  out.warnings = selector_warnings(node, policy->selectors());
+  const auto approvals = node.admin().plan_approvals(*policy);
+  out.approved = approval_rows(approvals);
+  warn_of_unbound_names(node, *policy, out.warnings, approvals);
+  if (node.access().network().rollback_at())
+    out.warnings.push_back("compared with a policy that is pending confirmation");
+  if (const auto closed = node.replication().incompleteness()) out.warnings.push_back(closed->text);
+  return out;
+}
+
+Result<doc::PolicyChange, Error> apply_policy(node::Node& node,
+                                              const doc::PolicyFileRequest& request) {
   if (auto allowed = node.admin_signer().check("change the policy"); !allowed)
     return Fail(allowed.error());
-  const auto policy = requested_policy(node, body);
+  const auto policy = requested_policy(node, request);
   if (!policy) return Fail(policy.error());
-  const auto trial = requested_trial(body, kDefaultRollbackTimeout);
+  const auto trial = trial_seconds(request.trial.value_or(kDefaultRollbackTimeout));
   const auto approvals = node.admin().plan_approvals(*policy);
-  Response out =
+  auto out =
       change_policy(node, [&] { return node.admin().apply_policy(io::now(), *policy, trial); });
-  if (out) (*out)["approved"] = approvals_json(approvals);
+  if (out) out->approved = approval_rows(approvals);
   return out;
 }
 
-Response confirm_policy(node::Node& node, const json& body) {
-  const std::string id = body.value("id", "");
-  return change_policy(node, [&] { return node.admin().confirm_policy(io::now(), id); });
+Result<doc::PolicyChange, Error> confirm_policy(node::Node& node,
+                                                const doc::PolicyIdRequest& request) {
+  return change_policy(node, [&] { return node.admin().confirm_policy(io::now(), request.id); });
 }
 
-Response rollback_policy(node::Node& node, const json& body) {
-  const std::string id = body.value("id", "");
-  const auto trial = requested_trial(body, 0s);
-  return change_policy(node, [&] { return node.admin().rollback_policy(io::now(), id, trial); });
+Result<doc::PolicyChange, Error> rollback_policy(node::Node& node,
+                                                 const doc::PolicyIdRequest& request) {
+  const auto trial = trial_seconds(request.trial.value_or(0s));
+  return change_policy(node,
+                       [&] { return node.admin().rollback_policy(io::now(), request.id, trial); });
 }
 
 }  // namespace ginnel::admin

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "runtime/api_server/message.h"
+#include "runtime/doc/codec.h"
 
 namespace ginnel::local_api {
 
@@ -70,6 +71,14 @@ template <class Api>
 void call_handler(Api& api, void (Api::*handler)(const nlohmann::json&, const Responder&),
                   const RoutedRequest& call) {
   (api.*handler)(call.body, call.responder);
+}
+
+template <class Api, class Document>
+void call_handler(Api& api, void (Api::*handler)(const Document&, const Responder&),
+                  const RoutedRequest& call) {
+  const auto request = doc::decode_request<Document>(call.body);
+  if (!request) return call.responder.fail(request.error());
+  (api.*handler)(*request, call.responder);
 }
 
 // Calls `handler` on the one of `apis` that it is a member of.

@@ -1,0 +1,322 @@
+// The documents of the administrative calls. See docs/reference/local-api.md.
+//
+// Times are kept as RFC 3339 text: a signer chooses them, and must not be able to make a listing
+// undecodable.
+#pragma once
+#include "runtime/doc/status.h"
+
+namespace ginnel::doc {
+
+// Fields of any request that signs records.
+struct Credentials {
+  std::string passphrase;  // of the admin key
+  std::string root_key;    // base64
+  std::optional<std::string> new_passphrase;
+  GINNEL_FIELDS(omit_empty(passphrase), omit_empty(root_key), omit_null(new_passphrase))
+};
+
+template <class Request>
+struct WithCredentials {
+  Request request;
+  Credentials credentials;
+  GINNEL_FIELDS(flatten(request), flatten(credentials))
+};
+
+struct Tenure {
+  std::string owner;
+  std::string end;
+  GINNEL_FIELDS(or_null(owner), or_null(end))
+};
+
+struct TenureChange {
+  std::optional<std::string> owner;  // empty for none
+  std::optional<std::string> end;    // a time, or "never"
+  GINNEL_FIELDS(omit_null(owner), omit_null(end))
+};
+
+// ---- invitations ----
+
+struct InviteRequest {
+  bool hub = false;
+  Nanoseconds ttl = 1h;
+  std::uint32_t uses = 1;
+  std::map<std::string, std::string> tags;
+  std::string name;
+  bool ephemeral = false;
+  std::string replace;
+  TenureChange tenure;
+  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(ephemeral), omit_empty(replace),
+                flatten(tenure))
+};
+
+struct NewToken {
+  std::string token;
+  std::string expires;
+  GINNEL_FIELDS(token, expires)
+};
+
+struct CancelInviteRequest {
+  std::string id;
+  std::string token;  // instead of its id
+  bool revoke_nodes = false;
+  GINNEL_FIELDS(id, omit_empty(token), revoke_nodes)
+};
+
+struct CancelledInvite {
+  std::string id;
+  std::vector<std::string> revoked;
+  GINNEL_FIELDS(id, revoked)
+};
+
+struct Invite {
+  std::string id;
+  std::string state;
+  std::string admin;
+  std::string role;
+  std::string name;
+  std::uint64_t uses = 0;
+  std::uint64_t redeemed = 0;
+  bool ephemeral = false;
+  std::string replaces;
+  std::string expires;
+  std::map<std::string, std::string> tags;
+  Tenure tenure;
+  GINNEL_FIELDS(id, state, admin, role, or_null(name), uses, redeemed, ephemeral, or_null(replaces),
+                expires, tags, flatten(tenure))
+};
+
+struct Invites {
+  std::vector<Invite> invites;
+  GINNEL_FIELDS(invites)
+};
+
+// ---- nodes ----
+
+struct NodeRow {
+  std::string id;
+  std::string name;
+  std::string address;
+  std::string state;
+  std::string role;
+  std::map<std::string, std::string> tags;
+  std::string since;
+  std::string until;  // when its certificate expires
+  std::string last_seen;
+  std::string version;
+  bool ephemeral = false;
+  bool stopped = false;
+  std::optional<std::vector<ReportedProblem>> health;
+  std::optional<std::uint64_t> serial;
+  std::string token;
+  std::string enrolled_by;  // an admin key, or a WireGuard client's gateway
+  std::string creator;
+  std::string revoked;
+  std::string revoked_by;
+  Tenure tenure;
+  GINNEL_FIELDS(or_null(id), or_null(name), or_null(address), state, role, tags, or_null(since),
+                or_null(until), or_null(last_seen), or_null(version), ephemeral, stopped, health,
+                serial, or_null(token), or_null(enrolled_by), or_null(creator), or_null(revoked),
+                or_null(revoked_by), flatten(tenure))
+};
+
+struct Nodes {
+  std::vector<NodeRow> nodes;
+  std::optional<std::size_t> hidden;  // added by the CLI
+  GINNEL_FIELDS(nodes, omit_null(hidden))
+};
+
+struct PeerRequest {
+  std::string peer;
+  GINNEL_FIELDS(peer)
+};
+
+struct TagRequest {
+  std::string peer;
+  std::map<std::string, std::string> set;
+  std::vector<std::string> del;
+  TenureChange tenure;
+  GINNEL_FIELDS(peer, set, del, flatten(tenure))
+};
+
+struct NodeAttributes {
+  std::string id;
+  std::string name;
+  std::map<std::string, std::string> tags;
+  Tenure tenure;
+  GINNEL_FIELDS(or_null(id), name, tags, flatten(tenure))
+};
+
+struct RenameRequest {
+  std::string peer;
+  std::string name;
+  GINNEL_FIELDS(peer, name)
+};
+
+struct Renamed {
+  std::string id;
+  std::string former;
+  std::string name;
+  std::ptrdiff_t rules = 0;  // those that use the former name
+  bool in_policy = false;
+  GINNEL_FIELDS(id, former, name, rules, in_policy)
+};
+
+// ---- revocation ----
+
+struct RetireRequest {
+  std::string peer;
+  bool yes = false;
+  GINNEL_FIELDS(peer, yes)
+};
+
+struct OpenToken {
+  std::string id;
+  std::uint64_t left = 0;  // uses
+  GINNEL_FIELDS(id, left)
+};
+
+struct StillOwned {
+  std::string owner;
+  std::vector<std::string> devices;
+  std::vector<std::string> tokens;
+  GINNEL_FIELDS(owner, devices, tokens)
+};
+
+struct Revoked {
+  std::string id;
+  std::string name;
+  bool name_retired = false;
+  std::optional<OpenToken> open_token;
+  std::vector<std::string> unconfirmed;
+  std::vector<std::string> hubs;  // those that remain, if it was one
+  std::vector<std::string> wg_clients;
+  std::vector<std::string> admin_keys;
+  std::optional<StillOwned> still_owned;
+  std::string via;  // the remote gateway that has revoked its WireGuard client
+  GINNEL_FIELDS(or_null(id), name, name_retired, open_token, unconfirmed, hubs, wg_clients,
+                admin_keys, still_owned, omit_empty(via))
+};
+
+struct OffboardRequest {
+  std::string owner;
+  GINNEL_FIELDS(owner)
+};
+
+struct Offboarded {
+  std::string owner;
+  std::string incomplete;
+  std::vector<std::string> nodes;
+  std::vector<std::string> wg_clients;
+  std::vector<std::string> tokens;
+  std::vector<std::string> open_tokens;
+  GINNEL_FIELDS(owner, or_null(incomplete), nodes, wg_clients, tokens, open_tokens)
+};
+
+// ---- keys and the audit log ----
+
+struct RotatedSessionKey {
+  std::string id;
+  std::string fingerprint;
+  GINNEL_FIELDS(id, fingerprint)
+};
+
+struct AddKeyRequest {
+  std::string name;
+  GINNEL_FIELDS(name)
+};
+
+struct AdminKey {
+  std::string name;
+  std::string fingerprint;
+  std::string node;
+  std::string state;
+  GINNEL_FIELDS(name, fingerprint, or_null(node), state)
+};
+
+struct AdminKeys {
+  std::vector<AdminKey> admins;
+  GINNEL_FIELDS(admins)
+};
+
+struct AuditChange {
+  std::string field;
+  std::optional<std::string> before;
+  std::optional<std::string> after;
+  GINNEL_FIELDS(field, named("old", before), named("new", after))
+};
+
+struct AuditRecord {
+  std::string id;
+  std::string previous;
+  std::string time;
+  std::string admin;
+  std::string fingerprint;
+  std::string kind;
+  std::string what;
+  std::vector<AuditChange> changes;
+  bool is_void = false;
+  bool fork = false;
+  std::optional<bool> head;  // the last one that this node has signed
+  GINNEL_FIELDS(id, or_null(previous), time, admin, or_null(fingerprint), kind, what, changes,
+                named("void", is_void), fork, omit_null(head))
+};
+
+struct AuditLog {
+  std::vector<AuditRecord> records;
+  GINNEL_FIELDS(records)
+};
+
+struct RemoveKeyRequest {
+  std::string name;
+  bool keep_all = false;
+  std::vector<std::string> last_good;
+  std::vector<std::string> keep;
+  bool yes = false;
+  GINNEL_FIELDS(name, keep_all, last_good, keep, yes)
+};
+
+struct KeyRemoval {
+  std::size_t kept = 0;
+  std::vector<AuditRecord> voided;
+  std::vector<std::string> lose_access;
+  bool synced = false;
+  bool done = false;  // false for a preview
+  AdminKey key;
+  GINNEL_FIELDS(kept, voided, lose_access, synced, done, flatten(key))
+};
+
+// ---- hubs and the key-value store ----
+
+struct HubMovedRequest {
+  std::vector<std::string> at;
+  GINNEL_FIELDS(at)
+};
+
+struct RecoverRequest {
+  std::string peer;
+  std::optional<std::uint8_t> slot;
+  GINNEL_FIELDS(peer, slot)
+};
+
+struct StoreMoveRequest {
+  std::string to;
+  bool force = false;
+  GINNEL_FIELDS(to, force)
+};
+
+// The later steps of a move take this as their request, and read only `plan`.
+struct StorePlan {
+  std::string plan;
+  std::string from;
+  std::string to;
+  GINNEL_FIELDS(plan, from, to)
+};
+
+// An encoded kv::Request or kv::Response.
+struct StoreMessage {
+  std::string hub;
+  Payload data;
+  GINNEL_FIELDS(hub, flatten(data))
+};
+
+}  // namespace ginnel::doc

@@ -1,0 +1,42 @@
+// The documents of /v1/wg/export. See docs/reference/local-api.md.
+#pragma once
+#include "runtime/doc/admin.h"
+
+namespace ginnel::doc {
+
+struct WgExportRequest {
+  std::string name;
+  std::string public_key;          // base64
+  std::optional<std::string> via;  // the gateway, if it is another node
+  std::string endpoint;            // "HOST:PORT", or empty to detect it
+  std::vector<std::string> tags;   // "key=value"
+  bool exit = false;               // route all of the client's traffic through the tunnel
+  TenureChange tenure;
+  GINNEL_FIELDS(name, public_key, via, or_null(endpoint), tags, exit, flatten(tenure))
+};
+
+struct WgGateway {
+  std::string name;
+  std::string public_key;
+  std::string endpoint;
+  std::vector<std::string> addresses;
+  GINNEL_FIELDS(name, public_key, endpoint, addresses)
+};
+
+struct WgExport {
+  std::string name;
+  std::string public_key;
+  std::vector<std::string> addresses;
+  std::optional<std::size_t> mtu;
+  std::vector<std::string> allowed_ips;
+  std::vector<std::string> dns;
+  std::string warning;
+  WgGateway node;
+  std::string via;
+  std::string note;
+  std::string config;  // added by the CLI, which has the private key
+  GINNEL_FIELDS(name, public_key, addresses, mtu, allowed_ips, or_null(dns), or_null(warning), node,
+                omit_empty(via), omit_empty(note), omit_empty(config))
+};
+
+}  // namespace ginnel::doc
