@@ -25,7 +25,7 @@ else()
 endif()
 ginnel_module(backends COLD
   SOURCES ${platform_sources}
-    daemon_client/json_codec.cc daemon_client/admin_codec.cc embedded/embedded_driver.cc
+    daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
   DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
 ginnel_test(library_test SOURCES embedded/library_test.cc ${platform_tests}

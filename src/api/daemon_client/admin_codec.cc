@@ -1,9 +1,10 @@
 #include "api/daemon_client/admin_codec.h"
 
-#include "api/daemon_client/json_codec.h"
+#include <nlohmann/json.hpp>
+
+#include "crypto/base64.h"
 #include "proto/wire/token.h"
 #include "runtime/admin/calls.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::api {
@@ -19,83 +20,102 @@ struct AdminTexts {
   GINNEL_FIELDS(token, diff, toml)
 };
 
-AdminCall encode_action(const Invitation& x) {
-  return {"/v1/invite",
-          &AdminApi::sign<admin::invite>,
-          {{"hub", x.hub},
-           {"uses", x.uses},
-           {"ttl", x.ttl.count()},
-           {"name", x.name},
-           {"tags", x.tags},
-           {"ephemeral", x.ephemeral},
-           {"replace", x.replace}}};
+// Saturates instead of overflowing, so that the call rejects an absurd duration.
+Nanoseconds admin_duration(std::chrono::seconds duration) {
+  return std::clamp<std::chrono::seconds>(duration, -1s, std::chrono::years(100));
 }
 
-AdminCall encode_action(const AdminRequest::CancelInvite& x) {
-  const bool is_token = x.token.find(wire::kTokenPrefix) != std::string_view::npos;
-  return {"/v1/invite/cancel",
-          &AdminApi::sign<admin::cancel_invite>,
-          {{is_token ? "token" : "id", x.token}, {"revoke_nodes", x.revoke_nodes}}};
-}
+struct AdminCallEncoder {
+  using Call = Result<AdminCall, Error>;
 
-AdminCall encode_action(const AdminRequest::Revoke& x) {
-  return {"/v1/revoke", &AdminApi::sign<admin::revoke>, {{"peer", x.peer}}};
-}
+  Call operator()(const Invitation& x) const {
+    return post("/v1/invite", &AdminApi::sign<admin::invite>,
+                doc::InviteRequest{.hub = x.hub,
+                                   .ttl = admin_duration(x.ttl),
+                                   .uses = x.uses,
+                                   .tags = x.tags,
+                                   .name = x.name,
+                                   .ephemeral = x.ephemeral,
+                                   .replace = x.replace});
+  }
 
-AdminCall encode_action(const AdminRequest::Tag& x) {
-  return {"/v1/nodes/tag",
-          &AdminApi::sign<admin::tag>,
-          {{"peer", x.peer}, {"set", x.set}, {"del", x.del}}};
-}
+  Call operator()(const AdminRequest::CancelInvite& x) const {
+    doc::CancelInviteRequest request{.revoke_nodes = x.revoke_nodes};
+    if (x.token.find(wire::kTokenPrefix) == std::string_view::npos) {
+      request.id = x.token;
+    } else {
+      request.token = x.token;
+    }
+    return post("/v1/invite/cancel", &AdminApi::sign<admin::cancel_invite>, request);
+  }
 
-AdminCall encode_action(const AdminRequest::Rename& x) {
-  return {"/v1/nodes/rename", &AdminApi::sign<admin::rename>, {{"peer", x.peer}, {"name", x.name}}};
-}
+  Call operator()(const AdminRequest::Revoke& x) const {
+    return post("/v1/revoke", &AdminApi::sign<admin::revoke>,
+                doc::PeerRequest{std::string(x.peer)});
+  }
 
-AdminCall encode_action(const AdminRequest::ShowPolicy&) {
-  return {"/v1/policy", &AdminApi::read<admin::show_policy>, {}, "GET"};
-}
+  Call operator()(const AdminRequest::Tag& x) const {
+    return post("/v1/nodes/tag", &AdminApi::sign<admin::tag>,
+                doc::TagRequest{.peer = std::string(x.peer), .set = x.set, .del = x.del});
+  }
 
-AdminCall encode_action(const AdminRequest::DiffPolicy& x) {
-  return {"/v1/policy/diff", &AdminApi::read<admin::diff_policy>, {{"toml", x.toml}}};
-}
+  Call operator()(const AdminRequest::Rename& x) const {
+    return post("/v1/nodes/rename", &AdminApi::sign<admin::rename>,
+                doc::RenameRequest{.peer = std::string(x.peer), .name = std::string(x.name)});
+  }
 
-AdminCall encode_action(const AdminRequest::ApplyPolicy& x) {
-  return {"/v1/policy/apply",
-          &AdminApi::sign<admin::apply_policy>,
-          {{"toml", x.toml}, {"trial", x.trial.count()}}};
-}
+  Call operator()(const AdminRequest::ShowPolicy&) const {
+    return AdminCall{"/v1/policy", &AdminApi::read<admin::show_policy>, "", "GET"};
+  }
 
-AdminCall encode_action(const AdminRequest::ConfirmPolicy&) {
-  return {"/v1/policy/confirm", &AdminApi::sign<admin::confirm_policy>, {}};
-}
+  Call operator()(const AdminRequest::DiffPolicy& x) const {
+    return post("/v1/policy/diff", &AdminApi::read<admin::diff_policy>,
+                doc::PolicyFileRequest{.toml = std::string(x.toml)});
+  }
 
-AdminCall encode_action(const AdminRequest::RollbackPolicy& x) {
-  return {"/v1/policy/rollback", &AdminApi::sign<admin::rollback_policy>, {{"id", x.id}}};
-}
+  Call operator()(const AdminRequest::ApplyPolicy& x) const {
+    return post(
+        "/v1/policy/apply", &AdminApi::sign<admin::apply_policy>,
+        doc::PolicyFileRequest{.toml = std::string(x.toml), .trial = admin_duration(x.trial)});
+  }
 
-Result<AdminCall, Error> encode_action(const AdminRequest::AddKey& x) {
-  const auto file = store::SigningKeyFile::read(x.root_key_file);
-  const auto key = file ? file->unlock(x.options.root_passphrase) : Fail(file.error());
-  if (!key) return Fail(key.error());
-  return AdminCall{"/v1/admin/add",
-                   &AdminApi::add_key,
-                   {{"root_key", crypto::to_base64(key->bytes())},
-                    {"name", x.options.name},
-                    {"new_passphrase", x.options.passphrase}}};
-}
+  Call operator()(const AdminRequest::ConfirmPolicy&) const {
+    return post("/v1/policy/confirm", &AdminApi::sign<admin::confirm_policy>,
+                doc::PolicyIdRequest());
+  }
+
+  Call operator()(const AdminRequest::RollbackPolicy& x) const {
+    return post("/v1/policy/rollback", &AdminApi::sign<admin::rollback_policy>,
+                doc::PolicyIdRequest{.id = std::string(x.id)});
+  }
+
+  Call operator()(const AdminRequest::AddKey& x) {
+    const auto file = store::SigningKeyFile::read(x.root_key_file);
+    const auto key = file ? file->unlock(x.options.root_passphrase) : Fail(file.error());
+    if (!key) return Fail(key.error());
+    credentials.root_key = crypto::to_base64(key->bytes());
+    credentials.new_passphrase = x.options.passphrase;
+    return post("/v1/admin/add", &AdminApi::add_key, doc::AddKeyRequest{x.options.name});
+  }
+
+  Call post(const char* path, AdminApi::Handler handler, doc::Field request) const {
+    auto body = doc::encode_lossless(doc::WithCredentials<doc::Field>{request, credentials});
+    if (!body) return Fail(Error{Errc::kUsage, "an argument is not valid UTF-8", ""});
+    return AdminCall{path, handler, *std::move(body)};
+  }
+
+  doc::Credentials credentials;
+};
 
 }  // namespace
 
 Result<AdminCall, Error> to_admin_call(const AdminRequest& request) {
-  auto out = std::visit(
-      [](const auto& action) -> Result<AdminCall, Error> { return encode_action(action); },
-      request.action);
-  if (!out) return out;
-  out->body["passphrase"] = request.passphrase;
-  if (!serialize_body(out->body))
-    return Fail(Error{Errc::kUsage, "an argument is not valid UTF-8", ""});
-  return out;
+  AdminCallEncoder encoder{{.passphrase = std::string(request.passphrase)}};
+  return std::visit(encoder, request.action);
+}
+
+void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::AdminApi::Done& done) {
+  (api.*call.handler)(nlohmann::json::parse(call.body, nullptr, false), done);
 }
 
 AdminResult to_admin_result(const admin::Response& response) {

@@ -4,6 +4,8 @@
 
 #include "node/node.h"
 #include "runtime/admin/admin_api.h"
+#include "runtime/api_server/message.h"
+#include "runtime/doc/paths.h"
 #include "runtime/doc/policy.h"
 
 namespace ginnel::daemon {
@@ -21,7 +23,7 @@ class PolicyApi {
   void confirm(const nlohmann::json& body, const local_api::Responder& responder);
   void rollback(const nlohmann::json& body, const local_api::Responder& responder);
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
-  nlohmann::json recent_denials(std::string_view peer) const;
+  std::vector<doc::Denial> recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
   std::optional<Error> ended_access(std::string_view peer) const;
 

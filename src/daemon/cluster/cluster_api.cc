@@ -6,7 +6,6 @@
 #include "io/clock.h"
 #include "proto/swim/queries.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -72,11 +71,10 @@ void ClusterApi::query(const doc::QueryRequest& request, const Responder& respon
   queries_.emplace(*id, PendingQuery{responder});
 }
 
-void ClusterApi::respond(const json& body, const Responder& responder) {
-  const auto data = get_data_or_empty(body);
-  if (!data) return responder.fail(local_api::malformed_request_error());
-  const std::uint64_t ticket = std::strtoull(string_at(body, "ticket").c_str(), nullptr, 10);
-  if (host_.agent().respond(io::now(), ticket, *data)) return responder.ok(kOk);
+void ClusterApi::respond(const doc::RespondRequest& request, const Responder& responder) {
+  const std::string data = request.payload.bytes.value_or("");
+  const std::uint64_t ticket = std::strtoull(request.ticket.c_str(), nullptr, 10);
+  if (host_.agent().respond(io::now(), ticket, bytes_of(data))) return responder.ok(kOk);
   responder.fail({Errc::kRefused,
                   "the query has ended or is already answered, or the response is too large", ""});
 }
@@ -108,9 +106,9 @@ void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {
 
 // ---- waiting ----
 
-void ClusterApi::wait(const json& body, const Responder& responder) {
-  const std::string kind = string_at(body, "for", "online");
-  if (!string_at(body, "peer").empty()) {
+void ClusterApi::wait(const doc::WaitRequest& request, const Responder& responder) {
+  const std::string& kind = request.condition;
+  if (!request.peer.empty()) {
     return responder.fail(
         {Errc::kUsage, "wait: --peer does not apply to gossip members", "ginnel wait --help"});
   }
@@ -135,7 +133,7 @@ void ClusterApi::wait(const json& body, const Responder& responder) {
     host_.loop().remove(it->second.alarm);
     conditions_.erase(it);
   });
-  loop.set(condition.alarm, io::now() + seconds_at(body, "timeout", kDefaultWait));
+  loop.set(condition.alarm, io::now() + request.timeout.value_or(kDefaultWait));
   conditions_.emplace(id, std::move(condition));
   responder.on_cancelled([this, &loop] { loop.post_unbounded([this] { check_conditions(); }); });
   check_conditions();

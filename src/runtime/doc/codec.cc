@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/assert.h"
 #include "base/printable.h"
 #include "base/rfc3339.h"
 #include "runtime/local_api/json_util.h"
@@ -31,7 +30,8 @@ std::string json_string(std::string_view text) {
 
 class Encoder final : public Coder {
  public:
-  explicit Encoder(KeyOrder order) : order_(order) {}
+  // Sets `is_lossy`, if given, when it replaces invalid UTF-8.
+  explicit Encoder(KeyOrder order, bool* is_lossy = nullptr) : order_(order), is_lossy_(is_lossy) {}
 
   std::string encode(Field value) && {
     value.visit(*this, value.value);
@@ -40,7 +40,7 @@ class Encoder final : public Coder {
     if (is_object && order_ == KeyOrder::kSorted) std::sort(items_.begin(), items_.end());
     std::string out(1, text_.front());
     for (const auto& [key, item] : items_) {
-      if (is_object) out += json_string(key) + ':';
+      if (is_object) out += quote(key) + ':';
       out += item;
       out += ',';
     }
@@ -52,7 +52,7 @@ class Encoder final : public Coder {
   void reject(std::string_view) override {}
   void scalar(bool& value) override { text_ = value ? "true" : "false"; }
   void scalar(double& value) override { text_ = dump(json(value)); }
-  void scalar(std::string& value) override { text_ = json_string(value); }
+  void scalar(std::string& value) override { text_ = quote(value); }
   void scalar(std::int64_t& value) override { text_ = std::to_string(value); }
   void scalar(std::uint64_t& value) override { text_ = std::to_string(value); }
   void scalar(Raw& value) override { text_ = value.json; }
@@ -63,7 +63,7 @@ class Encoder final : public Coder {
   }
 
   void element(std::size_t, Field value) override {
-    items_.emplace_back("", Encoder(order_).encode(value));
+    items_.emplace_back("", Encoder(order_, is_lossy_).encode(value));
   }
 
   std::map<std::string, std::string> begin_map() override {
@@ -74,7 +74,7 @@ class Encoder final : public Coder {
   void field(std::string_view key, Field value) override {
     text_ = "{}";
     if (value.form == Form::kFlattened) return value.visit(*this, value.value);
-    std::string item = Encoder(order_).encode(value);
+    std::string item = Encoder(order_, is_lossy_).encode(value);
     if (value.form == Form::kOmitNull && item == "null") return;
     if (value.form == Form::kOmitEmpty && is_empty_value(item)) return;
     if (value.form == Form::kOrNull && is_empty_value(item)) item = "null";
@@ -82,7 +82,13 @@ class Encoder final : public Coder {
   }
 
  private:
+  std::string quote(std::string_view text) const {
+    if (is_lossy_ && !is_utf8(text)) *is_lossy_ = true;
+    return json_string(text);
+  }
+
   KeyOrder order_;
+  bool* is_lossy_;
   std::string text_ = "null";                               // a scalar, or a container's brackets
   std::vector<std::pair<std::string, std::string>> items_;  // a container's keys and values
 };
@@ -183,7 +189,7 @@ std::string_view take_member_name(std::string_view& source) {
   std::string_view name = source.substr(0, end);
   source.remove_prefix(std::min(end + 1, source.size()));
   name = name.substr(0, name.find_last_not_of(") ") + 1);
-  return name.substr(name.find_last_of("( ") + 1);
+  return name.substr(name.find_last_of("(. ") + 1);
 }
 
 Field with_form(Field field, Form form) {
@@ -242,7 +248,7 @@ void describe(Coder& coder, Payload& value) {
 }
 
 void describe(Coder& coder, Object& value) {
-  GINNEL_ASSERT(!coder.is_decoding());
+  if (coder.is_decoding()) return;
   coder.begin_map();
   for (const Entry& entry : value) coder.field(entry.key, Raw{entry.json});
 }
@@ -290,6 +296,13 @@ std::string encode_output(Field document) {
 }
 
 std::string encode_request(Field document) { return Encoder(KeyOrder::kListed).encode(document); }
+
+std::optional<std::string> encode_lossless(Field document) {
+  bool is_lossy = false;
+  std::string text = Encoder(KeyOrder::kListed, &is_lossy).encode(document);
+  if (is_lossy) return std::nullopt;
+  return text;
+}
 
 json to_tree(Field document) { return json::parse(encode_request(document), nullptr, false); }
 

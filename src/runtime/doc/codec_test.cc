@@ -77,5 +77,12 @@ TEST(Codec, ReplacesInvalidUtf8) {
             "{\"a\":\"\xef\xbf\xbd\",\"b\":{\"c\":1}}");
 }
 
+TEST(Codec, LosslessEncodingRejectsInvalidUtf8InKeysAndValues) {
+  using Lists = std::map<std::string, std::vector<std::string>>;
+  EXPECT_EQ(encode_lossless(Lists{{"a", {"é"}}}), R"({"a":["é"]})");
+  EXPECT_EQ(encode_lossless(Lists{{"a", {"\xff"}}}), std::nullopt);
+  EXPECT_EQ(encode_lossless(Lists{{"\xff", {"a"}}}), std::nullopt);
+}
+
 }  // namespace
 }  // namespace ginnel::doc
