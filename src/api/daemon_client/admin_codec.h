@@ -1,7 +1,5 @@
 // Translates the library's administrative calls to those of the local API, for both backends.
 #pragma once
-#include <nlohmann/json.hpp>
-
 #include "api/admin_request.h"
 #include "runtime/admin/admin_api.h"
 
@@ -13,12 +11,13 @@ inline constexpr std::chrono::seconds kAdminCallTimeout{60};
 struct AdminCall {
   std::string path;                  // for a daemon
   admin::AdminApi::Handler handler;  // for an embedded node
-  nlohmann::json body;
+  std::string body;
   std::string method = "POST";
 };
 
 // Errors: kUsage (not UTF-8), and those of reading and decrypting the root key.
 Result<AdminCall, Error> to_admin_call(const AdminRequest& request);
-AdminResult to_admin_result(const Result<nlohmann::json, Error>& response);
+void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::AdminApi::Done& done);
+AdminResult to_admin_result(const admin::Response& response);
 
 }  // namespace ginnel::api

@@ -3,29 +3,36 @@
 
 #include "api/daemon_client/admin_codec.h"
 #include "api/daemon_client/daemon_client.h"
-#include "api/daemon_client/json_codec.h"
 #include "base/peer_spec.h"
 #include "runtime/doc/calls.h"
+#include "runtime/doc/cluster.h"
+#include "runtime/doc/election.h"
 #include "runtime/doc/paths.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/local_api/percent_encoding.h"
 
 namespace ginnel::api {
 namespace {
 
-using nlohmann::json;
-
-template <class Parse>
-auto parse_list_response(const Result<json, Error>& response, const char* key, Parse parse) {
-  return response ? parse_list(*response, key, parse)
-                  : decltype(parse_list(*response, key, parse)){};
+MemberInfo to_member_info(const doc::Member& member) {
+  MemberInfo out{.name = member.name,
+                 .address = member.address,
+                 .tags = member.tags,
+                 .suspected_by = member.suspected_by};
+  out.tags.erase("");
+  for (const MemberState state :
+       {MemberState::kSuspect, MemberState::kFailed, MemberState::kLeft}) {
+    if (member.state == member_state_name(state)) out.state = state;
+  }
+  return out;
 }
 
 }  // namespace
 
 std::optional<MasterInfo> DaemonClient::master() {
-  const auto response = rpc_.call({"GET", "/v1/master"});
-  return response ? parse_master_info(*response) : std::nullopt;
+  const auto response = doc::decode_response<doc::Master>(rpc_.call({"GET", "/v1/master"}));
+  if (!response || response->state != "online") return std::nullopt;
+  return MasterInfo{response->node.id, response->node.name, response->fence.value_or(0),
+                    response->here};
 }
 
 std::vector<PeerInfo> DaemonClient::peers() {
@@ -45,9 +52,12 @@ std::vector<HubInfo> DaemonClient::hubs() {
 
 // The daemon omits member Ids, so look them up by name in the peer list.
 std::vector<MemberInfo> DaemonClient::members() {
-  auto out = parse_list_response(rpc_.call({"GET", "/v1/members"}), "members", parse_member_info);
+  const auto response = doc::decode_response<doc::Members>(rpc_.call({"GET", "/v1/members"}));
+  if (!response) return {};
   const auto known = peers();
-  for (MemberInfo& member : out) {
+  std::vector<MemberInfo> out;
+  for (const doc::Member& row : response->members) {
+    MemberInfo& member = out.emplace_back(to_member_info(row));
     if (member.name == name_) member.id = id_;
     const auto peer = std::ranges::find(known, member.name, &PeerInfo::name);
     if (peer != known.end()) member.id = peer->id;
@@ -64,7 +74,7 @@ std::map<std::string, std::string> DaemonClient::tags() {
 
 Result<void, Error> DaemonClient::change_tags(const std::map<std::string, std::string>& set,
                                               const std::vector<std::string>& del) {
-  const auto text = serialize_body(json{{"set", set}, {"del", del}});
+  const auto text = doc::encode_lossless(doc::MemberTagsRequest{.set = set, .del = del});
   if (!text) return Fail(Error{Errc::kUsage, "tags: a key or value is not valid UTF-8", ""});
   const auto response = rpc_.call({"POST", "/v1/tags", *text});
   if (!response) return Fail(response.error());
@@ -89,9 +99,8 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
 AdminResult DaemonClient::administer(const AdminRequest& request) {
   const auto call = to_admin_call(request);
   if (!call) return Fail(call.error());
-  return to_admin_result(rpc_.call_unordered(
-      {call->method, call->path, call->method == "GET" ? "" : call->body.dump()},
-      kAdminCallTimeout));
+  return to_admin_result(
+      rpc_.call_unordered({call->method, call->path, call->body}, kAdminCallTimeout));
 }
 
 // This call may block for a long time, so it is not serialized with other calls.

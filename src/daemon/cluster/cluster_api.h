@@ -2,7 +2,6 @@
 // query, wait and metadata. Event loop thread only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "daemon/cluster/event_log.h"
 #include "daemon/cluster/metadata_api.h"
@@ -33,17 +32,16 @@ class ClusterApi {
         metadata_(host.agent(), host.loop(), std::bind_front(&ClusterHost::flush_metadata, &host)) {
   }
 
-  void tags(const nlohmann::json& body, const local_api::Responder& responder);
-  void event(const nlohmann::json& body, const local_api::Responder& responder);
-  void query(const nlohmann::json& body, const local_api::Responder& responder);
-  void respond(const nlohmann::json& body, const local_api::Responder& responder);
+  void tags(const doc::MemberTagsRequest& request, const local_api::Responder& responder);
+  void event(const doc::UserEventRequest& request, const local_api::Responder& responder);
+  void query(const doc::QueryRequest& request, const local_api::Responder& responder);
+  void respond(const doc::RespondRequest& request, const local_api::Responder& responder);
   void members(const local_api::Responder& responder);
-  void wait(const nlohmann::json& body, const local_api::Responder& responder);
+  void wait(const doc::WaitRequest& request, const local_api::Responder& responder);
   MetadataApi& metadata() { return metadata_; }
   void handle(const swim::AgentEvent& event);
 
  private:
-  using json = nlohmann::json;
   using Responder = local_api::Responder;
 
   struct Condition {

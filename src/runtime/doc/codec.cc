@@ -30,7 +30,8 @@ std::string json_string(std::string_view text) {
 
 class Encoder final : public Coder {
  public:
-  explicit Encoder(KeyOrder order) : order_(order) {}
+  // Sets `is_lossy`, if given, when it replaces invalid UTF-8.
+  explicit Encoder(KeyOrder order, bool* is_lossy = nullptr) : order_(order), is_lossy_(is_lossy) {}
 
   std::string encode(Field value) && {
     value.visit(*this, value.value);
@@ -39,7 +40,7 @@ class Encoder final : public Coder {
     if (is_object && order_ == KeyOrder::kSorted) std::sort(items_.begin(), items_.end());
     std::string out(1, text_.front());
     for (const auto& [key, item] : items_) {
-      if (is_object) out += json_string(key) + ':';
+      if (is_object) out += quote(key) + ':';
       out += item;
       out += ',';
     }
@@ -51,7 +52,7 @@ class Encoder final : public Coder {
   void reject(std::string_view) override {}
   void scalar(bool& value) override { text_ = value ? "true" : "false"; }
   void scalar(double& value) override { text_ = dump(json(value)); }
-  void scalar(std::string& value) override { text_ = json_string(value); }
+  void scalar(std::string& value) override { text_ = quote(value); }
   void scalar(std::int64_t& value) override { text_ = std::to_string(value); }
   void scalar(std::uint64_t& value) override { text_ = std::to_string(value); }
   void scalar(Raw& value) override { text_ = value.json; }
@@ -62,7 +63,7 @@ class Encoder final : public Coder {
   }
 
   void element(std::size_t, Field value) override {
-    items_.emplace_back("", Encoder(order_).encode(value));
+    items_.emplace_back("", Encoder(order_, is_lossy_).encode(value));
   }
 
   std::map<std::string, std::string> begin_map() override {
@@ -73,7 +74,7 @@ class Encoder final : public Coder {
   void field(std::string_view key, Field value) override {
     text_ = "{}";
     if (value.form == Form::kFlattened) return value.visit(*this, value.value);
-    std::string item = Encoder(order_).encode(value);
+    std::string item = Encoder(order_, is_lossy_).encode(value);
     if (value.form == Form::kOmitNull && item == "null") return;
     if (value.form == Form::kOmitEmpty && is_empty_value(item)) return;
     if (value.form == Form::kOrNull && is_empty_value(item)) item = "null";
@@ -81,7 +82,13 @@ class Encoder final : public Coder {
   }
 
  private:
+  std::string quote(std::string_view text) const {
+    if (is_lossy_ && !is_utf8(text)) *is_lossy_ = true;
+    return json_string(text);
+  }
+
   KeyOrder order_;
+  bool* is_lossy_;
   std::string text_ = "null";                               // a scalar, or a container's brackets
   std::vector<std::pair<std::string, std::string>> items_;  // a container's keys and values
 };
@@ -294,6 +301,13 @@ std::string encode_output(Field document) {
 }
 
 std::string encode_request(Field document) { return Encoder(KeyOrder::kListed).encode(document); }
+
+std::optional<std::string> encode_lossless(Field document) {
+  bool is_lossy = false;
+  std::string text = Encoder(KeyOrder::kListed, &is_lossy).encode(document);
+  if (is_lossy) return std::nullopt;
+  return text;
+}
 
 json to_tree(Field document) { return json::parse(encode_request(document), nullptr, false); }
 

@@ -191,6 +191,8 @@ std::string encode(Field document);
 std::string encode_output(Field document);
 // A request body, or any other value: only the keys as listed.
 std::string encode_request(Field document);
+// Like encode_request(), but returns nullopt instead of replacing invalid UTF-8.
+std::optional<std::string> encode_lossless(Field document);
 // For embedding in a document that is built as a tree. Adds no version.
 nlohmann::json to_tree(Field document);
 
