@@ -42,7 +42,7 @@ ginnel_module(cli COLD
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
     top/top_view.cc commands/ip.cc commands/nc.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version
-  TESTS bugreport_test.cc commands_test.cc completion_test.cc document_test.cc filter_test.cc
+  TESTS bugreport_test.cc commands_test.cc completion_test.cc filter_test.cc
     help_test.cc parse_test.cc progress_test.cc render_test.cc
     standard_streams_test.cc top/top_view_test.cc)
 target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 ${GINNEL_QRCODEGEN_LIBRARY})

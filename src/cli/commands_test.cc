@@ -15,16 +15,17 @@
 #include <sstream>
 #include <thread>
 
-#include "cli/document.h"
 #include "cli/run.h"
 #include "crypto/base64.h"
 #include "crypto/dh.h"
 #include "runtime/api_server/server.h"
 #include "runtime/local_api/error_document.h"
+#include "runtime/local_api/json_util.h"
 
 namespace ginnel::cli {
 namespace {
 
+using Json = nlohmann::json;
 using testing::HasSubstr;
 using testing::StartsWith;
 
@@ -233,7 +234,7 @@ TEST_F(CommandTest, JsonErrorIsSingleDocument) {
     const RunResult result = ginnel(args);
     EXPECT_EQ(result.exit, 3);
     EXPECT_EQ(result.out, "");
-    const Json error = child(parse_document(result.err), "error");
+    const Json error = child(Json::parse(result.err), "error");
     EXPECT_EQ(string_at(error, "code"), "E_NOT_RUNNING");
     EXPECT_EQ(number_at(error, "exit"), 3);
   }
@@ -590,13 +591,13 @@ TEST_F(CommandTest, WgExportSendsOnlyPublicKey) {
   const auto bytes = crypto::from_base64(result.out.substr(at + label.size(), 44));
   ASSERT_TRUE(bytes);
   const auto secret = crypto::SessionSecret::from(*bytes).value();
-  const Json body = parse_document(request_log().substr(std::string("POST /v1/wg/export ").size()));
+  const Json body = Json::parse(request_log().substr(std::string("POST /v1/wg/export ").size()));
   EXPECT_EQ(string_at(body, "public_key"), crypto::derive_public_key(secret).base64());
   EXPECT_EQ(string_at(body, "endpoint"), "vpn.example.org:7700");
 }
 TEST_F(CommandTest, WgExportJsonIncludesConfig) {
   respond_with(kExported);
-  const Json json = parse_document(ginnel({"--json", "wg", "export", "phone"}).out);
+  const Json json = Json::parse(ginnel({"--json", "wg", "export", "phone"}).out);
   EXPECT_EQ(string_at(child(json, "node"), "name"), "hub-a");
   EXPECT_THAT(string_at(json, "config"), HasSubstr("\nPrivateKey = "));
 }
@@ -626,7 +627,7 @@ TEST_F(CommandTest, InitPrintsOnlyId) {
   ASSERT_EQ(first.exit, 0) << first.err;
   EXPECT_THAT(first.out, testing::MatchesRegex("S[0-9a-f-]+\n"));
   EXPECT_EQ(first.out.size(), 38u);
-  const Json json = parse_document(ginnel({"init", "--json"}).out);
+  const Json json = Json::parse(ginnel({"init", "--json"}).out);
   EXPECT_EQ(string_at(json, "id") + "\n", first.out);
   EXPECT_EQ(string_at(json, "name"), "hub-a");
   EXPECT_EQ(child(json, "addresses").size(), 2u);
@@ -717,7 +718,7 @@ TEST_F(CommandTest, ConfigCheckListsAllProblems) {
                 path + ":4:1: unknown key \"flavor\" in [hub] [E_CONFIG_KEY]\n" +
                 "ginnel: config check: " + path +
                 ": 2 problems [E_CONFIG_KEY]\n  -> fix the file, then run ginnel config check\n");
-  const Json error = child(parse_document(ginnel({"config", "check", "--json"}).err), "error");
+  const Json error = child(Json::parse(ginnel({"config", "check", "--json"}).err), "error");
   EXPECT_EQ(child(error, "problems").size(), 2u);
   EXPECT_EQ(number_at(child(error, "problems")[0], "line"), 2);
 }
@@ -787,7 +788,7 @@ TEST_F(CommandTest, ConfigShowPrintsOrigins) {
 }
 
 TEST_F(CommandTest, VersionIncludesCommit) {
-  const Json json = parse_document(run_without_dir({"version", "--json"}).out);
+  const Json json = Json::parse(run_without_dir({"version", "--json"}).out);
   EXPECT_EQ(json.size(), 3u);
   EXPECT_NE(string_at(json, "version"), "");
   EXPECT_NE(string_at(json, "commit"), "");
@@ -827,7 +828,7 @@ TEST_F(CommandTest, EmptyLogSuggestsEvents) {
 }
 TEST_F(CommandTest, DoctorRunsWithoutNodeOrDaemon) {
   const RunResult result = ginnel({"doctor", "--json"});
-  const Json document = parse_document(result.out);
+  const Json document = Json::parse(result.out);
   const Json& checks = child(document, "checks");
   ASSERT_GE(checks.size(), 8u);
   bool healthy = true;
@@ -868,7 +869,7 @@ TEST_F(CommandTest, HelpPrintsToStdoutAndSucceeds) {
   }
 }
 TEST_F(CommandTest, JsonHelpMatchesText) {
-  const Json json = parse_document(run_without_dir({"help", "E_USAGE", "--json"}).out);
+  const Json json = Json::parse(run_without_dir({"help", "E_USAGE", "--json"}).out);
   EXPECT_EQ(json.at("v"), 1);
   EXPECT_EQ(string_at(json, "text"), run_without_dir({"help", "E_USAGE"}).out);
 }

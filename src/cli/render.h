@@ -2,7 +2,6 @@
 #pragma once
 #include <string>
 
-#include "cli/document.h"
 #include "runtime/doc/paths.h"
 
 namespace ginnel::cli {
@@ -25,11 +24,6 @@ std::string reported_problems(const std::string& name,
 std::string render_peer(const doc::Peer& peer, const Style& style);
 std::string render_peers(const doc::Peers& peers, const Style& style);
 std::string render_hubs(const doc::Hubs& hubs, const Style& style);
-// Renders a hub's registry (/v1/nodes).
-std::string render_nodes(const Json& nodes, const Style& style);
-// "role=db,site=berlin"
-std::string render_node_tags(const Json& node);
-std::string render_invites(const Json& invites, const Style& style);
 std::string render_why(const doc::Why& report, const Style& style);
 // `pong from bob (10.66.0.3) via punched udp4 198.51.100.7:4164 in 3.1 ms`, without a newline.
 std::string render_pong(const doc::Pong& line);

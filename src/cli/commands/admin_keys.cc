@@ -165,7 +165,8 @@ Result<std::string, Error> choose_passphrase(const Context& context) {
     return Fail(usage("admin passphrase",
                       "enter a passphrase on a terminal, or set GINNEL_NEW_PASSPHRASE"));
   // It will be sent to the daemon as JSON.
-  if (!is_utf8(*out)) return Fail(usage("admin passphrase", "the passphrase is not valid UTF-8"));
+  if (!doc::is_utf8(*out))
+    return Fail(usage("admin passphrase", "the passphrase is not valid UTF-8"));
   return out;
 }
 

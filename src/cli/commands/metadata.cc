@@ -24,7 +24,7 @@ doc::MetadataRequest metadata_request(const Arguments& arguments) {
 // JSON would turn different invalid keys into the same one.
 Result<void, Error> check_key_encoding(const Arguments& arguments,
                                        const doc::MetadataRequest& body) {
-  if (is_utf8(body.key)) return {};
+  if (doc::is_utf8(body.key)) return {};
   return Fail(usage(arguments.command, "the key is not valid UTF-8"));
 }
 

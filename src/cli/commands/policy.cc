@@ -85,7 +85,7 @@ Result<doc::PolicyFileRequest, Error> policy_file_body(Context& context,
                                                        const Arguments& arguments) {
   const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
-  if (!is_utf8(*text))
+  if (!doc::is_utf8(*text))
     return Fail(Error{Errc::kConfigSyntax, arguments.positional[0] + " is not valid UTF-8",
                       "check that this is the right file"});
   return doc::PolicyFileRequest{.file = arguments.positional[0], .toml = *text};

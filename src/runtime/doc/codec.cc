@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/bytes.h"
 #include "base/printable.h"
 #include "base/rfc3339.h"
+#include "crypto/base64.h"
 #include "runtime/local_api/json_util.h"
 
 namespace ginnel::doc {
@@ -26,6 +28,22 @@ std::string json_string(std::string_view text) {
   const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
   if (std::ranges::all_of(text, is_plain)) return '"' + std::string(text) + '"';
   return dump(json(text));
+}
+
+// Returns false for large payloads that JSON escaping (up to 6x) would inflate more than base64.
+bool is_compact_as_json(std::string_view data) {
+  constexpr std::size_t kSmallBytes = std::size_t{64} << 10;
+  if (data.size() <= kSmallBytes) return true;
+  constexpr std::string_view kShortEscapes = "\"\\\b\t\n\f\r";
+  std::size_t overhead = 0;
+  for (const char c : data) {
+    if (kShortEscapes.find(c) != kShortEscapes.npos) {
+      overhead += 1;
+    } else if (static_cast<unsigned char>(c) < ' ') {
+      overhead += 5;
+    }
+  }
+  return overhead <= data.size() / 3;
 }
 
 class Encoder final : public Coder {
@@ -221,8 +239,17 @@ void Entry::assign(std::string_view name, Field value) {
   if (value.form == Form::kOrNull && is_empty_value(json)) json = "null";
 }
 
+bool is_utf8(std::string_view text) {
+  try {
+    (void)json(text).dump();
+    return true;
+  } catch (const json::type_error&) {
+    return false;
+  }
+}
+
 Entry bytes_entry(const std::string& key, std::string_view bytes) {
-  if (is_compact_as_json(bytes_of(bytes)) && is_utf8(bytes)) return {key, bytes};
+  if (is_compact_as_json(bytes) && is_utf8(bytes)) return {key, bytes};
   return {key + "_b64", crypto::to_base64(bytes_of(bytes))};
 }
 

@@ -96,6 +96,7 @@ struct Entry {
 // For output that no C++ code reads, and that therefore needs no struct. Decoding skips it.
 using Object = std::vector<Entry>;
 
+bool is_utf8(std::string_view text);
 // Returns `key` with the bytes if they are compact as a JSON string, otherwise `key`_b64.
 Entry bytes_entry(const std::string& key, std::string_view bytes);
 

@@ -41,6 +41,17 @@ TEST(Codec, RoundTrips) {
   EXPECT_EQ(decode<Payload>("{}").value().bytes, std::nullopt);
 }
 
+// Messages can be 16 MiB, and JSON escapes a control character as six bytes.
+TEST(Codec, BoundsExpansionOfLargePayloads) {
+  EXPECT_EQ(encode_request(Payload{"grüß dich"}), R"({"data":"grüß dich"})");
+  for (const char c : {'\x01', '"', '\n', 'x'}) {
+    const std::string data(std::size_t{1} << 20, c);
+    const std::string text = encode(Payload{data});
+    EXPECT_LT(text.size(), data.size() * 3 / 2);
+    EXPECT_TRUE(decode<Payload>(text).value().bytes == data);
+  }
+}
+
 TEST(Codec, ToleratesMissingAndUnknownKeys) {
   EXPECT_EQ(decode<Leaf>(R"({"name":null,"color":[]})").value().weight, 7);
 }
