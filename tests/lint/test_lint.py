@@ -52,8 +52,9 @@ def run_check(check, path, text):
     ("src/runtime/engine/a.cc", "daemon/dns/name_publisher.h", True),
     ("src/cli/a.cc", "tools/demo/demo.h", True),
     ("tools/demo/a.cc", "cli/command.h", True),
-    ("src/daemon/client_documents_test.cc", "api/daemon_client/json_codec.h", False),
-    ("src/daemon/dns/a_test.cc", "api/daemon_client/json_codec.h", True),
+    ("src/cli/a.cc", "runtime/local_api/json_util.h", True),
+    ("src/cli/a.cc", "runtime/doc/status.h", False),
+    ("src/daemon/dns/a_test.cc", "api/daemon_client/rpc_client.h", True),
 ])
 def test_layering(lint, path, header, is_violation):
     findings = run_check(lint.check_includes, path, f'#include "{header}"')
