@@ -209,8 +209,8 @@ Command audit_command() {
       .run = run_audit,
       .notes =
           "The same on all hubs and nodes with an admin key. Each record names the previous one "
-          "from the same machine, so a fork means that the key was copied or its node was "
-          "restored from a backup. A thief can choose any time."};
+          "from the same machine, so a fork means that the key was copied or its node was restored "
+          "from a backup. A thief can choose any time."};
 }
 
 std::vector<Command> admin_key_commands() {
@@ -222,18 +222,15 @@ std::vector<Command> admin_key_commands() {
       {.name = "admin add",
        .summary = "Create or rotate this node's admin key",
        .examples = {"ginnel admin add --root-key root.key"},
-       .groups =
-           {{.title = "Keys",
-             .flags =
-                 {{.name = "--name",
-                   .value = "NAME",
-                   .description = "name of the new key",
-                   .default_value = "the node's name"},
-                  {.name = "--replace",
-                   .description =
-                       "rotate the key, keeping its name, passphrase and records; stops if it was "
-                       "also used elsewhere"},
-                  root_key}}},
+       .groups = {{.title = "Keys",
+                   .flags = {{.name = "--name",
+                              .value = "NAME",
+                              .description = "name of the new key",
+                              .default_value = "the node's name"},
+                             {.name = "--replace",
+                              .description = "rotate the key, keeping its name, passphrase and "
+                                             "records; stops if it was also used elsewhere"},
+                             root_key}}},
        .exits = {1, 3, 4, 6},
        .run = run_admin_add,
        .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
@@ -265,9 +262,9 @@ std::vector<Command> admin_key_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_admin_remove,
-       .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, "
-                "only prints the records that would be void and the nodes that would lose access, "
-                "if there are any. Run it again to correct a mistake."},
+       .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
+                "prints the records that would be void and the nodes that would lose access, if "
+                "there are any. Run it again to correct a mistake."},
       {.name = "admin ls",
        .summary = "List the admin keys",
        .examples = {"ginnel admin ls"},

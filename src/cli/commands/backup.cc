@@ -90,11 +90,9 @@ std::vector<Command> backup_commands() {
        .args_max = 1,
        .run = run_backup,
        .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
-                "it. FILE "
-                "is overwritten only if it is an earlier backup. It "
-                "contains private keys: anyone who can read it can impersonate this hub. That "
-                "includes the "
-                "root key and an admin key, if the hub holds them."},
+                "it. FILE is overwritten only if it is an earlier backup. It contains private "
+                "keys: anyone who can read it can impersonate this hub. That includes the root key "
+                "and an admin key, if the hub holds them."},
       {.name = "hub restore",
        .synopsis = "FILE",
        .summary = "Restore a hub or peer from a backup",
@@ -109,8 +107,7 @@ std::vector<Command> backup_commands() {
        .run = run_restore,
        .notes = "The hub must not be running, here or on any other machine. After a restore, it "
                 "resynchronizes from its nodes, and votes again once a majority of the voters has "
-                "updated "
-                "it. If no such majority is left, run `ginnel hub recover --yes`."},
+                "updated it. If no such majority is left, run `ginnel hub recover --yes`."},
   };
 }
 

@@ -207,8 +207,7 @@ std::vector<Command> connectivity_commands() {
        .exits = {1, 3, 4, 5, 6, 130},
        .run = run_wait,
        .notes = "With --peer, also waits until the peer's name resolves on this host, unless the "
-                "node has "
-                "no TUN device or dns.names is \"off\"."},
+                "node has no TUN device or dns.names is \"off\"."},
   };
   for (Command& command : policy_commands()) out.push_back(std::move(command));
   return out;

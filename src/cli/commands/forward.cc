@@ -208,9 +208,8 @@ std::vector<Command> forward_commands() {
        .args_max = 2,
        .run = run_nc,
        .notes = "HOST is a member or a host behind an accepted route. Needs no TUN device, and "
-                "exits when "
-                "the server stops sending and input from a file or pipe has ended. For ssh, set "
-                "ProxyCommand to `ginnel nc %h %p`."},
+                "exits when the server stops sending and input from a file or pipe has ended. For "
+                "ssh, set ProxyCommand to `ginnel nc %h %p`."},
   };
 }
 

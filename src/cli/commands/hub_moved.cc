@@ -58,10 +58,8 @@ std::vector<Command> hub_moved_commands() {
        .args_max = 1,
        .run = run_hub_moved,
        .notes = "Use this when the only hub has moved and is unreachable. The address is accepted "
-                "once the "
-                "hub authenticates there. Running it on one node is enough: other peers learn the "
-                "address "
-                "from it."},
+                "once the hub authenticates there. Running it on one node is enough: other peers "
+                "learn the address from it."},
   };
 }
 

@@ -234,22 +234,21 @@ Result<bool, Error> move_empty_store(Context& context, const Arguments& argument
 }
 
 Command kv_move_command() {
-  return {
-      .name = "kv move",
-      .synopsis = "[HUB|etcd]",
-      .summary = "Move the key-value store to a hub or to etcd",
-      .examples = {"ginnel kv move hub-b", "ginnel kv move etcd"},
-      .groups = {{.title = "Confirmation",
-                  .flags = {{.name = "--force",
-                             .description =
-                                 "proceed if the store is full, or no other node is online"}}}},
-      .exits = {1, 3, 4, 5, 6, 130},
-      .args_max = 1,
-      .run = run_kv_move,
-      .notes =
-          "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
-          "which every key has a new revision. Without a destination, the store stays where it is, "
-          "which resumes it after an interrupted move."};
+  return {.name = "kv move",
+          .synopsis = "[HUB|etcd]",
+          .summary = "Move the key-value store to a hub or to etcd",
+          .examples = {"ginnel kv move hub-b", "ginnel kv move etcd"},
+          .groups = {{.title = "Confirmation",
+                      .flags = {{.name = "--force",
+                                 .description =
+                                     "proceed if the store is full, or no other node is online"}}}},
+          .exits = {1, 3, 4, 5, 6, 130},
+          .args_max = 1,
+          .run = run_kv_move,
+          .notes =
+              "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
+              "which every key has a new revision. Without a destination, the store stays where it "
+              "is, which resumes it after an interrupted move."};
 }
 
 Command kv_restore_command() {

@@ -72,10 +72,8 @@ std::vector<Command> lock_commands() {
        .notes =
            "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
            "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a "
-           "stalled "
-           "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit "
-           "status "
-           "is 9. Descendants that remain when CMD exits are terminated too.",
+           "stalled CMD. If the lock is lost, CMD and all its descendants are terminated and the "
+           "exit status is 9. Descendants that remain when CMD exits are terminated too.",
        .standalone = {"--list"}},
   };
 }

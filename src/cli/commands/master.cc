@@ -186,11 +186,9 @@ std::vector<Command> master_commands() {
                                   "accept a provisional Master, which has no fencing token"}}}},
        .exits = {1, 3, 4, 9, 130},
        .run = run_master,
-       .notes =
-           "The fencing token only increases. Storage that rejects writes with an older token is "
-           "safe "
-           "from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, GINNEL_FENCE and "
-           "GINNEL_MASTER_HERE (1 if this node is the Master)."},
+       .notes = "The fencing token only increases. Storage that rejects writes with an older token "
+                "is safe from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, "
+                "GINNEL_FENCE and GINNEL_MASTER_HERE (1 if this node is the Master)."},
       {.name = "hub demote",
        .synopsis = "NODE",
        .summary = "Exclude a hub or witness from elections",
@@ -200,11 +198,8 @@ std::vector<Command> master_commands() {
        .args_max = 1,
        .run = run_demote,
        .notes = "A demoted hub remains a hub. Use this before extended downtime. To remove a hub "
-                "from the "
-                "network permanently, use `ginnel revoke --retire`. Only a hub's own vote can be "
-                "changed "
-                "without "
-                "an admin key."},
+                "from the network permanently, use `ginnel revoke --retire`. Only a hub's own vote "
+                "can be changed without an admin key."},
       {.name = "hub promote",
        .synopsis = "NODE",
        .summary = "Let a demoted hub vote, or make a peer a witness",
@@ -213,11 +208,10 @@ std::vector<Command> master_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_promote,
-       .notes = "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish "
-                "a failure "
-                "from a partition, so failover needs a third vote. Choose an always-on peer that "
-                "does not "
-                "share a machine with a hub. Such a witness never becomes Master."},
+       .notes =
+           "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a "
+           "failure from a partition, so failover needs a third vote. Choose an always-on peer "
+           "that does not share a machine with a hub. Such a witness never becomes Master."},
       {.name = "hub recover",
        .synopsis = "[HUB]",
        .summary = "Make one hub the only voter after quorum loss (admin)",
@@ -233,10 +227,8 @@ std::vector<Command> master_commands() {
        .exits = {1, 3, 4, 5, 6},
        .args_max = 1,
        .run = run_recover,
-       .notes =
-           "HUB defaults to this node, or to the only hub that is online. Refuses while a healthy "
-           "majority of the voters is "
-           "reachable."},
+       .notes = "HUB defaults to this node, or to the only hub that is online. Refuses while a "
+                "healthy majority of the voters is reachable."},
   };
   std::ranges::move(lock_commands(), std::back_inserter(out));
   return out;

@@ -187,12 +187,11 @@ std::vector<Command> policy_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_policy_check,
-       .notes =
-           "FILE (- for stdin) is TOML. It needs [[allow]] sections with the lists from, to "
-           "and what (see `ginnel help config`), or else allow = \"all\". It may have [groups], "
-           "such as staff = [\"alice\", \"role=ops\"] for use as group:staff; [[route]] with the "
-           "lists nodes, ranges and via; [dns.records], [dns.aliases] and [dns.split]; and "
-           "[[test]] with the lists from, to, allow and deny."},
+       .notes = "FILE (- for stdin) is TOML. It needs [[allow]] sections with the lists from, to "
+                "and what (see `ginnel help config`), or else allow = \"all\". It may have "
+                "[groups], such as staff = [\"alice\", \"role=ops\"] for use as group:staff; "
+                "[[route]] with the lists nodes, ranges and via; [dns.records], [dns.aliases] and "
+                "[dns.split]; and [[test]] with the lists from, to, allow and deny."},
       {.name = "policy diff",
        .synopsis = "FILE",
        .summary = "Show what applying a policy file would change",
@@ -221,9 +220,8 @@ std::vector<Command> policy_commands() {
        .args_min = 1,
        .args_max = 1,
        .run = run_policy_apply,
-       .notes =
-           "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. See "
-           "`ginnel policy check --help` for the format.",
+       .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. "
+                "See `ginnel policy check --help` for the format.",
        .conflicts = {{"--trial", "--confirm"}}},
       {.name = "policy confirm",
        .synopsis = "[ID]",
@@ -244,9 +242,8 @@ std::vector<Command> policy_commands() {
        .exits = {1, 3, 4, 6},
        .args_max = 1,
        .run = run_policy_rollback,
-       .notes =
-           "If the last change was not confirmed, only that change is canceled. `ginnel audit` "
-           "lists the IDs of earlier policies."},
+       .notes = "If the last change was not confirmed, only that change is canceled. `ginnel "
+                "audit` lists the IDs of earlier policies."},
       {.name = "policy show",
        .summary = "Show the policy that this node enforces",
        .examples = {"ginnel policy show", "ginnel policy show --json"},

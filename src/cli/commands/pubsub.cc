@@ -165,8 +165,7 @@ std::vector<Command> pubsub_commands() {
        .args_max = 2,
        .run = run_pub,
        .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
-                "handled every "
-                "message. With -, each line of standard input is one message."},
+                "handled every message. With -, each line of standard input is one message."},
       {.name = "sub",
        .synopsis = "[CHANNEL]",
        .summary = "Print incoming messages, one per line",

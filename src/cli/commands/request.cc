@@ -215,12 +215,10 @@ std::vector<Command> request_commands() {
        .args_max = kReplyArgsMax,
        .run = run_reply,
        .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
-                "GINNEL_REMAINING, "
-                "the seconds left to reply. If it fails, the requester gets its exit status and "
-                "the last "
-                "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, "
-                "except "
-                "on a standalone gossip agent, where GINNEL_FROM_ID is also empty."},
+                "GINNEL_REMAINING, the seconds left to reply. If it fails, the requester gets its "
+                "exit status and the last 1 KiB of its standard error. On SIGTERM, running "
+                "commands are allowed to finish, except on a standalone gossip agent, where "
+                "GINNEL_FROM_ID is also empty."},
   };
 }
 

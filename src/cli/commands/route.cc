@@ -57,9 +57,8 @@ std::vector<Command> route_commands() {
        .run = run_route_ls,
        .notes = "States: own (advertised by this node), offered (advertised but not accepted), "
                 "refused (assigned by the policy, but in routes.refuse), active (in use), standby "
-                "(used if the active router fails), clash (conflicts with "
-                "a local range), waiting (accepted but not advertised), blocked (packets do not "
-                "get through)."},
+                "(used if the active router fails), clash (conflicts with a local range), waiting "
+                "(accepted but not advertised), blocked (packets do not get through)."},
       {.name = "route add",
        .synopsis = "RANGE",
        .summary = "Advertise a subnet, or act as an exit node",
@@ -73,9 +72,8 @@ std::vector<Command> route_commands() {
        .args_max = 1,
        .run = run_route_add,
        .notes = "Other nodes use it through the policy or `ginnel route accept`. 0.0.0.0/0 and "
-                "::/0 make this an "
-                "exit node. Forwarding is limited to the advertised ranges and is reverted by "
-                "`ginnel down`."},
+                "::/0 make this an exit node. Forwarding is limited to the advertised ranges and "
+                "is reverted by `ginnel down`."},
       {.name = "route accept",
        .synopsis = "RANGE|any",
        .summary = "Use a subnet route or exit node",

@@ -537,8 +537,7 @@ std::vector<Command> setup_commands() {
        .exits = {1, 4, 6, 7},
        .run = run_up,
        .notes = "Succeeds if the node is already running, except with --foreground. The token is "
-                "redeemed "
-                "only if the node has no identity or its certificate has expired."},
+                "redeemed only if the node has no identity or its certificate has expired."},
   };
   for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
   for (Command& command : shutdown_commands()) out.push_back(std::move(command));

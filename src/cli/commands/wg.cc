@@ -156,12 +156,9 @@ std::vector<Command> wg_commands() {
        .notes =
            "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
            "public address. A remote gateway must list this node in control.wg_admins. With an "
-           "admin "
-           "key on this node, a client of a hub can have any tags, and access rules can select it "
-           "by "
-           "name. Otherwise it can have only tags of its gateway. --owner and --until need an "
-           "admin "
-           "key too; by default, those of this node apply.",
+           "admin key on this node, a client of a hub can have any tags, and access rules can "
+           "select it by name. Otherwise it can have only tags of its gateway. --owner and --until "
+           "need an admin key too; by default, those of this node apply.",
        .conflicts = {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }
