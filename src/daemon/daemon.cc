@@ -19,7 +19,6 @@
 #include "io/linux/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"

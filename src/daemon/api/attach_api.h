@@ -3,7 +3,6 @@
 // crosses no further thread. Event loop thread only.
 #pragma once
 #include <list>
-#include <nlohmann/json.hpp>
 
 #include "api/broker/broker.h"
 #include "io/event_loop.h"

@@ -1,7 +1,5 @@
 #include "daemon/cluster/documents.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/rfc3339.h"
 #include "crypto/base64.h"
 #include "io/clock.h"
@@ -9,7 +7,6 @@
 namespace ginnel::gossip {
 namespace {
 
-using nlohmann::json;
 using swim::AppProtocol;
 
 swim::serf::Tags tags_of(const swim::MemberInfo& member, const swim::Agent& agent) {

@@ -1,6 +1,5 @@
 // JSON and text formatting of cluster members and events.
 #pragma once
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "proto/swim/agent.h"

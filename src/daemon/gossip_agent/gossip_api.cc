@@ -7,12 +7,10 @@
 #include "io/clock.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::gossip {
 namespace {
 
-using nlohmann::json;
 using swim::AppProtocol;
 using swim::serf::KeyOp;
 

@@ -2,7 +2,6 @@
 // the rest to ClusterApi. Event loop thread only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "daemon/cluster/cluster_api.h"
@@ -27,7 +26,6 @@ class GossipApi {
   void handle(const swim::AgentEvent& event);
 
  private:
-  using json = nlohmann::json;
   using Responder = local_api::Responder;
 
   // A `ginnel msg` over TCP, waiting for its streams to finish.

@@ -57,8 +57,10 @@ Result<void, Error> check_history(const node::Node& node, const std::string& wha
 doc::Tenure tenure_document(const records::Tenure& tenure);
 doc::NodeRow member_row(const node::Node& node, const records::Member& member);
 doc::AdminKey admin_key_row(const node::Node& node, const records::Key& key);
-inline std::map<std::string, std::string> tag_map(const NodeTags& tags) {
-  return {tags.begin(), tags.end()};
+std::map<std::string, std::string> tag_map(const auto& tags) {
+  std::map<std::string, std::string> out;
+  for (const auto& [key, value] : tags) out[key] = value;
+  return out;
 }
 // The name of a member or WireGuard client, or else its Id.
 std::string name_of(const node::Node& node, const Id& id);
