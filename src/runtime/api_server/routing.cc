@@ -1,5 +1,7 @@
 #include "runtime/api_server/routing.h"
 
+#include <nlohmann/json.hpp>
+
 #include "base/printable.h"
 #include "runtime/local_api/percent_encoding.h"
 
@@ -13,13 +15,14 @@ std::string request_line(const Request& request) {
 void parse_and_handle(std::string_view path, const Request& request, const Responder& responder,
                       const std::function<void(const RoutedRequest&)>& handler) {
   using nlohmann::json;
-  json body = request.body.empty() ? json::object() : json::parse(request.body, nullptr, false);
+  const json body =
+      request.body.empty() ? json::object() : json::parse(request.body, nullptr, false);
   if (!body.is_object()) return responder.fail(malformed_request_error());
   try {
     handler({.request = request,
              .responder = responder,
              .argument = percent_decoded(request.target.substr(path.size())),
-             .body = std::move(body)});
+             .body = body});
   } catch (const json::exception&) {
     responder.fail(malformed_request_error());
   }

@@ -1,8 +1,9 @@
 // Dispatches requests through a table. A route is any struct with a `method` and a `path`. A path
 // that ends with a slash takes the rest of the target as its argument.
 #pragma once
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <span>
+#include <tuple>
 
 #include "runtime/api_server/message.h"
 #include "runtime/doc/codec.h"
@@ -13,8 +14,8 @@ namespace ginnel::local_api {
 struct RoutedRequest {
   const Request& request;
   const Responder& responder;
-  std::string argument;  // percent-decoded
-  nlohmann::json body;   // always an object
+  std::string argument;        // percent-decoded
+  const nlohmann::json& body;  // always an object
 };
 
 constexpr bool path_matches(std::string_view path, std::string_view target) {
