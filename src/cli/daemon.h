@@ -7,6 +7,7 @@
 #include "cli/command.h"
 #include "cli/document.h"
 #include "cli/render.h"
+#include "runtime/doc/calls.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
@@ -37,6 +38,7 @@ auto retry_while(Errc code, std::chrono::milliseconds timeout, const Operation& 
   return done;
 }
 
+local_api::HttpRequest wait_query(const doc::WaitRequest& request);
 // If the daemon has just started and has no hub yet, waits for one. Returns true if one came
 // online.
 bool wait_for_first_hub(const Context& context, const Arguments& arguments);
@@ -62,8 +64,6 @@ Result<void, Error> follow(local_api::Client& client, const local_api::HttpReque
 enum class DaemonKind : std::uint8_t { kNode, kGossip };
 DaemonKind daemon_kind(local_api::Client& client);
 
-// On a terminal, escapes control characters in all strings, which may come from other nodes.
-Json sanitize(const Context& context, Json document);
 // Warns if another client already serves `channel`, since the first one gets all streams. `what`
 // describes them, for example "files".
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
@@ -72,14 +72,49 @@ void warn_if_served(Context& context, const Arguments& arguments, const std::str
 // On a terminal, escapes control characters other than newlines.
 std::string sanitize_text(const Context& context, std::string_view text);
 
-// Prints a streamed document as one line: verbatim with --json, otherwise through `render`. Returns
-// false if the write failed.
-bool print_line(Context& context, const Arguments& arguments, std::string_view document,
-                const std::function<std::string(const Json&)>& render);
+// How to decode a document whose strings, which may come from other nodes, will be printed.
+inline doc::Strings for_display(const Context& context) {
+  return context.terminal ? doc::Strings::kPrintable : doc::Strings::kVerbatim;
+}
+
+// Like call_daemon(), but decodes the response.
+template <class Document>
+Result<Document, Error> fetch(const Context& context, const Arguments& arguments,
+                              const local_api::HttpRequest& query,
+                              doc::Strings strings = doc::Strings::kVerbatim) {
+  return doc::decode_response<Document>(call_daemon(context, arguments, query), strings);
+}
+
+// Prints one line, escaped on a terminal. Returns false if the write failed.
+bool print_line(Context& context, std::string_view line);
+
+// Prints a streamed document as one line: verbatim with --json, otherwise through `render`. A
+// malformed one is reported on stderr and skipped. Returns false if the write failed.
+template <class Document, class Render>
+bool print_line(Context& context, const Arguments& arguments, std::string_view text,
+                const Render& render) {
+  if (arguments.json) return print_line(context, text);
+  const auto document = doc::decode<Document>(text);
+  if (document) return print_line(context, render(*document));
+  print_note(context, arguments, document.error().text);
+  return true;
+}
 
 // Sends one request and prints the response: verbatim with --json, otherwise through `render`.
+template <class Document, class Render>
 Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
-             const std::function<std::string(const Json&)>& render);
+             const Render& render) {
+  const auto response = call_daemon(context, arguments, query);
+  if (!response) return Fail(response.error());
+  if (arguments.json) {
+    context.out << sanitize_text(context, *response) << "\n";
+    return 0;
+  }
+  const auto document = doc::decode<Document>(*response, for_display(context));
+  if (!document) return Fail(document.error());
+  context.out << render(*document);
+  return 0;
+}
 
 // With --json, prints the result of an idempotent command.
 void print_changed(Context& context, const Arguments& arguments, bool changed);

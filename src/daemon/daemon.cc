@@ -19,7 +19,6 @@
 #include "io/linux/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
@@ -406,7 +405,9 @@ void Daemon::handle(const node::Event& event) {
   }
 }
 
-void Daemon::emit(const NodeEvents::Document& event) { event_lines_.add(dump_compact(event)); }
+void Daemon::emit(const NodeEvents::Document& event) {
+  event_lines_.add(doc::encode_output(event));
+}
 
 void Daemon::emit_peer_events(const PeerInfo& peer) {
   const path::Verdict cause = node().status().path_explanation(peer.id).last_change;

@@ -27,7 +27,8 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
   note_held_keys(context, arguments, arguments.positional[0]);
-  if (arguments.json) context.out << dump({{"v", 1}, {"path", arguments.positional[0]}}) << "\n";
+  if (arguments.json)
+    context.out << doc::encode_output(doc::Object{{"path", arguments.positional[0]}}) << "\n";
   return 0;
 }
 
@@ -44,7 +45,9 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
   if (restored->id.is_hub()) note_suspended_tokens(context, arguments);
   note_held_keys(context, arguments, "the state directory");
   if (arguments.json) {
-    context.out << dump({{"v", 1}, {"id", restored->id.text()}, {"name", restored->name}}) << "\n";
+    context.out << doc::encode_output(
+                       doc::Object{{"id", restored->id.text()}, {"name", restored->name}})
+                << "\n";
   } else {
     context.out << restored->id.text() << "\n";
     context.err << "ginnel: hub restore: " << restored->name
@@ -78,35 +81,33 @@ void note_held_keys(const Context& context, const Arguments& arguments, const st
 
 std::vector<Command> backup_commands() {
   return {
-      {"hub backup",
-       "FILE",
-       "Back up the keys and state of this hub or peer",
-       {"ginnel hub backup /backup/hub-a"},
-       {},
-       {1, 4},
-       1,
-       1,
-       run_backup,
-       {},
-       {},
-       "Safe to run while the hub is up. Includes the key-value store, if this hub serves it. FILE "
-       "is overwritten only if it is an earlier backup. It "
-       "contains private keys: anyone who can read it can impersonate this hub. That includes the "
-       "root key and an admin key, if the hub holds them."},
-      {"hub restore",
-       "FILE",
-       "Restore a hub or peer from a backup",
-       {"ginnel hub restore /backup/hub-a", "ginnel hub restore --replace /backup/hub-a"},
-       {{"Confirmation", {{"--replace", "", "overwrite a different node in the directory"}}}},
-       {1, 4},
-       1,
-       1,
-       run_restore,
-       {},
-       {},
-       "The hub must not be running, here or on any other machine. After a restore, it "
-       "resynchronizes from its nodes, and votes again once a majority of the voters has updated "
-       "it. If no such majority is left, run `ginnel hub recover --yes`."},
+      {.name = "hub backup",
+       .synopsis = "FILE",
+       .summary = "Back up the keys and state of this hub or peer",
+       .examples = {"ginnel hub backup /backup/hub-a"},
+       .exits = {1, 4},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_backup,
+       .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
+                "it. FILE is overwritten only if it is an earlier backup. It contains private "
+                "keys: anyone who can read it can impersonate this hub. That includes the root key "
+                "and an admin key, if the hub holds them."},
+      {.name = "hub restore",
+       .synopsis = "FILE",
+       .summary = "Restore a hub or peer from a backup",
+       .examples = {"ginnel hub restore /backup/hub-a",
+                    "ginnel hub restore --replace /backup/hub-a"},
+       .groups = {{.title = "Confirmation",
+                   .flags = {{.name = "--replace",
+                              .description = "overwrite a different node in the directory"}}}},
+       .exits = {1, 4},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_restore,
+       .notes = "The hub must not be running, here or on any other machine. After a restore, it "
+                "resynchronizes from its nodes, and votes again once a majority of the voters has "
+                "updated it. If no such majority is left, run `ginnel hub recover --yes`."},
   };
 }
 

@@ -16,16 +16,14 @@ constexpr int kUnreachableExit = 6;
 constexpr std::int64_t kPingBytesMax = 1440;
 constexpr double kPingSecondsMin = 0.01;  // the daemon's limit
 
-bool is_direct(const Json& line) {
-  const std::string kind = string_at(child(line, "path"), "kind");
-  return number_at(line, "rtt") &&
-         (kind == "lan" || kind.starts_with("direct") || kind == "punched");
+bool is_direct_reply(const doc::Pong& pong) {
+  return pong.rtt && (doc::is_direct(pong.path.kind) || pong.path.kind == PathKind::kDirectTcp);
 }
 
 // Default count when stdout is not a terminal, so that scripts terminate.
-constexpr std::int64_t kNonInteractivePingCount = 4;
+constexpr std::uint32_t kNonInteractivePingCount = 4;
 
-Result<Json, Error> ping_body(const Context& context, const Arguments& arguments) {
+Result<doc::PingRequest, Error> ping_body(const Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--count", {1, 1'000'000'000});
   const auto interval = seconds_flag(arguments, "--interval", "ping");
   const auto size = integer_flag(arguments, "--size", {0, kPingBytesMax});
@@ -34,16 +32,16 @@ Result<Json, Error> ping_body(const Context& context, const Arguments& arguments
   if (!size) return Fail(size.error());
   if (interval->value_or(1) < kPingSecondsMin)
     return Fail(usage("ping", "--interval must be at least 10ms"));
-  const bool until_direct = arguments.has("--until-direct");
-  Json body = {{"peer", arguments.positional[0]},
-               {"interval", interval->value_or(1.0)},
-               {"until_direct", until_direct}};
-  if (*count || until_direct) {
-    body["count"] = count->value_or(10);
+  const std::chrono::duration<double> seconds(interval->value_or(1));
+  doc::PingRequest body{.peer = arguments.positional[0],
+                        .interval = std::chrono::round<Nanoseconds>(seconds),
+                        .until_direct = arguments.has("--until-direct"),
+                        .size = *size};
+  if (*count || body.until_direct) {
+    body.count = static_cast<std::uint32_t>(count->value_or(10));
   } else if (!context.terminal) {
-    body["count"] = kNonInteractivePingCount;
+    body.count = kNonInteractivePingCount;
   }
-  if (*size) body["size"] = **size;
   return body;
 }
 
@@ -80,21 +78,21 @@ Outcome ping_result(const Arguments& arguments, const PingTotals& totals) {
                     "ginnel why " + arguments.positional[0]});
 }
 
-Result<void, Error> ping_once(Context& context, const Arguments& arguments, const Json& body,
-                              PingTotals& totals) {
+Result<void, Error> ping_once(Context& context, const Arguments& arguments,
+                              const doc::PingRequest& body, PingTotals& totals) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const local_api::HttpRequest query{"POST", "/v1/ping", dump(body)};
+  const local_api::HttpRequest query{"POST", "/v1/ping", doc::encode_request(body)};
   const auto on_line = [&](std::string_view text) {
-    const Json line = parse_document(text);
-    if (!print_line(context, arguments, text, render_pong)) return false;
+    const doc::Pong line = doc::decode<doc::Pong>(text).value_or(doc::Pong());
+    if (!print_line<doc::Pong>(context, arguments, text, render_pong)) return false;
     ++totals.sent;
-    totals.received += number_at(line, "rtt") ? 1 : 0;
-    totals.reason = string_at(child(line, "path"), "reason");
-    totals.direct = is_direct(line);
+    totals.received += line.rtt ? 1 : 0;
+    totals.reason = line.path.reason;
+    totals.direct = is_direct_reply(line);
     return !(arguments.has("--until-direct") && totals.direct);
   };
-  return body.contains("count") ? client->stream(query, on_line) : follow(*client, query, on_line);
+  return body.count > 0 ? client->stream(query, on_line) : follow(*client, query, on_line);
 }
 
 Outcome run_ping(Context& context, const Arguments& arguments) {
@@ -109,9 +107,9 @@ Outcome run_ping(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_why(Context& context, const Arguments& arguments) {
-  return show(context, arguments,
-              {"GET", "/v1/why/" + local_api::percent_encoded(arguments.positional[0])},
-              [&](const Json& json) { return render_why(json, style_of(context)); });
+  return show<doc::Why>(context, arguments,
+                        {"GET", "/v1/why/" + local_api::percent_encoded(arguments.positional[0])},
+                        [&](const doc::Why& why) { return render_why(why, style_of(context)); });
 }
 
 // How long to retry connecting. The control socket may not exist yet if `up` was just started in
@@ -141,13 +139,12 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
   }
   if (condition == "direct" && peer.empty())
     return Fail(Error{Errc::kUsage, "wait --for direct: a peer is required", "add --peer NAME"});
-  const auto timeout = seconds_flag(arguments, "--timeout", "wait");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  Json body = {{"peer", peer.empty() ? Json() : Json(peer)}, {"for", condition}};
-  if (*timeout) body["timeout"] = **timeout;
   auto client = connect_with_retry(context, arguments);
   if (!client) return Fail(client.error());
-  const auto response = client->call({"POST", "/v1/wait", dump(body)});
+  const auto response =
+      client->call(wait_query({.peer = peer, .condition = condition, .timeout = *timeout}));
   if (!response) return Fail(response.error());
   if (arguments.json) context.out << *response << "\n";
   return 0;
@@ -157,44 +154,60 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
 
 std::vector<Command> connectivity_commands() {
   std::vector<Command> out = {
-      {"ping",
-       "PEER",
-       "Ping a peer and show the path used",
-       {"ginnel ping bob", "ginnel ping bob -c 3", "ginnel ping bob --until-direct"},
-       {{"Ping",
-         {{"--count", "N", "stop after N pings", "4; unlimited on a terminal", "", false, 'c'},
-          {"--interval", "S", "seconds between pings", "1", "", false, 'i'},
-          {"--size", "BYTES", "padding per ping, up to 1440", "56"},
-          {"--until-direct", "", "stop at the first reply over a direct path"}}}},
-       {1, 3, 4, 5, 6},
-       1,
-       1,
-       run_ping},
-      {"why",
-       "PEER",
-       "Explain the path to a peer or address and suggest fixes",
-       {"ginnel why bob", "ginnel why 192.168.7.20", "ginnel why bob --json | jq .attempts[]"},
-       {},
-       {1, 3, 4, 5, 130},
-       1,
-       1,
-       run_why},
-      {"wait",
-       "",
-       "Wait until this node or a peer is online",
-       {"ginnel wait --timeout 10", "ginnel wait --peer bob --for direct --timeout 30"},
-       {{"Wait",
-         {{"--peer", "PEER", "wait for this peer", "this node"},
-          {"--for", "STATE", "online, direct, or members=N (gossip)", "online"},
-          {"--timeout", "S", "give up after S seconds", "never"}}}},
-       {1, 3, 4, 5, 6, 130},
-       0,
-       0,
-       run_wait,
-       {},
-       {},
-       "With --peer, also waits until the peer's name resolves on this host, unless the node has "
-       "no TUN device or dns.names is \"off\"."},
+      {.name = "ping",
+       .synopsis = "PEER",
+       .summary = "Ping a peer and show the path used",
+       .examples = {"ginnel ping bob", "ginnel ping bob -c 3", "ginnel ping bob --until-direct"},
+       .groups = {{.title = "Ping",
+                   .flags = {{.name = "--count",
+                              .value = "N",
+                              .description = "stop after N pings",
+                              .default_value = "4; unlimited on a terminal",
+                              .letter = 'c'},
+                             {.name = "--interval",
+                              .value = "S",
+                              .description = "seconds between pings",
+                              .default_value = "1",
+                              .letter = 'i'},
+                             {.name = "--size",
+                              .value = "BYTES",
+                              .description = "padding per ping, up to 1440",
+                              .default_value = "56"},
+                             {.name = "--until-direct",
+                              .description = "stop at the first reply over a direct path"}}}},
+       .exits = {1, 3, 4, 5, 6},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_ping},
+      {.name = "why",
+       .synopsis = "PEER",
+       .summary = "Explain the path to a peer or address and suggest fixes",
+       .examples = {"ginnel why bob", "ginnel why 192.168.7.20",
+                    "ginnel why bob --json | jq .attempts[]"},
+       .exits = {1, 3, 4, 5, 130},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_why},
+      {.name = "wait",
+       .summary = "Wait until this node or a peer is online",
+       .examples = {"ginnel wait --timeout 10", "ginnel wait --peer bob --for direct --timeout 30"},
+       .groups = {{.title = "Wait",
+                   .flags = {{.name = "--peer",
+                              .value = "PEER",
+                              .description = "wait for this peer",
+                              .default_value = "this node"},
+                             {.name = "--for",
+                              .value = "STATE",
+                              .description = "online, direct, or members=N (gossip)",
+                              .default_value = "online"},
+                             {.name = "--timeout",
+                              .value = "S",
+                              .description = "give up after S seconds",
+                              .default_value = "never"}}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .run = run_wait,
+       .notes = "With --peer, also waits until the peer's name resolves on this host, unless the "
+                "node has no TUN device or dns.names is \"off\"."},
   };
   for (Command& command : policy_commands()) out.push_back(std::move(command));
   return out;

@@ -53,13 +53,6 @@ Nanoseconds nanoseconds(double seconds) {
 
 std::string hex(const crypto::Digest& digest) { return to_hex(digest); }
 
-// {"path": text}, or {"path_b64": base64} if the bytes are not UTF-8.
-void set_path(Json& json, std::string_view path) {
-  Json data;
-  put_data(data, bytes_of(path));
-  for (const auto& [key, value] : data.items()) json["path" + key.substr(4)] = value;
-}
-
 std::size_t terminal_columns() {
   winsize size{};
   const bool known = ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
@@ -131,20 +124,20 @@ void print_sent(Context& context, const Arguments& arguments,
   const std::string path = (to.directory.empty() ? "" : to.directory + "/") + delivery.name +
                            (delivery.is_directory ? "/" : "");
   if (arguments.json) {
-    Json line = {{"v", 1}, {"to", to.peer}};
-    set_path(line, path);
-    line.update({{"bytes", delivery.size},
-                 {"sha256", hex(delivery.sent.digest)},
-                 {"resumed_at", delivery.sent.resumed},
-                 {"was_there", delivery.sent.already_present}});
+    doc::Object line{{"to", to.peer},
+                     doc::bytes_entry("path", path),
+                     {"bytes", delivery.size},
+                     {"sha256", hex(delivery.sent.digest)},
+                     {"resumed_at", delivery.sent.resumed},
+                     {"was_there", delivery.sent.already_present}};
     const apps::SendJob::Counts& counts = delivery.counts;
     if (delivery.is_directory) {
-      line["files"] = {{"sent", counts.sent},
-                       {"equal", counts.unchanged},
-                       {"refused", counts.rejected},
-                       {"failed", counts.failed}};
+      line.push_back({"files", doc::Object{{"sent", counts.sent},
+                                           {"equal", counts.unchanged},
+                                           {"refused", counts.rejected},
+                                           {"failed", counts.failed}}});
     }
-    context.out << dump(line) << "\n" << std::flush;
+    context.out << doc::encode_output(line) << "\n" << std::flush;
   } else if (!context.terminal) {
     context.out << to.peer << " " << printable(path) << " " << delivery.size << " "
                 << hex(delivery.sent.digest) << "\n"
@@ -270,12 +263,11 @@ std::string received_text(const apps::ReceivedFile& file, const std::string& nam
   if (!json) {
     return name + " " + printable(path) + " " + std::to_string(file.size) + " " + hex(file.digest);
   }
-  Json line = {
-      {"v", 1}, {"at", rfc3339(io::wall())}, {"from", {{"id", file.from}, {"name", name}}}};
-  set_path(line, path);
-  line["bytes"] = file.size;
-  line["sha256"] = hex(file.digest);
-  return dump(line);
+  return doc::encode_output(doc::Object{{"at", io::wall()},
+                                        {"from", doc::Object{{"id", file.from}, {"name", name}}},
+                                        doc::bytes_entry("path", path),
+                                        {"bytes", file.size},
+                                        {"sha256", hex(file.digest)}});
 }
 
 Outcome run_recv(Context& context, const Arguments& arguments) {
@@ -319,33 +311,49 @@ Outcome run_recv(Context& context, const Arguments& arguments) {
 
 std::vector<Command> file_commands() {
   return {
-      {"send",
-       "FILE… PEER[:DIR]",
-       "Send files and directories to a peer running `ginnel recv`",
-       {"ginnel send photo.jpg bob", "ginnel send project/ *.log bob:logs/today",
-        "ginnel send --force -- -odd-name bob"},
-       {{"Send",
-         {{"--force", "", "overwrite files that differ, if the receiver allows it"},
-          {"--timeout", "S", "wait up to S seconds for a receiver", "10"},
-          {"--give-up", "S", "fail if the receiver is unreachable for S seconds", "60"}}}},
-       {1, 3, 4, 5, 6, 130},
-       2,
-       kFilesMax,
-       run_send},
-      {"recv",
-       "[DIR]",
-       "Receive files and directories from peers",
-       {"ginnel recv", "ginnel recv inbox --allow alice", "ginnel recv -n 1 --json"},
-       {{"Receive",
-         {{"--number", "N", "exit after N files or directories", "until interrupted", "", false,
-           'n'},
-          {"--allow", "PEER", "allow only this peer (name or Id); may be repeated", "all peers", "",
-           true},
-          {"--replace", "", "allow `send --force` and resent directories to overwrite files"}}}},
-       {1, 3, 4, 130},
-       0,
-       1,
-       run_recv},
+      {.name = "send",
+       .synopsis = "FILE… PEER[:DIR]",
+       .summary = "Send files and directories to a peer running `ginnel recv`",
+       .examples = {"ginnel send photo.jpg bob", "ginnel send project/ *.log bob:logs/today",
+                    "ginnel send --force -- -odd-name bob"},
+       .groups = {{.title = "Send",
+                   .flags = {{.name = "--force",
+                              .description =
+                                  "overwrite files that differ, if the receiver allows it"},
+                             {.name = "--timeout",
+                              .value = "S",
+                              .description = "wait up to S seconds for a receiver",
+                              .default_value = "10"},
+                             {.name = "--give-up",
+                              .value = "S",
+                              .description = "fail if the receiver is unreachable for S seconds",
+                              .default_value = "60"}}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 2,
+       .args_max = kFilesMax,
+       .run = run_send},
+      {.name = "recv",
+       .synopsis = "[DIR]",
+       .summary = "Receive files and directories from peers",
+       .examples = {"ginnel recv", "ginnel recv inbox --allow alice", "ginnel recv -n 1 --json"},
+       .groups =
+           {{.title = "Receive",
+             .flags = {{.name = "--number",
+                        .value = "N",
+                        .description = "exit after N files or directories",
+                        .default_value = "until interrupted",
+                        .letter = 'n'},
+                       {.name = "--allow",
+                        .value = "PEER",
+                        .description = "allow only this peer (name or Id); may be repeated",
+                        .default_value = "all peers",
+                        .repeatable = true},
+                       {.name = "--replace",
+                        .description =
+                            "allow `send --force` and resent directories to overwrite files"}}}},
+       .exits = {1, 3, 4, 130},
+       .args_max = 1,
+       .run = run_recv},
   };
 }
 

@@ -2,6 +2,7 @@
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/commands/kv_move.h"
+#include "cli/document.h"
 #include "cli/input.h"
 #include "cli/table.h"
 
@@ -41,10 +42,17 @@ std::string prefix_argument(const Arguments& arguments) {
   return arguments.positional.empty() ? "" : arguments.positional[0];
 }
 
-Json entry_document(const KvEntry& entry, Json out = {{"v", 1}}) {
-  out["key"] = entry.key;
-  out["revision"] = entry.revision;
-  if (!entry.deleted) put_data(out, entry.data);
+struct KvRow {
+  std::string event;  // in a watch, "put" or "del"
+  std::string key;
+  std::uint64_t revision = 0;
+  doc::Payload data;
+  GINNEL_FIELDS(doc::omit_empty(event), key, revision, doc::flatten(data))
+};
+
+KvRow kv_row(const KvEntry& entry) {
+  KvRow out{.key = entry.key, .revision = entry.revision};
+  if (!entry.deleted) out.data.bytes = entry.text();
   return out;
 }
 
@@ -56,7 +64,7 @@ Outcome get_key(Context& context, const Arguments& arguments) {
   if (!entry) return Fail(entry.error());
   if (!*entry) return Fail(Error{Errc::kUnknownKey, "no such key: " + key, "ginnel kv ls"});
   context.out << sanitize_text(
-      context, arguments.json ? dump(entry_document(**entry)) + "\n" : (*entry)->text());
+      context, arguments.json ? doc::encode_output(kv_row(**entry)) + "\n" : (*entry)->text());
   return 0;
 }
 
@@ -81,8 +89,9 @@ Outcome write_key(Context& context, const Arguments& arguments,
         }
       });
   if (!revision) return Fail(revision.error());
-  return print_response(context, arguments, Json{{"v", 1}, {"key", key}, {"revision", *revision}},
-                        [&](const Json&) { return std::to_string(*revision) + "\n"; });
+  return print_either(context, arguments,
+                      doc::encode_output(doc::Object{{"key", key}, {"revision", *revision}}),
+                      std::to_string(*revision) + "\n");
 }
 
 Outcome put_key(Context& context, const Arguments& arguments) {
@@ -105,14 +114,15 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
                 done);
       });
   if (!list) return Fail(list.error());
-  Json document{{"v", 1}, {"revision", list->revision}, {"keys", Json::array()}};
+  std::vector<KvRow> rows;
   Table table({"KEY", "BYTES", "REVISION"});
   for (const KvEntry& entry : list->entries) {
-    if (arguments.json) document["keys"].push_back(entry_document(entry, Json::object()));
+    if (arguments.json) rows.push_back(kv_row(entry));
     table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
   }
-  context.out << sanitize_text(context, arguments.json ? dump(document) + "\n" : table.text());
-  return 0;
+  const doc::Object document{{"revision", list->revision}, {"keys", rows}};
+  return print_either(context, arguments, doc::encode_output(document),
+                      sanitize_text(context, table.text()));
 }
 
 Outcome watch_prefix(Context& context, const Arguments& arguments) {
@@ -123,10 +133,12 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
   std::int64_t remaining = count->value_or(-1);
   std::optional<Outcome> outcome;
   const auto print = [&](const KvEntry& entry) {
-    const Json change = entry_document(entry, {{"v", 1}, {"event", entry.deleted ? "del" : "put"}});
-    if (!outcome &&
-        (!print_line(context, arguments, dump(change), change_text) || --remaining == 0))
-      outcome = 0;
+    if (outcome) return;
+    KvRow change = kv_row(entry);
+    change.event = entry.deleted ? "del" : "put";
+    const std::string line =
+        arguments.json ? doc::encode_output(change) : change_text(change.key, change.data);
+    if (!print_line(context, line) || --remaining == 0) outcome = 0;
   };
   const auto report = [&, was_interrupted = false](const Result<void, Error>& status) mutable {
     if (!status && status.error().code != Errc::kUnavailable) {
@@ -154,72 +166,83 @@ Outcome print_request_id(Context& context, const Arguments& arguments) {
       context, arguments,
       [](Kv kv, Nanoseconds timeout, auto done) { kv.new_request_id(timeout, done); });
   if (!id) return Fail(id.error());
-  return print_response(context, arguments, Json{{"v", 1}, {"request_id", *id}},
-                        [&](const Json&) { return *id + "\n"; });
+  return print_either(context, arguments, doc::encode_output(doc::Object{{"request_id", *id}}),
+                      *id + "\n");
 }
 
 }  // namespace
 
 std::vector<Command> kv_commands() {
-  const Flag timeout{"--timeout", "DURATION", "how long to keep trying", "10s"};
+  const Flag timeout{.name = "--timeout",
+                     .value = "DURATION",
+                     .description = "how long to keep trying",
+                     .default_value = "10s"};
   const FlagGroup write{
-      "Write",
-      {{"--expected-revision", "N", "write only if the key has revision N (0 if absent)"},
-       {"--fence", "TOKEN", "fail if a newer fencing token has written the key"},
-       {"--request-id", "ID", "apply the same write only once; see `kv request-id`"},
-       timeout}};
+      .title = "Write",
+      .flags = {{.name = "--expected-revision",
+                 .value = "N",
+                 .description = "write only if the key has revision N (0 if absent)"},
+                {.name = "--fence",
+                 .value = "TOKEN",
+                 .description = "fail if a newer fencing token has written the key"},
+                {.name = "--request-id",
+                 .value = "ID",
+                 .description = "apply the same write only once; see `kv request-id`"},
+                timeout}};
   return {
-      {"kv get",
-       "KEY",
-       "Print the value of a key",
-       {"ginnel kv get db/leader", "ginnel kv get db/leader --json"},
-       {{"Read", {timeout}}},
-       {1, 3, 4, 5, 6, 130},
-       1,
-       1,
-       get_key},
-      {"kv put",
-       "KEY DATA|-",
-       "Set a key and print its revision",
-       {"ginnel kv put config - < app.toml", "ginnel kv put db/leader web-1 --expected-revision 0"},
-       {write},
-       {1, 3, 4, 6, 10},
-       2,
-       2,
-       put_key},
-      {"kv del",
-       "KEY",
-       "Delete a key and print the revision",
-       {"ginnel kv del db/leader"},
-       {write},
-       {1, 3, 4, 5, 6, 10},
-       1,
-       1,
-       delete_key},
+      {.name = "kv get",
+       .synopsis = "KEY",
+       .summary = "Print the value of a key",
+       .examples = {"ginnel kv get db/leader", "ginnel kv get db/leader --json"},
+       .groups = {{.title = "Read", .flags = {timeout}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 1,
+       .args_max = 1,
+       .run = get_key},
+      {.name = "kv put",
+       .synopsis = "KEY DATA|-",
+       .summary = "Set a key and print its revision",
+       .examples = {"ginnel kv put config - < app.toml",
+                    "ginnel kv put db/leader web-1 --expected-revision 0"},
+       .groups = {write},
+       .exits = {1, 3, 4, 6, 10},
+       .args_min = 2,
+       .args_max = 2,
+       .run = put_key},
+      {.name = "kv del",
+       .synopsis = "KEY",
+       .summary = "Delete a key and print the revision",
+       .examples = {"ginnel kv del db/leader"},
+       .groups = {write},
+       .exits = {1, 3, 4, 5, 6, 10},
+       .args_min = 1,
+       .args_max = 1,
+       .run = delete_key},
       {.name = "kv ls",
        .synopsis = "[PREFIX]",
        .summary = "List or watch keys",
        .examples = {"ginnel kv ls jobs/ --limit 10 --json", "ginnel kv ls db/ --watch"},
-       .groups = {{"Read",
-                   {{"--limit", "N", "list at most N keys"},
-                    {"--after", "KEY", "start after KEY"},
-                    timeout}},
-                  {"Watch",
-                   {{"--watch", "", "print the values, then their changes"},
-                    {"--number", "N", "exit after N lines", "", "", false, 'n'}}}},
+       .groups =
+           {{.title = "Read",
+             .flags = {{.name = "--limit", .value = "N", .description = "list at most N keys"},
+                       {.name = "--after", .value = "KEY", .description = "start after KEY"},
+                       timeout}},
+            {.title = "Watch",
+             .flags = {{.name = "--watch", .description = "print the values, then their changes"},
+                       {.name = "--number",
+                        .value = "N",
+                        .description = "exit after N lines",
+                        .letter = 'n'}}}},
        .exits = {1, 3, 4, 6, 130},
        .args_max = 1,
        .run = list_or_watch,
        .conflicts = {{"--watch", "--limit"}, {"--watch", "--after"}, {"--watch", "--timeout"}}},
-      {"kv request-id",
-       "",
-       "Print an id that makes a write safe to repeat",
-       {"ginnel kv request-id"},
-       {{"Read", {timeout}}},
-       {1, 3, 4, 6, 130},
-       0,
-       0,
-       print_request_id},
+      {.name = "kv request-id",
+       .summary = "Print an id that makes a write safe to repeat",
+       .examples = {"ginnel kv request-id"},
+       .groups = {{.title = "Read", .flags = {timeout}}},
+       .exits = {1, 3, 4, 6, 130},
+       .run = print_request_id},
       kv_move_command(),
       kv_restore_command(),
   };

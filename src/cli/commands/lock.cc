@@ -4,6 +4,7 @@
 #include "cli/daemon.h"
 #include "cli/lock_guard.h"
 #include "cli/table.h"
+#include "runtime/doc/election.h"
 
 namespace ginnel::cli {
 namespace {
@@ -24,19 +25,20 @@ Outcome run_locked_command(Context& context, const Arguments& arguments) {
        .on_note = [&](std::string_view note) { print_note(context, arguments, note); }});
 }
 
-std::string render_locks(const Json& document) {
+std::string render_locks(const doc::Locks& document) {
   Table table({"LOCK", "HOLDER", "FENCE", "WAITING"});
-  for (const Json& lock : child(document, "locks")) {
-    const Json& holder = child(lock, "holder");
-    const std::string name = string_at(holder, "name");
-    table.add({string_at(lock, "name"), or_dash(name.empty() ? string_at(holder, "id") : name),
-               child(lock, "fence").dump(), child(lock, "waiting").dump()});
+  for (const doc::LockRow& lock : document.locks) {
+    std::string holder = "-";
+    if (lock.holder)
+      holder = lock.holder->name.empty() ? lock.holder->id.text() : lock.holder->name;
+    table.add({lock.name, holder, std::to_string(lock.fence), std::to_string(lock.waiting)});
   }
   return table.text();
 }
 
 Outcome run_lock(Context& context, const Arguments& arguments) {
-  if (arguments.has("--list")) return show(context, arguments, {"GET", "/v1/locks"}, render_locks);
+  if (arguments.has("--list"))
+    return show<doc::Locks>(context, arguments, {"GET", "/v1/locks"}, render_locks);
   if (arguments.positional.size() < 2)
     return Fail(usage("lock", "missing arguments; expected NAME -- CMD…"));
   return run_locked_command(context, arguments);
@@ -46,29 +48,33 @@ Outcome run_lock(Context& context, const Arguments& arguments) {
 
 std::vector<Command> lock_commands() {
   return {
-      {"lock",
-       "NAME -- CMD…",
-       "Run a command while holding a network-wide lock",
-       {"ginnel lock backup -- backup.sh", "ginnel lock --no-wait cron-clean -- clean.sh",
-        "ginnel lock report -- sh -c 'publish --fence $GINNEL_FENCE'"},
-       {{"Lock",
-         {{"--no-wait", "", "exit with 1 if the lock is already held"},
-          {"--allow-provisional", "",
-           "accept a lock from a provisional Master, without a fencing token"},
-          {"--timeout", "S", "wait up to S seconds for the lock", "forever"},
-          {"--list", "", "list the locks and their holders instead"}}}},
-       {1, 3, 4, 6, 9, 130},
-       0,
-       kLockArgsMax,
-       run_lock,
-       {},
-       {},
-       "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
-       "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a stalled "
-       "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit status "
-       "is 9. Descendants that remain when CMD exits are terminated too.",
-       {},
-       {"--list"}},
+      {.name = "lock",
+       .synopsis = "NAME -- CMD…",
+       .summary = "Run a command while holding a network-wide lock",
+       .examples = {"ginnel lock backup -- backup.sh",
+                    "ginnel lock --no-wait cron-clean -- clean.sh",
+                    "ginnel lock report -- sh -c 'publish --fence $GINNEL_FENCE'"},
+       .groups =
+           {{.title = "Lock",
+             .flags =
+                 {{.name = "--no-wait", .description = "exit with 1 if the lock is already held"},
+                  {.name = "--allow-provisional",
+                   .description =
+                       "accept a lock from a provisional Master, without a fencing token"},
+                  {.name = "--timeout",
+                   .value = "S",
+                   .description = "wait up to S seconds for the lock",
+                   .default_value = "forever"},
+                  {.name = "--list", .description = "list the locks and their holders instead"}}}},
+       .exits = {1, 3, 4, 6, 9, 130},
+       .args_max = kLockArgsMax,
+       .run = run_lock,
+       .notes =
+           "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
+           "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a "
+           "stalled CMD. If the lock is lost, CMD and all its descendants are terminated and the "
+           "exit status is 9. Descendants that remain when CMD exits are terminated too.",
+       .standalone = {"--list"}},
   };
 }
 

@@ -43,7 +43,7 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   if (!*is_settled)
     return Fail(
         Error{Errc::kTimeout, "delivery was not confirmed in time, but may still succeed", ""});
-  if (arguments.json && status == 0) context.out << dump({{"v", 1}}) << "\n";
+  if (arguments.json && status == 0) context.out << doc::encode_output(doc::Object{}) << "\n";
   return status;
 }
 
@@ -77,10 +77,10 @@ class MessagePrinter {
   std::string format(const Message& message) const {
     std::string line;
     if (arguments_.json) {
-      Json document = message_document(message);
-      document["at"] = rfc3339(io::wall());
-      document["channel"] = message.channel();
-      line = dump(document);
+      doc::Object document = message_document(message);
+      document.push_back({"at", rfc3339(io::wall())});
+      document.push_back({"channel", message.channel()});
+      line = doc::encode_output(document);
     } else {
       line = message.from_name().empty() ? message.from().text() : std::string(message.from_name());
       line += " " + std::string(message.channel()) + " " + message.text();
@@ -151,29 +151,34 @@ Outcome run_sub(Context& context, const Arguments& arguments) {
 
 std::vector<Command> pubsub_commands() {
   return {
-      {"pub",
-       "CHANNEL DATA|-",
-       "Send a message to all subscribers of a channel",
-       {"ginnel pub news hello", "tail -f log | ginnel pub log -"},
-       {{"Publish", {{"--timeout", "S", "wait up to S seconds for a slow subscriber", "forever"}}}},
-       {1, 3, 4, 6, 130},
-       2,
-       2,
-       run_pub,
-       {},
-       {},
-       "Exits with 0 only if there was a subscriber and every subscribing node has handled every "
-       "message. With -, each line of standard input is one message."},
-      {"sub",
-       "[CHANNEL]",
-       "Print incoming messages, one per line",
-       {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub -n 1"},
-       {{"Subscribe",
-         {{"--number", "N", "exit after N messages", "until interrupted", "", false, 'n'}}}},
-       {1, 3, 4, 130},
-       0,
-       1,
-       run_sub},
+      {.name = "pub",
+       .synopsis = "CHANNEL DATA|-",
+       .summary = "Send a message to all subscribers of a channel",
+       .examples = {"ginnel pub news hello", "tail -f log | ginnel pub log -"},
+       .groups = {{.title = "Publish",
+                   .flags = {{.name = "--timeout",
+                              .value = "S",
+                              .description = "wait up to S seconds for a slow subscriber",
+                              .default_value = "forever"}}}},
+       .exits = {1, 3, 4, 6, 130},
+       .args_min = 2,
+       .args_max = 2,
+       .run = run_pub,
+       .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
+                "handled every message. With -, each line of standard input is one message."},
+      {.name = "sub",
+       .synopsis = "[CHANNEL]",
+       .summary = "Print incoming messages, one per line",
+       .examples = {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub -n 1"},
+       .groups = {{.title = "Subscribe",
+                   .flags = {{.name = "--number",
+                              .value = "N",
+                              .description = "exit after N messages",
+                              .default_value = "until interrupted",
+                              .letter = 'n'}}}},
+       .exits = {1, 3, 4, 130},
+       .args_max = 1,
+       .run = run_sub},
   };
 }
 

@@ -14,6 +14,7 @@
 #include "crypto/base64.h"
 #include "io/clock.h"
 #include "io/linux/signals.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::cli {
 namespace {
@@ -76,7 +77,8 @@ Outcome run_req(Context& context, const Arguments& arguments) {
     return Fail(std::move(error));
   }
   // No newline is added, so piped output is byte-exact.
-  const std::string output = arguments.json ? dump(message_document(*reply)) + "\n" : reply->text();
+  const std::string output =
+      arguments.json ? doc::encode_output(message_document(*reply)) + "\n" : reply->text();
   context.out << sanitize_text(context, output);
   return 0;
 }
@@ -94,15 +96,14 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
   return 0;
 }
 
-broker::IncomingQuery parse_query_event(const Json& event) {
-  return {
-      .ticket = std::strtoull(string_at(event, "ticket").c_str(), nullptr, 10),
-      .from = {},
-      .from_name = string_at(event, "from"),
-      .name = string_at(event, "name"),
-      .data = crypto::from_base64(string_at(event, "data")).value_or(ByteVector()),
-      .deadline = io::now() + seconds_at(event, "remaining", 0ns),
-      .response_bytes_max = static_cast<std::uint32_t>(number_at(event, "max_bytes").value_or(0))};
+broker::IncomingQuery parse_query_event(const doc::ClusterEvent& event) {
+  return {.ticket = std::strtoull(event.ticket.c_str(), nullptr, 10),
+          .from = {},
+          .from_name = event.from.value_or(""),
+          .name = event.name.value_or(""),
+          .data = crypto::from_base64(event.data.value_or("")).value_or(ByteVector()),
+          .deadline = io::now() + event.remaining.value_or(0ns),
+          .response_bytes_max = static_cast<std::uint32_t>(event.max_bytes.value_or(0))};
 }
 
 // Uses HTTP, because the library cannot attach to a standalone agent.
@@ -111,9 +112,10 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   if (arguments.has("--allow"))
     return Fail(usage("reply", "--allow needs a node: a standalone agent cannot verify senders"));
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
-    Json body = {{"ticket", std::to_string(response.ticket)}};
-    put_data(body, response.data);
-    const auto sent = call_daemon(context, arguments, {"POST", "/v1/respond", dump(body)});
+    const doc::RespondRequest body{std::to_string(response.ticket),
+                                   {std::string(as_string_view(response.data))}};
+    const auto sent =
+        call_daemon(context, arguments, {"POST", "/v1/respond", doc::encode_request(body)});
     if (!sent) return Fail(sent.error());
     return {};
   };
@@ -121,13 +123,14 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   ReplyJobs jobs({arguments.positional.begin() + 1, arguments.positional.end()}, jobs_max,
                  context.err);
   const auto handle = [&](std::string_view line) {
-    const Json event = parse_document(line);
-    if (string_at(event, "event") == "query" &&
-        broker::matches_query(arguments.positional[0], string_at(event, "name")))
-      jobs.handle(api::make_query_request(parse_query_event(event), io::now, respond));
+    const auto event = doc::decode<doc::ClusterEvent>(line);
+    if (event && event->event == "query" &&
+        broker::matches_query(arguments.positional[0], event->name.value_or("")))
+      jobs.handle(api::make_query_request(parse_query_event(*event), io::now, respond));
     return true;
   };
-  const auto ended = client.stream({"POST", "/v1/events", R"({"follow":true,"last":0})"}, handle);
+  const doc::LinesRequest request{.follow = true, .last = 0};
+  const auto ended = client.stream({"POST", "/v1/events", doc::encode_request(request)}, handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }
 
@@ -176,36 +179,46 @@ Outcome run_reply(Context& context, const Arguments& arguments) {
 
 std::vector<Command> request_commands() {
   return {
-      {"req",
-       "PEER CHANNEL DATA|-",
-       "Send a request to a peer and print the reply",
-       {"ginnel req bob time ''", "ginnel req bob sha256 - < file",
-        "ginnel req bob sum 1+2 --timeout 2"},
-       {{"Request", {{"--timeout", "S", "give up after S seconds", "10"}}}},
-       {1, 3, 4, 5, 6, 130},
-       3,
-       3,
-       run_req},
-      {"reply",
-       "CHANNEL -- CMD…",
-       "Serve requests by piping each one through a command",
-       {"ginnel reply time -- date", "ginnel reply sha256 -- sha256sum",
-        "ginnel reply who -- sh -c 'echo hello $GINNEL_FROM_NAME'"},
-       {{"Reply",
-         {{"--jobs", "N", "handle up to N requests concurrently", "8"},
-          {"--query", "", "answer the gossip queries named CHANNEL instead"},
-          {"--allow", "PEER", "allow only this peer (name or Id); may be repeated", "all peers", "",
-           true}}}},
-       {1, 3, 4, 130},
-       2,
-       kReplyArgsMax,
-       run_reply,
-       {},
-       {},
-       "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in GINNEL_REMAINING, "
-       "the seconds left to reply. If it fails, the requester gets its exit status and the last "
-       "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish, except "
-       "on a standalone gossip agent, where GINNEL_FROM_ID is also empty."},
+      {.name = "req",
+       .synopsis = "PEER CHANNEL DATA|-",
+       .summary = "Send a request to a peer and print the reply",
+       .examples = {"ginnel req bob time ''", "ginnel req bob sha256 - < file",
+                    "ginnel req bob sum 1+2 --timeout 2"},
+       .groups = {{.title = "Request",
+                   .flags = {{.name = "--timeout",
+                              .value = "S",
+                              .description = "give up after S seconds",
+                              .default_value = "10"}}}},
+       .exits = {1, 3, 4, 5, 6, 130},
+       .args_min = 3,
+       .args_max = 3,
+       .run = run_req},
+      {.name = "reply",
+       .synopsis = "CHANNEL -- CMD…",
+       .summary = "Serve requests by piping each one through a command",
+       .examples = {"ginnel reply time -- date", "ginnel reply sha256 -- sha256sum",
+                    "ginnel reply who -- sh -c 'echo hello $GINNEL_FROM_NAME'"},
+       .groups = {{.title = "Reply",
+                   .flags = {{.name = "--jobs",
+                              .value = "N",
+                              .description = "handle up to N requests concurrently",
+                              .default_value = "8"},
+                             {.name = "--query",
+                              .description = "answer the gossip queries named CHANNEL instead"},
+                             {.name = "--allow",
+                              .value = "PEER",
+                              .description = "allow only this peer (name or Id); may be repeated",
+                              .default_value = "all peers",
+                              .repeatable = true}}}},
+       .exits = {1, 3, 4, 130},
+       .args_min = 2,
+       .args_max = kReplyArgsMax,
+       .run = run_reply,
+       .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
+                "GINNEL_REMAINING, the seconds left to reply. If it fails, the requester gets its "
+                "exit status and the last 1 KiB of its standard error. On SIGTERM, running "
+                "commands are allowed to finish, except on a standalone gossip agent, where "
+                "GINNEL_FROM_ID is also empty."},
   };
 }
 

@@ -9,6 +9,7 @@
 #include "cli/commands/backup.h"
 #include "cli/input.h"
 #include "cli/render.h"
+#include "cli/render_nodes.h"
 #include "cli/tag_args.h"
 #include "crypto/keys.h"
 #include "daemon/host_network/nftables.h"
@@ -72,12 +73,11 @@ void print_next_step(Context& context, const Arguments& arguments, std::string_v
 int print_summary(Context& context, const Arguments& arguments, const runtime::NodeSummary& summary,
                   std::string_view action, std::string_view next_command) {
   if (arguments.json) {
-    context.out << dump({{"v", 1},
-                         {"changed", summary.changed},
-                         {"id", summary.id.text()},
-                         {"name", summary.name},
-                         {"network", summary.network},
-                         {"addresses", summary.addresses}})
+    context.out << doc::encode_output(doc::Object{{"changed", summary.changed},
+                                                  {"id", summary.id.text()},
+                                                  {"name", summary.name},
+                                                  {"network", summary.network},
+                                                  {"addresses", summary.addresses}})
                 << "\n";
   } else {
     context.out << summary.id.text() << "\n" << std::flush;
@@ -141,19 +141,18 @@ Outcome cancel_invite(Context& context, const Arguments& arguments) {
     if (flag != "--cancel" && flag != "--revoke-nodes")
       return Fail(usage("invite", "--cancel cannot be combined with " + flag));
   }
-  const Json body = {{"id", arguments.get("--cancel")},
-                     {"revoke_nodes", arguments.has("--revoke-nodes")}};
-  return show_as_admin(context, arguments, "/v1/invite/cancel", body, [](const Json& json) {
-    return "cancelled " + string_at(json, "id") + "\n" +
-           names_line(json, "revoked", "revoked its nodes");
-  });
+  const doc::CancelInviteRequest request{.id = arguments.get("--cancel"),
+                                         .revoke_nodes = arguments.has("--revoke-nodes")};
+  const auto render = [](const doc::CancelledInvite& invite) {
+    return "cancelled " + invite.id + "\n" + names_line(invite.revoked, "revoked its nodes");
+  };
+  return show_as_admin<doc::CancelledInvite>(context, arguments, "/v1/invite/cancel", request,
+                                             render);
 }
 
 Outcome run_invite(Context& context, const Arguments& arguments) {
-  if (arguments.has("--list")) {
-    return show(context, arguments, {"GET", "/v1/invites"},
-                [&](const Json& json) { return render_invites(json, style_of(context)); });
-  }
+  if (arguments.has("--list"))
+    return show<doc::Invites>(context, arguments, {"GET", "/v1/invites"}, render_invites);
   if (arguments.has("--cancel")) return cancel_invite(context, arguments);
   if (arguments.has("--revoke-nodes"))
     return Fail(usage("invite", "--revoke-nodes requires --cancel"));
@@ -164,16 +163,18 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.all("--tag"), "invite");
   if (!tags) return Fail(tags.error());
   if (ttl->value_or(1) < 1) return Fail(usage("invite", "--ttl must be at least 1s"));
-  Json body = {{"hub", arguments.has("--hub")},
-               {"ttl", ttl->value_or(3600)},
-               {"uses", uses->value_or(1)},
-               {"tags", *tags}};
-  if (arguments.has("--name")) body["name"] = arguments.get("--name");
-  if (arguments.has("--ephemeral")) body["ephemeral"] = true;
-  if (arguments.has("--replace")) body["replace"] = arguments.get("--replace");
-  if (auto added = add_tenure_flags(arguments, body); !added) return Fail(added.error());
-  return show_as_admin(context, arguments, "/v1/invite", body,
-                       [](const Json& json) { return string_at(json, "token") + "\n"; });
+  const auto tenure = tenure_flags(arguments);
+  if (!tenure) return Fail(tenure.error());
+  doc::InviteRequest request{.hub = arguments.has("--hub"),
+                             .uses = static_cast<std::uint32_t>(uses->value_or(1)),
+                             .tags = *tags,
+                             .name = arguments.get("--name"),
+                             .ephemeral = arguments.has("--ephemeral"),
+                             .replace = arguments.get("--replace"),
+                             .tenure = *tenure};
+  if (*ttl) request.ttl = std::chrono::round<Nanoseconds>(std::chrono::duration<double>(**ttl));
+  return show_as_admin<doc::NewToken>(context, arguments, "/v1/invite", request,
+                                      [](const auto& created) { return created.token + "\n"; });
 }
 
 constexpr std::size_t kTokenFileMax = 64 * 1024;
@@ -222,9 +223,8 @@ constexpr Nanoseconds kMembershipCheckTimeout = 3s;
 Result<void, Error> check_membership(const runtime::JoinOptions& options) {
   auto daemon = connect_to_own_node(options.paths);
   if (!daemon) return Fail(daemon.error());
-  const std::chrono::duration<double> timeout = std::min(options.timeout, kMembershipCheckTimeout);
-  const auto online =
-      daemon->call({"POST", "/v1/wait", dump({{"for", "online"}, {"timeout", timeout.count()}})});
+  const Nanoseconds timeout = std::min(options.timeout, kMembershipCheckTimeout);
+  const auto online = daemon->call(wait_query({.condition = "online", .timeout = timeout}));
   if (online) return {};
   const Errc code = online.error().code;
   if (code == Errc::kRevoked || code == Errc::kCertificate || code == Errc::kDuplicateIdentity) {
@@ -312,29 +312,21 @@ Outcome run_join(Context& context, const Arguments& arguments) {
 // Includes the health warnings, because the user may never run `status`.
 void print_running(Context& context, const Arguments& arguments, bool started) {
   if (arguments.json) return;
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
-  if (!response) return;
-  const Json status = sanitize(context, parse_document(*response));
-  Json problems = Json::array();
-  for (const Json& entry : child(status, "health")) {
-    const std::string code = string_at(entry, "code");
-    // Omit hub connection errors, because the hubs have not had time to respond yet.
-    const bool is_transient =
-        code == code_name(Errc::kHubUnreachable) || code == code_name(Errc::kHandshake);
-    if (!is_transient) problems.push_back(entry);
-  }
-  const Json& self = child(status, "self");
-  const Json& addresses = child(self, "addresses");
-  context.err << "Node " << string_at(self, "name");
-  if (!addresses.empty() && addresses.front().is_string())
-    context.err << " (" << addresses.front().get<std::string>() << ")";
-  context.err << (started ? " is" : " is already") << " running in network "
-              << string_at(status, "network") << ".\n"
-              << render_health(problems, {});
-  const bool is_lone_hub = child(status, "peers").empty() &&
-                           std::ranges::any_of(child(status, "hubs"), [&](const Json& hub) {
-                             return string_at(hub, "id") == string_at(self, "id");
-                           });
+  auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"}, for_display(context));
+  if (!status) return;
+  // Omit hub connection errors, because the hubs have not had time to respond yet.
+  std::erase_if(status->health, [](const doc::Problem& problem) {
+    return problem.code == code_name(Errc::kHubUnreachable) ||
+           problem.code == code_name(Errc::kHandshake);
+  });
+  const doc::Self& self = status->self;
+  context.err << "Node " << self.name;
+  if (!self.addresses.empty()) context.err << " (" << self.addresses.front() << ")";
+  context.err << (started ? " is" : " is already") << " running in network " << status->network
+              << ".\n"
+              << render_health(status->health, {});
+  const bool is_lone_hub =
+      status->peers.empty() && std::ranges::count(status->hubs, self.id, &doc::Hub::id) > 0;
   print_next_step(context, arguments, is_lone_hub ? "invite" : "status");
 }
 
@@ -342,14 +334,13 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
 void wait_until_usable(const Context& context, const Arguments& arguments) {
   // A new node denies all traffic until it has the access rules.
   constexpr std::chrono::seconds kRulesTimeout{10};
-  constexpr double kSeconds = 2;
+  constexpr Nanoseconds kNamesTimeout = 2s;
   auto client = local_api::Client::connect(control_socket_path(context, arguments));
   if (!client) return;
   client->set_timeout(kRulesTimeout + 1s);
-  (void)client->call(
-      {"POST", "/v1/wait", dump({{"for", "rules"}, {"timeout", kRulesTimeout.count()}})});
+  (void)client->call(wait_query({.condition = "rules", .timeout = kRulesTimeout}));
   client->set_timeout(std::chrono::seconds(3));
-  (void)client->call({"POST", "/v1/wait", dump({{"for", "names"}, {"timeout", kSeconds}})});
+  (void)client->call(wait_query({.condition = "names", .timeout = kNamesTimeout}));
 }
 
 // GINNEL_TOKEN may be meant for another program, so only a node without an identity uses it.
@@ -425,101 +416,128 @@ Outcome run_up(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> setup_commands() {
-  const Flag name = {"--name", "N", "node name", "hostname"};
-  const Flag listen = {"--listen", "[ADDR:]PORT", "address to listen on",
-                       "on a hub, the port of --public"};
-  const Flag public_address = {"--public", "HOST:PORT", "public IP address or DNS name of this hub",
-                               "",         "",          true};
-  const Flag no_tun = {"--no-tun", "", "run without TUN; sets tun.enable = \"no\""};
-  const FlagGroup token = {
-      "Token",
-      {{"--token-file", "FILE", "file containing the token, or - for stdin", "", "GINNEL_TOKEN"},
-       {"--timeout", "S", "give up joining after S seconds", "15"}}};
-  const FlagGroup hub = {"Hub", {{"--hub", "", "join as a hub"}, listen, public_address}};
+  const Flag name = {
+      .name = "--name", .value = "N", .description = "node name", .default_value = "hostname"};
+  const Flag listen = {.name = "--listen",
+                       .value = "[ADDR:]PORT",
+                       .description = "address to listen on",
+                       .default_value = "on a hub, the port of --public"};
+  const Flag public_address = {.name = "--public",
+                               .value = "HOST:PORT",
+                               .description = "public IP address or DNS name of this hub",
+                               .repeatable = true};
+  const Flag no_tun = {.name = "--no-tun",
+                       .description = "run without TUN; sets tun.enable = \"no\""};
+  const FlagGroup token = {.title = "Token",
+                           .flags = {{.name = "--token-file",
+                                      .value = "FILE",
+                                      .description = "file containing the token, or - for stdin",
+                                      .env_var = "GINNEL_TOKEN"},
+                                     {.name = "--timeout",
+                                      .value = "S",
+                                      .description = "give up joining after S seconds",
+                                      .default_value = "15"}}};
+  const FlagGroup hub = {
+      .title = "Hub",
+      .flags = {{.name = "--hub", .description = "join as a hub"}, listen, public_address}};
   std::vector<Command> out{
-      {"init",
-       "",
-       "Create a network with this node as its first hub",
-       {"ginnel init --hub --name hub-a --public 203.0.113.9:7700",
-        "ginnel init --hub --network home --public 203.0.113.9:7700",
-        "ginnel init --from alice.node"},
-       {{"Identity",
-         {name, listen, {"--from", "FILE", "restore a node from `ginnel hub backup` output"}}},
-        {"Network",
-         {{"--hub", "", "create a network with this node as its first hub"},
-          {"--network", "NAME", "network name", "generated"},
-          {"--cidr", "CIDR", "overlay IPv4 range", "a free 10.X.0.0/16"},
-          public_address}}},
-       {1, 4, 7},
-       0,
-       0,
-       run_init,
-       {},
-       {},
-       {},
-       {},
-       {"--from"}},
-      {"invite",
-       "",
-       "Create a join token (admin)",
-       {"ginnel invite > token", "ginnel invite --uses 20 --ttl 1d", "ginnel invite --list"},
-       {{"Token",
-         {{"--hub", "", "invite a hub"},
-          {"--ttl", "TIME", "token lifetime", "1h"},
-          {"--uses", "N", "number of nodes that can use it", "1"},
-          {"--name", "NAME", "name for the new node"},
-          {"--ephemeral", "", "the nodes store nothing, and vanish a minute after going offline"},
-          {"--replace", "NODE", "the new node takes over NODE's name, addresses and tags"},
-          {"--tag", "K=V", "ACL tag for the new nodes", "", "", true},
-          kOwnerFlag,
-          kUntilFlag}},
-        {"Existing tokens",
-         {{"--list", "", "list tokens and their state"},
-          {"--cancel", "ID", "cancel a token; enrolled nodes are not affected"},
-          {"--revoke-nodes", "", "with --cancel, also revoke every node that it enrolled"}}}},
-       {1, 3, 4, 6},
-       0,
-       0,
-       run_invite,
-       {},
-       "the token was not delivered and is void; run `ginnel invite` again",
-       {},
-       {},
-       {"--list"}},
-      {"join",
-       "",
-       "Join a network with a token",
-       {"ginnel join --token-file token --name alice",
-        "ssh hub ginnel invite | ginnel join --token-file -"},
-       {token,
-        {"Identity",
-         {name,
-          {"--new-identity", "", "join with a new Id, after cloning a disk or being revoked"},
-          no_tun}},
-        hub},
-       {1, 4, 6, 7},
-       0,
-       1,
-       run_join},
-      {"up",
-       "",
-       "Start the node, joining first if necessary",
-       {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
-       {{"Run",
-         {{"--foreground", "", "run in the foreground and log to stderr"},
-          {"--block-only", "", "only apply routes.kill_switch, as during boot"},
-          {"--hold-table", "", "for internal use by ginnel-nft.socket"}}},
-        token,
-        {"Identity", {name, no_tun}},
-        hub},
-       {1, 4, 6, 7},
-       0,
-       0,
-       run_up,
-       {},
-       {},
-       "Succeeds if the node is already running, except with --foreground. The token is redeemed "
-       "only if the node has no identity or its certificate has expired."},
+      {.name = "init",
+       .summary = "Create a network with this node as its first hub",
+       .examples = {"ginnel init --hub --name hub-a --public 203.0.113.9:7700",
+                    "ginnel init --hub --network home --public 203.0.113.9:7700",
+                    "ginnel init --from alice.node"},
+       .groups = {{.title = "Identity",
+                   .flags = {name,
+                             listen,
+                             {.name = "--from",
+                              .value = "FILE",
+                              .description = "restore a node from `ginnel hub backup` output"}}},
+                  {.title = "Network",
+                   .flags = {{.name = "--hub",
+                              .description = "create a network with this node as its first hub"},
+                             {.name = "--network",
+                              .value = "NAME",
+                              .description = "network name",
+                              .default_value = "generated"},
+                             {.name = "--cidr",
+                              .value = "CIDR",
+                              .description = "overlay IPv4 range",
+                              .default_value = "a free 10.X.0.0/16"},
+                             public_address}}},
+       .exits = {1, 4, 7},
+       .run = run_init,
+       .standalone = {"--from"}},
+      {.name = "invite",
+       .summary = "Create a join token (admin)",
+       .examples = {"ginnel invite > token", "ginnel invite --uses 20 --ttl 1d",
+                    "ginnel invite --list"},
+       .groups =
+           {{.title = "Token",
+             .flags = {{.name = "--hub", .description = "invite a hub"},
+                       {.name = "--ttl",
+                        .value = "TIME",
+                        .description = "token lifetime",
+                        .default_value = "1h"},
+                       {.name = "--uses",
+                        .value = "N",
+                        .description = "number of nodes that can use it",
+                        .default_value = "1"},
+                       {.name = "--name", .value = "NAME", .description = "name for the new node"},
+                       {.name = "--ephemeral",
+                        .description =
+                            "the nodes store nothing, and vanish a minute after going offline"},
+                       {.name = "--replace",
+                        .value = "NODE",
+                        .description = "the new node takes over NODE's name, addresses and tags"},
+                       {.name = "--tag",
+                        .value = "K=V",
+                        .description = "ACL tag for the new nodes",
+                        .repeatable = true},
+                       kOwnerFlag,
+                       kUntilFlag}},
+            {.title = "Existing tokens",
+             .flags = {{.name = "--list", .description = "list tokens and their state"},
+                       {.name = "--cancel",
+                        .value = "ID",
+                        .description = "cancel a token; enrolled nodes are not affected"},
+                       {.name = "--revoke-nodes",
+                        .description = "with --cancel, also revoke every node that it enrolled"}}}},
+       .exits = {1, 3, 4, 6},
+       .run = run_invite,
+       .lost_output_hint = "the token was not delivered and is void; run `ginnel invite` again",
+       .standalone = {"--list"}},
+      {.name = "join",
+       .summary = "Join a network with a token",
+       .examples = {"ginnel join --token-file token --name alice",
+                    "ssh hub ginnel invite | ginnel join --token-file -"},
+       .groups = {token,
+                  {.title = "Identity",
+                   .flags = {name,
+                             {.name = "--new-identity",
+                              .description =
+                                  "join with a new Id, after cloning a disk or being revoked"},
+                             no_tun}},
+                  hub},
+       .exits = {1, 4, 6, 7},
+       .args_max = 1,
+       .run = run_join},
+      {.name = "up",
+       .summary = "Start the node, joining first if necessary",
+       .examples = {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
+       .groups = {{.title = "Run",
+                   .flags = {{.name = "--foreground",
+                              .description = "run in the foreground and log to stderr"},
+                             {.name = "--block-only",
+                              .description = "only apply routes.kill_switch, as during boot"},
+                             {.name = "--hold-table",
+                              .description = "for internal use by ginnel-nft.socket"}}},
+                  token,
+                  {.title = "Identity", .flags = {name, no_tun}},
+                  hub},
+       .exits = {1, 4, 6, 7},
+       .run = run_up,
+       .notes = "Succeeds if the node is already running, except with --foreground. The token is "
+                "redeemed only if the node has no identity or its certificate has expired."},
   };
   for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
   for (Command& command : shutdown_commands()) out.push_back(std::move(command));

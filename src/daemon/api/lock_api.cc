@@ -2,16 +2,10 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/local_api/json_util.h"
+#include "runtime/doc/election.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
-
-bool LockApi::handle_request(const local_api::Request& request, const json&,
-                             const Responder& responder) {
-  if (request.target == "/v1/locks" && request.method == "GET") return list(responder), true;
-  return false;
-}
 
 void LockApi::handle(const node::Event& event) {
   if (const auto* listed = std::get_if<node::LocksListed>(&event)) return handle(*listed);
@@ -27,15 +21,12 @@ void LockApi::handle(const node::LocksListed& listed) {
   const auto pending = pending_lists_.extract(listed.call);
   if (pending.empty()) return;
   if (!listed.locks) return pending.mapped().fail(listed.locks.error());
-  json rows = json::array();
+  doc::Locks out;
   for (const wire::LockEntry& row : *listed.locks) {
-    rows.push_back(
-        {{"name", row.name},
-         {"holder", row.holder.is_nil() ? json() : sender_json(daemon_.node(), row.holder)},
-         {"fence", row.fence},
-         {"waiting", row.waiters}});
+    out.locks.push_back({.name = row.name, .fence = row.fence, .waiting = row.waiters});
+    if (!row.holder.is_nil()) out.locks.back().holder = node_ref(daemon_.node(), row.holder);
   }
-  pending.mapped().ok(dump({{"v", 1}, {"locks", std::move(rows)}}));
+  pending.mapped().ok(doc::encode(out));
 }
 
 }  // namespace ginnel::daemon

@@ -3,7 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "node/node.h"
+#include "runtime/admin/admin_api.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/paths.h"
+#include "runtime/doc/policy.h"
 
 namespace ginnel::daemon {
 
@@ -13,21 +16,20 @@ class PolicyApi {
  public:
   explicit PolicyApi(Daemon& daemon);
 
-  // Returns false if the path is not handled here.
-  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
-                      const local_api::Responder& responder);
+  void show(const local_api::Responder& responder);
+  void diff(const doc::PolicyFileRequest& request, const local_api::Responder& responder);
+  void test(const doc::PolicyTestRequest& request, const local_api::Responder& responder);
+  void apply(const nlohmann::json& body, const local_api::Responder& responder);
+  void confirm(const nlohmann::json& body, const local_api::Responder& responder);
+  void rollback(const nlohmann::json& body, const local_api::Responder& responder);
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
-  nlohmann::json recent_denials(std::string_view peer) const;
+  std::vector<doc::Denial> recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
   std::optional<Error> ended_access(std::string_view peer) const;
 
  private:
-  using json = nlohmann::json;
-  using ApiResult = Result<json, Error>;
-
-  json with_dns_state(json policy) const;
-  json with_proposed_dns(json diff, const json& body) const;
-  ApiResult test(const json& body) const;
+  admin::AdminApi::Done respond_with_dns_state(const local_api::Responder& responder) const;
+  void add_dns_state(doc::Policy& policy) const;
 
   Daemon& daemon_;
   node::Node& node_;

@@ -6,7 +6,6 @@
 #include "io/clock.h"
 #include "proto/swim/queries.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -14,37 +13,6 @@ namespace {
 constexpr Nanoseconds kDefaultWait = std::chrono::hours(24 * 365);
 
 }  // namespace
-
-bool ClusterApi::handle_request(const local_api::Request& request, const json& body,
-                                const Responder& responder) {
-  if (metadata_.handle_request(request, responder)) return true;
-  const std::string& target = request.target;
-  if (request.method == "GET") {
-    if (target != "/v1/members") return false;
-    members(responder);
-    return true;
-  }
-  if (request.method != "POST") return false;
-  if (target == "/v1/tags") {
-    tags(body, responder);
-  } else if (target == "/v1/event") {
-    event(body, responder);
-  } else if (target == "/v1/query") {
-    query(body, responder);
-  } else if (target == "/v1/respond") {
-    respond(body, responder);
-  } else if (target == "/v1/wait") {
-    wait(body, responder);
-  } else if (target == "/v1/events") {
-    const json& last = child(body, "last");
-    host_.events().stream(
-        responder, bool_at(body, "follow"),
-        last.is_number_unsigned() ? last.get<std::size_t>() : local_api::LineRing::kLinesMax);
-  } else {
-    return false;
-  }
-  return true;
-}
 
 bool ClusterApi::require_serf(std::string_view command, const Responder& responder) const {
   if (swim::uses_serf(host_.agent().app())) return true;
@@ -54,32 +22,30 @@ bool ClusterApi::require_serf(std::string_view command, const Responder& respond
 }
 
 void ClusterApi::members(const Responder& responder) {
-  responder.ok(dump(members_json(host_.agent(), read_clocks())));
+  const swim::Agent& agent = host_.agent();
+  const ClockReading clocks = read_clocks();
+  doc::Members out{.self = agent.swim().config().name, .app = std::string(app_name(agent.app()))};
+  for (const swim::MemberInfo& member : agent.members())
+    out.members.push_back(member_document(member, agent, clocks));
+  responder.ok(doc::encode(out));
 }
 
 // ---- tags ----
 
-void ClusterApi::tags(const json& body, const Responder& responder) {
-  swim::serf::Tags set;
-  if (const auto given = body.find("set"); given != body.end() && given->is_object()) {
-    for (const auto& [name, value] : given->items()) {
-      if (!value.is_string()) return responder.fail(local_api::malformed_request_error());
-      set.insert_or_assign(name, value.get<std::string>());
-    }
-  }
-  const auto done = host_.change_tags(set, strings_at(body, "del"));
+void ClusterApi::tags(const doc::MemberTagsRequest& request, const Responder& responder) {
+  const auto done = host_.change_tags(request.set, request.del);
   if (!done) return responder.fail(done.error());
   responder.ok(kOk);
 }
 
 // ---- events and queries ----
 
-void ClusterApi::event(const json& body, const Responder& responder) {
+void ClusterApi::event(const doc::UserEventRequest& request, const Responder& responder) {
   if (!require_serf("event", responder)) return;
-  const auto data = get_data_or_empty(body);
-  const std::string name = string_at(body, "name");
-  if (!data || name.empty()) return responder.fail(local_api::malformed_request_error());
-  const auto sent = host_.agent().event(io::now(), name, *data, bool_at(body, "coalesce", true));
+  const std::string data = request.data.bytes.value_or("");
+  const std::string& name = request.name;
+  if (name.empty()) return responder.fail(local_api::malformed_request_error());
+  const auto sent = host_.agent().event(io::now(), name, bytes_of(data), request.coalesce);
   if (!sent) {
     return responder.fail({Errc::kTooLarge, "event " + name + ": name and payload exceed 512 bytes",
                            "reduce the payload"});
@@ -87,34 +53,28 @@ void ClusterApi::event(const json& body, const Responder& responder) {
   responder.ok(kOk);
 }
 
-void ClusterApi::query(const json& body, const Responder& responder) {
+void ClusterApi::query(const doc::QueryRequest& request, const Responder& responder) {
   if (!require_serf("query", responder)) return;
-  const auto data = get_data_or_empty(body);
-  const std::string name = string_at(body, "name");
-  if (!data || name.empty()) return responder.fail(local_api::malformed_request_error());
-  swim::serf::QueryOptions options{.timeout = seconds_at(body, "timeout", 0ns),
-                                   .ack = bool_at(body, "ack", true),
+  const std::string data = request.data.bytes.value_or("");
+  const std::string& name = request.name;
+  if (name.empty()) return responder.fail(local_api::malformed_request_error());
+  swim::serf::QueryOptions options{.timeout = std::max(request.timeout, 0ns),
+                                   .ack = request.ack,
                                    .names = {},
-                                   .tags = {}};
-  for (const std::string& node_name : strings_at(body, "nodes")) {
+                                   .tags = {request.tags.begin(), request.tags.end()}};
+  for (const std::string& node_name : request.nodes) {
     for (std::string& member : match_member_names(host_.agent(), node_name))
       options.names.push_back(std::move(member));
   }
-  if (const auto tags = body.find("tags"); tags != body.end() && tags->is_object()) {
-    for (const auto& [tag, pattern] : tags->items()) {
-      if (pattern.is_string()) options.tags.emplace_back(tag, pattern.get<std::string>());
-    }
-  }
-  const auto id = swim::start_query(host_.agent(), io::now(), name, *data, options);
+  const auto id = swim::start_query(host_.agent(), io::now(), name, bytes_of(data), options);
   if (!id) return responder.fail(id.error());
   queries_.emplace(*id, PendingQuery{responder});
 }
 
-void ClusterApi::respond(const json& body, const Responder& responder) {
-  const auto data = get_data_or_empty(body);
-  if (!data) return responder.fail(local_api::malformed_request_error());
-  const std::uint64_t ticket = std::strtoull(string_at(body, "ticket").c_str(), nullptr, 10);
-  if (host_.agent().respond(io::now(), ticket, *data)) return responder.ok(kOk);
+void ClusterApi::respond(const doc::RespondRequest& request, const Responder& responder) {
+  const std::string data = request.payload.bytes.value_or("");
+  const std::uint64_t ticket = std::strtoull(request.ticket.c_str(), nullptr, 10);
+  if (host_.agent().respond(io::now(), ticket, bytes_of(data))) return responder.ok(kOk);
   responder.fail({Errc::kRefused,
                   "the query has ended or is already answered, or the response is too large", ""});
 }
@@ -124,22 +84,21 @@ void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {
     const auto it = queries_.find(ack->query);
     if (it == queries_.end()) return;
     ++it->second.acks;
-    it->second.responder.write_line(dump({{"v", 1}, {"event", "ack"}, {"from", ack->from}}));
+    it->second.responder.write_line(
+        doc::encode(doc::QueryProgress{.event = "ack", .from = ack->from}));
   } else if (const auto* response = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
     const auto it = queries_.find(response->query);
     if (it == queries_.end()) return;
     ++it->second.responses;
-    it->second.responder.write_line(dump({{"v", 1},
-                                          {"event", "response"},
-                                          {"from", response->from},
-                                          {"data", crypto::to_base64(response->payload)}}));
+    it->second.responder.write_line(
+        doc::encode(doc::QueryProgress{.event = "response",
+                                       .from = response->from,
+                                       .data = crypto::to_base64(response->payload)}));
   } else if (const auto* done = std::get_if<swim::serf::QueryDone>(&event)) {
     const auto it = queries_.find(done->query);
     if (it == queries_.end()) return;
-    it->second.responder.write_line(dump({{"v", 1},
-                                          {"event", "done"},
-                                          {"acks", it->second.acks},
-                                          {"responses", it->second.responses}}));
+    it->second.responder.write_line(doc::encode(doc::QueryProgress{
+        .event = "done", .acks = it->second.acks, .responses = it->second.responses}));
     it->second.responder.finish();
     queries_.erase(it);
   }
@@ -147,9 +106,9 @@ void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {
 
 // ---- waiting ----
 
-void ClusterApi::wait(const json& body, const Responder& responder) {
-  const std::string kind = string_at(body, "for", "online");
-  if (!string_at(body, "peer").empty()) {
+void ClusterApi::wait(const doc::WaitRequest& request, const Responder& responder) {
+  const std::string& kind = request.condition;
+  if (!request.peer.empty()) {
     return responder.fail(
         {Errc::kUsage, "wait: --peer does not apply to gossip members", "ginnel wait --help"});
   }
@@ -174,7 +133,7 @@ void ClusterApi::wait(const json& body, const Responder& responder) {
     host_.loop().remove(it->second.alarm);
     conditions_.erase(it);
   });
-  loop.set(condition.alarm, io::now() + seconds_at(body, "timeout", kDefaultWait));
+  loop.set(condition.alarm, io::now() + request.timeout.value_or(kDefaultWait));
   conditions_.emplace(id, std::move(condition));
   responder.on_cancelled([this, &loop] { loop.post_unbounded([this] { check_conditions(); }); });
   check_conditions();

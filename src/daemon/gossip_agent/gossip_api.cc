@@ -7,12 +7,10 @@
 #include "io/clock.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::gossip {
 namespace {
 
-using nlohmann::json;
 using swim::AppProtocol;
 using swim::serf::KeyOp;
 
@@ -20,48 +18,68 @@ using swim::serf::KeyOp;
 
 GossipApi::GossipApi(Member& member) : member_(member), cluster_(member) {}
 
+template <auto kHandler>
+void GossipApi::serve(GossipApi& api, const local_api::RoutedRequest& call) {
+  local_api::call_member(kHandler, call, api, api.cluster_, api.cluster_.metadata());
+}
+
 void GossipApi::handle_request(const local_api::Request& request, const Responder& responder) {
-  dispatch(request, responder);
+  static constexpr Route kRoutes[] = {
+      {"GET", "/v1/kind", serve<&GossipApi::kind>},
+      {"GET", "/v1/members", serve<&ClusterApi::members>},
+      {"POST", "/v1/tags", serve<&ClusterApi::tags>},
+      {"POST", "/v1/event", serve<&ClusterApi::event>},
+      {"POST", "/v1/query", serve<&ClusterApi::query>},
+      {"POST", "/v1/respond", serve<&ClusterApi::respond>},
+      {"POST", "/v1/wait", serve<&ClusterApi::wait>},
+      {"POST", "/v1/metadata/get", serve<&MetadataApi::get>},
+      {"POST", "/v1/metadata/read", serve<&MetadataApi::read>},
+      {"POST", "/v1/metadata/put", serve<&MetadataApi::put>},
+      {"POST", "/v1/metadata/publish", serve<&MetadataApi::publish>},
+      {"POST", "/v1/metadata/del", serve<&MetadataApi::del>},
+      {"POST", "/v1/metadata/ls", serve<&MetadataApi::list>},
+      {"POST", "/v1/metadata/sync", serve<&MetadataApi::sync>},
+      {"POST", "/v1/metadata/watch", serve<&MetadataApi::watch>},
+      {"GET", "/v1/key", serve<&GossipApi::key<KeyOp::kList>>},
+      {"POST", "/v1/key/install", serve<&GossipApi::key<KeyOp::kInstall>>},
+      {"POST", "/v1/key/use", serve<&GossipApi::key<KeyOp::kUse>>},
+      {"POST", "/v1/key/rm", serve<&GossipApi::key<KeyOp::kRemove>>},
+      {"POST", "/v1/events", serve<&GossipApi::events>},
+      {"POST", "/v1/msg", serve<&GossipApi::message>},
+      {"POST", "/v1/leave", serve<&GossipApi::leave>},
+      {"POST", "/v1/down", serve<&GossipApi::leave>},
+  };
+  static_assert(local_api::are_disjoint(kRoutes));
+  dispatch(kRoutes, request, responder, "ginnel help gossip");
   member_.engine().pump();
 }
 
-void GossipApi::dispatch(const local_api::Request& request, const Responder& responder) {
-  json body = json::object();
-  if (!request.body.empty()) {
-    body = json::parse(request.body, nullptr, false);
-    if (!body.is_object()) return responder.fail(local_api::malformed_request_error());
-  }
-  if (cluster_.handle_request(request, body, responder)) return;
-  const std::string& target = request.target;
-  if (request.method == "GET") {
-    if (target == "/v1/kind") return responder.ok(R"({"v":1,"kind":"gossip"})");
-    if (target == "/v1/key") return key("ls", body, responder);
-  } else if (request.method == "POST") {
-    if (target == "/v1/msg") return message(body, responder);
-    if (target.starts_with("/v1/key/")) return key(target.substr(8), body, responder);
-    if (target == "/v1/leave" || target == "/v1/down") {
-      pending_leaves_.push_back(responder);
-      return member_.leave();
-    }
-  }
-  responder.fail({Errc::kUsage,
-                  "a gossip agent does not support " + request.method + " " + target.substr(0, 64),
-                  "ginnel help gossip"});
+void GossipApi::handle_http_request(const local_api::Request& request, const Responder& responder) {
+  static constexpr Route kRoutes[] = {
+      {"GET", "/members", serve<&ClusterApi::members>},
+      {"GET", "/meta", serve<&GossipApi::metadata>},
+      {"GET", "/metrics", serve<&GossipApi::metrics>},
+      {"GET", "/events", serve<&GossipApi::follow_events>},
+  };
+  static_assert(local_api::are_disjoint(kRoutes));
+  const std::string path = request.target.substr(0, request.target.find('?'));
+  dispatch(kRoutes, {.method = request.method, .target = path, .uid = request.uid}, responder,
+           "try /members, /meta, /metrics or /events");
 }
 
-void GossipApi::handle_http_request(const local_api::Request& request, const Responder& responder) {
-  const std::string target = request.target.substr(0, request.target.find('?'));
-  if (request.method != "GET") {
-    return responder.respond(405, local_api::error_document(
-                                      {Errc::kUsage, "method not allowed: " + request.method, ""}));
-  }
-  if (target == "/members") return cluster_.members(responder);
-  if (target == "/meta") return metadata(responder);
-  if (target == "/metrics") return metrics(responder);
-  if (target == "/events") return member_.events().stream(responder, true, 0);
-  responder.respond(404,
-                    local_api::error_document(
-                        {Errc::kUsage, "not found; try /members, /meta, /metrics or /events", ""}));
+void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request& request,
+                         const Responder& responder, const char* hint) {
+  const Route* route = local_api::find_route(
+      routes, request, responder,
+      {Errc::kUsage, "a gossip agent does not support " + local_api::request_line(request), hint});
+  if (!route) return;
+  local_api::parse_and_handle(route->path, request, responder,
+                              [&](const auto& call) { route->handler(*this, call); });
+}
+
+void GossipApi::leave(const Responder& responder) {
+  pending_leaves_.push_back(responder);
+  member_.leave();
 }
 
 // Fails the request and returns false in a serf cluster, which cannot carry raw messages. A Ginnel
@@ -76,11 +94,22 @@ bool GossipApi::require_raw(std::string_view command, const Responder& responder
 
 // ---- status ----
 
+void GossipApi::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"gossip"})); }
+
+void GossipApi::events(const doc::LinesRequest& request, const Responder& responder) {
+  member_.events().stream(responder, request.follow,
+                          request.last.value_or(local_api::LineRing::kLinesMax));
+}
+
+void GossipApi::follow_events(const Responder& responder) {
+  member_.events().stream(responder, true, 0);
+}
+
 void GossipApi::metadata(const Responder& responder) {
   const auto self = member_.agent().member(member_.agent().swim().config().name);
-  const json entry = member_json(*self, member_.agent(), read_clocks());
+  const doc::Member entry = member_document(*self, member_.agent(), read_clocks());
   responder.ok(
-      dump({{"v", 1}, {"self", entry["name"]}, {"meta", entry["meta"]}, {"tags", entry["tags"]}}));
+      doc::encode(doc::Object{{"self", entry.name}, {"meta", entry.meta}, {"tags", entry.tags}}));
 }
 
 void GossipApi::metrics(const Responder& responder) {
@@ -89,42 +118,42 @@ void GossipApi::metrics(const Responder& responder) {
 
 // ---- messages ----
 
-void GossipApi::message(const json& body, const Responder& responder) {
+void GossipApi::message(const doc::MessageRequest& request, const Responder& responder) {
   if (!require_raw("msg", responder)) return;
-  const auto data = get_data(body);
-  if (!data) return responder.fail(local_api::malformed_request_error());
-  if (!bool_at(body, "all")) {
-    return bool_at(body, "udp") ? send_best_effort(body, *data, responder)
-                                : send_reliable(body, *data, responder);
+  if (!request.payload.bytes) return responder.fail(local_api::malformed_request_error());
+  const ByteVector data = to_vector(bytes_of(*request.payload.bytes));
+  if (!request.all) {
+    return request.udp ? send_best_effort(request, data, responder)
+                       : send_reliable(request, data, responder);
   }
-  const auto sent = member_.agent().broadcast(io::now(), *data);
+  const auto sent = member_.agent().broadcast(io::now(), data);
   if (!sent) return responder.fail(drop_error(sent.error(), "msg --all"));
-  responder.ok(dump({{"v", 1}, {"failed", json::array()}}));
+  responder.ok(doc::encode(doc::MessageResult()));
 }
 
-void GossipApi::send_best_effort(const json& body, const ByteVector& data,
+void GossipApi::send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
                                  const Responder& responder) {
-  json failed = json::array();
-  for (const std::string& peer : strings_at(body, "peers")) {
+  std::vector<Failed> failed;
+  for (const std::string& peer : request.peers) {
     const auto sent = member_.agent().send_best_effort(io::now(), peer, data);
-    if (!sent) failed.push_back(local_api::failed_json(peer, drop_error(sent.error(), "")));
+    if (!sent) failed.push_back({peer, drop_error(sent.error(), "")});
   }
-  responder.ok(dump({{"v", 1}, {"failed", std::move(failed)}}));
+  responder.ok(doc::encode(doc::MessageResult{.failed = failed}));
 }
 
-void GossipApi::send_reliable(const json& body, const ByteVector& data,
+void GossipApi::send_reliable(const doc::MessageRequest& request, const ByteVector& data,
                               const Responder& responder) {
   const std::uint64_t id = next_id_++;
   PendingSend& pending = pending_.emplace(id, PendingSend{responder, {}}).first->second;
-  for (const std::string& peer : strings_at(body, "peers")) {
+  for (const std::string& peer : request.peers) {
     const auto stream = member_.agent().send_reliable(io::now(), peer, data);
     if (stream)
       pending.open.emplace(*stream, peer);
     else
-      pending.failed.push_back(local_api::failed_json(peer, drop_error(stream.error(), "")));
+      pending.failed.push_back({peer, drop_error(stream.error(), "")});
   }
   if (!pending.open.empty()) return;
-  responder.ok(dump({{"v", 1}, {"failed", std::move(pending.failed)}}));
+  responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
   pending_.erase(id);
 }
 
@@ -134,12 +163,11 @@ void GossipApi::complete_send(swim::StreamId stream, bool sent) {
     const auto found = pending.open.find(stream);
     if (found == pending.open.end()) continue;
     if (!sent) {
-      pending.failed.push_back(
-          local_api::failed_json(found->second, {Errc::kUnreachable, "no response", ""}));
+      pending.failed.push_back({found->second, {Errc::kUnreachable, "no response", ""}});
     }
     pending.open.erase(found);
     if (!pending.open.empty()) return;
-    pending.responder.ok(dump({{"v", 1}, {"failed", std::move(pending.failed)}}));
+    pending.responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
     pending_.erase(it);
     return;
   }
@@ -148,23 +176,19 @@ void GossipApi::complete_send(swim::StreamId stream, bool sent) {
 // ---- keys ----
 
 void GossipApi::handle_serf(const swim::serf::SerfEvent& event) {
-  if (const auto* handle_request = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
-    const auto change = key_changes_.find(handle_request->query);
-    if (change != key_changes_.end())
-      handle_key_response(change->first, change->second, *handle_request);
+  if (const auto* received = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
+    const auto change = key_changes_.find(received->query);
+    if (change != key_changes_.end()) handle_key_response(change->first, change->second, *received);
   } else if (const auto* done = std::get_if<swim::serf::QueryDone>(&event)) {
     if (key_changes_.contains(done->query)) finish_key_change(done->query);
   }
 }
 
-void GossipApi::key(const std::string& command, const json& body, const Responder& responder) {
-  static const std::map<std::string, KeyOp> kOps = {{"install", KeyOp::kInstall},
-                                                    {"use", KeyOp::kUse},
-                                                    {"rm", KeyOp::kRemove},
-                                                    {"ls", KeyOp::kList}};
-  const auto op = kOps.find(command);
-  const auto parsed = parse_key(string_at(body, "key"));
-  if (op == kOps.end() || (op->second != KeyOp::kList && !parsed)) {
+void GossipApi::run_key_op(KeyOp op, const doc::KeyringRequest& request,
+                           const Responder& responder) {
+  const std::string command(op_name(op));
+  const auto parsed = parse_key(request.key);
+  if (op != KeyOp::kList && !parsed) {
     return responder.fail({Errc::kUsage, "key " + command + ": invalid key",
                            "keys must be 16, 24 or 32 bytes, base64-encoded"});
   }
@@ -174,13 +198,12 @@ void GossipApi::key(const std::string& command, const json& body, const Responde
                            "start it with --key-file FILE"});
   }
   const ConstBytes bytes = parsed ? parsed->bytes() : ConstBytes();
-  if (!swim::uses_serf(member_.agent().app()))
-    return change_local_keys(op->second, bytes, responder);
-  const auto id = member_.agent().key_query(io::now(), op->second, bytes);
+  if (!swim::uses_serf(member_.agent().app())) return change_local_keys(op, bytes, responder);
+  const auto id = member_.agent().key_query(io::now(), op, bytes);
   if (!id) return responder.fail(drop_error(id.error(), "key " + command));
-  key_changes_.emplace(*id, KeyChange{.responder = responder,
-                                      .op = op->second,
-                                      .members = member_.agent().swim().alive_count()});
+  key_changes_.emplace(
+      *id,
+      KeyChange{.responder = responder, .op = op, .members = member_.agent().swim().alive_count()});
 }
 
 // Plain memberlist has no key management protocol, so only the local keyring can change.
@@ -191,33 +214,27 @@ void GossipApi::change_local_keys(KeyOp op, ConstBytes key, const Responder& res
                            "key " + std::string(op_name(op)) + ": " + outcome.response.message,
                            "ginnel key ls"});
   }
-  json keys = json::array();
+  std::vector<doc::KeyringKey> keys;
   const swim::KeyRing& ring = member_.agent().keys();
   for (std::size_t i = 0; i < ring.size(); ++i) {
     keys.push_back(
-        {{"fingerprint", swim::key_fingerprint(ring.key(i))}, {"members", 1}, {"primary", i == 0}});
+        {.fingerprint = swim::key_fingerprint(ring.key(i)), .members = 1, .primary = i == 0});
   }
-  responder.ok(dump({{"v", 1},
-                     {"scope", "member"},
-                     {"members", 1},
-                     {"answered", 1},
-                     {"failed", json::array()},
-                     {"keys", std::move(keys)}}));
+  responder.ok(doc::encode(
+      doc::Keyring{.scope = "member", .members = 1, .answered = 1, .keys = std::move(keys)}));
 }
 
 void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                                    const swim::serf::QueryResponseReceived& handle_request) {
+                                    const swim::serf::QueryResponseReceived& received) {
   using swim::serf::KeyResponse;
   ++change.responded;
-  const bool typed =
-      !handle_request.payload.empty() &&
-      handle_request.payload[0] == static_cast<std::byte>(swim::serf::Type::kKeyResponse);
-  const auto response = typed ? KeyResponse::parse(ConstBytes(handle_request.payload).subspan(1))
+  const bool typed = !received.payload.empty() &&
+                     received.payload[0] == static_cast<std::byte>(swim::serf::Type::kKeyResponse);
+  const auto response = typed ? KeyResponse::parse(ConstBytes(received.payload).subspan(1))
                               : Result<KeyResponse, swim::Drop>(Fail(swim::Drop::kMalformed));
   if (!response || !response->result) {
     const std::string reason = response ? response->message : "malformed response";
-    change.failed.push_back(
-        local_api::failed_json(handle_request.from, {Errc::kRefused, reason, ""}));
+    change.failed.push_back({received.from, {Errc::kRefused, reason, ""}});
   } else {
     for (const std::string& text : response->keys) {
       if (const auto key = parse_key(text)) ++change.holders[swim::key_fingerprint(key->bytes())];
@@ -234,18 +251,17 @@ void GossipApi::finish_key_change(swim::serf::QueryNumber id) {
   const auto it = key_changes_.find(id);
   KeyChange change = std::move(it->second);
   key_changes_.erase(it);
-  json keys = json::array();
+  std::vector<doc::KeyringKey> keys;
   for (const auto& [fingerprint, members] : change.holders) {
-    keys.push_back({{"fingerprint", fingerprint},
-                    {"members", members},
-                    {"primary", change.primaries.contains(fingerprint)}});
+    keys.push_back({.fingerprint = fingerprint,
+                    .members = members,
+                    .primary = change.primaries.contains(fingerprint)});
   }
-  change.responder.ok(dump({{"v", 1},
-                            {"scope", "cluster"},
-                            {"members", change.members},
-                            {"answered", change.responded},
-                            {"failed", std::move(change.failed)},
-                            {"keys", std::move(keys)}}));
+  change.responder.ok(doc::encode(doc::Keyring{.scope = "cluster",
+                                               .members = change.members,
+                                               .answered = change.responded,
+                                               .failed = std::move(change.failed),
+                                               .keys = std::move(keys)}));
 }
 
 void GossipApi::handle(const swim::AgentEvent& event) {

@@ -2,13 +2,14 @@
 // the rest to ClusterApi. Event loop thread only.
 #pragma once
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "daemon/cluster/cluster_api.h"
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "runtime/api_server/message.h"
+#include "runtime/doc/calls.h"
+#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 
@@ -25,14 +26,13 @@ class GossipApi {
   void handle(const swim::AgentEvent& event);
 
  private:
-  using json = nlohmann::json;
   using Responder = local_api::Responder;
 
   // A `ginnel msg` over TCP, waiting for its streams to finish.
   struct PendingSend {
     Responder responder;
     std::map<swim::StreamId, std::string> open;  // values are member names
-    json failed = json::array();
+    std::vector<Failed> failed;
   };
   // A cluster-wide keyring operation.
   struct KeyChange {
@@ -40,23 +40,43 @@ class GossipApi {
     swim::serf::KeyOp op = swim::serf::KeyOp::kList;
     std::size_t members = 0;  // expected responses
     std::size_t responded = 0;
-    json failed = json::array();
+    std::vector<Failed> failed;
     std::map<std::string, std::size_t> holders;  // member count by fingerprint
     std::set<std::string> primaries;
   };
 
-  void dispatch(const local_api::Request& request, const Responder& responder);
+  struct Route {
+    std::string_view method;
+    std::string_view path;
+    void (*handler)(GossipApi&, const local_api::RoutedRequest&);
+  };
+
+  template <auto kHandler>
+  static void serve(GossipApi& api, const local_api::RoutedRequest& call);
+  void dispatch(std::span<const Route> routes, const local_api::Request& request,
+                const Responder& responder, const char* hint);
+  void kind(const Responder& responder);
+  void events(const doc::LinesRequest& request, const Responder& responder);
+  void follow_events(const Responder& responder);
+  void leave(const Responder& responder);
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);
-  void message(const json& body, const Responder& responder);
-  void send_reliable(const json& body, const ByteVector& data, const Responder& responder);
-  void send_best_effort(const json& body, const ByteVector& data, const Responder& responder);
+  void message(const doc::MessageRequest& request, const Responder& responder);
+  void send_reliable(const doc::MessageRequest& request, const ByteVector& data,
+                     const Responder& responder);
+  void send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
+                        const Responder& responder);
   void complete_send(swim::StreamId stream, bool sent);
-  void key(const std::string& command, const json& body, const Responder& responder);
+  template <swim::serf::KeyOp kOp>
+  void key(const doc::KeyringRequest& request, const Responder& responder) {
+    run_key_op(kOp, request, responder);
+  }
+  void run_key_op(swim::serf::KeyOp op, const doc::KeyringRequest& request,
+                  const Responder& responder);
   void change_local_keys(swim::serf::KeyOp op, ConstBytes key, const Responder& responder);
   void handle_serf(const swim::serf::SerfEvent& event);
   void handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                           const swim::serf::QueryResponseReceived& handle_request);
+                           const swim::serf::QueryResponseReceived& received);
   void finish_key_change(swim::serf::QueryNumber id);
   bool require_raw(std::string_view command, const Responder& responder) const;
 

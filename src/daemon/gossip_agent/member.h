@@ -56,7 +56,7 @@ class Member final : public ClusterHost {
   // For API handlers, on the event loop thread:
   MemberEngine& engine() { return engine_; }
   swim::Agent& agent() override { return engine_.agent(); }
-  EventLog& events() override { return *events_; }
+  EventLog& events() { return *events_; }
   io::EventLoop& loop() override { return engine_.loop(); }
   void flush_metadata(store::MetadataFile::Done done) override {
     engine_.flush_metadata(std::move(done));
@@ -79,7 +79,6 @@ class Member final : public ClusterHost {
   void open_joiner();
   void handle(const swim::AgentEvent& event);
   void handle_swim(const swim::Event& event);
-  void emit(std::string_view name, const nlohmann::json& extra);
   void on_joined(const Endpoint& via);
   void on_name_taken(const swim::NameTaken& taken);
   void log_key_mismatch(const swim::KeyMismatch& mismatch);
