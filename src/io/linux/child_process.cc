@@ -131,6 +131,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     }
     if (errors.writer) redirect_stream(STDERR_FILENO, errors.writer);
     if (options.input) redirect_stream(STDIN_FILENO, *options.input);
+    if (options.output) redirect_stream(STDOUT_FILENO, *options.output);
     if (options.mode == Mode::kCapture || options.mode == Mode::kDetached) {
       redirect_stream(STDERR_FILENO, output.writer);
       // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.

@@ -60,6 +60,8 @@ class ChildProcess {
     std::function<void(std::string_view)> on_stderr{};
     /// If set, becomes the child's stdin.
     const Fd* input = nullptr;
+    /// If set, becomes the child's stdout. With kCapture, communicate() then returns only stderr.
+    const Fd* output = nullptr;
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.

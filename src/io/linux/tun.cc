@@ -101,12 +101,13 @@ Result<Tun::Pair, Error> Tun::open_socket_pair() {
   int fds[2];
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
     return Fail(system_error(errno, Errc::kInternal, "open a socket pair"));
-  const auto adopt = [](int descriptor) {
-    const int buffer_bytes = 4 << 20;  // capped by net.core.wmem_max
-    (void)::setsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
-    return std::unique_ptr<Tun>(new Tun(Fd(descriptor), ""));
-  };
-  return Pair(adopt(fds[0]), adopt(fds[1]));
+  return Pair(adopt_socket(Fd(fds[0])), adopt_socket(Fd(fds[1])));
+}
+
+std::unique_ptr<Tun> Tun::adopt_socket(Fd socket) {
+  const int buffer_bytes = 4 << 20;  // capped by net.core.wmem_max
+  (void)::setsockopt(socket.get(), SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
+  return std::unique_ptr<Tun>(new Tun(std::move(socket), ""));
 }
 
 Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options, int flags) {

@@ -63,6 +63,8 @@ class Tun {
   // Supports only read(), write() and fd(), while both ends are open. Errors: kInternal.
   using Pair = std::pair<std::unique_ptr<Tun>, std::unique_ptr<Tun>>;
   static Result<Pair, Error> open_socket_pair();
+  // Takes an end of such a pair that this process has inherited.
+  static std::unique_ptr<Tun> adopt_socket(Fd socket);
   Tun(const Tun&) = delete;
 
   // Queue 0 is this object. The kernel assigns a flow to the queue that last wrote one of its
@@ -85,6 +87,7 @@ class Tun {
   TunResult write(std::span<const ConstBytes> parts) const;
 
   int fd() const { return fd_.get(); }
+  const Fd& descriptor() const { return fd_; }
   const std::string& name() const { return name_; }
   InterfaceIndex index() const { return index_; }
   const TunOffloads& offloads() const { return offloads_; }
