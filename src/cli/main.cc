@@ -10,6 +10,7 @@
 #include "cli/parse.h"
 #include "cli/run.h"
 #include "cli/standard_streams.h"
+#include "daemon/gateway/stack_driver.h"
 
 namespace {
 
@@ -40,6 +41,7 @@ std::string_view variable(const char* name) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  ginnel::gateway::run_stack_if_requested(argc, argv);
   ginnel::cli::open_missing_descriptors();
   const std::vector<std::string> args(argv + 1, argv + argc);
   signal(SIGPIPE, SIG_IGN);

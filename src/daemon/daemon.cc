@@ -232,10 +232,13 @@ Result<void, Error> Daemon::open_gateway() {
   const auto look_up = [this](const std::string& host) {
     return look_up_proxy_name(node(), overlay_dns_, host);
   };
+  const auto log_failure = [](const std::string& reason) {
+    spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
+  };
   proxy_streams_ = std::make_unique<ProxyStreams>(*this);
-  auto started =
-      gateway::Gateway::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
-                               std::bind_front(&ProxyStreams::open, proxy_streams_.get())});
+  auto started = gateway::Gateway::start(
+      {tun_ ? &tun_->device() : nullptr, loop(), look_up,
+       std::bind_front(&ProxyStreams::open, proxy_streams_.get()), log_failure});
   if (!started) return Fail(started.error());
   gateway_ = *std::move(started);
   return {};

@@ -11,12 +11,15 @@ import http.server
 import os
 import random
 import re
+import shutil
+import signal
 import socket
 import socketserver
 import struct
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -27,7 +30,7 @@ from support.polling import TIMEOUT, wait_for
 from support.probes import can_ping, family_of, route_states
 from support.wireguard_go import WireGuardGo
 
-pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "setpriv")]
+pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "pgrep", "setpriv")]
 
 LAN, PRINTER = "192.168.10.0/24", "192.168.10.1"
 WEB, ECHO, SPARE, PROXY = 8000, 8001, 8002, 1080
@@ -39,6 +42,14 @@ CONNECT = ("--proxytunnel", "--proxy", f"http://127.0.0.1:{PROXY}")
 class RootlessNode(Node):
     def command(self, *arguments):
         return self.ns.command("setpriv", "--bounding-set=-all", "--inh-caps=-all",
+                               self.binary, "--dir", self.dir, *arguments, hosts=self.hosts)
+
+
+class AmbientNode(Node):
+    """Gets its capabilities in the same way as the service."""
+
+    def command(self, *arguments):
+        return self.ns.command("setpriv", "--securebits=+noroot", "--inh-caps=+net_admin", "--ambient-caps=+net_admin",
                                self.binary, "--dir", self.dir, *arguments, hosts=self.hosts)
 
 
@@ -159,6 +170,18 @@ def only_rule(node, source, destination, service):
     finally:
         os.truncate(path, size)
         node.cli("config", "reload")
+
+
+def stack_pid(node):
+    """Returns the process that runs the node's userspace stack, or None."""
+    command = ["pgrep", "-x", "-P", str(node.process.pid), "ginnel-tcp"]
+    return int(subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout or 0) or None
+
+
+def process_status(pid):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return dict(re.findall(r"(\w+):\t(\S+)", Path(f"/proc/{pid}/status").read_text(encoding="ascii")))
+    return {}
 
 
 @pytest.fixture(scope="module")
@@ -487,6 +510,72 @@ def test_busy_port_is_reported(lab):
     configure(lab.twin, "proxy.listen", str(PROXY))
     wait_for("the problem clears", lambda: "E_PORT_BUSY" not in lab.twin.cli("status", "--json"))
     assert curl(lab.twin, "box", *SOCKS) == "box"
+
+
+@pytest.mark.parametrize("kind", [Node, AmbientNode])
+def test_life_of_the_stack_process(lab, exit_stack, kind):
+    name = kind.__name__.lower()
+    binary = shutil.copy(lab.box.binary, os.path.join(lab.mesh.workdir, name + ".bin"))
+    node = kind(binary, lab.world.peers[3].ns, lab.mesh.workdir, name)
+    lab.mesh.peers.append(node)
+    exit_stack.callback(node.stop)
+    node.environment["SECRET"] = "hunter2"
+    node.cli("join", "--token-file", lab.mesh.token_file(name), "--name", name, "--no-tun")
+    node.up()
+    node.cli("wait", "--peer", "office")
+    assert stack_pid(node) is None
+
+    os.remove(binary)  # an upgrade
+    shutil.copy("/bin/false", binary)
+    wait_for("the node answers ping", lambda: can_ping(lab.office.ns, node.addresses[0]))
+    pid = stack_pid(node)
+    status = process_status(pid)
+    assert int(process_status(node.process.pid)["CapEff"], 16) != 0
+    assert [int(status[key], 16) for key in ("CapInh", "CapPrm", "CapEff", "CapAmb")] == [0] * 4
+    assert (status["NoNewPrivs"], status["Seccomp"]) == ("1", "2")
+    assert b"hunter2" not in Path(f"/proc/{pid}/environ").read_bytes()
+    descriptors = {os.readlink(path) for path in Path(f"/proc/{pid}/fd").iterdir()}
+    assert sorted(target.split(":")[0] for target in descriptors) == ["pipe", "socket", "socket"]
+
+    os.kill(pid, signal.SIGSTOP)
+    node.kill()
+    wait_for("the stack ends with its parent", lambda: process_status(pid).get("State", "Z") == "Z")
+
+
+@pytest.mark.parametrize("victim", ["box", "office"])
+def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim):
+    node = lab.mesh.node(victim)
+    listener = exit_stack.enter_context(listen(node.ns))
+
+    def open_connection():
+        client = (connect(lab.office.ns, node.addresses[0], 80) if node is lab.box
+                  else connect_by_proxy(lab.box, "office", SPARE))
+        return exit_stack.enter_context(client), exit_stack.enter_context(accept(listener))
+
+    def send_until_reset(sender):
+        with pytest.raises(ConnectionResetError):
+            while True:
+                sender.sendall(bytes(1 << 16))
+
+    idle, upload, download = open_connection(), open_connection(), open_connection()
+    senders, receivers = zip(upload, reversed(download))
+    pid = stack_pid(node)
+    with ThreadPoolExecutor(2) as pool:
+        sending = pool.map(send_until_reset, senders)
+        assert all(receiver.recv(1) for receiver in receivers)
+        os.kill(pid, signal.SIGKILL)
+        for receiver in receivers:
+            with pytest.raises(ConnectionResetError):
+                while receiver.recv(1 << 16):
+                    pass
+        list(sending)
+    assert_reset(*idle)
+
+    client, server = open_connection()
+    client.sendall(b"x")
+    assert server.recv(1) == b"x"
+    assert stack_pid(node) != pid and not process_status(pid)
+    wait_for("the failure is logged", lambda: "exit status 137" in node.tail())
 
 
 def test_revocation_resets_streams(lab):

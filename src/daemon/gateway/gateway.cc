@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "daemon/gateway/host_connection.h"
+#include "daemon/gateway/tun_bridge.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
 
@@ -18,17 +19,37 @@ Result<std::unique_ptr<Gateway>, Error> Gateway::start(Options options) {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   std::unique_ptr<Gateway> out(new Gateway(std::move(options), *std::move(loop)));
-  if (const io::Tun* const tun = out->options_.tun) {
-    out->tun_dialer_ = std::make_unique<TunDialer>(*out->loop_, *tun, out->drops_);
-  } else {
-    auto driver = StackDriver::open(*out->loop_, out->drops_);
-    if (!driver) return Fail(driver.error());
-    out->driver_ = *std::move(driver);
-  }
+  if (const auto opened = out->open_stack(); !opened) return Fail(opened.error());
   out->thread_ = io::thread_without_signals([self = out.get()] { self->run(); });
   ::pthread_setname_np(out->thread_.native_handle(), "ginnel-gateway");
   return out;
 }
+
+Gateway::Gateway(Options options, std::unique_ptr<io::EventLoop> loop)
+    : options_(std::move(options)), loop_(std::move(loop)) {}
+
+Gateway::~Gateway() { stop(); }
+
+Result<void, Error> Gateway::open_stack() {
+  const auto report_failure = [this](const std::string& reason) {
+    options_.control_loop.post(std::bind_front(options_.on_stack_failure, reason));
+  };
+  auto stack = StackProcess::open(
+      *loop_, drops_,
+      {.mode = options_.tun ? TcpStack::Mode::kTransparent : TcpStack::Mode::kHost,
+       .on_accepted = std::bind_front(&Gateway::accept_inbound, this),
+       .before_flow_ends = [this] { forward_to_host(); },
+       .on_failure = report_failure});
+  if (!stack) return Fail(stack.error());
+  stack_ = *std::move(stack);
+  if (!options_.tun) return {};
+  bridge_ = std::make_unique<TunBridge>(*stack_, *options_.tun, drops_);
+  return loop_->watch(stack_->device().fd(), {.read = true},
+                      [this](io::Ready) { forward_to_host(); });
+}
+
+const io::Tun* Gateway::stack_device() const { return options_.tun ? nullptr : &stack_->device(); }
+forwarding::PacketDiverter* Gateway::diverter() { return bridge_.get(); }
 
 void Gateway::stop() {
   loop_->stop();
@@ -37,18 +58,19 @@ void Gateway::stop() {
 
 void Gateway::run() {
   loop_->after_iteration([this] {
-    while (auto accepted = driver_ ? driver_->stack().poll_accepted() : std::nullopt)
-      accept_inbound(*std::move(accepted));
     advance_sessions();
-    flush();
-    if (!woken_.empty()) loop_->wake();  // the stack has restarted
+    stack_->flush();
+    if (!woken_.empty()) loop_->wake();  // the stack has failed
   });
   loop_->run();
   sessions_.clear();
-  flush();
+  stack_->stop();
+  forward_to_host();
 }
 
-void Gateway::flush() { driver_ ? driver_->flush() : tun_dialer_->flush(); }
+void Gateway::forward_to_host() {
+  if (bridge_) bridge_->forward_to_host();
+}
 
 void Gateway::configure(Settings settings) {
   loop_->post_unbounded([this, latest = std::move(settings)] { apply(latest); });
@@ -58,11 +80,10 @@ void Gateway::apply(const Settings& settings) {
   if (settings_.proxy) loop_->unwatch(settings_.proxy->fd());
   settings_ = settings;
   watch_proxy();
-  if (!driver_) return;
+  if (options_.tun) return;
   std::set<std::uint16_t> ports;
   for (const auto& [port, target] : settings_.served) ports.insert(port);
-  driver_->stack().set_addresses(settings_.addresses);
-  driver_->stack().set_listening_ports(ports);
+  stack_->configure(settings_.addresses, std::move(ports));
 }
 
 void Gateway::watch_proxy() {
@@ -117,13 +138,13 @@ std::shared_ptr<StreamPipe> Gateway::accept_stream(const Address& source, const 
 }
 
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
-void Gateway::accept_inbound(TcpStack::Accepted accepted) {
-  const Address& source = accepted.flow.remote.address;
+void Gateway::accept_inbound(const Flow& flow, std::unique_ptr<Connection> client) {
+  const Address& source = flow.remote.address;
   if (sessions_.size() - count_sessions(std::nullopt) >= TcpStack::kInboundMax ||
       count_sessions(source) >= TcpStack::kInboundPerAddressMax)
     return drops_.count(Drop::kLimit);
-  if (auto server = dial_served(accepted.flow.local_port))
-    add_session(source, std::move(accepted.connection), *std::move(server));
+  if (auto server = dial_served(flow.local_port))
+    add_session(source, std::move(client), *std::move(server));
 }
 
 template <class... Arguments>
@@ -169,14 +190,16 @@ void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> don
 // user.
 DialResult Gateway::dial(const Endpoint& to) {
   if (!is_routable(to.address)) return Fail(ENETUNREACH);
-  if (!driver_) return HostConnection::dial(*loop_, to, options_.tun->name());
-  const bool is_own = std::ranges::count(settings_.addresses, to.address) > 0;
-  return is_own ? dial_served(to.port) : driver_->stack().dial(to);
+  if (options_.tun) return HostConnection::dial(*loop_, to, options_.tun->name());
+  if (std::ranges::count(settings_.addresses, to.address) > 0) return dial_served(to.port);
+  const auto source = std::ranges::find(settings_.addresses, to.address.is_v4(), &Address::is_v4);
+  if (source == settings_.addresses.end()) return Fail(ENETUNREACH);
+  return stack_->dial(*source, to);
 }
 
 // With a TUN device, a stream would bypass this host's firewall.
 DialResult Gateway::dial_preferring_stream(const Endpoint& to) {
-  if (!driver_ || std::ranges::count(settings_.addresses, to.address) > 0) return dial(to);
+  if (options_.tun || std::ranges::count(settings_.addresses, to.address) > 0) return dial(to);
   const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
   options_.control_loop.post_unbounded([this, to, pipe] { options_.open_stream(to, pipe); });
@@ -184,7 +207,7 @@ DialResult Gateway::dial_preferring_stream(const Endpoint& to) {
 }
 
 DialResult Gateway::dial_as(const Address& source, const Endpoint& to) {
-  return tun_dialer_ ? tun_dialer_->dial(source, to) : dial_served(to.port);
+  return options_.tun ? stack_->dial(source, to) : dial_served(to.port);
 }
 
 DialResult Gateway::dial_served(std::uint16_t port) {

@@ -4,14 +4,20 @@
 //
 // Public methods are thread-safe, except for stop().
 #pragma once
+#include <set>
 #include <thread>
 
+#include "daemon/gateway/drops.h"
+#include "daemon/gateway/packet_filter.h"
 #include "daemon/gateway/session.h"
-#include "daemon/gateway/stack_driver.h"
 #include "daemon/gateway/stream_pipe.h"
-#include "daemon/gateway/tun_dialer.h"
+#include "io/linux/tun.h"
+#include "runtime/forwarding/packet_diverter.h"
 
 namespace ginnel::gateway {
+
+class StackProcess;
+class TunBridge;
 
 class Gateway final : Overlay {
  public:
@@ -25,6 +31,7 @@ class Gateway final : Overlay {
     io::EventLoop& control_loop;
     std::function<NameInfo(const std::string&)> look_up;
     std::function<void(const Endpoint&, std::shared_ptr<StreamPipe>)> open_stream;
+    std::function<void(const std::string& reason)> on_stack_failure;
   };
   struct Settings {
     std::vector<Address> addresses{};            ///< This node's overlay addresses.
@@ -34,14 +41,14 @@ class Gateway final : Overlay {
 
   /// Errors: kInternal (out of descriptors).
   static Result<std::unique_ptr<Gateway>, Error> start(Options options);
-  ~Gateway() { stop(); }
+  ~Gateway();
   /// Resets all connections and joins the thread. stack_device() and diverter() stay valid.
   void stop();
 
   /// The userspace stack's replacement for the TUN device, or null if the kernel's is used.
-  const io::Tun* stack_device() const { return driver_ ? &driver_->device() : nullptr; }
+  const io::Tun* stack_device() const;
   /// Must see all packets from the kernel's TUN device. Null without one.
-  forwarding::PacketDiverter* diverter() { return tun_dialer_.get(); }
+  forwarding::PacketDiverter* diverter();
   std::map<std::string_view, std::uint64_t> drops() const { return drops_.by_name(); }
   /// Applies to new connections.
   void configure(Settings settings);
@@ -58,8 +65,8 @@ class Gateway final : Overlay {
     std::optional<Address> source;  // set for inbound connections
   };
 
-  Gateway(Options options, std::unique_ptr<io::EventLoop> loop)
-      : options_(std::move(options)), loop_(std::move(loop)) {}
+  Gateway(Options options, std::unique_ptr<io::EventLoop> loop);
+  Result<void, Error> open_stack();
   void look_up(const std::string& name, std::function<void(NameInfo)> done) override;
   DialResult dial(const Endpoint& to) override;
   DialResult dial_preferring_stream(const Endpoint& to) override;
@@ -67,12 +74,12 @@ class Gateway final : Overlay {
   DialResult dial_served(std::uint16_t port);
 
   void run();
-  void flush();
+  void forward_to_host();
   void apply(const Settings& settings);
   void watch_proxy();
   void pause_proxy();
   void accept_proxy_client();
-  void accept_inbound(TcpStack::Accepted accepted);
+  void accept_inbound(const Flow& flow, std::unique_ptr<Connection> client);
   template <class... Arguments>
   void add_session(const std::optional<Address>& source, Arguments&&... arguments);
   std::size_t count_sessions(const std::optional<Address>& source) const;
@@ -81,8 +88,8 @@ class Gateway final : Overlay {
   const Options options_;
   std::unique_ptr<io::EventLoop> loop_;
   DropCounters drops_;
-  std::unique_ptr<StackDriver> driver_;    // null with a TUN device
-  std::unique_ptr<TunDialer> tun_dialer_;  // null without one
+  std::unique_ptr<StackProcess> stack_;
+  std::unique_ptr<TunBridge> bridge_;  // null without a TUN device
   // Only the gateway's thread uses the following members.
   Settings settings_;
   io::Alarm resume_proxy_ = loop_->add_alarm([this] { watch_proxy(); });

@@ -10,6 +10,8 @@ namespace ginnel::gateway {
 struct Flow {
   std::uint16_t local_port = 0;
   Endpoint remote;
+
+  friend auto operator<=>(const Flow&, const Flow&) = default;
 };
 
 struct TcpSegment {

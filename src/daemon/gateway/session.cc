@@ -39,7 +39,10 @@ bool Session::advance_handshake(Instant now) {
     const auto [status, size] = client_->read(buffer);
     if (size == 0) return status == Connection::Status::kWouldBlock && now < *handshake_deadline_;
     if (!respond(handshake_.feed(as_string_view(ConstBytes(buffer).first(size))))) return false;
-    if (handshake_.has_failed()) return client_->shutdown_write(), false;
+    if (handshake_.has_failed()) {
+      client_->shutdown_write();
+      return false;
+    }
   }
   dialer_.emplace(overlay_, *handshake_.target(), waker_);
   return advance_dialer(now);
@@ -52,7 +55,10 @@ bool Session::advance_dialer(Instant now) {
   Result<void, Error> outcome;
   if (!*server) outcome = Fail(server->error());
   if (!respond(format_ ? format_(outcome) : handshake_.response(outcome))) return false;
-  if (!outcome) return client_->shutdown_write(), false;
+  if (!outcome) {
+    client_->shutdown_write();
+    return false;
+  }
   splice_.emplace(std::move(client_), **std::move(server), handshake_.early_data(), framing_);
   return splice_->advance(now);
 }

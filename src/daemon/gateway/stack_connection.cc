@@ -5,14 +5,9 @@
 
 #include <lwip/priv/tcp_priv.h>
 
-#include "daemon/gateway/lwip_runtime.h"
-
 namespace ginnel::gateway {
 
-// Callbacks are assigned directly, because lwIP's setters contain assertions.
-StackConnection::StackConnection(tcp_pcb* pcb, std::set<StackConnection*>& registry)
-    : registry_(registry), pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
-  registry_.insert(this);
+StackConnection::StackConnection(tcp_pcb* pcb) : pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
   pcb->flags |= TF_NODELAY;  // the application's socket has already applied Nagle's algorithm
   pcb->callback_arg = this;
   pcb->recv = [](void* self, tcp_pcb*, pbuf* data, err_t) -> err_t {
@@ -30,8 +25,7 @@ StackConnection::StackConnection(tcp_pcb* pcb, std::set<StackConnection*>& regis
 }
 
 StackConnection::~StackConnection() {
-  if (pcb_) lwip::run([&] { tcp_abort(release()); });
-  registry_.erase(this);
+  if (pcb_) tcp_abort(release());
 }
 
 Connection::IoResult StackConnection::read(Bytes out) {
@@ -43,7 +37,7 @@ Connection::IoResult StackConnection::read(Bytes out) {
       static_cast<u16_t>(std::min<std::size_t>({out.size(), received_.size(), UINT16_MAX}));
   std::memcpy(out.data(), received_.data(), size);
   received_.erase(received_.begin(), received_.begin() + size);
-  if (pcb_) lwip::run([&] { tcp_recved(pcb_, size); });
+  if (pcb_) tcp_recved(pcb_, size);
   return {Status::kOk, size};
 }
 
@@ -53,19 +47,17 @@ Connection::IoResult StackConnection::write(ConstBytes bytes) {
   if (!pcb_) return {Status::kFailed};
   if (is_connecting_) return {Status::kWouldBlock};  // the peer can still lower the MSS
   ConstBytes rest = bytes;
-  lwip::run([&] {
-    // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
-    pcb_->snd_wnd_max = UINT16_MAX;
-    while (!rest.empty()) {
-      const auto size = static_cast<u16_t>(std::min<std::size_t>(rest.size(), pcb_->mss));
-      const u8_t flags =
-          size < rest.size() ? TCP_WRITE_FLAG_COPY | TCP_WRITE_FLAG_MORE : TCP_WRITE_FLAG_COPY;
-      if (tcp_write(pcb_, rest.data(), size, flags) != ERR_OK) break;
-      rest = rest.subspan(size);
-    }
-    if (rest.size() < bytes.size()) tcp_output(pcb_);
-  });
+  // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
+  pcb_->snd_wnd_max = UINT16_MAX;
+  while (!rest.empty()) {
+    const auto size = static_cast<u16_t>(std::min<std::size_t>(rest.size(), pcb_->mss));
+    const u8_t flags =
+        size < rest.size() ? TCP_WRITE_FLAG_COPY | TCP_WRITE_FLAG_MORE : TCP_WRITE_FLAG_COPY;
+    if (tcp_write(pcb_, rest.data(), size, flags) != ERR_OK) break;
+    rest = rest.subspan(size);
+  }
   if (rest.size() == bytes.size()) return {Status::kWouldBlock};
+  tcp_output(pcb_);
   return {Status::kOk, bytes.size() - rest.size()};
 }
 
@@ -73,19 +65,13 @@ Connection::IoResult StackConnection::write(ConstBytes bytes) {
 // the stream if that is a retransmission, or if lwIP later splits it to fit a small window.
 void StackConnection::shutdown_write() {
   if (!pcb_ || is_connecting_ || std::exchange(fin_queued_, true)) return;
-  lwip::run([&] {
-    if (tcp_enqueue_flags(pcb_, TCP_FIN) != ERR_OK) {
-      return tcp_abort(pcb_);
-    }
-    pcb_->state = pcb_->state == CLOSE_WAIT ? LAST_ACK : FIN_WAIT_1;
-    tcp_output(pcb_);
-    release_if_closed();
-  });
+  if (tcp_enqueue_flags(pcb_, TCP_FIN) != ERR_OK) return tcp_abort(pcb_);
+  pcb_->state = pcb_->state == CLOSE_WAIT ? LAST_ACK : FIN_WAIT_1;
+  tcp_output(pcb_);
+  release_if_closed();
 }
 
-bool StackConnection::has_unacknowledged() const {
-  return pcb_ && !lwip::has_failed() && tcp_sndqueuelen(pcb_) > 0;
-}
+bool StackConnection::has_unacknowledged() const { return pcb_ && tcp_sndqueuelen(pcb_) > 0; }
 
 void StackConnection::handle_connected() {
   is_connecting_ = false;
@@ -111,9 +97,7 @@ void StackConnection::handle_data(pbuf* data) {
 }
 
 void StackConnection::handle_failure(int reason) {
-  const bool has_ended = error_ != 0 || (!pcb_ && fin_received_ && fin_queued_);
   pcb_ = nullptr;
-  if (has_ended) return;
   error_ = std::exchange(is_connecting_, false) && reason == ECONNRESET ? ECONNREFUSED : reason;
   wake();
 }

@@ -1,7 +1,5 @@
 // A Connection of the userspace stack. It must not outlive the TcpStack that created it.
 #pragma once
-#include <set>
-
 #include "daemon/gateway/connection.h"
 
 struct pbuf;
@@ -12,8 +10,7 @@ namespace ginnel::gateway {
 class StackConnection final : public Connection {
  public:
   /// Takes ownership of `pcb`, and stores this object's address as its callback argument.
-  /// The object is in `registry` while it exists.
-  StackConnection(tcp_pcb* pcb, std::set<StackConnection*>& registry);
+  explicit StackConnection(tcp_pcb* pcb);
   ~StackConnection() override;
 
   IoResult read(Bytes out) override;
@@ -26,15 +23,13 @@ class StackConnection final : public Connection {
   void handle_connected();
   /// Ends a connection attempt with the errno value `reason`.
   void abandon(int reason);
-  /// Forgets the control block, which is about to be freed.
-  void handle_failure(int reason);
 
  private:
   void handle_data(pbuf* data);
+  void handle_failure(int reason);
   void release_if_closed();
   tcp_pcb* release();
 
-  std::set<StackConnection*>& registry_;
   tcp_pcb* pcb_;         // null after a failure, or once both directions have ended
   ByteVector received_;  // bounded by the receive window, which only read() reopens
   bool is_connecting_;

@@ -23,13 +23,8 @@ class StreamConnection final : public Connection {
 
   IoResult read(Bytes out) override {
     return pipe_->with_state([&](State& state) -> IoResult {
-      StreamPipe::Queue& queue = state.from_peer;
-      if (queue.is_empty()) return {queue.end};
-      if (queue.is_full()) pipe_->wake(pipe_->control);
-      const std::size_t size = std::min(out.size(), queue.front().size());
-      std::memcpy(out.data(), queue.front().data(), size);
-      queue.pop(size);
-      return {Status::kOk, size};
+      if (state.from_peer.is_full()) pipe_->wake(pipe_->control);
+      return state.from_peer.read(out);
     });
   }
 
@@ -79,6 +74,14 @@ void StreamPipe::Queue::pop(std::size_t bytes) {
   if (offset_ < chunks_.front().size()) return;
   chunks_.pop_front();
   offset_ = 0;
+}
+
+Connection::IoResult StreamPipe::Queue::read(Bytes out) {
+  if (is_empty()) return {end};
+  const std::size_t bytes = std::min(out.size(), front().size());
+  std::memcpy(out.data(), front().data(), bytes);
+  pop(bytes);
+  return {Connection::Status::kOk, bytes};
 }
 
 std::unique_ptr<Connection> StreamPipe::make_connection() {

@@ -16,12 +16,15 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
     /// The last chunk may exceed this.
     static constexpr std::size_t kBytesMax = 128 << 10;
 
+    std::size_t size() const { return bytes_; }
     bool is_empty() const { return bytes_ == 0; }
     bool is_full() const { return bytes_ >= kBytesMax; }
     void push(ConstBytes data);
     ConstBytes front() const { return ConstBytes(chunks_.front()).subspan(offset_); }
     /// Removes the start of front().
     void pop(std::size_t bytes);
+    /// Moves the start of front() to `out`.
+    Connection::IoResult read(Bytes out);
 
     /// What a reader gets once the queue is empty.
     Connection::Status end = Connection::Status::kWouldBlock;

@@ -2,11 +2,11 @@
 
 #include <cerrno>
 
+#include <lwip/init.h>
 #include <lwip/ip.h>
 #include <lwip/priv/tcp_priv.h>
 
 #include "base/assert.h"
-#include "daemon/gateway/lwip_runtime.h"
 #include "daemon/gateway/segment_guard.h"
 #include "daemon/gateway/stack_connection.h"
 #include "dataplane/checksum.h"
@@ -16,14 +16,16 @@ namespace {
 
 static_assert(TcpStack::kTickInterval == std::chrono::milliseconds(TCP_TMR_INTERVAL));
 
-// RFC 6335 section 6.
-constexpr std::uint32_t kFirstEphemeralPort = 49152;
-constexpr std::uint32_t kEphemeralPorts = 16384;
-// Below the ports that the peer itself uses, with this stack or with Linux.
-constexpr std::uint32_t kFirstTransparentPort = 16384;
 constexpr Nanoseconds kProbeInterval = 5s;
 // Bounds the memory behind each out-of-order segment.
 constexpr std::size_t kInputPacketBytesMax = 1500;
+
+void initialize_lwip() {
+  static bool is_initialized = false;
+  if (std::exchange(is_initialized, true)) return;
+  lwip_init();
+  if (netif_list) netif_remove(netif_list);  // the loopback interface needs lwIP's own thread
+}
 
 ip_addr_t to_lwip(const Address& address) {
   ip_addr_t out{};
@@ -38,6 +40,10 @@ Address from_lwip(const ip_addr_t& address) {
 }
 
 Address remote_address(const tcp_pcb& pcb) { return from_lwip(pcb.remote_ip); }
+
+Flow flow_of(const tcp_pcb& pcb) {
+  return {pcb.local_port, {remote_address(pcb), pcb.remote_port}};
+}
 
 tcp_pcb* find_pcb(tcp_pcb* list, const Flow& flow) {
   for (tcp_pcb* pcb = list; pcb; pcb = pcb->next) {
@@ -117,25 +123,11 @@ std::optional<T> pop_first(std::deque<T>& queue) {
 
 }  // namespace
 
-// lwIP's ports and initial sequence numbers would be the same after every restart. It derives the
-// latter from its tick count.
 TcpStack::TcpStack(Rng rng, DropCounters& drops, Mode mode)
-    : drops_(drops), mode_(mode), port_counter_(rng.u32()) {
+    : drops_(drops), mode_(mode), interface_(std::make_unique<netif>()) {
+  initialize_lwip();
   GINNEL_ASSERT(netif_default == nullptr);
-  tcp_ticks = rng.u32();
-  start();
-}
-
-TcpStack::~TcpStack() {
-  for (StackConnection* connection : connections_) connection->handle_failure(ECONNABORTED);
-  lwip::reset();
-}
-
-// Depends on no packet, so an assertion here is our own bug.
-void TcpStack::start() {
-  lwip::reset();
-  listeners_.clear();
-  interface_ = std::make_unique<netif>();
+  tcp_ticks = rng.u32();  // lwIP derives its initial sequence numbers from this
   const auto initialize = [](netif* interface) -> err_t {
     const auto send = [](netif* from, pbuf* packet, const auto* /*next_hop*/) -> err_t {
       static_cast<TcpStack*>(from->state)->output(*packet);
@@ -150,29 +142,13 @@ void TcpStack::start() {
   netif_set_default(interface_.get());
   netif_set_link_up(interface_.get());
   netif_set_up(interface_.get());
-  apply_addresses();
-  apply_ports();
 }
 
-// Peers get a reset in response to their next segment.
-void TcpStack::restart_if_failed() {
-  if (!lwip::has_failed()) return;
-  drops_.count(Drop::kStackRestart);
-  for (StackConnection* connection : connections_) connection->handle_failure(ECONNABORTED);
-  start();
-}
-
-// Returns false if `function` has restarted the stack.
-bool TcpStack::run(const auto& function) {
-  restart_if_failed();  // in a call to a connection
-  const bool has_completed = lwip::run(function);
-  restart_if_failed();
-  return has_completed;
-}
-
-void TcpStack::set_addresses(const std::vector<Address>& addresses) {
-  addresses_ = addresses;
-  run([&] { apply_addresses(); });
+TcpStack::~TcpStack() {
+  while (tcp_active_pcbs) tcp_abort(tcp_active_pcbs);
+  while (tcp_tw_pcbs) tcp_abort(tcp_tw_pcbs);
+  set_listening_ports({});
+  netif_remove(interface_.get());
 }
 
 // Unlike lwIP's setters, this keeps the connections of the previous address.
@@ -183,7 +159,8 @@ void TcpStack::assume_address(const Address& address) {
   interface_->ip6_addr_state[0] = IP6_ADDR_PREFERRED;
 }
 
-void TcpStack::apply_addresses() {
+void TcpStack::set_addresses(const std::vector<Address>& addresses) {
+  addresses_ = addresses;
   for (const Address& address : addresses_) {
     const ip_addr_t own = to_lwip(address);
     if (address.is_v4()) {
@@ -197,15 +174,10 @@ void TcpStack::apply_addresses() {
 }
 
 void TcpStack::set_listening_ports(const std::set<std::uint16_t>& ports) {
-  ports_ = ports;
-  run([&] { apply_ports(); });
-}
-
-void TcpStack::apply_ports() {
   std::erase_if(listeners_, [&](const auto& entry) {
-    return !ports_.contains(entry.first) && tcp_close(entry.second) == ERR_OK;
+    return !ports.contains(entry.first) && tcp_close(entry.second) == ERR_OK;
   });
-  for (const std::uint16_t port : ports_) {
+  for (const std::uint16_t port : ports) {
     if (!listeners_.contains(port)) listeners_[port] = listen(port);
   }
 }
@@ -221,84 +193,68 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
   tcp_arg(pcb, this);
   tcp_accept(pcb, [](void* self, tcp_pcb* client, err_t error) -> err_t {
     if (error != ERR_OK) return error;
-    const Flow flow{client->local_port, {remote_address(*client), client->remote_port}};
-    TcpStack& stack = *static_cast<TcpStack*>(self);
-    stack.accepted_.push_back(
-        {flow, std::make_unique<StackConnection>(client, stack.connections_)});
+    static_cast<TcpStack*>(self)->accepted_.push_back(
+        {from_lwip(client->local_ip), flow_of(*client), std::make_unique<StackConnection>(client)});
     return ERR_OK;
   });
   return pcb;
 }
 
-DialResult TcpStack::dial(const Endpoint& to) { return connect(std::nullopt, to); }
-
-DialResult TcpStack::dial_as(const Address& source, const Endpoint& to) {
-  restart_if_failed();
-  if (quarantined_.contains(source) || !has_capacity(source)) return Fail(ENOBUFS);
-  assume_address(source);
-  return connect(source, to);
-}
-
-DialResult TcpStack::connect(const std::optional<Address>& source, const Endpoint& to) {
+DialResult TcpStack::dial(const Address& local, const Flow& flow) {
+  if (mode_ == Mode::kTransparent) {
+    if (quarantined_.contains(local) || !has_capacity(local)) return Fail(ENOBUFS);
+    assume_address(local);
+  }
+  const Endpoint& to = flow.remote;
   if (!is_routable(to.address) || std::ranges::count(addresses_, to.address) > 0)
     return Fail(ENETUNREACH);
-  const ip_addr_t remote = to_lwip(to.address);
-  tcp_pcb* pcb = nullptr;
-  run([&] {
-    limit_time_wait();
-    pcb = tcp_new_ip_type(remote.type);
-  });
+  if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, flow)) tcp_abort(previous);
+  limit_time_wait();
+  const ip_addr_t source = to_lwip(local), remote = to_lwip(to.address);
+  tcp_pcb* const pcb = tcp_new_ip_type(remote.type);
   if (!pcb) return Fail(ENOMEM);
-  std::unique_ptr<Connection> out = std::make_unique<StackConnection>(pcb, connections_);
+  std::unique_ptr<Connection> out = std::make_unique<StackConnection>(pcb);
   const auto on_connected = [](void* connection, tcp_pcb*, err_t) -> err_t {
     static_cast<StackConnection*>(connection)->handle_connected();
     return ERR_OK;
   };
-  int error = EADDRNOTAVAIL;
-  run([&] {
-    if (!bind_ephemeral_port(pcb)) return;
-    if (source) pcb->local_ip = to_lwip(*source);
-    pcb->so_options |= SOF_REUSEADDR;
-    error = tcp_connect(pcb, &remote, to.port, on_connected) == ERR_OK ? 0 : ENETUNREACH;
-  });
-  if (error != 0) return Fail(error);
+  pcb->so_options |= SOF_REUSEADDR;
+  if (tcp_bind(pcb, &source, flow.local_port) != ERR_OK) return Fail(EADDRNOTAVAIL);
+  if (tcp_connect(pcb, &remote, to.port, on_connected) != ERR_OK) return Fail(ENETUNREACH);
   return out;
 }
 
-// Binds to any address, so that a Flow identifies its connection in both modes.
-bool TcpStack::bind_ephemeral_port(tcp_pcb* pcb) {
-  const ip_addr_t any = pcb->local_ip;
-  const std::uint32_t first = mode_ == Mode::kHost ? kFirstEphemeralPort : kFirstTransparentPort;
-  for (std::uint32_t i = 0; i < kEphemeralPorts; ++i) {
-    const auto port = static_cast<u16_t>(first + port_counter_++ % kEphemeralPorts);
-    if (!listeners_.contains(port) && tcp_bind(pcb, &any, port) == ERR_OK) return true;
-  }
-  return false;
+// A reset needs the right sequence number. The other end responds to a wrong one with an ACK, to
+// which lwIP responds with that reset (RFC 9293 section 3.5.1).
+void TcpStack::reset_lost_flow(const Address& local, const Flow& flow) {
+  // The previous stack may have reported anything, which must not crash this one too.
+  const Address& remote = flow.remote.address;
+  if (mode_ == Mode::kTransparent) assume_address(local);
+  if (std::ranges::count(addresses_, local) == 0 || local.is_v4() != remote.is_v4()) return;
+  if (!is_routable(remote) || remote == local) return;
+  tcp_pcb pcb{};
+  pcb.local_ip = to_lwip(local);
+  pcb.local_port = flow.local_port;
+  pcb.remote_ip = to_lwip(remote);
+  pcb.remote_port = flow.remote.port;
+  pcb.ttl = TCP_TTL;
+  tcp_keepalive(&pcb);
 }
 
-bool TcpStack::is_transparent_port(std::uint16_t port) {
-  return port >= kFirstTransparentPort && port < kFirstTransparentPort + kEphemeralPorts;
-}
-
-std::set<TcpStack::Endpoints> TcpStack::open_connections() {
-  restart_if_failed();
-  std::set<Endpoints> out;
-  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
-    out.emplace(Endpoint{from_lwip(pcb->local_ip), pcb->local_port},
-                Endpoint{remote_address(*pcb), pcb->remote_port});
-  }
+std::set<Flow> TcpStack::open_flows() const {
+  std::set<Flow> out;
+  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) out.insert(flow_of(*pcb));
   return out;
+}
+
+const Address& TcpStack::peer_of(const dataplane::TunPacket& packet) const {
+  return mode_ == Mode::kHost ? packet.ip().source : packet.ip().destination;
 }
 
 void TcpStack::handle_packet(const dataplane::TunPacket& packet) {
-  const Address& peer = mode_ == Mode::kHost ? packet.ip().source : packet.ip().destination;
+  const Address& peer = peer_of(packet);
   if (quarantined_.contains(peer)) return drops_.count(Drop::kQuarantined);
   if (mode_ == Mode::kTransparent) assume_address(peer);
-  if (!run([&] { handle_segments(packet); }) && quarantined_.size() < kQuarantinedMax)
-    quarantined_[peer] = kQuarantineTime;
-}
-
-void TcpStack::handle_segments(const dataplane::TunPacket& packet) {
   if (packet.segment_bytes(0) > kInputPacketBytesMax) return drops_.count(Drop::kUnsupported);
   if (packet.segments() > 1 && try_input_whole(packet)) return;
   std::array<std::byte, kInputPacketBytesMax> buffer;
@@ -395,20 +351,16 @@ void TcpStack::output(const pbuf& packet) {
 void TcpStack::tick() {
   for (auto& [address, remaining] : quarantined_) remaining -= kTickInterval;
   std::erase_if(quarantined_, [](const auto& entry) { return entry.second <= 0s; });
-  run([] {
-    for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
-    const u32_t before = tcp_ticks;
-    tcp_tmr();
-    if (tcp_ticks != before) detect_dead_peers();
-  });
+  for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
+  const u32_t before = tcp_ticks;
+  tcp_tmr();
+  if (tcp_ticks != before) detect_dead_peers();
 }
 
 bool TcpStack::needs_ticks() const {
   return tcp_active_pcbs || tcp_tw_pcbs || !quarantined_.empty();
 }
-void TcpStack::flush_acks() {
-  run([] { tcp_fasttmr(); });
-}
+void TcpStack::flush_acks() { tcp_fasttmr(); }
 
 std::optional<TcpStack::Accepted> TcpStack::poll_accepted() { return pop_first(accepted_); }
 std::optional<ByteVector> TcpStack::poll_packet() { return pop_first(packets_); }

@@ -5,7 +5,7 @@
 //   while (auto out = stack.poll_packet()) send(*out);
 //
 // Debian builds lwIP with malloc instead of fixed pools, so this class enforces the memory limits.
-// If lwIP fails an assertion, the stack restarts and its connections fail with ECONNABORTED.
+// lwIP's assertions abort the process, so the daemon uses this class through a StackProcess.
 // lwIP's state is global: only one TcpStack may exist at a time. Not thread-safe.
 #pragma once
 #include <deque>
@@ -24,8 +24,6 @@ struct tcp_pcb;
 
 namespace ginnel::gateway {
 
-class StackConnection;
-
 class TcpStack {
  public:
   /// lwIP has no path MTU discovery, and the tunnel carries packets of this size on any path.
@@ -42,19 +40,14 @@ class TcpStack {
   static constexpr std::size_t kQueuedPacketsMax = 8192;
   /// A connection is probed after half of this time without a segment, and then reset.
   static constexpr Nanoseconds kPeerTimeout = 60s;
-  /// A peer whose packet restarts the stack is ignored for this long.
-  static constexpr Nanoseconds kQuarantineTime = 10min;
-  /// Further addresses are not quarantined.
-  static constexpr std::size_t kQuarantinedMax = 1024;
 
   enum class Mode : std::uint8_t {
     kHost,         ///< Has this node's addresses.
-    kTransparent,  ///< Acts for any address, and only supports dial_as().
+    kTransparent,  ///< Acts for any address, and does not listen.
   };
-  /// Local and remote.
-  using Endpoints = std::pair<Endpoint, Endpoint>;
 
   struct Accepted {
+    Address local;
     Flow flow;
     std::unique_ptr<Connection> connection;
   };
@@ -67,15 +60,18 @@ class TcpStack {
   void set_addresses(const std::vector<Address>& addresses);
   /// Other ports refuse new connections. Established connections are not affected.
   void set_listening_ports(const std::set<std::uint16_t>& ports);
-  /// Errors: ENETUNREACH (`to` is local or not unicast), EADDRNOTAVAIL, ENOMEM.
-  DialResult dial(const Endpoint& to);
-  /// Connects from the address of a peer. Errors: ENOBUFS (an inbound limit, or quarantine).
-  DialResult dial_as(const Address& source, const Endpoint& to);
-  /// Whether dial_as() can choose this source port.
-  static bool is_transparent_port(std::uint16_t port);
+  /// Drops the packets of `peer`, and does not dial on its behalf.
+  void quarantine(const Address& peer, Nanoseconds time) { quarantined_[peer] = time; }
+  /// Errors: ENETUNREACH (the destination is local or not unicast), EADDRNOTAVAIL, ENOMEM, and in
+  /// transparent mode ENOBUFS (an inbound limit, or quarantine).
+  DialResult dial(const Address& local, const Flow& flow);
+  /// Makes one attempt to reset the other end of a connection that a previous stack had.
+  void reset_lost_flow(const Address& local, const Flow& flow);
   /// Excludes those in TIME-WAIT.
-  std::set<Endpoints> open_connections();
+  std::set<Flow> open_flows() const;
 
+  /// The address of the peer that is responsible for an incoming packet.
+  const Address& peer_of(const dataplane::TunPacket& packet) const;
   void handle_packet(const dataplane::TunPacket& packet);
   /// Call every kTickInterval while needs_ticks().
   void tick();
@@ -88,18 +84,10 @@ class TcpStack {
   bool has_packets() const { return !packets_.empty(); }
 
  private:
-  void start();
-  void restart_if_failed();
-  bool run(const auto& function);
-  void apply_addresses();
-  void apply_ports();
   void assume_address(const Address& address);
-  DialResult connect(const std::optional<Address>& source, const Endpoint& to);
   bool has_capacity(const Address& peer);
-  void handle_segments(const dataplane::TunPacket& packet);
   bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
-  bool bind_ephemeral_port(tcp_pcb* pcb);
   bool try_input_whole(const dataplane::TunPacket& packet);
   void handle_single(ConstBytes packet);
   void handle_segment(ConstBytes packet, const TcpSegment& segment);
@@ -112,11 +100,8 @@ class TcpStack {
   const Mode mode_;
   std::unique_ptr<netif> interface_;
   std::vector<Address> addresses_;
-  std::set<std::uint16_t> ports_;
   std::map<std::uint16_t, tcp_pcb*> listeners_;
-  std::uint32_t port_counter_;
   std::map<Address, Nanoseconds> quarantined_;  // the time that remains
-  std::set<StackConnection*> connections_;
   std::deque<Accepted> accepted_;
   std::deque<ByteVector> packets_;
 };

@@ -1,28 +1,16 @@
 #include "daemon/gateway/tcp_stack.h"
 
 #include <gtest/gtest.h>
-#include <csignal>
-
-#include <lwip/priv/tcp_priv.h>
 
 #include "daemon/gateway/testing/hostile_peer.h"
 #include "daemon/gateway/testing/stack_peer.h"
-#include "io/signals_blocked.h"
 
 namespace ginnel::gateway::testing {
 namespace {
 
-// Almost every function of lwIP asserts that a connection is not in this state.
-void corrupt_newest_connection() {
-  if (tcp_active_pcbs) tcp_active_pcbs->state = LISTEN;
-}
-
 class TcpStackTest : public ::testing::Test, protected StackPeer {
  protected:
-  void TearDown() override {
-    stack.flush_acks();
-    EXPECT_EQ(drops[Drop::kStackRestart], expected_restarts);
-  }
+  void TearDown() override { stack.flush_acks(); }
   void run_for(Nanoseconds time) {
     for (; time > 0s; time -= TcpStack::kTickInterval) stack.tick();
     last_sent();
@@ -59,7 +47,6 @@ class TcpStackTest : public ::testing::Test, protected StackPeer {
     return exchange(segment).value().acknowledged - next.sequence;
   }
 
-  std::uint64_t expected_restarts = 0;
   Segment next;
   ByteVector buffer = ByteVector(1 << 17);
 };
@@ -144,7 +131,7 @@ TEST_F(TcpStackTest, SurvivesAnAcknowledgedWindowProbe) {
 TEST_F(TcpStackTest, NeverSendsToLocalAddresses) {
   for (const Address& local : {kOwnAddress, Address::v4(127, 0, 0, 1)}) {
     EXPECT_FALSE(exchange({.from = {local, 1}, .flags = kSyn}));
-    EXPECT_FALSE(stack.dial({local, 1}));
+    EXPECT_FALSE(stack.dial(kOwnAddress, {kSourcePort, {local, 1}}));
   }
 }
 
@@ -194,7 +181,7 @@ TEST_F(TcpStackTest, KeepsTheMssWhenASynIsRetransmitted) {
 }
 
 TEST_F(TcpStackTest, QueuesNoDataBeforeTheMssIsKnown) {
-  const auto connection = *stack.dial({kPeerAddress, 22});
+  const auto connection = *stack.dial(kOwnAddress, {kSourcePort, {kPeerAddress, 22}});
   EXPECT_EQ(connection->write(buffer).status, Connection::Status::kWouldBlock);
 }
 
@@ -257,97 +244,44 @@ TEST(TcpStackRandomTest, SurvivesAHostilePeer) {
   ByteVector script(2000);
   for (std::uint64_t seed = 0; seed < 5000; ++seed) {
     Rng::from_seed(seed).fill(script);
-    ASSERT_EQ(HostilePeer(script).run(), 0u) << seed;
+    HostilePeer(script).run();
     if (seed % 10 != 0) continue;
-    ASSERT_EQ(HostilePeer(script, TcpStack::Mode::kTransparent).run(), 0u) << seed;
+    HostilePeer(script, TcpStack::Mode::kTransparent).run();
   }
 }
 
-TEST(TcpStackRandomTest, SurvivesAssertionsAtAnyTime) {
-  ByteVector script(2000);
-  std::uint64_t restarts = 0;
-  for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    Rng rng = Rng::from_seed(seed);
-    rng.fill(script);
-    const auto mode = seed % 2 == 0 ? TcpStack::Mode::kHost : TcpStack::Mode::kTransparent;
-    restarts += HostilePeer(script, mode).run([&] {
-      if (rng.u32() % 32 == 0) corrupt_newest_connection();
-    });
-  }
-  EXPECT_GT(restarts, 100u);
-}
-
-TEST_F(TcpStackTest, RestartsAfterAnAssertionInAnyCall) {
-  std::unique_ptr<Connection> connection;
-  const std::function<void()> calls[] = {[&] { run_for(1s); }, [&] { connection->read(buffer); },
-                                         [&] { connection.reset(); },
-                                         [&] {
-                                           tcp_active_pcbs->state = ESTABLISHED;
-                                           tcp_active_pcbs->snd_queuelen = 1;
-                                           connection->write(buffer);
-                                         },
-                                         [&] { stack.set_addresses({Address::v4(10, 66, 0, 9)}); }};
-  const std::size_t blocks = lwip::allocated_blocks();
-  for (const auto& call : calls) {
-    Segment other{.from = {kPeerAddress, 1}};
-    const auto bystander = establish(other);
-    next.payload_bytes = 1;
-    connection = establish(next);
-    EXPECT_GT(lwip::allocated_blocks(), blocks);
-    corrupt_newest_connection();
-    io::thread_without_signals(call).join();
-    stack.flush_acks();
-    ++expected_restarts;
-    EXPECT_EQ(bystander->error(), ECONNABORTED);
-    EXPECT_EQ(lwip::allocated_blocks(), blocks);
-  }
-}
-
-TEST_F(TcpStackTest, QuarantinesThePeerThatCausedARestart) {
-  const auto connection = establish(next);
-  corrupt_newest_connection();
-  exchange(next);
-  expected_restarts = 1;
+TEST_F(TcpStackTest, IgnoresAQuarantinedPeerForAWhile) {
+  stack.quarantine(kPeerAddress, 10min);
   EXPECT_FALSE(exchange({.flags = kSyn}));
   EXPECT_EQ(drops[Drop::kQuarantined], 1u);
   Segment other{.from = {Address::v4(10, 66, 0, 3), 1}};
   EXPECT_TRUE(establish(other));
-  run_for(TcpStack::kQuarantineTime);
+  run_for(10min);
   EXPECT_TRUE(establish(next));
 }
 
-TEST(LwipRuntimeDeathTest, OtherAbortsStayFatal) {
-  lwip::reset();
-  EXPECT_DEATH(std::abort(), "");
-  EXPECT_DEATH(lwip::run([] { std::abort(); }), "");
-  EXPECT_DEATH(lwip::run([] { std::terminate(); }), "");
-  EXPECT_DEATH(lwip::run([] { std::raise(SIGABRT); }), "");  // as the C library's checks do
-}
-
-TEST(LwipRuntimeTest, AnAssertionLeavesNoLockBehind) {
-  const auto free_unreferenced_buffer = [] {
-    lwip::reset();
-    pbuf buffer{};
-    EXPECT_FALSE(lwip::run([&] { pbuf_free(&buffer); }));
-  };
-  free_unreferenced_buffer();
-  io::thread_without_signals(free_unreferenced_buffer).join();
-  lwip::reset();
+TEST_F(TcpStackTest, ProbesOnlyPlausibleLostFlows) {
+  for (const Address& remote : {kOwnAddress, Address::v4(127, 0, 0, 1), kPeerAddress6, Address()})
+    stack.reset_lost_flow(kOwnAddress, {kServedPort, {remote, 1}});
+  stack.reset_lost_flow(Address(), {kServedPort, {kPeerAddress6, 1}});
+  EXPECT_FALSE(last_sent());
+  stack.reset_lost_flow(kOwnAddress, {kServedPort, next.from});
+  EXPECT_EQ(last_sent().value().flags, kAck);
 }
 
 TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
   StackPeer host(TcpStack::Mode::kTransparent);
   const Endpoint service{kOwnAddress, 22};
   std::vector<std::unique_ptr<Connection>> connections;
+  std::uint16_t port = kSourcePort;
   for (const Address& source : {kPeerAddress, Address::v4(10, 66, 0, 3)}) {
-    while (auto dialed = host.stack.dial_as(source, service))
+    while (auto dialed = host.stack.dial(source, {++port, service}))
       connections.push_back(*std::move(dialed));
   }
   ASSERT_EQ(connections.size(), 2 * TcpStack::kInboundPerAddressMax);
   for (const auto& connection : connections) {
     const ByteVector syn = host.stack.poll_packet().value();
     const Endpoint from{dataplane::IpPacket::parse(syn)->source, dataplane::u16be_at(syn, 20)};
-    EXPECT_TRUE(TcpStack::is_transparent_port(from.port));
     host.inject(Segment{service, from, kSyn | kAck, 0, dataplane::u32be_at(syn, 24) + 1}.packet());
     EXPECT_FALSE(connection->is_connecting());
     EXPECT_EQ(connection->error(), 0);
@@ -357,21 +291,15 @@ TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
 TEST(TransparentStackTest, DoesNotDialAsAQuarantinedPeer) {
   StackPeer host(TcpStack::Mode::kTransparent);
   const Endpoint service{kOwnAddress, 22};
-  const auto connection = *host.stack.dial_as(kPeerAddress, service);
-  const ByteVector syn = host.stack.poll_packet().value();
-  const Endpoint from{kPeerAddress, dataplane::u16be_at(syn, 20)};
-  const std::uint32_t acknowledged = dataplane::u32be_at(syn, 24) + 1;
-  host.inject(Segment{service, from, kSyn | kAck, 0, acknowledged}.packet());
-  corrupt_newest_connection();
-  host.inject(Segment{service, from, kAck, 1, acknowledged}.packet());
-  const auto dialed = host.stack.dial_as(kPeerAddress, service);
+  host.stack.quarantine(kPeerAddress, 10min);
+  const auto dialed = host.stack.dial(kPeerAddress, {kSourcePort, service});
   ASSERT_FALSE(dialed);
   EXPECT_EQ(dialed.error(), ENOBUFS);
-  EXPECT_TRUE(host.stack.dial_as(Address::v4(10, 66, 0, 3), service));
+  EXPECT_TRUE(host.stack.dial(Address::v4(10, 66, 0, 3), {kSourcePort, service}));
 }
 
 TEST_F(TcpStackTest, OnlyAMatchingIcmpErrorEndsAConnectionAttempt) {
-  const auto connection = *stack.dial({kPeerAddress, 22});
+  const auto connection = *stack.dial(kOwnAddress, {kSourcePort, {kPeerAddress, 22}});
   const ByteVector syn = stack.poll_packet().value();
   ByteVector error = *from_hex("4500003800000000400100000a4200020a420001030d000000000000");
   error.insert(error.end(), syn.begin(), syn.begin() + 28);
@@ -385,7 +313,6 @@ TEST_F(TcpStackTest, OnlyAMatchingIcmpErrorEndsAConnectionAttempt) {
 }
 
 TEST_F(TcpStackTest, KeepsALivePeerAndReleasesADeadOneInEveryState) {
-  const std::size_t blocks = lwip::allocated_blocks();
   for (int variant = 0; variant < 16; ++variant) {
     SCOPED_TRACE(variant);
     const bool is_stalled = variant & 1, sends_fin = variant & 2, gets_fin = variant & 4;
@@ -401,11 +328,11 @@ TEST_F(TcpStackTest, KeepsALivePeerAndReleasesADeadOneInEveryState) {
       stack.tick();
       if (last_sent()) exchange(next);
     }
-    EXPECT_EQ(stack.open_connections().size(), 1u);
+    EXPECT_EQ(stack.open_flows().size(), 1u);
     if (has_data_in_flight) connection->write(ByteVector(100));
     run_for(TcpStack::kPeerTimeout);
     EXPECT_EQ(connection->error(), sends_fin && gets_fin ? 0 : ETIMEDOUT);
-    EXPECT_EQ(lwip::allocated_blocks(), blocks);
+    EXPECT_FALSE(stack.needs_ticks());
   }
 }
 

@@ -2,11 +2,10 @@
 // its segments at the boundaries of the real windows and of the sequence space.
 //
 // Aborts if the stack alters either byte stream, exceeds its receive window or its MTU, or keeps a
-// connection or memory that both ends have abandoned.
+// connection that both ends have abandoned. LeakSanitizer detects memory that lwIP keeps.
 #pragma once
 #include "base/assert.h"
 #include "base/reader.h"
-#include "daemon/gateway/lwip_runtime.h"
 #include "daemon/gateway/testing/stack_peer.h"
 
 namespace ginnel::gateway::testing {
@@ -16,22 +15,16 @@ class HostilePeer : StackPeer {
   explicit HostilePeer(ConstBytes script, TcpStack::Mode mode = TcpStack::Mode::kHost)
       : StackPeer(mode), script_(script), is_transparent_(mode == TcpStack::Mode::kTransparent) {}
 
-  // Returns the number of assertions that lwIP has failed. `inject_fault` precedes each step.
-  std::uint64_t run(const std::function<void()>& inject_fault = [] {}) {
-    const std::size_t blocks = lwip::allocated_blocks();
+  void run() {
     open();
     while (script_.remaining() > 0) {
-      inject_fault();
       step();
       observe();
       if (!stack.needs_ticks() || rarely(2)) open();
     }
     state_ = {};
     tick(3min / TcpStack::kTickInterval);
-    if (drops[Drop::kStackRestart] > 0) tick(TcpStack::kQuarantineTime / TcpStack::kTickInterval);
     GINNEL_ASSERT(!stack.needs_ticks());
-    GINNEL_ASSERT(lwip::allocated_blocks() == blocks);
-    return drops[Drop::kStackRestart];
   }
 
  private:
@@ -69,10 +62,9 @@ class HostilePeer : StackPeer {
     last_.to = {is_v6 ? kOwnAddress6 : kOwnAddress, kServedPort};
     state_.rcv_nxt = offset();
     if (is_outbound) {
-      auto dialed =
-          is_transparent_ ? stack.dial_as(last_.to.address, last_.from) : stack.dial(last_.from);
-      GINNEL_ASSERT(dialed.has_value() || drops[Drop::kStackRestart] > 0);  // quarantined
-      if (dialed) state_.connection = *std::move(dialed);
+      auto dialed = stack.dial(last_.to.address, {kSourcePort, last_.from});
+      GINNEL_ASSERT(dialed.has_value());
+      state_.connection = *std::move(dialed);
     }
     observe();
     if (is_outbound && rarely(32)) return;
@@ -160,7 +152,7 @@ class HostilePeer : StackPeer {
     if (rarely(16)) {
       const ConstBytes raw = script_.take(script_.u8());
       const auto ip = dataplane::IpPacket::parse(raw);
-      if (is_transparent_) return;  // TunDialer passes only the packets of open connections
+      if (is_transparent_) return;  // TunBridge passes only the packets of open connections
       if (ip && ip->protocol == dataplane::kProtocolTcp &&
           (ip->source == kPeerAddress || ip->source == kPeerAddress6))
         return;

@@ -9,7 +9,7 @@ inline constexpr Address kOwnAddress = Address::v4(10, 66, 0, 1);
 inline constexpr Address kPeerAddress = Address::v4(10, 66, 0, 2);
 inline const Address kOwnAddress6 = *Address::parse("fd00::1");
 inline const Address kPeerAddress6 = *Address::parse("fd00::2");
-inline constexpr std::uint16_t kServedPort = 80;
+inline constexpr std::uint16_t kServedPort = 80, kSourcePort = 50000;
 inline constexpr std::uint8_t kFin = 1, kSyn = 2, kRst = 4, kAck = 16;
 
 // Returns up to 64 KiB of a pattern in which each byte depends only on its sequence number.

@@ -1,0 +1,89 @@
+// Runs a TcpStack in a sandboxed child process, which starts with the first packet or dial() and is
+// replaced when it fails. Nothing that it sends is trusted. See docs/design/userspace.md.
+//
+// Event loop thread only, unless noted. The child is killed when that thread ends.
+#pragma once
+#include "base/token_bucket.h"
+#include "daemon/gateway/stack_link.h"
+#include "daemon/gateway/tcp_stack.h"
+#include "io/linux/child_process.h"
+#include "io/linux/tun.h"
+
+namespace ginnel::gateway {
+
+class StackProcess {
+ public:
+  /// Packets and new connections wait for a start that this delays.
+  static constexpr TokenBucket kStartRate{5, 5s};
+  /// A peer whose packet crashes the stack is ignored for this long.
+  static constexpr Nanoseconds kQuarantineTime = 10min;
+  /// Further addresses are not quarantined.
+  static constexpr std::size_t kQuarantinedMax = 1024;
+  /// Beyond this, dial() fails and inbound connections are reset.
+  static constexpr std::size_t kFlowsMax = 8192;
+
+  struct Options {
+    TcpStack::Mode mode;
+    std::function<void(const Flow&, std::unique_ptr<Connection>)> on_accepted;
+    /// The last chance to read a flow's packets from device() while has_flow() is true.
+    std::function<void()> before_flow_ends;
+    std::function<void(const std::string& reason)> on_failure;
+  };
+
+  /// Errors: kInternal (out of descriptors).
+  static Result<std::unique_ptr<StackProcess>, Error> open(io::EventLoop& loop, DropCounters& drops,
+                                                           Options options);
+  ~StackProcess();
+  /// Gives the child a moment to reset its connections, and ends it.
+  void stop();
+
+  /// Sets the addresses and listening ports for Mode::kHost.
+  void configure(std::vector<Address> addresses, std::set<std::uint16_t> ports);
+  /// Errors: ENOBUFS. The connection reports those of TcpStack::dial().
+  DialResult dial(const Address& source, const Endpoint& to);
+  /// Call at the end of each loop iteration. May wake connections.
+  void flush();
+
+  /// Exchanges packets with the stack, across restarts. Thread-safe.
+  const io::Tun& device() const { return *packets_.second; }
+  /// Whether any connection is open. Thread-safe.
+  bool has_flows() const { return has_flows_; }
+  /// Whether dial() has opened this flow, and it has not ended. Thread-safe.
+  bool has_flow(const Address& local, const Flow& flow) const;
+
+ private:
+  StackProcess(io::EventLoop& loop, DropCounters& drops, Options options, io::Tun::Pair packets);
+  void schedule_start();
+  void send_configuration();
+  void start();
+  Result<void, Error> spawn();
+  bool handle_message(const LinkMessage& message);
+  bool handle_accepted(const LinkMessage& message);
+  void add_flow(const Address& local, const Flow& flow);
+  void remove_flow(const Flow& flow);
+  std::string kill_child();
+  void restart(const std::string& reason);
+
+  io::EventLoop& loop_;
+  DropCounters& drops_;
+  const Options options_;
+  const io::Tun::Pair packets_;  // the child gets the first
+  const std::uint32_t first_port_;
+  std::uint32_t port_counter_ = 0;
+  std::uint64_t next_id_ = 0;
+  std::vector<Address> addresses_;
+  std::set<std::uint16_t> ports_;
+  std::map<Address, Instant> quarantined_;  // until then
+
+  bool is_needed_ = false;  // the child is running or scheduled to start
+  Instant starts_full_at_;
+  io::Alarm start_ = loop_.add_alarm([this] { start(); });
+  std::optional<io::ChildProcess> child_;
+  StackLink link_;
+
+  std::atomic<bool> has_flows_{false};
+  mutable std::mutex mutex_;       // held to change flows_, and by other threads to read it
+  std::map<Flow, Address> flows_;  // the local address of each
+};
+
+}  // namespace ginnel::gateway
