@@ -2,22 +2,26 @@ add_compile_options(${GINNEL_TEST_CODE_FLAGS})
 
 # The deterministic network simulator: links, NATs and faults. It must not depend on io.
 ginnel_module(sim_world
-  SOURCES checkers/delivery_checker.cc world/drop.cc world/fabric.cc chaos/fault_injector.cc chaos/fault_plan.cc world/link.cc world/machine.cc
-    world/nat/nat_box.cc world/nat/nat_classifier.cc world/nat/nat_config.cc world/site_builder.cc world/test_hosts.cc world/topology.cc world/trace.cc
-    world/world.cc
+  SOURCES checkers/delivery_checker.cc world/drop.cc world/fabric.cc chaos/fault_injector.cc
+    chaos/fault_plan.cc world/link.cc world/machine.cc world/nat/nat_box.cc
+    world/nat/nat_classifier.cc world/nat/nat_config.cc world/site_builder.cc world/test_hosts.cc
+    world/topology.cc world/trace.cc world/world.cc
   DEPS ginnel_base
-  TESTS checkers/delivery_checker_test.cc world/event_queue_test.cc chaos/fault_test.cc world/link_test.cc world/nat/nat_box_test.cc
-    world/nat/nat_preset_test.cc world/nat/punch_test.cc world/topology_test.cc world/world_test.cc)
+  TESTS checkers/delivery_checker_test.cc world/event_queue_test.cc chaos/fault_test.cc
+    world/link_test.cc world/nat/nat_box_test.cc world/nat/nat_preset_test.cc
+    world/nat/punch_test.cc world/topology_test.cc world/world_test.cc)
 
 # Full nodes on the simulated network.
 ginnel_module(sim_nodes
-  SOURCES chaos/chaos.cc nodes/network.cc nodes/node_host.cc scenarios/node_schedule.cc checkers/nonce_checker.cc checkers/request_checker.cc
-    scenarios/stalls.cc chaos/stream_traffic.cc chaos/traffic.cc nodes/virtual_dataplane.cc mesh/idle_mesh.cc
+  SOURCES chaos/chaos.cc nodes/network.cc nodes/node_host.cc scenarios/node_schedule.cc
+    checkers/nonce_checker.cc checkers/request_checker.cc scenarios/stalls.cc
+    chaos/stream_traffic.cc chaos/traffic.cc nodes/virtual_dataplane.cc mesh/idle_mesh.cc
     scale/hub_scale.cc nodes/search_sockets.cc chaos/takeover_monitor.cc
   DEPS ginnel::sim_world ginnel::node
-  TESTS scenarios/load_test.cc scenarios/node_schedule_test.cc checkers/request_checker_test.cc scenarios/resume_test.cc scenarios/stall_test.cc
-    scenarios/stream_test.cc chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc
-    mesh/idle_test.cc scale/hub_scale_test.cc)
+  TESTS scenarios/load_test.cc scenarios/node_schedule_test.cc checkers/request_checker_test.cc
+    scenarios/resume_test.cc scenarios/stall_test.cc scenarios/stream_test.cc
+    chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc mesh/idle_test.cc
+    scale/hub_scale_test.cc)
 
 # The public simulator (include/ginnel/sim.h), for testing applications.
 add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
@@ -63,9 +67,10 @@ target_link_libraries(ginnel-sim-nat PRIVATE ginnel_sim_nat)
 ginnel_module(sim_election
   SOURCES election/election_checker.cc election/election_faults.cc election/election_sim.cc
   DEPS ginnel::node
-  TESTS election/election_sim_test.cc)
-add_executable(ginnel-sim-election election/ginnel_sim_election.cc nodes/crypto_memo.cc)
-target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim_world)
+  TESTS election/election_sim_test.cc
+  TEST_DEPS ginnel_crypto_memo)
+add_executable(ginnel-sim-election election/ginnel_sim_election.cc)
+target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim_world ginnel_crypto_memo)
 
 # TCP through a tunnel with link repair, over lossy links.
 ginnel_module(sim_links
@@ -79,13 +84,8 @@ add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)
 
 # Seeded fault injection for `./dev sim`, with a short run in CTest.
-add_executable(ginnel-sim chaos/ginnel_sim.cc nodes/crypto_memo.cc)
-target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes)
-foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
-                 crypto_sign_ed25519_verify_detached)
-  target_link_options(ginnel-sim PRIVATE -Wl,--wrap=${function})
-  target_link_options(ginnel-sim-election PRIVATE -Wl,--wrap=${function})
-endforeach()
+add_executable(ginnel-sim chaos/ginnel_sim.cc)
+target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_crypto_memo)
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)
 set_tests_properties(chaos PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 

@@ -4,6 +4,15 @@ if(WIN32)
   target_link_libraries(ginnel_allocations PUBLIC OpenSSL::Crypto -Wl,--wrap=malloc)
 endif()
 
+# For simulations only: memoizes the public-key operations of the program it is linked into.
+add_library(ginnel_crypto_memo OBJECT EXCLUDE_FROM_ALL testing/memo.cc)
+foreach(function scalarmult_curve25519 scalarmult_curve25519_base sign_ed25519_verify_detached)
+  target_link_options(ginnel_crypto_memo INTERFACE LINKER:--wrap=crypto_${function})
+endforeach()
+if(GINNEL_FUZZ)
+  target_compile_options(ginnel_crypto_memo PRIVATE -fno-sanitize=fuzzer-no-link)
+endif()
+
 ginnel_module(crypto
   SOURCES aead.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc libraries.cc
     sha256.cc sign.cc siphash.cc

@@ -1,6 +1,7 @@
 # Tests of whole programs, on loopback or in network namespaces, and their helper programs.
 add_executable(checker programs/checker.cc)
 target_link_libraries(checker PRIVATE ginnel::ginnel)
+ginnel_compile_as(hot checker)
 
 add_executable(conformance programs/conformance.cc)
 target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
@@ -12,7 +13,7 @@ ginnel_compile_as(test invariant_worker)
 
 add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
   programs/invariant/worker.cc)
-target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox)
+target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox ginnel_crypto_memo)
 ginnel_compile_as(test invariant_sim)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
@@ -20,15 +21,12 @@ add_library(skewed_clock MODULE programs/skewed_clock.c)
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
   programs/hostile/outsider.cc programs/hostile/seeds.cc)
 target_link_libraries(hostile_flood PRIVATE ginnel_runtime)
+ginnel_compile_as(hot hostile_flood)
 set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
-add_executable(page_crowd programs/crowd.cc ${PROJECT_SOURCE_DIR}/sim/nodes/crypto_memo.cc)
-target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon)
+add_executable(page_crowd programs/crowd.cc)
+target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon ginnel_crypto_memo)
 ginnel_compile_as(test page_crowd)
-foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
-                 crypto_sign_ed25519_verify_detached)
-  target_link_options(page_crowd PRIVATE -Wl,--wrap=${function})
-endforeach()
 
 # Each test_NAME.py becomes the CTest entry integration_NAME.
 file(GLOB modules CONFIGURE_DEPENDS test_*.py)
