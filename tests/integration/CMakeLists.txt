@@ -80,7 +80,7 @@ endforeach()
 ginnel_script_test(example_memberlist COMMAND $<TARGET_FILE:example_memberlist>)
 
 set(lab root tun ip nft conntrack ping sysctl)
-set(demo $<TARGET_FILE:ginnel-demo>)
+set(demo ${CMAKE_CURRENT_SOURCE_DIR}/fail_on_warning.sh $<TARGET_FILE:ginnel-demo>)
 set(isolated unshare --net sh -c [[ip link set lo up && exec "$@"]] sh)
 ginnel_script_test(demo_loopback REQUIRES root ip COMMAND ${isolated} ${demo} --loopback ${quiet})
 ginnel_script_test(demo_hubs REQUIRES root ip COMMAND ${isolated} ${demo} hubs ${quiet})
