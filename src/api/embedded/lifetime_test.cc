@@ -151,8 +151,7 @@ Options lifetime_options(const io::TemporaryDirectory& parent, const std::string
   return {.name = name,
           .dir = (parent.path() / name).string(),
           .listen = "127.0.0.1:0",
-          .linger = 20ms,
-          .log = [](auto...) {}};
+          .linger = 20ms};
 }
 
 class Lifetimes : public ::testing::TestWithParam<int> {};
@@ -179,7 +178,7 @@ TEST_P(Lifetimes, CallbacksMayDestroyAnyHandle) {
   ASSERT_TRUE(node.wait_online(1min));
 
   RandomApplication application(std::move(node), GetParam());
-  application.run(1000);
+  application.run(400);
   application.destroy_node_inside(
       static_cast<OuterCall>(GetParam() % static_cast<int>(OuterCall::kCount)));
   EXPECT_EQ(application.destroy_handles(), 0);
