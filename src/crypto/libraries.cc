@@ -16,7 +16,6 @@ OpenSsl fetch() {
               EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr),
               EVP_MD_fetch(nullptr, "BLAKE2S-256", nullptr),
               EVP_MD_fetch(nullptr, "SHA256", nullptr),
-              EVP_MD_fetch(nullptr, "SHA1", nullptr),
               EVP_MAC_fetch(nullptr, "BLAKE2SMAC", nullptr),
               EVP_MAC_fetch(nullptr, "POLY1305", nullptr)};
   GINNEL_ASSERT(out.chacha20 != nullptr);
@@ -25,7 +24,6 @@ OpenSsl fetch() {
   GINNEL_ASSERT(out.aes_256_gcm != nullptr);
   GINNEL_ASSERT(out.blake2s_256 != nullptr);
   GINNEL_ASSERT(out.sha256 != nullptr);
-  GINNEL_ASSERT(out.sha1 != nullptr);
   GINNEL_ASSERT(out.blake2s_mac != nullptr);
   GINNEL_ASSERT(out.poly1305 != nullptr);
   return out;

@@ -15,7 +15,6 @@ struct OpenSsl {
   const EVP_CIPHER* aes_256_gcm;
   const EVP_MD* blake2s_256;
   const EVP_MD* sha256;
-  const EVP_MD* sha1;
   EVP_MAC* blake2s_mac;
   EVP_MAC* poly1305;
 };

@@ -88,10 +88,6 @@ std::optional<std::string> serialize_body(const json& body) {
   }
 }
 
-Error invalid_utf8_error() {
-  return {Errc::kUsage, "the peer or channel name is not valid UTF-8", ""};
-}
-
 Id id_at(const json& object, const char* key) {
   return Id::parse(string_at(object, key)).value_or(Id());
 }

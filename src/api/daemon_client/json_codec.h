@@ -24,7 +24,6 @@ auto parse_list(const nlohmann::json& response, const char* key, Parse parse) {
 
 // Returns nullopt if a string in `body` is not valid UTF-8.
 std::optional<std::string> serialize_body(const nlohmann::json& body);
-Error invalid_utf8_error();  // for a failed serialize_body()
 Id id_at(const nlohmann::json& object, const char* key);
 PeerInfo parse_peer_info(const nlohmann::json& entry);
 HubInfo parse_hub_info(const nlohmann::json& entry);

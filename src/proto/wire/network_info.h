@@ -35,10 +35,6 @@ struct NetworkInfo {
   crypto::Signature signature;
   bool is_relay = false;  // offers to be a peer relay
 
-  // Receivers retain only the newest version per Id, which makes replays harmless.
-  bool newer_than(const NetworkInfo& other) const {
-    return epoch != other.epoch ? epoch > other.epoch : sequence > other.sequence;
-  }
   friend bool operator==(const NetworkInfo&, const NetworkInfo&) = default;
 };
 

@@ -74,17 +74,6 @@ TEST(NetworkInfo, EnforcesCandidateLimit) {
   EXPECT_EQ(parse_network_info(bytes).error(), Drop::kTooMany);
 }
 
-TEST(NetworkInfo, OrdersByEpochThenSequence) {
-  NetworkInfo a;
-  a.epoch = 2;
-  NetworkInfo b;
-  b.epoch = 1;
-  b.sequence = 9;
-  EXPECT_TRUE(a.newer_than(b));
-  EXPECT_FALSE(b.newer_than(a));
-  EXPECT_FALSE(a.newer_than(a));
-}
-
 Register registration(ConstBytes info) {
   Register out;
   out.sequence = 5;
