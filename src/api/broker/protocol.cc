@@ -55,8 +55,7 @@ auto fields(Is<PathInfo> auto& v) {
   return std::tie(v.kind, v.via, v.endpoint, v.reason, v.rtt, v.loss, v.mtu);
 }
 auto fields(Is<RepairInfo> auto& v) {
-  return std::tie(v.is_on, v.rate, v.loss, v.overhead, v.repaired, v.is_recommended, v.pacing,
-                  v.is_paused);
+  return std::tie(v.is_on, v.rate, v.loss, v.overhead, v.repaired, v.is_recommended, v.pacing);
 }
 auto fields(Is<Losses> auto& v) {
   return std::tie(v.messages_not_sent, v.messages_unknown, v.kcp_packets, v.ip_packets, v.frames);

@@ -18,7 +18,7 @@
 
 namespace ginnel::broker {
 
-inline constexpr int kProtocolVersion = 2;
+inline constexpr int kProtocolVersion = 3;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
 inline constexpr std::size_t kSubscriptionsMax = 16'384;
