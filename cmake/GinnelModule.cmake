@@ -1,19 +1,21 @@
 # Helpers that declare modules, libraries and tests.
 
-# There are three kinds of code, which differ in optimization and in their precompiled headers:
-#   hot    handles packets and messages, or runs in the simulator
-#   cold   the rest of the product; optimizing it fully would only lengthen the build
-#   test   tests, which spend their time in the code that they call
+# There are four kinds of code, which differ in optimization and in their precompiled headers:
+#   hot        handles packets and messages, or runs in the simulator
+#   cold       the rest of the product; optimizing it fully would only lengthen the build
+#   test       tests, which spend their time in the code that they call
+#   node_test  tests that include node.h, the most expensive header
 set(ginnel_unoptimized -O0 -Wp,-U_FORTIFY_SOURCE -fno-function-sections)
 set(ginnel_hot_options "")
 set(ginnel_cold_options $<$<CONFIG:Release>:-Os> "$<$<CONFIG:Debug>:${ginnel_unoptimized}>")
 set(ginnel_test_options ${ginnel_unoptimized} ${GINNEL_TEST_CODE_FLAGS})
+set(ginnel_node_test_options ${ginnel_test_options})
 
 # Precompiled headers pay off with Clang, which also stores their template instantiations.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
   add_compile_options(-fPIC -pthread)  # must be equal in a precompiled header and its users
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
-  foreach(kind hot cold test)
+  foreach(kind hot cold test node_test)
     add_library(pch_${kind} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
     target_compile_options(pch_${kind} PRIVATE ${ginnel_${kind}_options})
     target_precompile_headers(pch_${kind} PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
@@ -22,11 +24,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
   endforeach()
   target_precompile_headers(pch_cold PRIVATE <nlohmann/json.hpp>)
   target_precompile_headers(pch_test PRIVATE <gmock/gmock.h>)
+  target_precompile_headers(pch_node_test PRIVATE <gmock/gmock.h> src/node/node.h)
   target_link_libraries(pch_cold PRIVATE nlohmann_json::nlohmann_json)
   target_link_libraries(pch_test PRIVATE GTest::gmock)
+  target_link_libraries(pch_node_test PRIVATE GTest::gmock)
 endif()
 
-# ginnel_compile_as(hot|cold|test TARGET)
+# ginnel_compile_as(KIND TARGET)
 function(ginnel_compile_as kind target)
   target_compile_options(${target} PRIVATE ${ginnel_${kind}_options})
   if(TARGET pch_${kind})
@@ -99,7 +103,11 @@ function(ginnel_test name)
     target_compile_definitions(${name} PRIVATE
       GINNEL_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   endif()
-  ginnel_compile_as(test ${name})
+  if(ARG_DEPS MATCHES "node_testing|sim_(nodes|nat|links)")
+    ginnel_compile_as(node_test ${name})
+  else()
+    ginnel_compile_as(test ${name})
+  endif()
   set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 24
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)

@@ -89,6 +89,11 @@ target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_crypto_memo)
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)
 set_tests_properties(chaos PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 
+foreach(program ginnel-sim ginnel-sim-election ginnel-sim-gossip ginnel-sim-links ginnel-sim-mesh
+                ginnel-sim-nat)
+  ginnel_compile_as(cold ${program})
+endforeach()
+
 # Start the longest tests first.
 if(TEST sim_links_test)
   set_tests_properties(sim_links_test sim_nodes_test PROPERTIES COST 100)

@@ -1,3 +1,5 @@
+add_compile_options(${GINNEL_NON_PARSER_FLAGS})
+
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker
   SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc broker/stream_broker.cc

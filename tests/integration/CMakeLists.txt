@@ -14,7 +14,7 @@ ginnel_compile_as(test invariant_worker)
 add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
   programs/invariant/worker.cc)
 target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox ginnel_crypto_memo)
-ginnel_compile_as(test invariant_sim)
+ginnel_compile_as(node_test invariant_sim)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 
@@ -26,7 +26,7 @@ set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJEC
 
 add_executable(page_crowd programs/crowd.cc)
 target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon ginnel_crypto_memo)
-ginnel_compile_as(test page_crowd)
+ginnel_compile_as(node_test page_crowd)
 
 # Each test_NAME.py becomes the CTest entry integration_NAME.
 file(GLOB modules CONFIGURE_DEPENDS test_*.py)
