@@ -7,7 +7,7 @@ MESSAGES, REQUESTS = range(2)  # topic kinds
 
 
 def upgrade(connection):
-    body = json.dumps({"version": 2})
+    body = json.dumps({"version": 3})
     connection.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     assert connection.recv(4096).startswith(b"HTTP/1.1 101")
     return connection
