@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "base/testing/sweep.h"
 #include "base/writer.h"
 #include "sim/links/cbr_flow.h"
 #include "sim/links/link_experiment.h"
@@ -411,7 +412,7 @@ TEST(Links, PacesDuplicatesAfterBandwidthCollapse) {
 
 // With a BDP of a few packets, every bandwidth probe appears to succeed.
 TEST(Links, ProbingDoesNotFloodLowBdpLink) {
-  for (int phase = 0; phase < 8; ++phase) {
+  for (int phase = 0; phase < sweep_size(2, 8); ++phase) {
     LinkExperiment experiment({.link = {.rate = 2.5e6, .delay = 5ms}, .load = Load::kGreedy});
     experiment.run(3s + phase * 17ms);
     for (SharedLink* wire : {&experiment.uplink, &experiment.downlink})
@@ -507,7 +508,7 @@ TEST(Links, TcpSurvivesRandomLinkSchedules) {
 
 TEST(Links, StaleLossEstimateDoesNotOverflowShallowQueue) {
   std::vector<double> dropped;
-  for (std::uint64_t n = 1; n <= 25; ++n) {
+  for (std::uint64_t n = 1; n <= sweep_size(5u, 25u); ++n) {
     LinkExperiment experiment(
         {.link = {.rate = 3e6, .delay = 90ms, .loss = 0.12}, .tcp_window = 1e6, .seed = n});
     experiment.run(8s);
@@ -578,7 +579,8 @@ TEST(Links, ZeroOverheadLimitDisablesFecAndDuplication) {
 TEST(Links, LostFirstFlightDoesNotEndStartup) { EXPECT_EQ(run_schedule(90825), ""); }
 
 TEST(Links, SurvivesRandomLinkSchedules) {
-  for (std::uint64_t seed = 1; seed <= 8; ++seed) EXPECT_EQ(run_schedule(seed), "");
+  for (std::uint64_t seed = 1; seed <= sweep_size(2u, 8u); ++seed)
+    EXPECT_EQ(run_schedule(seed), "");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 
+#include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/nodes/network.h"
@@ -179,7 +180,7 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
 INSTANTIATE_TEST_SUITE_P(Seeds, Triangle, seeds(1));
 
 class TriangleTarget : public Triangle {};
-INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTarget, seeds(3));
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTarget, seeds(sweep_size(1, 3)));
 
 TEST_P(TriangleTarget, MovesToRelayAndBack) {
   start(kBadRoute);

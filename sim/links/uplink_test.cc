@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 
+#include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "sim/nodes/network.h"
 
@@ -121,7 +122,7 @@ class Uplinks : public ::testing::TestWithParam<int>, Workload {
 
 int uplink_seeds() {
   const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
-  return requested ? std::stoi(requested) : 4;
+  return requested ? std::stoi(requested) : sweep_size(1, 4);
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, Uplinks, ::testing::Range(0, uplink_seeds()));
 

@@ -2,12 +2,13 @@
 #include "sim/scenarios/stalls.h"
 
 #include <gtest/gtest.h>
+#include "base/testing/sweep.h"
 
 namespace ginnel::sim {
 namespace {
 
 void expect_stall(StallFault fault, RouteKind route, Nanoseconds limit) {
-  for (const std::uint64_t seed : {1, 2}) {
+  for (std::uint64_t seed = 1; seed <= sweep_size(1u, 2u); ++seed) {
     const Stall stall = measure_stall({.fault = fault, .route = route, .seed = seed});
     EXPECT_TRUE(stall.used_expected_path) << seed;
     EXPECT_GT(stall.sent, 1000u) << seed;

@@ -4,6 +4,7 @@
 #include "api/outbox/scheduler/scheduler.h"
 #include "api/outbox/sqlite_storage.h"
 #include "api/outbox/testing/temporary_file.h"
+#include "base/testing/sweep.h"
 
 namespace ginnel::outbox {
 namespace {
@@ -219,7 +220,7 @@ void take_random_step(Model& model) {
 }
 
 class OutboxSeed : public ::testing::TestWithParam<int> {};
-INSTANTIATE_TEST_SUITE_P(Random, OutboxSeed, ::testing::Range(0, 24));
+INSTANTIATE_TEST_SUITE_P(Random, OutboxSeed, ::testing::Range(0, sweep_size(4, 24)));
 
 TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledOrReported) {
   Model model(GetParam());

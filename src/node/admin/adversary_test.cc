@@ -3,6 +3,7 @@
 // access must equal that of a model which knows only the honest operations.
 //
 // GINNEL_ADVERSARY_SEEDS sets the number of runs.
+#include "base/testing/sweep.h"
 #include "node/testing/administered_network.h"
 
 namespace ginnel::node {
@@ -358,7 +359,7 @@ TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
 
 int adversary_seeds() {
   const char* text = std::getenv("GINNEL_ADVERSARY_SEEDS");
-  return text ? std::stoi(text) : 12;
+  return text ? std::stoi(text) : sweep_size(3, 12);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Adversary, ::testing::Range(0, adversary_seeds()));

@@ -1,6 +1,7 @@
 // Gossip between complete nodes, over their sessions.
 #include <gtest/gtest.h>
 
+#include "base/testing/sweep.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -251,7 +252,7 @@ TEST_P(FreshMeshTest, AllMembersAckQuery) {
   EXPECT_TRUE(wire_.run(
       5s, [&] { return serf_events<swim::serf::QueryAck>(*nodes[3]).size() == nodes.size(); }));
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, FreshMeshTest, ::testing::Range(0, 30));
+INSTANTIATE_TEST_SUITE_P(Seeds, FreshMeshTest, ::testing::Range(0, sweep_size(3, 30)));
 
 }  // namespace
 }  // namespace ginnel::node

@@ -1,5 +1,6 @@
 // The metadata store in a network with access rules, under which only writers and hubs can vouch
 // for an entry.
+#include "base/testing/sweep.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/swim/metadata/write_error.h"
@@ -232,7 +233,7 @@ TEST_P(RandomMetadata, ConvergesToLastWrites) {
   for (const std::string& name : names) stop(name);
   expect_survives_restarts();
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomMetadata, ::testing::Range(0, 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomMetadata, ::testing::Range(0, sweep_size(2, 8)));
 
 }  // namespace
 }  // namespace ginnel::node

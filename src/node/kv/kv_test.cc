@@ -1,5 +1,6 @@
 // Three hubs serve one shared storage, as with etcd. A job can run long after its hub has received
 // it, and even after that hub has restarted.
+#include "base/testing/sweep.h"
 #include "node/kv/kv_service.h"
 #include "node/testing/administered_network.h"
 #include "proto/kv/memory_storage.h"
@@ -124,7 +125,7 @@ TEST_P(SharedKv, EveryResultIsTrueUnderRandomFaults) {
   for (const char* outcome : {"ok", "E_CONFLICT", "E_OUTCOME_UNKNOWN"})
     EXPECT_GT(outcomes[outcome], 0) << outcome;
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, SharedKv, ::testing::Range(0, 8));
+INSTANTIATE_TEST_SUITE_P(Seeds, SharedKv, ::testing::Range(0, sweep_size(2, 8)));
 
 TEST_F(SharedKv, AccessRulesCoverEveryOperation) {
   const kv::Write write{"db/a", ByteVector()};

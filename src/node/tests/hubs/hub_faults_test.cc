@@ -1,6 +1,7 @@
 // Randomly pauses and partitions five hubs. A healthy majority must have a Master within a second.
 #include <gtest/gtest.h>
 
+#include "base/testing/sweep.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -139,7 +140,7 @@ TEST_P(HubFaults, MajorityElectsMasterWithinOneSecond) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, HubFaults, ::testing::Range(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, HubFaults, ::testing::Range(1, sweep_size(3, 5)));
 
 }  // namespace
 }  // namespace ginnel::node

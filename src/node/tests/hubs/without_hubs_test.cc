@@ -1,4 +1,5 @@
 // Members on one LAN can exchange messages whatever has happened to them and to the hub.
+#include "base/testing/sweep.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -202,7 +203,7 @@ TEST_P(WithoutHubsFaults, AnyTwoMembersConnect) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, WithoutHubsFaults, testing::Range(0u, 16u));
+INSTANTIATE_TEST_SUITE_P(Seeds, WithoutHubsFaults, testing::Range(0u, sweep_size(3u, 16u)));
 
 }  // namespace
 }  // namespace ginnel::node

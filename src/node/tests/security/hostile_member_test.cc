@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <iostream>
 
+#include "base/testing/sweep.h"
 #include "node/testing/message_fuzzer.h"
 #include "node/testing/network.h"
 
@@ -229,7 +230,7 @@ TEST(HostileMembers, CannotAffectHonestNodes) {
   std::uint64_t seed = env_number("GINNEL_HOSTILE_SEED");
   const auto seconds = std::chrono::seconds(env_number("GINNEL_HOSTILE_SECONDS"));
   const auto end = std::chrono::steady_clock::now() + seconds;
-  const std::uint64_t min_end_seed = seed + (seconds > 0s ? 1 : 4);
+  const std::uint64_t min_end_seed = seed + (seconds > 0s ? 1 : sweep_size(2u, 4u));
   while (seed < min_end_seed || std::chrono::steady_clock::now() < end) {
     if (seconds > 0s)
       std::cout << "seed " << seed << std::endl;  // identifies the seed after a crash
