@@ -1,7 +1,9 @@
+set(pytest pytest)
+
 # ginnel_pytest(NAME TEST [PYTEST_OPTION...] [options of ginnel_script_test])
 # Adds a pytest module or node ID to CTest, which runs the entries in parallel.
 function(ginnel_pytest name test)
-  ginnel_script_test(${name} REQUIRES pytest COMMAND pytest -v --color=no
+  ginnel_script_test(${name} REQUIRES pytest COMMAND ${pytest} -v --color=no
     --build-dir=${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${ARGN})
 endfunction()
 

@@ -15,7 +15,8 @@ jobs:
       fail-fast: false
       matrix:
         job: [clang-tidy, coverage, mutants, model, churn, debian-12, debian-13, clang, library, arm64, armhf,
-              packages, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows]
+              packages, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
+              sanitizers, fuzz]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers

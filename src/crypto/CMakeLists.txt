@@ -1,3 +1,5 @@
+add_compile_options(${GINNEL_NON_PARSER_FLAGS})
+
 # For tests only: counts every allocation in the program it is linked into.
 add_library(ginnel_allocations OBJECT EXCLUDE_FROM_ALL testing/allocations.cc)
 if(WIN32)

@@ -51,7 +51,7 @@ ginnel_fuzz(node DEPS ginnel::node ginnel_crypto_memo)
 target_sources(node_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/node/testing/message_fuzzer.cc)
 if(GINNEL_FUZZ)
   # Only the node's own coverage should guide the search.
-  target_compile_options(node_fuzz PRIVATE -fno-sanitize=fuzzer-no-link,undefined)
+  target_compile_options(node_fuzz PRIVATE -fno-sanitize=fuzzer-no-link)
 endif()
 ginnel_fuzz(path_frames DEPS ginnel::path)
 ginnel_fuzz(portmap_responses DEPS ginnel::portmap)

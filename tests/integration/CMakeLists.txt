@@ -17,6 +17,8 @@ target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox ginne
 ginnel_compile_as(node_test invariant_sim)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
+# It is also preloaded into programs of the system.
+target_compile_options(skewed_clock PRIVATE -fno-sanitize=all)
 
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
   programs/hostile/outsider.cc programs/hostile/seeds.cc)
@@ -42,12 +44,18 @@ if(NOT GINNEL_WITH_ETCD)
   set(options_kv_history -k "not etcd")
   set(options_kv_admin -k "not etcd")
 endif()
-# Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)
-  list(REMOVE_ITEM modules hub_diagnosis lifecycle unset_clock)
-  set(options_host_recovery -k "not wrong_clock")
+  list(REMOVE_ITEM modules readme)  # installs the library and compiles ordinary programs against it
+  pkg_check_modules(GINNEL_LIBPYTHON QUIET IMPORTED_TARGET python3-embed)
 endif()
-if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
+if(GINNEL_LIBPYTHON_FOUND)
+  add_executable(sanitized_python programs/sanitized_python.c)
+  target_link_libraries(sanitized_python PRIVATE PkgConfig::GINNEL_LIBPYTHON)
+  set_target_properties(sanitized_python PROPERTIES LINKER_LANGUAGE CXX)
+  target_link_options(sanitized_python PRIVATE LINKER:--no-as-needed)  # the runtime wraps libstdc++
+  set(pytest $<TARGET_FILE:sanitized_python> -m pytest)
+endif()
+if(NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
     outbox policy python readme telemetry)
 endif()

@@ -79,6 +79,7 @@ def run_tests(tmp_path, pattern, **variables):
     (tmp_path / "CTestTestfile.cmake").write_text(f"""
         add_test(unbuilt no-such-program)
         add_test(unmet "{SOURCE_DIR}/tests/require" sh no-such-program -- true)
+        add_test(reported sh -c [[eval "${{ASAN_OPTIONS%%:*}}"; echo "ERROR: leak" >$log_path.1]])
         set_tests_properties(unmet PROPERTIES SKIP_RETURN_CODE 77)""")
     return execute(tmp_path, SOURCE_DIR / "tools/run-tests", ".", "-R", pattern, **variables)
 
@@ -91,6 +92,10 @@ def test_a_skip_is_reported_with_its_reason(tmp_path):
 
 def test_a_skip_fails_in_ci(tmp_path):
     assert run_tests(tmp_path, "unmet", GINNEL_NO_SKIP="1").returncode == 1
+
+
+def test_a_sanitizer_report_fails_a_run_whose_tests_pass(tmp_path):
+    assert run_tests(tmp_path, "reported").stdout.endswith("1 passed, 1 failed\n")
 
 
 def test_an_unknown_or_unbuilt_test_fails(tmp_path):
