@@ -69,7 +69,8 @@ int Dialer::attempt(Instant now, const Endpoint& to) {
     if (reason != 0) return reason;
   }
   if (connection_->is_connecting()) return now < *deadline_ ? EINPROGRESS : ETIMEDOUT;
-  if (connection_->error() == kNoStream) {
+  // A peer's connection must not come from a kernel socket, which would bypass the firewall.
+  if (!target_.source && connection_->error() == kNoStream) {
     const int reason = adopt(overlay_.dial(to));
     return reason != 0 ? reason : attempt(now, to);
   }
@@ -91,7 +92,9 @@ Error Dialer::connect_error(int reason) const {
       "cannot connect to " + host + " port " + std::to_string(target_.port) + ": ";
   if (reason == EACCES)
     return {Errc::kDenied, context + "denied by an access rule", "ginnel why " + host};
-  if (reason == ENOBUFS) return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
+  // If the stack has failed, kLimit tells the peer to use packets instead of its stream.
+  if (reason == ENOBUFS || (reason == ECONNABORTED && target_.source))
+    return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
   if (reason == ECONNREFUSED) {
     return {Errc::kRefused, context + io::errno_text(reason),
             "start the server; a node without a TUN device must also list the port in ports.serve"};

@@ -24,7 +24,7 @@ namespace {
 // clang-format off
 constexpr std::uint32_t kAllowedCalls[] = {
     SYS_read, SYS_write, SYS_writev, SYS_close, SYS_ppoll, SYS_clock_gettime,
-    SYS_brk, SYS_munmap, SYS_mremap, SYS_madvise, SYS_exit_group,
+    SYS_brk, SYS_munmap, SYS_mremap, SYS_madvise, SYS_exit_group, SYS_setitimer,
     SYS_getpid, SYS_gettid, SYS_rt_sigprocmask,  // for abort()
     SYS_sigaltstack, SYS_pipe2,                  // for sanitizers, which probe memory with a pipe
 #ifdef SYS_mmap2

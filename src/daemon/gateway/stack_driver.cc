@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -22,6 +23,9 @@ namespace {
 
 // A Unix socket is writable while three quarters of its buffer are free, which holds this many.
 constexpr int kPacketsPerBatch = 64;
+// The limit between two ticks. It counts CPU time, so that a starved process does not reach it.
+constexpr timeval kWatchdogTime{2, 0};
+constexpr timespec kCrashReportTimeout{1, 0};
 
 // The peer whose packet is being handled. Global for the signal handler.
 std::atomic<const Address*> current_peer = nullptr;
@@ -29,9 +33,17 @@ std::atomic<const Address*> current_peer = nullptr;
 void report_crash(int signal) {
   if (const Address* const peer = current_peer) {
     const LinkMessage message{.type = LinkMessage::Type::kCrashed, .address = *peer};
+    pollfd writable{STDIN_FILENO, POLLOUT, 0};
+    ::ppoll(&writable, 1, &kCrashReportTimeout, nullptr);
     [[maybe_unused]] const ssize_t written = ::write(STDIN_FILENO, &message, sizeof message);
   }
   ::_exit(128 + signal);
+}
+
+// Expiry raises SIGPROF, which is handled as a crash.
+void restart_watchdog() {
+  const itimerval timer{.it_interval = {}, .it_value = kWatchdogTime};
+  ::setitimer(ITIMER_PROF, &timer, nullptr);
 }
 
 [[noreturn]] void exit_with(const Error& error) {
@@ -81,6 +93,8 @@ class StackDriver {
 };
 
 void StackDriver::run() {
+  link_.send({LinkMessage::Type::kStarted});
+  restart_watchdog();
   while (!link_.has_failed()) {
     wait_and_receive();
     const Instant now = io::now();
@@ -191,6 +205,7 @@ bool StackDriver::Entry::advance(Instant now) {
 }
 
 void StackDriver::tick() {
+  restart_watchdog();
   stack_.tick();
   for (Entry& entry : entries_) entry.is_woken = true;
   for (std::size_t reason = 0; reason < DropCounters::kReasons; ++reason) {
@@ -225,10 +240,10 @@ void StackDriver::send_packets() {
   ::closefrom(STDERR_FILENO + 1);
   io::Fd packets(::dup(STDOUT_FILENO));
   ::dup2(STDERR_FILENO, STDOUT_FILENO);  // where lwIP prints a failed assertion
-  // systemd signals all processes of the service, but this one still has connections to reset.
+  // Some supervisors signal every process, but this one still has connections to reset.
   std::signal(SIGTERM, SIG_IGN);
-  std::signal(SIGABRT, report_crash);
-  std::signal(SIGSEGV, report_crash);
+  for (const int signal : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGPROF, SIGSEGV})
+    std::signal(signal, report_crash);
   const auto entropy = io::entropy();
   if (!entropy) exit_with(entropy.error());
   StackDriver driver(std::move(packets), Rng(*entropy), mode);

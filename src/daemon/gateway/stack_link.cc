@@ -10,7 +10,15 @@ namespace {
 
 // After this many, other descriptors get their turn.
 constexpr int kMessagesPerTurn = 64;
-constexpr std::uint64_t kErrnoMax = 4095;
+
+// Callers act on the reason, so only those that a TcpStack reports are passed on.
+int reset_reason(std::uint64_t value) {
+  for (const int reason : {EACCES, EADDRNOTAVAIL, ECONNREFUSED, ECONNRESET, EHOSTUNREACH,
+                           ENETUNREACH, ENOBUFS, ENOMEM, ETIMEDOUT}) {
+    if (value == static_cast<std::uint64_t>(reason)) return reason;
+  }
+  return ECONNABORTED;
+}
 
 }  // namespace
 
@@ -132,8 +140,8 @@ bool LinkConnection::handle_message(const LinkMessage& message, ConstBytes paylo
       break;
     case kFin: received_.end = Status::kEof; break;
     case kReset:
-      if (message.value == 0 || message.value > kErrnoMax) return false;
-      fail(static_cast<int>(message.value));
+      if (message.value == 0) return false;
+      fail(reset_reason(message.value));
       break;
     default: return false;
   }

@@ -26,6 +26,7 @@ struct LinkMessage {
     kAccepted,   ///< A peer has opened `flow` to `address`, which has the odd `id`.
     kFlowEnded,  ///< The last packet of `flow` has been sent.
     kDropped,    ///< The counter of Drop `id` has grown by `value`.
+    kStarted,    ///< The sandbox is in place.
     kCrashed,    ///< While handling a packet of the peer at `address`.
   };
 

@@ -24,6 +24,7 @@ static_assert(StackProcess::kFlowsMax < kEphemeralPorts, "dial() must find a fre
 
 constexpr int kStopTimeoutMs = 250;
 constexpr std::size_t kLoggedOutputBytesMax = 2048;
+constexpr int kDiscardedPacketsMax = 4096;
 
 }  // namespace
 
@@ -37,8 +38,7 @@ Result<std::unique_ptr<StackProcess>, Error> StackProcess::open(io::EventLoop& l
   std::unique_ptr<StackProcess> out(
       new StackProcess(loop, drops, std::move(options), *std::move(packets)));
   out->port_counter_ = Rng(*entropy).u32();
-  const auto watched = loop.watch(out->packets_.first->fd(), {.read = true},
-                                  [self = out.get()](io::Ready) { self->schedule_start(); });
+  const auto watched = out->start_on_demand();
   if (!watched) return Fail(watched.error());
   return out;
 }
@@ -91,6 +91,20 @@ void StackProcess::flush() {
   if (!child_) return;
   if (link_.has_failed()) return restart(kill_child());
   loop_.set_interest(link_.fd(), {.read = true, .write = link_.has_backlog()});
+}
+
+Result<void, Error> StackProcess::start_on_demand() {
+  is_needed_ = false;
+  return loop_.watch(packets_.first->fd(), {.read = true}, [this](io::Ready) { schedule_start(); });
+}
+
+void StackProcess::discard_traffic() {
+  for (int i = 0; i < kDiscardedPacketsMax; ++i) {
+    if (::recv(packets_.first->fd(), nullptr, 0, MSG_DONTWAIT) < 0) break;
+  }
+  const std::lock_guard lock(mutex_);
+  flows_.clear();
+  has_flows_ = false;
 }
 
 void StackProcess::schedule_start() {
@@ -152,6 +166,7 @@ Result<void, Error> StackProcess::spawn() {
 bool StackProcess::handle_message(const LinkMessage& message) {
   using enum LinkMessage::Type;
   switch (message.type) {
+    case kStarted: has_started_ = true; return true;
     case kAccepted: return handle_accepted(message);
     case kFlowEnded:
       options_.before_flow_ends();
@@ -218,7 +233,10 @@ void StackProcess::restart(const std::string& reason) {
   options_.on_failure(reason);
   loop_.unwatch(link_.fd());
   link_.reset();
-  schedule_start();
+  if (std::exchange(has_started_, false)) return schedule_start();
+  // The next child would probably not start either.
+  discard_traffic();
+  if (!start_on_demand()) schedule_start();
 }
 
 }  // namespace ginnel::gateway

@@ -1,5 +1,6 @@
 // Runs a TcpStack in a sandboxed child process, which starts with the first packet or dial() and is
-// replaced when it fails. Nothing that it sends is trusted. See docs/design/userspace.md.
+// replaced when it fails. Its messages are validated, but in Mode::kHost a compromised child can
+// forge connections to served ports. See docs/design/userspace.md.
 //
 // Event loop thread only, unless noted. The child is killed when that thread ends.
 #pragma once
@@ -53,6 +54,8 @@ class StackProcess {
 
  private:
   StackProcess(io::EventLoop& loop, DropCounters& drops, Options options, io::Tun::Pair packets);
+  Result<void, Error> start_on_demand();
+  void discard_traffic();
   void schedule_start();
   void send_configuration();
   void start();
@@ -75,7 +78,8 @@ class StackProcess {
   std::set<std::uint16_t> ports_;
   std::map<Address, Instant> quarantined_;  // until then
 
-  bool is_needed_ = false;  // the child is running or scheduled to start
+  bool is_needed_ = false;    // the child is running or scheduled to start
+  bool has_started_ = false;  // the current child has sent kStarted
   Instant starts_full_at_;
   io::Alarm start_ = loop_.add_alarm([this] { start(); });
   std::optional<io::ChildProcess> child_;

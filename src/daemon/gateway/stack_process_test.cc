@@ -22,18 +22,19 @@ namespace {
 using Type = LinkMessage::Type;
 
 // This program is its own child. There, a UDP datagram to one of these ports simulates an exploit.
-enum Exploit : std::uint16_t { kFailAssertion = 1, kWriteToLink, kHang };
+enum Exploit : std::uint16_t { kFailAssertion = 1, kWriteToLink, kHang, kSpin };
 
 void run_exploit(void*, udp_pcb* pcb, pbuf* data, const ip_addr_t*, u16_t) {
   pbuf unreferenced{};
   if (pcb->local_port == kFailAssertion) pbuf_free(&unreferenced);
   if (pcb->local_port == kHang) std::raise(SIGSTOP);
+  while (pcb->local_port == kSpin) std::ignore = io::now();
   if (::write(STDIN_FILENO, data->payload, data->len) < 0) std::abort();
 }
 
 [[gnu::constructor]] void run_exploitable_stack(int argc, char** argv) {
   if (argc == 2 && argv[1] == kHostStackArgument) {
-    for (const Exploit port : {kFailAssertion, kWriteToLink, kHang}) {
+    for (const Exploit port : {kFailAssertion, kWriteToLink, kHang, kSpin}) {
       udp_pcb* const pcb = udp_new();
       udp_bind(pcb, IP4_ADDR_ANY, port);
       udp_recv(pcb, run_exploit, nullptr);
@@ -105,6 +106,20 @@ TEST_F(StackProcessTest, ReplacesAChildThatViolatesTheProtocolAtALimitedRate) {
     EXPECT_EQ(connection->read(buffer).status, Connection::Status::kFailed);
   }
   EXPECT_GE(loop->next_deadline().value(), start + 5s);
+}
+
+TEST_F(StackProcessTest, QuarantinesThePeerThatCausedAnEndlessLoop) {
+  exploit(kSpin);
+  ASSERT_TRUE(run_until([&] { return !failures.empty(); }));
+  exploit(kSpin);
+  EXPECT_TRUE(run_until([&] { return drops[Drop::kQuarantined] == 1; }));
+}
+
+TEST_F(StackProcessTest, ReplacesAnUnexpectedResetReason) {
+  const auto connection = *stack->dial(kOwnAddress, {kPeerAddress, 22});
+  exploit(kWriteToLink, {.type = Type::kReset, .id = 2, .value = EPROTONOSUPPORT});
+  ASSERT_TRUE(run_until([&] { return connection->error() != 0; }));
+  EXPECT_EQ(connection->error(), ECONNABORTED);
 }
 
 TEST_F(StackProcessTest, DoesNotWaitForAChildThatHangs) {
