@@ -32,6 +32,11 @@ json parse_remote_document(ConstBytes bytes) {
   return is_small ? json::parse(text, nullptr, false) : json();
 }
 
+Error malformed_gateway_reply_error(const std::string& name) {
+  return {Errc::kUnreachable, "the gateway " + name + " sent a malformed response",
+          "run the command on " + name};
+}
+
 // An earlier note is kept, because it reports a failure.
 admin::Response with_note(const admin::Response& response, const std::string& note) {
   auto exported = doc::decode_response<doc::WgExport>(response);
@@ -177,8 +182,13 @@ void WgClientApi::export_approved(const node::KnownWgClient& client, const Expor
 
 void WgClientApi::export_at(const Id& gateway, const doc::WgExportRequest& request,
                             const Done& done) {
-  if (gateway != daemon_.node().self().id) return forward_to(gateway, "export", request, done);
-  done(export_here(request, gateway));
+  if (gateway == daemon_.node().self().id) return done(export_here(request, gateway));
+  const std::string name = lookup_peer(daemon_.node(), gateway).name;
+  forward_to(gateway, "export", request, [name, done](const ApiResult& reply) {
+    if (reply && !doc::decode<doc::WgExport>(*reply))
+      return done(Fail(malformed_gateway_reply_error(name)));
+    done(reply);
+  });
 }
 
 WgClientApi::ApiResult WgClientApi::export_here(const doc::WgExportRequest& request,
@@ -226,6 +236,8 @@ WgClientApi::ApiResult WgClientApi::read_reply(const node::RequestCompleted& com
   }
   const auto error = local_api::parse_error_document(as_string_view(*completed.reply));
   if (error) return Fail(Error{error->code, printable(error->text), printable(error->hint)});
+  if (reply.contains("error")) return Fail(malformed_gateway_reply_error(name));
+  reply.erase("note");  // it would replace this node's note
   reply["via"] = name;
   return dump(reply);
 }
