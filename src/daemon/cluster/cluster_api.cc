@@ -133,7 +133,7 @@ void ClusterApi::wait(const doc::WaitRequest& request, const Responder& responde
     host_.loop().remove(it->second.alarm);
     conditions_.erase(it);
   });
-  loop.set(condition.alarm, io::now() + request.timeout.value_or(kDefaultWait));
+  loop.set(condition.alarm, io::now() + (request.timeout >= 0ns ? *request.timeout : kDefaultWait));
   conditions_.emplace(id, std::move(condition));
   responder.on_cancelled([this, &loop] { loop.post_unbounded([this] { check_conditions(); }); });
   check_conditions();

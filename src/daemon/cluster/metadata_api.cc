@@ -72,7 +72,7 @@ void MetadataApi::sync(const local_api::RoutedRequest& call) {
   const auto request = doc::decode_request<doc::MetadataRequest>(call.body);
   if (!request) return call.responder.fail(request.error());
   start(call, Keyspace::kShared, &MetadataApi::send_sync_state,
-        request->timeout.value_or(kDefaultSyncTimeout));
+        request->timeout >= 0ns ? *request->timeout : kDefaultSyncTimeout);
 }
 
 void MetadataApi::watch(const local_api::RoutedRequest& call) {
