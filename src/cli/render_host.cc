@@ -24,7 +24,7 @@ std::string severity_cell(const std::string& severity, const Style& style) {
 
 std::string labeled(std::string label, const std::string& text) {
   label.resize(kLabelColumn, ' ');
-  return label + text + "\n";
+  return label + printable(text) + "\n";
 }
 
 std::string offset_text(const NetcheckReport::Hub& row) {
@@ -100,7 +100,7 @@ std::string render_checks(const diagnostics::Diagnosis& diagnosis, const Style& 
     out += severity_cell(std::string(severity_name(check.severity)), style) + shown(check.text);
     if (check.severity != diagnostics::Severity::kOk) out += " [" + std::string(check.code) + "]";
     out += "\n";
-    if (!check.fix.empty()) out += labeled("", "-> " + shown(check.fix));
+    if (!check.fix.empty()) out += std::string(kLabelColumn, ' ') + "-> " + shown(check.fix) + "\n";
   }
   return out;
 }
@@ -118,8 +118,8 @@ std::string render_netcheck(const NetcheckReport& report) {
   if (report.hubs.empty()) return out;
   Table table({"HUB", "ENDPOINT", "STATE", "RTT", "MTU", "CLOCK"});
   for (const NetcheckReport::Hub& hub : report.hubs) {
-    table.add({hub.name, or_dash(hub.endpoint), hub.state, rtt_text(hub.rtt), mtu_cell(hub),
-               offset_text(hub)});
+    table.add({printable(hub.name), or_dash(hub.endpoint), hub.state, rtt_text(hub.rtt),
+               mtu_cell(hub), offset_text(hub)});
   }
   return out + "\n" + table.text();
 }

@@ -84,8 +84,13 @@ Result<void, Error> ping_once(Context& context, const Arguments& arguments,
   if (!client) return Fail(client.error());
   const local_api::HttpRequest query{"POST", "/v1/ping", doc::encode_request(body)};
   const auto on_line = [&](std::string_view text) {
-    const doc::Pong line = doc::decode<doc::Pong>(text).value_or(doc::Pong());
-    if (!print_line<doc::Pong>(context, arguments, text, render_pong)) return false;
+    const auto pong = doc::decode<doc::Pong>(text);
+    if (!pong && !arguments.json) {
+      print_note(context, arguments, pong.error().text);
+    } else if (!print_line(context, arguments.json ? std::string(text) : render_pong(*pong))) {
+      return false;
+    }
+    const doc::Pong line = pong.value_or(doc::Pong());
     ++totals.sent;
     totals.received += line.rtt ? 1 : 0;
     totals.reason = line.path.reason;
