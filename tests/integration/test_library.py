@@ -73,7 +73,7 @@ def test_daemon_restart(start_suite):
     start_suite("attached", "Restart").result()
 
 
-def attach(daemon, stack, version=2):
+def attach(daemon, stack, version=3):
     """Returns the socket and the daemon's response to the upgrade."""
     client = stack.enter_context(socket.socket(socket.AF_UNIX))
     client.settimeout(TIMEOUT)
