@@ -1,6 +1,7 @@
 #include "node/discovery/channel_discovery.h"
 
 #include "base/timers.h"
+#include "node/hub_server/enrollment_server.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {

@@ -91,11 +91,11 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
 }
 
 bool GossipAuthenticator::allow_delivery(Instant now, const swim::Access& access) {
-  using Kind = acl::Service::Kind;
+  using enum acl::Service::Kind;
   if (!acl_ || access.from == access.to) return true;
   return acl_->allows_to(now, pins_.holder_of_name(access.from).value_or(Id()),
                          pins_.holder_of_name(access.to).value_or(Id()),
-                         {.kind = access.type == ClaimType::kEvent ? Kind::kEvent : Kind::kQuery,
+                         {.kind = access.type == ClaimType::kEvent ? kEvent : kQuery,
                           .resource = std::string(access.name)});
 }
 
