@@ -1,9 +1,4 @@
 # Microbenchmarks. See bench/forward for end-to-end throughput.
-add_executable(kcp_core_bench kcp_core.cc)
-target_link_libraries(kcp_core_bench PRIVATE ginnel::kcp)
-set_target_properties(kcp_core_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY
-  ${PROJECT_BINARY_DIR}/bench)
-
 add_executable(forward_core_bench forward_core.cc)
 target_link_libraries(forward_core_bench PRIVATE ginnel::dataplane
   benchmark::benchmark)

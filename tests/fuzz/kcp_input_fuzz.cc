@@ -29,10 +29,7 @@ class Session {
       case 2: static_cast<void>(target.send(ByteVector(in.u16le() % 8192))); break;
       case 3: read(target); break;
       case 4: advance(Nanoseconds(std::chrono::milliseconds(in.u16le()))); break;
-      case 5:
-        target.set_mtu(50 + in.u16le() % 1500);
-        target.set_receive_bytes_max(kReceiveBytesMin);
-        break;
+      case 5: target.set_mtu(50 + in.u16le() % 1500); break;
       case 6: lose_ = in.u8() % 4u; break;
       case 7: inject_crafted(target, in); break;
     }
@@ -83,7 +80,6 @@ class Session {
   void advance(Nanoseconds duration) {
     std::size_t steps = 0;
     pair_.run(duration, [&] { return ++steps > 200; });
-    for (Kcp* kcp : {&pair_.a, &pair_.b}) static_cast<void>(kcp->release());
   }
   // Optionally queues a corrupted copy. Returns true to drop the datagram.
   bool intercept(ConstBytes bytes) {

@@ -1,9 +1,8 @@
-// Pending ACKs. A flush marks them ready to send; later ones wait for the next flush. Consecutive
-// segments with the same ts share one entry.
+// Pending ACKs. A flush marks them ready to send; later ones wait for the next flush.
 #pragma once
-#include <vector>
+#include <deque>
 
-#include "proto/kcp/sn_bits.h"
+#include "proto/kcp/wire.h"
 
 namespace ginnel::kcp {
 
@@ -17,33 +16,28 @@ class AckList {
   explicit AckList(std::size_t acks_max) : acks_max_(acks_max) {}
 
   // Drops the ACK if the list is full. The peer will then retransmit the segment.
-  void push(Ack ack);
+  void push(Ack ack) {
+    if (acks_.size() < acks_max_) acks_.push_back(ack);
+  }
   // Marks every ACK ready, in arrival order.
-  void flush();
+  void flush() { ready_ = acks_.size(); }
 
-  bool has_ready() const { return sent_ < ready_; }
+  bool has_ready() const { return ready_ > 0; }
   // Requires has_ready().
-  Ack pop();
+  Ack pop() {
+    const Ack ack = acks_.front();
+    acks_.pop_front();
+    --ready_;
+    return ack;
+  }
 
-  bool empty() const { return size_ == 0; }
-  std::size_t size() const { return size_; }
-  std::size_t memory_bytes() const { return ranges_.capacity() * sizeof(Range); }
+  bool empty() const { return acks_.empty(); }
+  std::size_t size() const { return acks_.size(); }
 
  private:
-  static constexpr std::size_t kRangesMax = 4096;
-
-  struct Range {
-    Sn first;
-    std::uint32_t count = 1;
-    Timestamp ts;
-    Sn end() const { return first + count; }
-  };
-
   std::size_t acks_max_;
-  std::vector<Range> ranges_;
-  std::size_t sent_ = 0;    // leading ranges already sent
-  std::size_t ready_ = 0;   // sent_ <= ready_ <= ranges_.size()
-  std::uint32_t size_ = 0;  // number of unsent ACKs
+  std::deque<Ack> acks_;
+  std::size_t ready_ = 0;  // leading ACKs
 };
 
 }  // namespace ginnel::kcp

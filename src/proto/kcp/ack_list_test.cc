@@ -28,11 +28,5 @@ TEST(KcpAckList, ContiguousAckAfterFlushWaitsForNextFlush) {
   EXPECT_EQ(pop_all(acks), Numbers{3});
 }
 
-TEST(KcpAckList, BoundsMemoryUnderDuplicateFlood) {
-  AckList acks(2 * 65535);
-  for (int i = 0; i < 10'000; ++i) acks.push({Sn(1), {}});
-  EXPECT_LE(acks.memory_bytes(), 48u << 10);
-}
-
 }  // namespace
 }  // namespace ginnel::kcp

@@ -1,9 +1,6 @@
 // Input: handle_segments() applies each segment's una and wnd, then its ACK or PUSH, and ends with
 // finish_input(). Output: flush() selects what to send, and poll_transmit() writes ACK, WASK, WINS
 // and PUSH segments in that order.
-//
-// The hot path is flattened and cold paths are noinline: a payload copy fills the CPU's store
-// buffer, which would stall any following call. For the same reason, copies come last.
 #include "proto/kcp/kcp.h"
 
 #include <algorithm>
@@ -26,21 +23,12 @@ Kcp::Kcp(const Config& config)
       sender_(config_),
       receiver_(config_) {}
 
-bool Kcp::release() {
-  const bool sender_released = sender_.release();
-  return receiver_.release() || sender_released;
-}
-
-[[gnu::flatten]] std::size_t Kcp::read_next(Bytes out) {
+std::optional<std::size_t> Kcp::read(Bytes out) {
+  if (!receiver_.can_read(out.size())) return std::nullopt;
   const std::size_t size = receiver_.read(out);
   if (!receiver_.has_next()) readable_emitted_ = false;
   if (receiver_.take_reopened()) wins_pending_ = true;
   return size;
-}
-
-void Kcp::set_receive_bytes_max(std::size_t bytes) {
-  receiver_.set_bytes_max(bytes);
-  if (receiver_.take_reopened()) wins_pending_ = true;
 }
 
 void Kcp::set_mtu(std::size_t mtu_bytes) {
@@ -51,7 +39,7 @@ void Kcp::set_mtu(std::size_t mtu_bytes) {
 
 // --- input ---
 
-[[gnu::flatten]] Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
+Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
   std::optional<Drop> first_drop;
   const auto count_drop = [&](Drop drop) {
     ++counters_.drops[static_cast<std::size_t>(drop)];
@@ -74,7 +62,7 @@ void Kcp::set_mtu(std::size_t mtu_bytes) {
   return {};
 }
 
-inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
+std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
   if (!sender_.on_header(segment.una, segment.wnd)) return Drop::kAckOfUnsent;
   switch (segment.cmd) {
     case Cmd::kAck:
@@ -87,7 +75,7 @@ inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segme
   return std::nullopt;
 }
 
-inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
+std::optional<Drop> Kcp::handle_push(const Segment& segment) {
   const auto is_new = receiver_.on_push(segment);
   if (!is_new) return is_new.error();
   if (!*is_new) ++counters_.duplicates;
@@ -119,7 +107,7 @@ void Kcp::handle_timeout(Instant at) {
   flush(now);
 }
 
-[[gnu::noinline]] void Kcp::flush(Instant now) {
+void Kcp::flush(Instant now) {
   receiver_.acks().flush();
   if (sender_.flush(now)) wask_ready_ = true;
   if (std::exchange(wins_pending_, false)) wins_ready_ = true;
@@ -136,7 +124,7 @@ bool Kcp::is_idle() const {
 
 // --- output ---
 
-[[gnu::flatten]] std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
+std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
   const Instant now = floor_to_ms(at);
   Writer writer(slot);
   if (receiver_.acks().has_ready()) write_acks(writer);
@@ -159,7 +147,7 @@ Segment Kcp::header(Cmd cmd) const {
   return {.conv = config_.conv, .cmd = cmd, .wnd = receiver_.window(), .una = receiver_.nxt()};
 }
 
-[[gnu::noinline, gnu::flatten]] void Kcp::write_acks(Writer& writer) {
+void Kcp::write_acks(Writer& writer) {
   AckList& acks = receiver_.acks();
   Segment segment = header(Cmd::kAck);
   while (acks.has_ready() && fits(writer, 0)) {
@@ -183,18 +171,16 @@ void Kcp::write_probes(Writer& writer) {
 }
 
 void Kcp::write_data(Instant now, Writer& writer) {
-  while (sender_.has_sendable()) {
-    const Sn sn = sender_.next_to_send();
-    const OutSegment& out = sender_.segment(sn);
-    if (!fits(writer, out.size)) return;
+  while (const auto sn = sender_.next_to_send()) {
+    const OutSegment& out = sender_.segment(*sn);
+    if (!fits(writer, out.payload.size())) return;
     Segment segment = header(Cmd::kPush);
     segment.frg = out.frg;
-    segment.sn = sn;
+    segment.sn = *sn;
     segment.ts = to_timestamp(now);
-    const std::size_t size = out.size;
-    sender_.on_sent(now, sn);
-    write_header(writer, segment, size);
-    sender_.copy_payload(sn, writer.claim(size));
+    write_header(writer, segment, out.payload.size());
+    writer.put(out.payload);
+    sender_.on_sent(now, *sn);
   }
 }
 

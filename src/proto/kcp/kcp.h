@@ -11,8 +11,8 @@
 // KCP has no handshake, teardown or authentication. The caller manages the lifetime of
 // conversations, filters out stale ones, and runs them inside a session or on a trusted link.
 //
-// Not thread-safe. Buffers grow on demand within the limits of Config. In steady state, only
-// segments queued behind more than 64 others allocate.
+// Not thread-safe. Buffers grow on demand within the limits of Config. As in ikcp.c, each segment
+// is allocated, and each flush scans the window.
 #pragma once
 #include <array>
 #include <optional>
@@ -46,18 +46,9 @@ class Kcp {
   Result<std::size_t, SendError> send(ConstBytes bytes) { return sender_.send(bytes); }
   // Reads up to out.size() stream bytes, or one message of next_size() bytes. Returns nullopt if
   // nothing is readable or the message does not fit, in which case it stays queued.
-  std::optional<std::size_t> read(Bytes out) {
-    if (!receiver_.can_read(out.size())) return std::nullopt;
-    return read_next(out);
-  }
+  std::optional<std::size_t> read(Bytes out);
   std::optional<std::size_t> next_size() const { return receiver_.next_size(); }
   std::size_t message_bytes_max() const { return sender_.message_bytes_max(); }
-  // Frees the buffers that are empty. Returns true if any memory was freed.
-  bool release();
-
-  // Changes the receive buffer limit, e.g. when conversations share a memory budget. Sends a window
-  // update if this reopens the window.
-  void set_receive_bytes_max(std::size_t bytes);
 
   // Applies to new segments only. Existing segments keep their size, and are sent alone if they
   // exceed the MTU (see datagram_bytes_max()).
@@ -87,9 +78,6 @@ class Kcp {
  private:
   std::optional<Drop> handle_segment(Instant now, const Segment& segment);
   std::optional<Drop> handle_push(const Segment& segment);
-  // The out-of-line part of read(). send() and read() themselves are inline because g++ 12 would
-  // otherwise return their results through memory, which is slow.
-  std::size_t read_next(Bytes out);
   void finish_input();
   void flush(Instant now);
   bool is_idle() const;

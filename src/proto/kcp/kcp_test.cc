@@ -1,9 +1,8 @@
-// Single-endpoint tests, malformed input and complexity bounds.
+// Single-endpoint tests and malformed input.
 #include "proto/kcp/kcp.h"
 
 #include <gtest/gtest.h>
 
-#include "crypto/testing/allocations.h"
 #include "proto/kcp/clock.h"
 #include "proto/kcp/testing/pair.h"
 
@@ -232,104 +231,6 @@ TEST(Kcp, RespondsToWindowProbe) {
   EXPECT_EQ(wins->cmd, Cmd::kWins);
   EXPECT_EQ(wins->wnd, 762);  // 1 MiB / 1376
   EXPECT_TRUE(reader.finished());
-}
-
-TEST(Kcp, DoesNotAllocateInSteadyState) {
-  Kcp a({.conv = kTestConv});
-  Kcp b({.conv = kTestConv});
-  std::array<std::byte, 1400> slot;
-  std::array<std::byte, 65536> bytes{};
-  std::uint64_t datagrams = 0;
-  const auto transfer = [&](Kcp& from, Kcp& to, Instant now) {
-    from.handle_timeout(now);
-    while (const auto transmit = from.poll_transmit(now, slot)) {
-      ASSERT_TRUE(to.handle_segments(now, ConstBytes(slot).first(transmit->size)));
-      while (to.read(bytes)) {
-      }
-      ++datagrams;
-    }
-  };
-  const auto run = [&](int first, int last) {
-    for (int round = first; round < last; ++round) {
-      const Instant now = kNow + round * Config().interval;
-      static_cast<void>(a.send(bytes));
-      transfer(a, b, now);
-      transfer(b, a, now);
-    }
-  };
-  run(0, 100);
-  const std::uint64_t before = ginnel::testing::allocations();
-  datagrams = 0;
-  run(100, 2200);
-  EXPECT_GT(datagrams, 100'000u);
-  EXPECT_EQ(ginnel::testing::allocations() - before, 0u);
-}
-
-TEST(Kcp, WorksAfterRelease) {
-  Kcp a({.conv = kTestConv});
-  Kcp b({.conv = kTestConv});
-  std::array<std::byte, 1400> slot;
-  std::array<std::byte, 65536> bytes{};
-  Instant now = kNow;
-  const auto transfer = [&](Kcp& from, Kcp& to) {
-    while (const auto transmit = from.poll_transmit(now, slot)) {
-      ASSERT_TRUE(to.handle_segments(now, ConstBytes(slot).first(transmit->size)));
-    }
-  };
-  for (int burst = 0; burst < 3; ++burst) {
-    ASSERT_TRUE(a.send(ConstBytes(bytes).first(20'000)));
-    a.release();  // no-op: data is unacknowledged
-    std::size_t got = 0;
-    for (int step = 0; step < 200 && got < 20'000; ++step, now = now + 20ms) {
-      transfer(a, b);
-      transfer(b, a);
-      while (const auto n = b.read(bytes).value_or(0)) got += n;
-      a.handle_timeout(now);
-      b.handle_timeout(now);
-    }
-    EXPECT_EQ(got, 20'000u);
-    a.release();
-    b.release();
-  }
-}
-
-struct Cost {
-  double steps_per_segment = 0;
-  std::uint64_t timeouts = 0;
-};
-
-// Keeps the window full and counts the segments that ACK processing and loss detection visit.
-Cost measure_cost(std::uint32_t window, std::uint32_t segments, double loss) {
-  Config config{.conv = kTestConv,
-                .mtu_bytes = 50,
-                .send_window_segments = window,
-                .receive_window_segments = window};
-  testing::Pair pair(config, config, {.loss = loss}, {.loss = loss});
-  const ByteVector chunk(26 * 256);
-  std::array<std::byte, 8192> sink;
-  pair.on_step = [&] {
-    while (pair.a.send(chunk).value() == chunk.size()) {
-    }
-    while (pair.b.read(sink)) {
-    }
-  };
-  const Sn target(segments);
-  EXPECT_TRUE(pair.run(24h, [&] { return pair.a.sender().una() >= target; }));
-  const auto done = static_cast<double>(pair.a.sender().una().value());
-  return {static_cast<double>(pair.a.sender().steps()) / done, pair.a.sender().counters().timeouts};
-}
-
-// ikcp.c scans its send buffer on every ACK and flush, which is O(window) per segment.
-TEST(KcpCost, CostPerSegmentIsIndependentOfWindow) {
-  const Cost small = measure_cost(128, 10'000, 0);
-  const Cost large = measure_cost(8192, 100'000, 0);
-  EXPECT_LT(small.steps_per_segment, 6);
-  EXPECT_LT(large.steps_per_segment, 6);
-  EXPECT_EQ(small.timeouts + large.timeouts, 0u);
-}
-
-TEST(KcpCost, CostPerSegmentStaysBoundedUnderLoss) {
-  EXPECT_LT(measure_cost(8192, 200'000, 0.05).steps_per_segment, 16);
 }
 
 }  // namespace

@@ -8,12 +8,11 @@
 // receive_bytes_max plus one segment, and ensures that a gap can always be filled. Acknowledged
 // segments are never discarded.
 #pragma once
+#include <map>
 #include <optional>
 
 #include "proto/kcp/ack_list.h"
 #include "proto/kcp/config.h"
-#include "proto/kcp/payload_arena.h"
-#include "proto/kcp/sn_ring.h"
 
 namespace ginnel::kcp {
 
@@ -28,7 +27,7 @@ class Receiver {
   // Size of the next complete message or of the readable stream data, if any.
   std::optional<std::size_t> next_size() const;
   bool has_next() const {
-    return head_ != nxt_ && (stream_ || readable_segments() > segments_.at(head_).frg);
+    return head_ != nxt_ && (stream_ || readable_segments() > at(head_).frg);
   }
   // In message mode, the next message must also fit in `capacity`.
   bool can_read(std::size_t capacity) const {
@@ -42,34 +41,24 @@ class Receiver {
 
   Sn nxt() const { return nxt_; }
   std::uint16_t window() const;  // advertised window, in segments
-  // Overrides Config::receive_bytes_max without discarding buffered data.
-  void set_bytes_max(std::size_t bytes);
   AckList& acks() { return acks_; }
   const AckList& acks() const { return acks_; }
   bool has_received(Sn sn) const;
   bool has_holes() const { return buffered_bytes() != in_order_bytes_; }
-  std::size_t buffered_bytes() const { return payloads_.bytes(); }
-  // Includes unused capacity and the segment table, which one far-ahead segment can inflate. Actual
-  // heap usage is at most twice this.
-  std::size_t memory_bytes() const {
-    return payloads_.memory_bytes() + segments_.capacity() * sizeof(InSegment);
-  }
+  std::size_t buffered_bytes() const { return buffered_bytes_; }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
-  // Frees the buffers if they are empty. Returns true if any memory was freed.
-  bool release();
   // Returns true once after a zero window reopens (IKCP_ASK_TELL).
   bool take_reopened();
 
  private:
   struct InSegment {
     std::uint8_t frg = 0;
-    PayloadArena::Payload payload;
+    ByteVector payload;
   };
-  bool empty() const { return buffered_segments_ == 0; }
+  const InSegment& at(Sn sn) const { return segments_.at(sn.value()); }
   bool is_window_closed() const;
   bool has_space_for(const Segment& segment) const;
   void store(const Segment& segment);
-  ConstBytes prefetch_hint() const;
   void advance_nxt();
   void skip_empty();
   void release_head();
@@ -80,16 +69,14 @@ class Receiver {
   const bool stream_;
   const std::uint32_t window_max_;
   std::size_t bytes_max_;
-  SnRing<InSegment> segments_;  // marked if present
-  PayloadArena payloads_;
+  std::map<std::uint32_t, InSegment> segments_;  // by sn
   AckList acks_;
   Sn head_;
   Sn nxt_;                     // head_ <= nxt_ <= head_ + window_max_
   std::size_t head_read_ = 0;  // bytes of the head segment that were read (stream)
-  std::size_t buffered_segments_ = 0;
+  std::size_t buffered_bytes_ = 0;
   std::size_t in_order_bytes_ = 0;  // payload bytes before nxt_
   std::size_t segment_bytes_max_;   // largest payload seen; converts bytes to wnd
-  std::uint32_t stored_ = 0;        // total segments; saturates at window_max_
   bool reopened_ = false;
 };
 

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "base/testing/heap.h"
-
 namespace ginnel::kcp {
 namespace {
 
@@ -33,56 +31,6 @@ std::string read(Receiver& receiver, std::size_t capacity = 1000) {
   return out.substr(0, receiver.read(std::as_writable_bytes(std::span(out))));
 }
 
-TEST(KcpReceiver, TableGrowthIsProportionalToSegmentsReceived) {
-  Receiver receiver(make_config(Framing::kStream, 16384));
-  receiver.set_bytes_max(4 << 20);
-  EXPECT_EQ(push(receiver, {16'000, ""}).error(), Drop::kBufferFull);
-  for (std::uint32_t sn = 1; sn <= 250; ++sn) ASSERT_TRUE(push(receiver, {sn, "a"}));
-  EXPECT_TRUE(push(receiver, {16'000, ""}));
-}
-
-TEST(KcpReceiver, EmptySegmentsCannotExceedMemoryLimit) {
-  Receiver receiver(make_config(Framing::kStream, 16384));
-  receiver.set_bytes_max(16 << 10);
-  ASSERT_TRUE(push(receiver, {0, "a"}));
-  for (std::uint32_t sn = 1; sn < 16384; ++sn) (void)push(receiver, {sn, ""});
-  EXPECT_LE(receiver.memory_bytes(), 2u * (16 << 10));
-  EXPECT_EQ(read(receiver), "a");
-}
-
-TEST(KcpReceiver, EmptyOutOfOrderSegmentDoesNotPinBuffer) {
-  Receiver receiver(make_config(Framing::kStream, 4096));
-  const std::size_t before = ginnel::testing::heap_bytes();
-  for (std::uint32_t sn = 0; sn < 1000; ++sn) {
-    ASSERT_TRUE(push(receiver, {sn, std::string(1400, 'x')}));
-    (void)read(receiver, 1400);
-    ASSERT_TRUE(push(receiver, {1000 + sn, ""}));
-  }
-  EXPECT_LE(ginnel::testing::heap_bytes(),
-            before + 2 * receiver.memory_bytes() + receiver.acks().memory_bytes());
-}
-
-TEST(KcpReceiver, OneByteSegmentsCannotExceedMemoryLimit) {
-  constexpr std::size_t kLimit = 16 << 10;
-  for (const std::uint32_t first : {250u, 251u}) {  // in order, then out of order
-    Receiver receiver(make_config(Framing::kStream, 16384));
-    for (std::uint32_t sn = 0; sn < 200; ++sn) {
-      ASSERT_TRUE(push(receiver, {sn, std::string(1000, 'a')}));
-      (void)push(receiver, {8000 + sn, "b"});  // pins the block and grows the table
-    }
-    ASSERT_EQ(read(receiver, 200'000).size(), 200'000u);
-    for (std::uint32_t sn = 200; sn < 250; ++sn) {  // exhaust the last large block
-      ASSERT_TRUE(push(receiver, {sn, std::string(1000, 'a')}));
-      read(receiver);
-    }
-    receiver.set_bytes_max(kLimit);
-    const std::size_t before = receiver.memory_bytes();
-    for (std::uint32_t sn = first; sn < 8000; ++sn) (void)push(receiver, {sn, "c"});
-    EXPECT_LE(receiver.memory_bytes(), before + kLimit);
-    EXPECT_TRUE(push(receiver, {250, "c"})) << "a gap must always be fillable";
-  }
-}
-
 TEST(KcpReceiver, ReordersAndDeduplicates) {
   Receiver receiver(make_config(Framing::kStream));
   EXPECT_TRUE(push(receiver, {2, "cc"}).value());
@@ -98,20 +46,6 @@ TEST(KcpReceiver, ReordersAndDeduplicates) {
   EXPECT_EQ(read(receiver), "bcc");
   EXPECT_EQ(read(receiver), "(nothing)");
   EXPECT_EQ(receiver.buffered_bytes(), 0u);
-}
-
-TEST(KcpReceiver, ReleasesMemoryOnlyWhenEmpty) {
-  Receiver receiver(make_config(Framing::kMessage));
-  EXPECT_FALSE(receiver.release());
-  EXPECT_TRUE(push(receiver, {1, ""}).value());  // an empty out-of-order message
-  EXPECT_FALSE(receiver.release());
-  EXPECT_TRUE(push(receiver, {0, "a"}).value());
-  EXPECT_FALSE(receiver.release());
-  EXPECT_EQ(read(receiver), "a");
-  EXPECT_EQ(read(receiver), "");
-  EXPECT_TRUE(receiver.release());
-  EXPECT_TRUE(push(receiver, {2, "b"}).value());
-  EXPECT_EQ(read(receiver), "b");
 }
 
 // ikcp_input acknowledges every PUSH in the window, including duplicates.

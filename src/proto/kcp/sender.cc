@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "proto/kcp/clock.h"
 
 namespace ginnel::kcp {
@@ -26,21 +25,18 @@ Sender::Sender(const Config& config)
       mss_(config.mtu_bytes - kHeaderBytes),
       segments_max_(config.send_window_segments +
                     std::max<std::size_t>(config.send_window_segments, kQueuedSegmentsMin)),
-      bytes_(config.send_bytes_max),
-      fast_ack_(segments_, config),
       rtt_(config),
       probe_(config),
       una_(config.initial_state.snd_nxt),
       unsent_(config.initial_state.snd_nxt),
-      nxt_(config.initial_state.snd_nxt),
-      end_(config.initial_state.snd_nxt) {}
+      nxt_(config.initial_state.snd_nxt) {}
 
 // --- send ---
 
 // Returns false if the buffer is full.
-[[gnu::flatten]] bool Sender::append_message(ConstBytes bytes) {
+bool Sender::append_message(ConstBytes bytes) {
   const std::size_t count = segments_for(bytes.size(), mss_);
-  if (bytes.size() > bytes_.free_space() || !has_free_slots(count)) {
+  if (bytes.size() > free_space() || !has_free_slots(count)) {
     set_writable_threshold(bytes.size(), count);
     return false;
   }
@@ -52,8 +48,8 @@ Sender::Sender(const Config& config)
   return true;
 }
 
-[[gnu::flatten]] std::size_t Sender::append_stream(ConstBytes bytes) {
-  ConstBytes rest = bytes.first(std::min(bytes.size(), bytes_.free_space()));
+std::size_t Sender::append_stream(ConstBytes bytes) {
+  ConstBytes rest = bytes.first(std::min(bytes.size(), free_space()));
   const std::size_t fitting = rest.size();
   fill_last_segment(rest);
   while (!rest.empty() && has_free_slots(1)) {
@@ -68,50 +64,32 @@ Sender::Sender(const Config& config)
 
 // ikcp_send: in stream mode the last queued segment is filled up first.
 void Sender::fill_last_segment(ConstBytes& bytes) {
-  if (end_ == nxt_) return;
-  OutSegment& last = segments_.at(minus(end_, 1));
-  if (last.size >= mss_) return;
-  const ConstBytes more = bytes.first(std::min(bytes.size(), mss_ - last.size));
-  bytes_.append(more);
-  last.size += static_cast<std::uint32_t>(more.size());
+  if (end() == nxt_) return;
+  ByteVector& last = segments_.back().payload;
+  if (last.size() >= mss_) return;
+  const ConstBytes more = bytes.first(std::min(bytes.size(), mss_ - last.size()));
+  last.insert(last.end(), more.begin(), more.end());
+  bytes_ += more.size();
   bytes = bytes.subspan(more.size());
 }
 
 void Sender::append_segment(ConstBytes bytes, std::size_t frg) {
-  segments_.reserve(una_, static_cast<std::size_t>(end_ - una_) + 1);
-  OutSegment& segment = segments_.at(end_);
-  // Copy from a constant, because a temporary would stall the CPU's store forwarding.
-  static constexpr OutSegment kEmptySegment;
-  segment = kEmptySegment;
-  segment.offset = bytes_.end();
-  segment.size = static_cast<std::uint32_t>(bytes.size());
-  segment.frg = static_cast<std::uint8_t>(frg);
-  bytes_.append(bytes);
-  ++end_;
-}
-
-bool Sender::release() {
-  if (una_ != end_ || bytes_.size() > 0 || segments_.capacity() == 0) return false;
-  due_ = {};
-  due_next_ = 0;
-  heap_.release();
-  segments_.release();
-  bytes_.release();
-  return true;
+  segments_.push_back({to_vector(bytes), static_cast<std::uint8_t>(frg)});
+  bytes_ += bytes.size();
 }
 
 bool Sender::has_free_slots(std::size_t count) const {
-  return static_cast<std::size_t>(end_ - una_) + count <= segments_max_;
+  return segments_.size() + count <= segments_max_;
 }
 
 // Waits until a quarter of the buffer is free, since a wakeup per segment is too expensive.
 void Sender::set_writable_threshold(std::size_t bytes, std::size_t segments) {
   writable_threshold_ =
-      Space{std::max(bytes, bytes_.bytes_max() / 4), std::max(segments, segments_max_ / 4)};
+      Space{std::max(bytes, config_.send_bytes_max / 4), std::max(segments, segments_max_ / 4)};
 }
 
 bool Sender::take_writable() {
-  if (!writable_threshold_ || bytes_.free_space() < writable_threshold_->bytes) return false;
+  if (!writable_threshold_ || free_space() < writable_threshold_->bytes) return false;
   if (!has_free_slots(writable_threshold_->segments)) return false;
   writable_threshold_.reset();
   return true;
@@ -134,7 +112,7 @@ bool Sender::on_header(Sn una, std::uint16_t wnd) {
   if (!already_acked && !in_flight) return false;
   remote_window_ = wnd;  // even from a reordered segment, as in ikcp.c
   if (already_acked || una == una_) return true;
-  for (Sn sn = una; sn > una_; sn = minus(sn, kSnBits)) acknowledge_before(sn, ~SnBits{0});
+  for (Sn sn = una_; sn != una; ++sn) at(sn).is_acked = true;
   release_acknowledged();
   return true;
 }
@@ -143,7 +121,7 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
   if (sn >= unsent_) return false;
   const Milliseconds rtt{to_timestamp(now) - ts};
   if (rtt >= Milliseconds(0) && rtt <= kRttMax) rtt_.add_sample(rtt);
-  if (sn >= una_ && segments_.is_marked(sn)) acknowledge(sn);
+  if (sn.value() - una_.value() < unsent_.value() - una_.value()) at(sn).is_acked = true;
   release_acknowledged();
   // ikcp_input, FASTACK_CONSERVE: a later ACK of the datagram counts only with a larger ts too.
   if (!newest_ack_ || (sn > newest_ack_->sn && ts > newest_ack_->ts)) newest_ack_ = {sn, ts};
@@ -151,33 +129,20 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
 }
 
 void Sender::finish_input() {
-  if (newest_ack_) fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
+  // ikcp_parse_fastack
+  for (Sn sn = una_; newest_ack_ && sn != unsent_ && sn < newest_ack_->sn; ++sn) {
+    if (at(sn).ts <= newest_ack_->ts) ++at(sn).fastack;
+  }
   if (una_ == una_before_) return;
   congestion_.on_una_advanced(remote_window_, static_cast<std::uint32_t>(mss_));
 }
 
-void Sender::acknowledge(Sn sn) {
-  OutSegment& segment = segments_.at(sn);
-  segments_.unmark(sn);
-  segment.due = false;
-  heap_.remove(sn);
-  fast_ack_.remove(sn);
-}
-
-// All segments before `sn` must have been sent.
-void Sender::acknowledge_before(Sn sn, SnBits bits) {
-  for (bits &= segments_.marks_before(sn) & bits_from(una_, sn); bits != 0; bits &= bits - 1)
-    acknowledge(minus(sn, 1 + static_cast<std::uint32_t>(std::countr_zero(bits))));
-}
-
 // Advances una past selectively acknowledged segments (ikcp_shrink_buf).
 void Sender::release_acknowledged() {
-  if (una_ == unsent_ || segments_.is_marked(una_)) return;
-  const Sn una = segments_.first_marked(una_, unsent_);
-  const OutSegment& last = segments_.at(minus(una, 1));
-  steps_ += una.value() - una_.value();
-  bytes_.drop_until(last.offset + last.size);
-  una_ = una;
+  for (; !segments_.empty() && segments_.front().is_acked; ++una_) {
+    bytes_ -= segments_.front().payload.size();
+    segments_.pop_front();
+  }
 }
 
 // --- flush ---
@@ -185,8 +150,10 @@ void Sender::release_acknowledged() {
 bool Sender::flush(Instant now) {
   const bool probe = probe_.flush(now, remote_window_ == 0);
   const Sn limit = una_ + window();
-  if (nxt_ < limit) nxt_ = end_ < limit ? end_ : limit;
+  const Sn first_new = nxt_;
+  if (nxt_ < limit) nxt_ = end() < limit ? end() : limit;
   detect_losses(now);
+  for (Sn sn = first_new; sn != nxt_; ++sn) queue(sn);
   // ikcp.c initializes cwnd at the end of the first flush, which therefore sends nothing.
   congestion_.open(static_cast<std::uint32_t>(mss_));
   return probe;
@@ -198,11 +165,23 @@ std::uint32_t Sender::window() const {
 }
 
 void Sender::detect_losses(Instant now) {
-  due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(due_next_));
-  due_next_ = 0;
   const SenderCounters before = counters_;
-  queue_lost_segments(now);
-  if (std::exchange(is_due_unsorted_, false)) sort_due();
+  for (Sn sn = una_; sn != unsent_; ++sn) {
+    OutSegment& segment = at(sn);
+    if (segment.is_acked || segment.is_due) continue;
+    const bool is_skipped = config_.fast_resend > 0 && segment.fastack >= config_.fast_resend;
+    const bool is_limited =
+        config_.fast_resend_limit > 0 && segment.xmit > config_.fast_resend_limit;
+    if (now >= segment.resend_at) {
+      back_off(segment);
+      queue(sn);
+      ++counters_.timeouts;
+    } else if (is_skipped && !is_limited) {
+      segment.fastack = 0;
+      queue(sn);
+      ++counters_.fast_resends;
+    }
+  }
   const auto mss = static_cast<std::uint32_t>(mss_);
   if (counters_.fast_resends != before.fast_resends) {
     congestion_.on_fast_resend(static_cast<std::uint32_t>(nxt_ - una_), config_.fast_resend, mss);
@@ -210,29 +189,9 @@ void Sender::detect_losses(Instant now) {
   if (counters_.timeouts != before.timeouts) congestion_.on_timeout(mss);
 }
 
-void Sender::sort_due() {
-  std::sort(due_.begin() + static_cast<std::ptrdiff_t>(due_next_), due_.end(),
-            [](Sn a, Sn b) { return a < b; });
-}
-
-void Sender::queue_retransmit(Sn sn) {
-  segments_.at(sn).due = true;
+void Sender::queue(Sn sn) {
+  at(sn).is_due = true;
   due_.push_back(sn);
-  is_due_unsorted_ = true;
-}
-
-// Like ikcp.c, check timeouts before fast retransmits.
-void Sender::queue_lost_segments(Instant now) {
-  while (const auto sn = heap_.take_expired(now)) {
-    back_off(segments_.at(*sn));
-    queue_retransmit(*sn);
-    ++counters_.timeouts;
-  }
-  fast_ack_.take_pending([this](Sn sn) {
-    heap_.remove(sn);
-    queue_retransmit(sn);
-    ++counters_.fast_resends;
-  });
 }
 
 void Sender::back_off(OutSegment& segment) const {
@@ -248,31 +207,27 @@ void Sender::back_off(OutSegment& segment) const {
 
 // --- transmit ---
 
-void Sender::on_sent(Instant now, Sn sn) {
-  OutSegment& segment = segments_.at(sn);
-  const bool is_first = sn == unsent_;
-  if (is_first) {
-    ++unsent_;
-    segments_.mark(sn);
-  }
-  ++counters_.sent;
-  segment.due = false;
-  segment.sent_at = now;
-  ++segment.xmit;
-  arm_rto(sn, is_first);
-  if (segment.xmit < config_.dead_link || dead_link_reported_) return;
-  dead_link_ = dead_link_reported_ = true;
+std::optional<Sn> Sender::next_to_send() {
+  while (!due_.empty() && (due_.front() < una_ || at(due_.front()).is_acked)) due_.pop_front();
+  if (due_.empty()) return std::nullopt;
+  return due_.front();
 }
 
-void Sender::arm_rto(Sn sn, bool is_first) {
-  OutSegment& segment = segments_.at(sn);
+void Sender::on_sent(Instant now, Sn sn) {
+  due_.pop_front();
+  OutSegment& segment = at(sn);
   Milliseconds slack{0};
-  if (is_first) {
+  if (++segment.xmit == 1) {
+    ++unsent_;
     segment.rto = rtt_.rto();
     if (config_.backoff == Backoff::kDouble) slack = segment.rto / 8;
   }
-  heap_.push(sn, segment.sent_at + (segment.rto + slack));
-  fast_ack_.on_sent(sn);
+  ++counters_.sent;
+  segment.is_due = false;
+  segment.ts = to_timestamp(now);
+  segment.resend_at = now + (segment.rto + slack);
+  if (segment.xmit < config_.dead_link || dead_link_reported_) return;
+  dead_link_ = dead_link_reported_ = true;
 }
 
 }  // namespace ginnel::kcp
