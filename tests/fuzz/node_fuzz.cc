@@ -140,7 +140,7 @@ struct Host {
   std::optional<Instant> deadline;
 };
 
-struct Message {
+struct DraftMessage {
   // The type of a frame or control message, or the KCP stream of a record.
   std::variant<wire::FrameType, wire::ControlType, KcpStreamKey> type;
   ByteVector body;
@@ -155,7 +155,7 @@ struct Attacker {
   bool is_deaf = false;
   const LocalIdentity* identity = nullptr;
   std::unique_ptr<Impostor> impostor;
-  std::vector<Message> draft;
+  std::vector<DraftMessage> draft;
   std::map<wire::FrameType, ByteVector> last_received;
 };
 
@@ -350,7 +350,7 @@ class Scenario {
 
   // A message, request, reply or chunk of a byte stream.
   void draft_record(Instruction in) {
-    Message message{.id = kFirstMessageId + in.b % 4};
+    DraftMessage message{.id = kFirstMessageId + in.b % 4};
     KcpStreamKey key{KcpStreamKind(in.a % 5), in.a < 224 ? "chat" : "other"};
     if (key.is_stream()) key.stream = std::exchange(message.id, 0);
     if (key.kind == KcpStreamKind::kMessages || key.kind == KcpStreamKind::kRequests) {
@@ -395,7 +395,7 @@ class Scenario {
       append(packet, frames);
   }
 
-  void queue_on_stream(Channels& channels, const Message& message) {
+  void queue_on_stream(Channels& channels, const DraftMessage& message) {
     if (const auto* type = std::get_if<wire::ControlType>(&message.type)) {
       channels.send_control(*type, message.body);
       return;
@@ -408,7 +408,7 @@ class Scenario {
   void send(Instruction) {
     if (attacker_->draft.empty()) return;
     ByteVector packet;
-    for (const Message& message : std::exchange(attacker_->draft, {})) {
+    for (const DraftMessage& message : std::exchange(attacker_->draft, {})) {
       if (const auto* type = std::get_if<wire::FrameType>(&message.type)) {
         ByteVector frame(wire::kFrameHeaderBytes + message.body.size());
         frame.resize(wire::write_frame(*type, message.body, frame));

@@ -2,6 +2,7 @@
 #pragma once
 #include <charconv>
 
+#include "crypto/base64.h"
 #include "runtime/etcd/messages.h"
 #include "runtime/local_api/json_util.h"
 
