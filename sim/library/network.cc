@@ -8,7 +8,7 @@
 #include "sim/library/world_driver.h"
 #include "sim/world/site_builder.h"
 
-namespace ginnel::sim::library {
+namespace ginnel::sim::inline library {
 namespace {
 
 const Prefix kOverlay = *Prefix::parse("10.66.0.0/16");
@@ -142,4 +142,4 @@ bool Network::run_until(const std::function<bool()>& predicate, std::chrono::nan
 
 std::chrono::nanoseconds Network::now() const { return world_->world.now() - Instant{}; }
 
-}  // namespace ginnel::sim::library
+}  // namespace ginnel::sim::inline library

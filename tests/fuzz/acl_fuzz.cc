@@ -30,9 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)PrincipalSelector::parse(as_string_view(input));
 
   static const auto flows = std::make_shared<FlowTables>(crypto::SipKey{});
-  static const Filter deny_ip({{testing::rule("*", "*", "files")}, {}}, {}, flows);
-  static const Filter allow_some({{testing::rule("10.0.0.0/8 ::/0", "*", "udp/53 icmp")}, {}}, {},
-                                 flows);
+  static const Filter deny_ip({{acl::testing::rule("*", "*", "files")}, {}}, {}, flows);
+  static const Filter allow_some({{acl::testing::rule("10.0.0.0/8 ::/0", "*", "udp/53 icmp")}, {}},
+                                 {}, flows);
   GINNEL_ASSERT(!deny_ip.evaluate({}, Direction::kIn, input).allowed);
   (void)allow_some.evaluate({}, Direction::kIn, input);
   return 0;

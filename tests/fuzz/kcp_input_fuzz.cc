@@ -105,7 +105,7 @@ class Session {
     GINNEL_ASSERT(kcp.sender().rtt().rto() <= kRtoMax);
   }
 
-  testing::Pair pair_;
+  kcp::testing::Pair pair_;
   std::size_t mutate_next_ = 0;
   std::uint8_t mutate_value_ = 0;
   std::uint32_t lose_ = 0;

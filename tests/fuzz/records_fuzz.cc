@@ -9,7 +9,7 @@ namespace {
 
 using namespace ginnel;
 using namespace ginnel::records;
-using testing::Samples;
+using records::testing::Samples;
 
 void check_certificate(const Samples& samples, ConstBytes bytes) {
   const auto certificate = parse_certificate(bytes);

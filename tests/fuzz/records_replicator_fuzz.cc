@@ -19,7 +19,7 @@ void check_sent(const Authority& authority, ConstBytes bytes) {
     GINNEL_ASSERT(authority.set().find(hash_of(item.record))->audience < Audience::kHistory);
 }
 
-void run(const testing::Samples& samples, const Id& self, const Id& sender, Reader input) {
+void run(const records::testing::Samples& samples, const Id& self, const Id& sender, Reader input) {
   Authority authority = samples.authority_of(self);
   Replicator replicator(authority, self);
   replicator.connect(sender);
@@ -41,7 +41,7 @@ void run(const testing::Samples& samples, const Id& self, const Id& sender, Read
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static const testing::Samples samples;
+  static const records::testing::Samples samples;
   const Reader input(std::as_bytes(std::span(data, size)));
   run(samples, samples.hub_id, samples.node_id, input);
   run(samples, samples.node_id, samples.hub_id, input);

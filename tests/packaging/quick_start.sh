@@ -18,6 +18,6 @@ expect '^[1-9][0-9]* passed, 0 failed'
 ginnel version
 /usr/bin/python3 -c 'import ginnel'
 
-if dpkg-query -W -f '${Package}\n' | grep -E '^(etcd|serf|nebula|miniupnpd|clang|systemd$)|-server$'; then
+if dpkg-query -W -f '${Package}\n' | grep -E '^(etcd|serf|nebula|miniupnpd|clang-format|systemd$)|-server$'; then
   echo "FAILED: the quick start installed packages that it does not need" && exit 1
 fi

@@ -32,7 +32,8 @@ HostFacts healthy_host() {
 }
 Survey healthy_survey() {
   Survey out;
-  ProbeResult& result = out.hubs.emplace_back("hub-a", ProbeResult{}).result;
+  out.hubs.push_back({"hub-a", {}});
+  ProbeResult& result = out.hubs.back().result;
   result.endpoint = *Endpoint::parse("203.0.113.9:7700");
   result.rtt = 20ms;
   result.clock_offset = 0s;

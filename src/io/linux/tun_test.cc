@@ -74,7 +74,7 @@ ByteVector read_packet(const Tun& tun) {
   ByteVector buffer(kTunBufferBytes);
   while (becomes_readable(tun.fd())) {
     const TunResult r = tun.read(buffer);
-    const bool v4 = r.status == TunStatus::kOk && buffer[kVnetHeaderBytes] >> 4 == std::byte{4};
+    const bool v4 = r.status == TunStatus::kOk && (buffer[kVnetHeaderBytes] >> 4) == std::byte{4};
     if (v4) return {buffer.begin(), buffer.begin() + static_cast<std::ptrdiff_t>(r.size)};
   }
   return {};

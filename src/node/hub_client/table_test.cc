@@ -82,8 +82,9 @@ TEST_F(LargePeerTable, WithheldCertificateComesFromAnotherHub) {
   list(by_hash(bob));
   ASSERT_EQ(requests(), 1u);
   start(std::move(config), bob.clone(), next_endpoint(), 5);
-  EXPECT_FALSE(wire_.run(1s, [&] { return find(bob); })) << "only one hub is asked at first";
-  EXPECT_TRUE(wire_.run(3s, [&] { return find(bob); }));
+  const auto is_known = [this, &identity = bob] { return find(identity); };
+  EXPECT_FALSE(wire_.run(1s, is_known)) << "only one hub is asked at first";
+  EXPECT_TRUE(wire_.run(3s, is_known));
 }
 
 TEST_F(LargePeerTable, IgnoresCertificateOfAnotherNode) {

@@ -64,7 +64,7 @@ TEST_F(DropCountTest, EveryMalformedOrUnauthorizedMessageIsCounted) {
 
 class HostileMember : public NodeTest {
  public:
-  explicit HostileMember(std::uint64_t seed) : seed_(seed), uses_evil_hub_(seed / 2 % 2 == 1) {
+  explicit HostileMember(std::uint64_t seed) : uses_evil_hub_(seed / 2 % 2 == 1) {
     rng_ = Rng::from_seed(seed);
     if (seed % 2 == 0) gossip_ = swim::Config::lan();
     SetUp();
@@ -208,7 +208,6 @@ class HostileMember : public NodeTest {
     EXPECT_EQ(answered, 100u);
   }
 
-  std::uint64_t seed_;
   bool uses_evil_hub_;
   LocalIdentity evil_hub_;
   std::shared_ptr<TestNode> alice_, bob_;
