@@ -1,3 +1,5 @@
+add_compile_options(${GINNEL_NON_PARSER_FLAGS})
+
 ginnel_module(base
   SOURCES address.cc assert.cc bytes.cc error.cc host_port.cc hub_errors.cc id.cc peer_spec.cc
     printable.cc rfc3339.cc rng.cc route_rule.cc types.cc

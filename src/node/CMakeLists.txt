@@ -72,6 +72,9 @@ ginnel_module(node_core
     ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records ginnel_relay ginnel_stun
     ginnel_swim ginnel_tcp_fallback ginnel_tunnel_arq ginnel_wire ginnel_wireguard)
 
+if(GINNEL_FUZZ)
+  target_compile_definitions(ginnel_node_hubs PRIVATE FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION)
+endif()
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

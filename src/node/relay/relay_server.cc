@@ -8,6 +8,13 @@ namespace {
 // Minimum interval between log messages about the rate limit.
 constexpr Nanoseconds kRateNoticeInterval = 10min;
 
+// Setting up all slots would take most of the time of each fuzz input.
+#ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
+constexpr std::size_t kHubRelaySlots = 1024;
+#else
+constexpr std::size_t kHubRelaySlots = kPeersPerHub;
+#endif
+
 }  // namespace
 
 void RelayServer::start() {
@@ -16,7 +23,7 @@ void RelayServer::start() {
 }
 
 std::size_t RelayServer::capacity() const {
-  if (config_.hub) return kPeersPerHub;
+  if (config_.hub) return kHubRelaySlots;
   return config_.peer_relay ? kPeersPerPeerRelay : 0;
 }
 
