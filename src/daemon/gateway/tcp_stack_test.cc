@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/testing/sweep.h"
 #include "daemon/gateway/testing/hostile_peer.h"
 #include "daemon/gateway/testing/stack_peer.h"
 
@@ -242,7 +243,7 @@ TEST_F(TcpStackTest, ReceivesTheLargestCoalescedPacket) {
 
 TEST(TcpStackRandomTest, SurvivesAHostilePeer) {
   ByteVector script(2000);
-  for (std::uint64_t seed = 0; seed < 5000; ++seed) {
+  for (std::uint64_t seed = 0; seed < sweep_size(200u, 5000u); ++seed) {
     Rng::from_seed(seed).fill(script);
     HostilePeer(script).run();
     if (seed % 10 != 0) continue;
