@@ -177,7 +177,8 @@ void ApiRouter::relocate_hubs(const doc::HubMovedRequest& request, const Respond
   }
   if (endpoints.empty()) return responder.fail(local_api::malformed_request_error());
   const auto started = daemon_.node().discover_hubs(io::now(), endpoints);
-  started ? responder.ok(R"({"v":1})") : responder.fail(started.error());
+  if (!started) return responder.fail(started.error());
+  responder.ok(R"({"v":1})");
 }
 
 void ApiRouter::reload(const Responder& responder) {

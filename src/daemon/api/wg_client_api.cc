@@ -130,7 +130,8 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
     });
   };
   daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
-    checked ? export_client(call, on_exported) : done(checked);
+    if (!checked) return done(checked);
+    export_client(call, on_exported);
   });
 }
 
@@ -152,7 +153,8 @@ void WgClientApi::export_client(const ExportCall& call, const Done& done) {
     done(with_note(exported, unapproved_note(client)));
   };
   const bool signs_tags = has_key && !tags->empty() && *via != node.self().id;
-  signs_tags ? export_approved(client, call, add_note) : export_at(*via, call.request, add_note);
+  if (!signs_tags) return export_at(*via, call.request, add_note);
+  export_approved(client, call, add_note);
 }
 
 // The approval follows the export, which rejects a name or key that is in use. It covers only what
@@ -176,7 +178,8 @@ void WgClientApi::export_approved(const node::KnownWgClient& client, const Expor
   doc::WgExportRequest untagged = call.request;
   untagged.tags.clear();
   daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
-    checked ? export_at(client.via, untagged, on_exported) : done(checked);
+    if (!checked) return done(checked);
+    export_at(client.via, untagged, on_exported);
   });
 }
 

@@ -30,7 +30,8 @@ Response to_response(const auto& result) {
 // Returns a callback that answers a request of the local API.
 inline auto respond_to(const local_api::Responder& responder) {
   return [responder](const Response& response) {
-    response ? responder.ok(*response) : responder.fail(response.error());
+    if (!response) return responder.fail(response.error());
+    responder.ok(*response);
   };
 }
 
