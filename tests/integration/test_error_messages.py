@@ -307,6 +307,7 @@ def malformed_requests(cli):
     """The local API rejects malformed requests and keeps serving. Not recorded in the transcript."""
     for path, body in [("invite", '{"hub":"x"}'), ("invite", '{"uses":"x"}'), ("invite", "[]"),
                        ("ping", '{"peer":"alice","count":"x"}'), ("ping", "{"), ("hub/moved", "{}"),
+                       ("wait", '{"for":"onlin"}'), ("wait", '{"for":"members=x"}'),
                        ("events", '{"follow":7}'), ("nothing", "{}"), ("metadata/nothing", "{}"), ("status", "{}")]:
         status = {"nothing": 404, "metadata/nothing": 404, "status": 405}.get(path, 400)
         with socket.socket(socket.AF_UNIX) as client:

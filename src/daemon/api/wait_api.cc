@@ -15,6 +15,7 @@ namespace {
 // Some conditions have no node event, so poll.
 constexpr Nanoseconds kWaitPollInterval = 50ms;
 constexpr Nanoseconds kWaitPingInterval = 1s;  // a ping triggers 30 s of path discovery
+constexpr std::string_view kWaitConditions[] = {"online", "direct", "rules", "names", "hub"};
 
 // WireGuard clients have no Id, and their path is always direct.
 bool is_online_wg_client(const node::StatusSnapshot& status, const std::string& name) {
@@ -31,6 +32,10 @@ WaitApi::WaitApi(Daemon& daemon)
 WaitApi::~WaitApi() { daemon_.loop().remove(alarm_); }
 
 void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& responder) {
+  if (std::ranges::count(kWaitConditions, request.condition) == 0) {
+    return responder.fail(
+        {Errc::kUsage, "unknown condition \"" + request.condition + "\"", "ginnel wait --help"});
+  }
   const Instant now = io::now();
   Condition condition{responder,  request.condition, request.peer,
                       request.at, std::nullopt,      now + kWaitNoticeDelay};

@@ -1,5 +1,7 @@
 #include "daemon/cluster/cluster_api.h"
 
+#include <charconv>
+
 #include "crypto/base64.h"
 #include "daemon/cluster/documents.h"
 #include "daemon/cluster/member_names.h"
@@ -114,7 +116,10 @@ void ClusterApi::wait(const doc::WaitRequest& request, const Responder& responde
   }
   Condition condition{responder, 0, {}};
   if (kind.starts_with("members=")) {
-    condition.members = static_cast<std::size_t>(std::strtoul(kind.c_str() + 8, nullptr, 10));
+    const char* const end = kind.data() + kind.size();
+    const auto parsed = std::from_chars(kind.data() + kind.find('=') + 1, end, condition.members);
+    if (parsed.ec != std::errc() || parsed.ptr != end)
+      return responder.fail({Errc::kUsage, kind + ": expected members=N", "ginnel wait --help"});
   } else if (kind != "online") {
     return responder.fail({Errc::kUsage,
                            "wait --for " + kind + ": a gossip agent only supports members=N",
