@@ -65,6 +65,7 @@ class AcceptingServer : public Server {
     if (!thread_.joinable()) return;
     asio::post(service_->context, [this] { stop(); });
     thread_.join();
+    service_->handler = nullptr;  // it may own responders, which keep the service alive
   }
 
  private:
