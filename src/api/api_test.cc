@@ -121,6 +121,10 @@ TEST_F(ApiTest, NoMembersOrTagsWithoutGossip) {
 }
 
 TEST_F(ApiTest, OnMemberReportsOnlyMemberEvents) {
+  node_.reset();
+  state_ = std::make_shared<DriverState>();
+  create_node(swim::Config::lan());
+  state_->pump();
   std::vector<std::string> events;
   const auto subscription = node_->on_member([&](const MemberInfo& member) {
     events.push_back(member.name + " " + std::string(member_state_name(member.state)));
