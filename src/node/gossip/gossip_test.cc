@@ -200,8 +200,8 @@ TEST_F(GossipTest, HubRateLimitsForwarding) {
 TEST_F(GossipTest, LimitsInboundStreamsPerPeer) {
   connect(alice(), bob());
   run(1s);
-  GossipLink bob_link;  // after a restart
   MemoryBudget budget(kGossipBudgetBytes);
+  GossipLink bob_link;  // after a restart
   bob_link.open({.own_epoch = 6, .peer_epoch = 5}, budget);
   alice().gossip->session_up(now_, bob().record.id, {5, 6});
   const std::size_t before = alice().gossip->agent().swim().stream_count();

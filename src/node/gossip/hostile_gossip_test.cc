@@ -91,8 +91,7 @@ class HostileGossip : public NodeTest {
   Endpoint mallorys_overlay() const {
     return {wire::overlay_ipv6(mallory_.network, mallory_.id()), 7946};
   }
-  swim::serf::Query make_query(const std::string& name, const Endpoint& at,
-                               std::uint32_t id) const {
+  swim::serf::Query make_query(std::string_view name, const Endpoint& at, std::uint32_t id) const {
     swim::serf::Query out{};
     out.ltime = 5;
     out.id = id;
