@@ -110,7 +110,9 @@ void ShortNames::run(const std::shared_ptr<Shared>& shared) {
       if (next == shared->entries.end()) {
         shared->wake.wait(lock);
       } else {
-        shared->wake.wait_until(lock, next->second.due);
+        // A copy, because the entry may be erased during the wait.
+        const auto deadline = next->second.due;
+        shared->wake.wait_until(lock, deadline);
       }
       continue;
     }
