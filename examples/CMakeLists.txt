@@ -4,6 +4,9 @@ function(ginnel_example name source library)
   target_link_libraries(example_${name} PRIVATE ${library})
   if(source MATCHES "[.]cc$")
     ginnel_compile_as(cold example_${name})
+  elseif(GINNEL_SANITIZE)
+    # The library needs the C++ part of the sanitizer runtime.
+    set_target_properties(example_${name} PROPERTIES LINKER_LANGUAGE CXX)
   endif()
   set_target_properties(example_${name} PROPERTIES OUTPUT_NAME ${name} UNITY_BUILD OFF
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)
