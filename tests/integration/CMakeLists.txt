@@ -46,6 +46,9 @@ if(NOT GINNEL_WITH_ETCD)
 endif()
 if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules readme)  # installs the library and compiles ordinary programs against it
+  # UBSan reads a vptr through a pipe, and reports it as invalid if no descriptor is left.
+  set(options_gossip -k "not test_file_descriptor_exhaustion")
+  set(options_port_forward -k "not test_a_connection_waits_for_descriptors")
   pkg_check_modules(GINNEL_LIBPYTHON QUIET IMPORTED_TARGET python3-embed)
 endif()
 if(GINNEL_LIBPYTHON_FOUND)

@@ -15,6 +15,7 @@ import urllib.request
 
 import pytest
 
+from support import SANITIZED
 from support.memberlist_wire import (ALIVE, COMPRESS, DEAD, ENCRYPT, LABEL, PING, SUSPECT, USER, compound, compressed,
                                      message, node, push_pull)
 from support.polling import wait_for, wait_until
@@ -211,7 +212,7 @@ def victim(ginnel, module_workdir):
     time.sleep(0.5)
     baseline = victim.rss_kib()
     yield victim
-    assert wait_until(lambda: victim.rss_kib() - baseline < MAX_GROWTH_KIB, 10), \
+    assert SANITIZED or wait_until(lambda: victim.rss_kib() - baseline < MAX_GROWTH_KIB, 10), \
         f"RSS grew from {baseline} to {victim.rss_kib()} KiB"
     size = os.fstat(victim.log.fileno()).st_size
     assert size < MAX_LOG_BYTES, f"the log grew to {size} bytes"

@@ -19,7 +19,7 @@ from pathlib import Path
 
 import pytest
 
-from support import SOURCE_DIR
+from support import SANITIZED, SOURCE_DIR
 from support.daemon import Daemon, start_hub, start_peer
 from support.local_api_attacks import attack_local_api
 from support.ports import free_port
@@ -56,7 +56,7 @@ def check_results(result, nodes):
     for name, node in (("hub", nodes[0]), ("peer", nodes[1])):
         stats = result[name]
         growth = stats["end_bytes"] - stats["warm_bytes"]
-        assert 0 < stats["warm_bytes"] and growth <= GROWTH_MAX, \
+        assert 0 < stats["warm_bytes"] and (SANITIZED or growth <= GROWTH_MAX), \
             f"the {name}'s RSS grew by {growth >> 10} KiB from {stats['warm_bytes'] >> 10} KiB"
         assert (stats["insider_lives"] >= 2 and stats["insider_attacks"] >= stats["sent"] // 5
                 and stats["insider_pings"] >= 2), f"too little insider traffic reached the {name}: {stats}"

@@ -1,6 +1,7 @@
 """The messaging invariant with real processes, in every mode of the library. See docs/design/testing.md."""
 import pytest
 
+from support import SANITIZED
 from support.invariant import scenarios
 from support.invariant.process_cluster import ProcessCluster
 from support.invariant.schedule import Schedule
@@ -46,7 +47,8 @@ class TestHandlers:
         scenarios.rolling_restart(cluster, style)
 
     def test_overloaded_handler_works_on_requests_that_succeed(self, cluster, style):
-        for size in (32, 100_000):
+        # The handler must be the bottleneck, and a sanitized transport is slow.
+        for size in (32, 10_000 if SANITIZED else 100_000):
             requests = scenarios.overload(cluster, style, size, seconds=5)
             handled = [command for command in requests if command.first("handled")]
             assert sum(command.result == "OK" for command in handled) > 0.75 * len(handled)

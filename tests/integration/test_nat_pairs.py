@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from support import traffic
+from support import SANITIZED, traffic
 from support.lab import World
 from support.mesh import DIRECT, PINGS, RELAYED, Mesh, NodeFailed
 from support.polling import wait_until
@@ -41,7 +41,7 @@ COMMON_KINDS = ["open", "firewall", "fullcone", "restricted", "portrestricted", 
 TRAFFIC_SECONDS = 60
 DISCOVERY_SECONDS = 40  # time limit for a started node to discover its peers
 RELAY_PINGS = 20  # for pairs that need not become direct
-PACKETS_PER_SECOND = 100
+PACKETS_PER_SECOND = 10 if SANITIZED else 100  # more would overload two cores
 STATUS_SECONDS = 10  # time limit for both ends to report the expected path
 
 

@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support import SANITIZED
 from support.mesh import PORT
 from support.polling import wait_until
 from support.tcp_lab import HUB_NAME, iperf, tcp_lab, time_until
@@ -273,7 +274,8 @@ def test_connection_flood(ginnel):
         growth, descriptors = rss_mib(lab.hub) - before, len(os.listdir(f"/proc/{lab.hub.process.pid}/fd"))
         stalled.kill()
         print(f"  the hub has grown by {growth:.1f} MiB, and has {descriptors} descriptors")
-        assert growth < 40 and descriptors < 320
+        assert SANITIZED or growth < 40
+        assert descriptors < 320
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         with context.wrap_socket(late.ns.socket(kind=socket.SOCK_STREAM)) as browser:

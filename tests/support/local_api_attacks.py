@@ -14,6 +14,7 @@ import socket
 import struct
 import time
 
+from support import SANITIZED
 from support import broker_frames as frames
 from support.polling import wait_until
 from support.process_stats import ProcessStats
@@ -364,5 +365,5 @@ def attack_local_api(node, peer, count, seed, skip=()):
     assert median <= MEDIAN_LATENCY_MAX, f"median latency of {len(latencies)} requests is {median * 1000:.1f} ms"
     assert wait_until(lambda: stats.descriptors() <= descriptors + 8, 20), \
         f"open file descriptors grew from {descriptors} to {stats.descriptors()}"
-    assert wait_until(lambda: stats.resident_mib() - memory <= GROWTH_MIB_MAX), \
+    assert SANITIZED or wait_until(lambda: stats.resident_mib() - memory <= GROWTH_MIB_MAX), \
         f"memory grew from {memory} to {stats.resident_mib()} MiB"
