@@ -159,6 +159,10 @@ void Network::reply(MachineId at, const node::IncomingRecord& request, ConstByte
 
 bool Network::send_packet(MachineId from, ConstBytes packet) {
   if (!node(from)) return false;
+  if (const Instant at = world_.runs_at(from); at > world_.now()) {
+    world_.call_at(at, [this, from, copy = to_vector(packet)](World&) { send_packet(from, copy); });
+    return true;
+  }
   host(from).send_packet(world_.now(), packet);
   world_.poke(from);
   return true;

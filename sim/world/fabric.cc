@@ -71,7 +71,7 @@ void Fabric::corrupt(Packet& packet) {
 
 bool Fabric::enter(Instant now, std::uint32_t index, Link& link, Stage next, AttachmentId at) {
   Packet& packet = pool_[index];
-  const Transit transit = link.enter(now, packet.ip_bytes());
+  const Transit transit = link.admit(now, packet) ? link.enter(now, packet.ip_bytes()) : Transit{};
   if (transit.count == 0) {
     drop(now, index, transit.reason);
     return false;

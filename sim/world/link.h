@@ -16,6 +16,7 @@
 #include "base/instant.h"
 #include "base/rng.h"
 #include "sim/world/drop.h"
+#include "sim/world/packet.h"
 
 namespace ginnel::sim {
 
@@ -83,6 +84,10 @@ class Link {
   // Replaces the configuration and impairments. Returns the arrival time, or nullopt for a drop.
   using Model = std::function<std::optional<Instant>(Instant now, std::size_t ip_bytes)>;
   void set_model(Model model) { model_ = std::move(model); }
+  // Drops the packets for which `filter` returns false, before they enter the link.
+  using Filter = std::function<bool(Instant now, const Packet& packet)>;
+  void set_filter(Filter filter) { filter_ = std::move(filter); }
+  bool admit(Instant now, const Packet& packet) { return !filter_ || filter_(now, packet); }
 
   void set_config(const LinkConfig& config);
   const LinkConfig& config() const { return config_; }
@@ -105,6 +110,7 @@ class Link {
 
   LinkConfig config_;
   Model model_;
+  Filter filter_;
   bool is_ideal_ = false;                // fast path: delay and MTU only
   std::vector<Impairment> impairments_;  // may include expired ones
   Rng rng_;

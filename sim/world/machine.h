@@ -12,6 +12,7 @@
 #include "base/rng.h"
 #include "sim/world/host.h"
 #include "sim/world/ids.h"
+#include "sim/world/starvation.h"
 #include "sim/world/topology.h"
 
 namespace ginnel::sim {
@@ -69,6 +70,7 @@ class Machine {
   std::map<std::uint16_t, PathId> paths_;  // inverse of ports_
   bool is_up_ = false;
   bool is_suspended_ = false;
+  Starvation starvation_;
   Nanoseconds wall_offset_{0};
   std::optional<Instant> wake_at_;  // the time of the valid kWake event; others are ignored
   Instant last_timeout_{-1};

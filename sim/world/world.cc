@@ -147,6 +147,7 @@ void World::resume(MachineId id) {
 void World::jump_wall(MachineId id, Nanoseconds offset) { machine(id).wall_offset_ += offset; }
 
 void World::poke(MachineId id) {
+  if (runs_at(id) > now_) return call_at(runs_at(id), [id](World& world) { world.poke(id); });
   if (machine(id).is_running()) drain_host(machine(id));
 }
 
@@ -165,7 +166,7 @@ void World::arm_timer(Machine& m, bool socket_full) {
   auto at = m.host_->next_timeout();
   if (socket_full) at = earlier(at, now_ + kSocketFullPause);
   if (!at) return;
-  at = std::max(*at, now_);
+  at = *at > now_ ? m.starvation_.fires_at(*at) : runs_at(m.id());
   // If an earlier wakeup is already queued, the timer is rearmed when that wakeup fires.
   if (m.wake_at_ && *m.wake_at_ <= *at) return;
   m.wake_at_ = at;
@@ -187,6 +188,8 @@ void World::wake(Machine& m) {
 }
 
 void World::deliver(const Delivery& delivery) {
+  if (const Instant at = runs_at(delivery.machine); at > now_)
+    return call_at(at, [delivery](World& world) { world.deliver(delivery); });
   Machine& m = machine(delivery.machine);
   Packet& packet = fabric_.packet(delivery.packet);
   const auto path = m.path_of(packet.target.port);

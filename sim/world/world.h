@@ -52,6 +52,9 @@ class World {
   // Stops packet delivery and timers while the clock keeps running. No-op if down or suspended.
   void suspend(MachineId machine);
   void resume(MachineId machine);  // no-op unless suspended
+  void starve(MachineId id, const Starvation& starvation) { machine(id).starvation_ = starvation; }
+  // Returns the end of the machine's current pause, or now().
+  Instant runs_at(MachineId id) const { return machine(id).starvation_.runs_at(now_); }
   void jump_wall(MachineId machine, Nanoseconds offset);
   // Drains a host's output. Required after calling into the host directly.
   void poke(MachineId machine);
