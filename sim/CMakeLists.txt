@@ -83,6 +83,15 @@ ginnel_test(sim_uplink_test SOURCES links/uplink_test.cc DEPS ginnel::sim_nodes)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)
 
+# The default settings against fixed ones. `./dev soak compare` runs the full sweep.
+add_executable(ginnel-sim-compare compare/experiment.cc compare/ginnel_sim_compare.cc
+  compare/scenario.cc)
+target_link_libraries(ginnel-sim-compare PRIVATE ginnel_sim_links)
+ginnel_compile_as(hot ginnel-sim-compare)
+add_test(NAME compare_named COMMAND ginnel-sim-compare --named)
+add_test(NAME compare_random COMMAND ginnel-sim-compare --seeds=4)
+set_tests_properties(compare_named compare_random PROPERTIES LABELS sim TIMEOUT 900 PROCESSORS 2)
+
 # Seeded fault injection for `./dev sim`, with a short run in CTest.
 add_executable(ginnel-sim chaos/ginnel_sim.cc)
 target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_crypto_memo)
