@@ -129,7 +129,7 @@ constexpr std::array kKeyDescriptions = {
                    "two nodes disagree, direct overrides fastest, which overrides auto."},
     KeyDescription{"relay.enable",
                    "Whether this peer relays encrypted traffic between other nodes: true or false. "
-                   "They must be able to reach it directly. Hubs always relay."},
+                   "They must be able to reach it directly. Hubs use hub.relay_rate instead."},
     KeyDescription{"relay.rate",
                    "Total bandwidth that this peer relays, such as 200mbit, or unlimited. Hubs use "
                    "hub.relay_rate instead."},
@@ -169,7 +169,8 @@ constexpr std::array kKeyDescriptions = {
         "hub.relay_rate",
         "Total relay bandwidth, such as 200mbit, or unlimited. When saturated, it is divided "
         "equally among senders, which pace themselves to match. Each relayed packet counts once. "
-        "Exit node, subnet router and WireGuard client traffic is not counted."},
+        "Exit node, subnet router and WireGuard client traffic is not counted. "
+        "With off, the hub introduces nodes but does not relay their traffic."},
     KeyDescription{"control.read_group",
                    "Unix group allowed to read the node's status, members and routes."},
     KeyDescription{

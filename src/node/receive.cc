@@ -430,7 +430,8 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   }
   if (!session) return state_.out.count_drop(DropReason::kNoRoute);
   if (connector_.is_stopped(*session)) return state_.out.count_drop(DropReason::kNotReady);
-  if (link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
+  if (!state_.sessions.is_signaling_only(*session) &&
+      link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
     session->mark_used(now);
     return state_.sessions.wake(*session);
   }

@@ -103,6 +103,7 @@ class Channels {
     congestion::SendPermit permit{.allows_bulk = true, .allows_urgent = true};
     std::size_t frame_bytes = kSmallFrameBytes;  // frame size for bulk streams
     bool is_probe = false;                       // repeat the latest data if there is nothing new
+    bool is_control_only = false;                // application data must wait
     // Set by poll_frame().
     bool needs_number = false;  // the caller must number it and report its outcome
     bool has_more = false;      // data is still waiting

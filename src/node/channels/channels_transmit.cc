@@ -16,7 +16,8 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   Writer out(buffer.subspan(std::min(buffer.size(), kFramePrefixBytes)));
   const auto segment = poll_segment(now, packet, out);
   if (!segment) {
-    nothing_to_send_ = packet.permit.allows_bulk && buffer.size() >= frame_bytes_max_;
+    nothing_to_send_ =
+        !packet.is_control_only && packet.permit.allows_bulk && buffer.size() >= frame_bytes_max_;
     return 0;
   }
   const FrameType type = segment->cmd == kcp::Cmd::kWins ? FrameType::kKcpWindow : FrameType::kKcp;
@@ -27,7 +28,7 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
       .u16le(low16(options_.peer_epoch));
   in_flight_.add({packet.number, segment->conv.value(), segment->sn, segment->cmd});
   packet.needs_number = true;
-  packet.has_more = has_unsent();
+  packet.has_more = !packet.is_control_only && has_unsent();
   return kFramePrefixBytes + out.size();
 }
 
@@ -42,6 +43,7 @@ std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& pa
   if (control_ && (!control_->out.is_bulk() || packet.permit.allows_bulk)) {
     if (auto segment = control_->out.poll_segment(now, kBaseKcpPacketBytes, out)) return segment;
   }
+  if (packet.is_control_only) return std::nullopt;
   const bool bulk_first = (frames_sent_ + 1) % kBulkFrameInterval == 0;
   if (auto segment = poll_streams(now, packet, out, bulk_first)) return segment;
   return poll_streams(now, packet, out, !bulk_first);

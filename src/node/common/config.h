@@ -49,7 +49,7 @@ struct HubConfig {
   std::string public_host_port() const {
     return public_text.empty() && public_endpoint ? public_endpoint->text() : public_text;
   }
-  std::uint64_t relay_rate = relay::kUnlimited;  // aggregate, in bytes per second
+  std::uint64_t relay_rate = relay::kUnlimited;  // in bytes per second, or relay::kSignalingOnly
   // Minimum election timeout. Extended when the RTT between hubs is high.
   Nanoseconds election_timeout = 500ms;
   // Disables elections. The driver obtains the Master from an external service instead.
@@ -90,7 +90,7 @@ struct Config {
   std::vector<HubAddress> hubs;
   std::vector<WgClientConfig> wg_clients;
   std::optional<HubConfig> hub;                 // if set, this node is a hub
-  std::optional<PeerRelayConfig> peer_relay{};  // ignored on hubs, which always relay
+  std::optional<PeerRelayConfig> peer_relay{};  // ignored on hubs
   bool is_peer_relay() const { return peer_relay && !hub; }
   path::Preference prefer = path::Preference::kAuto;
   bool punch = true;

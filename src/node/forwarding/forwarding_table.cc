@@ -88,8 +88,9 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
   if (const auto* relay = std::get_if<RelayHop>(&next_hop)) {
     const Session* hub = find(relay->hub);
     if (!hub || !hub->can_relay()) return out;
-    // The control thread adds the second relay header.
-    out.slow_path = out.slow_path || is_relay_path(hub->route->path);
+    // The control thread adds the second relay header, or holds the packets.
+    out.slow_path =
+        out.slow_path || is_relay_path(hub->route->path) || sessions_.is_signaling_only(session);
     const RelaySlot slot = *hub->relay_slot();
     out.to = hub->route->endpoint;
     out.relay = dataplane::RelayVia{slot.index, relay->destination, slot.key};

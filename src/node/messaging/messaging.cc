@@ -6,7 +6,8 @@ namespace ginnel::node {
 namespace {
 
 // If either side rejects the other, handshakes and HELLOs keep arriving, but no data can pass.
-std::optional<Instant> last_useful_activity(const Session& session) {
+std::optional<Instant> last_useful_activity(const SessionTable& sessions, const Session& session) {
+  if (sessions.is_signaling_only(session)) return std::nullopt;
   return session.hello.is_complete() ? session.last_activity() : std::nullopt;
 }
 
@@ -214,7 +215,7 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
   SessionMessages& state = session.messages;
   state.awaits_peer = awaits_peer(session);
   if (state.awaits_peer != state.peer_timeout.next_tick().has_value())
-    state.peer_timeout.tick(now, last_useful_activity(session), state.awaits_peer);
+    state.peer_timeout.tick(now, last_useful_activity(sessions_, session), state.awaits_peer);
 }
 
 // A peer times out after Config::retain of silence while an application depends on it. With nothing
@@ -222,7 +223,7 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
 void Messaging::check_peer_timeout(Instant now, Session& session) {
   PeerTimeout& timeout = session.messages.peer_timeout;
   if (now < *timeout.next_tick()) return;
-  timeout.tick(now, last_useful_activity(session), awaits_peer(session));
+  timeout.tick(now, last_useful_activity(sessions_, session), awaits_peer(session));
   if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(session);
   const bool needs_probe = timeout.next_tick() && session.is_ready() &&
                            !session.messages.has_unacknowledged() &&
@@ -233,8 +234,10 @@ void Messaging::check_peer_timeout(Instant now, Session& session) {
 void Messaging::handle_peer_timeout(Session& session) {
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
   const std::string name = peer ? peer->record.name : std::string("the peer");
-  const Error reason{Errc::kUnreachable, name + " did not respond within network.retain",
-                     "ginnel why " + name};
+  const char* cause = sessions_.is_signaling_only(session)
+                          ? " has no direct path, and the hub does not relay traffic"
+                          : " did not respond within network.retain";
+  const Error reason{Errc::kUnreachable, name + cause, "ginnel why " + name};
   session.messages.peer_timeout.stop();
   streams_.fail_all(session, reason);
   sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut, reason);

@@ -268,6 +268,10 @@ Error MessageSender::timeout_error(const Record& record) const {
     return {Errc::kTimeout, name + " did not respond in time",
             "for details, run: ginnel why " + name};
   }
+  if (session && sessions_.is_signaling_only(*session)) {
+    return {Errc::kTimeout, name + " has no direct path, and the hub does not relay traffic",
+            "for details, run: ginnel why " + name};
+  }
   if (record.kind == Kind::kRequest) return {Errc::kTimeout, name + " did not reply in time", ""};
   return {Errc::kTimeout, "no program on " + name + " consumed the message in time",
           "on that node, run: ginnel sub " + record.channel};

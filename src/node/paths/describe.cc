@@ -12,6 +12,8 @@ std::string PathManager::relay_name(PathId path) const {
 PathInfo PathManager::info(Instant now, const Session& session) const {
   PathInfo out;
   if (!session.has_key_pair || !session.route) return out;
+  if (sessions_.is_signaling_only(session))
+    return {.reason = std::string(path::reason_code(path::Reason::kRelayOff))};
   out.rtt = rtt(session);
   out.mtu = mtu_to(session);
   if (session.path.agent) {

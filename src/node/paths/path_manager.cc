@@ -46,14 +46,17 @@ std::vector<path::Relay> PathManager::relays_to(const Id& id) const {
     const bool relays = via && via->is_to_online_hub() && via->route;
     if (!entry.online || entry.relay_index == 0 || !relays) continue;
     const wireguard::Route route = to_route(RelayHop{via->handle, relay::Index(entry.relay_index)});
-    found.emplace(std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
-                  path::Relay{.path = route.path,
-                              .endpoint = route.endpoint,
-                              .overhead_bytes = overhead_to(route),
-                              .rate = via->path.relay_rate});
+    found.emplace(
+        std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
+        path::Relay{.path = route.path,
+                    .endpoint = route.endpoint,
+                    .overhead_bytes = overhead_to(route),
+                    .rate = sessions_.is_signaling_only(*via) ? 0 : via->path.relay_rate});
   }
   std::vector<path::Relay> out;
   for (const auto& [order, relay] : found) out.push_back(relay);
+  std::stable_partition(out.begin(), out.end(),
+                        [](const path::Relay& relay) { return relay.carries_traffic(); });
   return out;
 }
 
@@ -221,8 +224,9 @@ void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes bod
   const auto advice = wire::parse_relay_rate(body);
   if (!advice) return;
   relay.path.rate_advised_at = now;
-  const auto rate =
-      advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
+  double rate = advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
+  if (*advice == wire::kRelayOff && relay.is_to_hub()) rate = 0;
+  if ((rate == 0) != (relay.path.relay_rate == 0)) out_.forwarding_changed();
   // The bindings of a peer relay are refreshed periodically.
   if (std::exchange(relay.path.relay_rate, rate) != rate && relay.is_to_hub()) refresh_all(now);
 }

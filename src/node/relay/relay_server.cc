@@ -106,7 +106,9 @@ void RelayServer::send_rate(const Id& id, std::uint64_t fair_rate) {
   Session* session = find(id);
   if (!session) return;
   wire::RelayRate frame;
-  if (rate() != relay::kUnlimited) {
+  if (rate() == relay::kSignalingOnly) {
+    frame = wire::kRelayOff;
+  } else if (rate() != relay::kUnlimited) {
     frame.max_rate = std::max(relay::FairRateAllocator::usable_rate(rate()), frame.kRateMin);
     frame.current_rate = std::clamp(fair_rate, frame.kRateMin, frame.max_rate);
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "node/common/ping_ids.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -24,6 +26,17 @@ bool has_session_traffic(ConstBytes packet) {
     if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
   }
   return false;
+}
+
+// Long enough for a round of hole punching, or to bind to a peer relay.
+constexpr Nanoseconds kTrafficHoldTime = 5s;
+constexpr Nanoseconds kDemandPingInterval = 500ms;
+
+bool is_signaling_frame(const ByteVector& encoded) {
+  const auto frame = wire::FrameReader(encoded).next();
+  if (frame->type != wire::FrameType::kPing) return frame->type != wire::FrameType::kDatagram;
+  const auto ping = wire::parse_ping(frame->body);
+  return ping && ping->id == kLivenessProbeId;
 }
 
 }  // namespace
@@ -118,6 +131,35 @@ std::optional<Transmit> PacketBuilder::poll_probe(Instant now, Session& session,
   return size == 0 ? std::nullopt : seal(now, session, *session.route, size, slot);
 }
 
+// While the route is only for signaling, traffic waits for another one. A small PING stands in for
+// it, because both ends search for paths only while the session is in use.
+void PacketBuilder::hold_traffic(Instant now, Session& session) {
+  const bool is_holding =
+      !session.packets.empty() || !std::ranges::all_of(session.frames, is_signaling_frame);
+  if ((is_holding || session.has_pending_data()) && session.is_ready() &&
+      now >= session.next_demand_ping) {
+    session.next_demand_ping = now + kDemandPingInterval;
+    (void)sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
+  }
+  const auto held =
+      std::stable_partition(session.frames.begin(), session.frames.end(), is_signaling_frame);
+  if (!is_holding) return;
+  if (session.held_until == Instant{}) session.held_until = now + kTrafficHoldTime;
+  // Signaling needs space in the queue.
+  if (now < session.held_until && session.frames.size() <= kSessionFramesMax / 2) return;
+  session.held_until = {};
+  sessions_.losses_of(session).ip_packets += session.packets.size();
+  out_.count_drop(DropReason::kSessionQueue,
+                  session.packets.size() + std::distance(held, session.frames.end()));
+  session.packets.clear();
+  session.frames.erase(held, session.frames.end());
+}
+
+bool PacketBuilder::has_sendable_frame(const Session& session) const {
+  if (session.frames.empty()) return false;
+  return !sessions_.is_signaling_only(session) || is_signaling_frame(session.frames.front());
+}
+
 std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& session, Bytes slot) {
   if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
     return std::nullopt;
@@ -126,6 +168,11 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   hub_.pump_table(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
+  if (sessions_.is_signaling_only(session)) {
+    hold_traffic(now, session);
+  } else {
+    session.held_until = {};
+  }
   const std::size_t start = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
   if (slot.size() < start + kStreamFrameMax + 2 * crypto::kTagBytes) return std::nullopt;
   const congestion::SendPermit hub_permit = relay_shaper_.send_permit(now, session);
@@ -162,6 +209,7 @@ PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& sessi
   const std::size_t size =
       session.link()->write_repaired(now, out, paths_.overhead_to(*session.route), throttle_bulk);
   out_.count_drop(DropReason::kCongestion, session.link()->queue_drops() - drops_before);
+  if (sessions_.is_signaling_only(session)) return {};  // counts as lost
   if (size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
   if (size == 0 ||
       size <= paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0))
@@ -199,7 +247,7 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
 // path MTU, queues it as fragments instead.
 PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session,
                                                    bool throttle_bulk, Bytes out) {
-  const bool has_large = !session.frames.empty() && session.frames.front().size() > kFramesMax;
+  const bool has_large = has_sendable_frame(session) && session.frames.front().size() > kFramesMax;
   // A reply to a repeated HELLO stops counting as unanswered once it is written.
   const bool repeats_hello = session.hello.is_unanswered();
   Composed composed;
@@ -210,7 +258,8 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
     composed = compose(now, session, throttle_bulk || is_ip_first, out);
   ByteVector standalone;
   if (composed.size == 0) {
-    const bool may_carry_ip = !throttle_bulk && (session.wg_client || session.is_ready());
+    const bool may_carry_ip = !throttle_bulk && !sessions_.is_signaling_only(session) &&
+                              (session.wg_client || session.is_ready());
     std::list<ByteVector>& queue = has_large ? session.frames : session.packets;
     if (queue.empty() || (!has_large && !may_carry_ip)) return {};
     standalone = std::move(queue.front());
@@ -255,12 +304,14 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   if (size > kFramesMax) return {.size = size};  // a long chain; fragmented if necessary
   const std::size_t hello_size = size;
   // A queued frame may end the session, so the ACK goes first.
-  if (!session.frames.empty() && session.link())
+  if (has_sendable_frame(session) && session.link())
     size += session.link()->write_ack(now, rest(kFramesMax));
   size += write_queued_frames(now, session, out.first(kFramesMax).subspan(size));
   Channels::Packet packet = next_stream_packet(now, session, throttle_bulk);
   Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
+  packet.is_control_only = sessions_.is_signaling_only(session);
   messages = messages.first(messaging_.write_frames(now, session, packet, messages));
+  packet.is_control_only = false;  // gossip counts as signaling
   size += messages.size();
   const bool has_payload = has_session_traffic(out.subspan(hello_size, size - hello_size));
   if (has_payload) session.mark_used(now);
@@ -286,7 +337,7 @@ std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, By
     hub_client_.send_due_heartbeat(now, session);
   }
   std::size_t size = 0;
-  while (!session.frames.empty()) {
+  while (has_sendable_frame(session)) {
     const ByteVector& frame = session.frames.front();
     if (frame.size() > out.size() - size) break;
     std::copy_n(frame.begin(), frame.size(), out.subspan(size).begin());

@@ -57,6 +57,8 @@ class PacketBuilder : Component {
   bool has_sending_keys(Instant now, const Session& session) const;
   void seal_and_send(Instant now, Session& session, ConstBytes frame);
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
+  void hold_traffic(Instant now, Session& session);
+  bool has_sendable_frame(const Session& session) const;
   // `throttle_bulk`: a relay's rate limit is exhausted, so only sparse flows may send.
   Composed next_repaired(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed next_packet(Instant now, Session& session, bool throttle_bulk, Bytes out);

@@ -74,7 +74,7 @@ struct SessionPath {
   // On a hub, the RTT that the node has reported, or 0.
   Nanoseconds rtt{0};
   Instant rate_advised_at;                   // of the last RELAY_RATE from this peer
-  double relay_rate = path::kUnlimitedRate;  // its limit, in bytes per second
+  double relay_rate = path::kUnlimitedRate;  // its limit in bytes per second; 0 if off
   StrayProbes stray_probes;
 };
 
@@ -221,6 +221,7 @@ struct Session {
   std::list<ByteVector> frames;              // encoded frames
   std::list<ByteVector> packets;             // inner IP packets
   std::list<ByteVector> outgoing_fragments;  // sent first
+  Instant held_until, next_demand_ping;      // see PacketBuilder::hold_traffic()
   wire::Reassembler reassembler;
   std::uint32_t next_fragment = 0;
   // These flags are grouped to avoid struct padding.

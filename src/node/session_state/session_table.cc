@@ -184,4 +184,10 @@ const Session& SessionTable::first_hop(const Session& session) const {
   return *out;
 }
 
+bool SessionTable::is_signaling_only(const Session& session) const {
+  if (!session.route || !is_relay_path(session.route->path)) return false;
+  const Session* via = find(relay_hub(session.route->path));
+  return via && (via->path.relay_rate == 0 || first_hop(*via).path.relay_rate == 0);
+}
+
 }  // namespace ginnel::node

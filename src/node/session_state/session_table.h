@@ -32,6 +32,8 @@ class SessionTable {
   bool egresses_over_tcp(const Session& session) const {
     return first_hop(session).uses_path(kTcp);
   }
+  // Returns true if the route leads through a hub that does not relay traffic.
+  bool is_signaling_only(const Session& session) const;
   Session* find(const Id& id) const;
   Session* find(wireguard::ReceiverIndex index) const;
   const OwnedMap& all() const { return all_; }

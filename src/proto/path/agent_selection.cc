@@ -102,7 +102,8 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Ver
 
 void PathAgent::update_active(Instant now, Verdict verdict) {
   const RelayPath* const relay = detour_ ? find_relay(*detour_) : nullptr;
-  const bool works = relay && relay->monitor.health(now) == Health::kAlive &&
+  const bool works = relay && relay->relay.carries_traffic() &&
+                     relay->monitor.health(now) == Health::kAlive &&
                      !(config_.is_leader && relay->monitor.is_silent());
   if (detour_ && (!works || is_pinned())) {
     if (!works && now < measure_until_) surveys_[*detour_].hold.extend(now);
@@ -204,6 +205,7 @@ Attempt PathAgent::describe_attempt(const RelayPath& relay) const {
   out.result = selected              ? AttemptResult::kSelected
                : relay.monitor.rtt() ? AttemptResult::kValidated
                                      : AttemptResult::kWaiting;
+  if (!relay.relay.carries_traffic()) out.reason = Reason::kRelayOff;
   if (relay.monitor.health(now_) != Health::kAlive) {
     out.result = AttemptResult::kNoResponse;
     out.reason = relay.monitor.drops_data() ? Reason::kDropsData : Reason::kNoResponse;

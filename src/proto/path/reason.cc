@@ -41,6 +41,9 @@ constexpr std::array<ReasonInfo, static_cast<std::size_t>(Reason::kCount)> kReas
     {"R_BUDGET", "probe rate limit reached", "wait a minute, or raise [punch] probes_per_second"},
     {"R_RELAY_BETTER", "the relay has lower latency or loss than the direct path",
      "to use the direct path anyway, set paths.prefer = \"direct\""},
+    {"R_RELAY_OFF", "the hub does not relay traffic",
+     "the hub has hub.relay_rate = \"off\": change that, or set relay.enable on a peer that both "
+     "ends can reach"},
     {"R_NO_PATH", "no direct or relayed path to the peer",
      "check that a hub is reachable: ginnel hubs"},
     {"R_UDP_SLOW", "UDP is throttled or lossy, and TCP is faster",

@@ -21,6 +21,7 @@ enum class Reason : std::uint8_t {
   kPathDied,       // R_PATH_DIED: a validated path timed out
   kBudget,         // R_BUDGET: probe budget exhausted
   kRelayBetter,    // R_RELAY_BETTER: lower cost than the direct path
+  kRelayOff,       // R_RELAY_OFF: the hub relays only signaling
   kNoPath,         // R_NO_PATH: neither a relay nor a direct path
   kUdpSlow,        // R_UDP_SLOW: TCP throughput is much higher
   kTcpOff,         // R_TCP_OFF: the session is not ready

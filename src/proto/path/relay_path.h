@@ -24,6 +24,8 @@ struct Relay {
   std::size_t overhead_bytes = 96;
   bool is_hub = true;
   double rate = kUnlimitedRate;  // as advertised, in bytes per second
+  // If false, the relay is only for signaling.
+  bool carries_traffic() const { return rate > 0; }
 };
 
 struct RelayPath : ProbedPath {
@@ -38,6 +40,7 @@ struct RelayPath : ProbedPath {
   Estimate estimate(Instant now) const {
     Estimate out = monitor.estimate(now);
     out.capacity = std::min(out.capacity, relay.rate);
+    if (!relay.carries_traffic()) out.health = std::max(out.health, Health::kDoubtful);
     return out;
   }
   Instant next_probe(Instant now, bool is_selected) const {

@@ -9,9 +9,13 @@ namespace ginnel::relay {
 RelayTable::RelayTable(std::size_t peers_max, std::uint64_t bytes_per_second)
     : policer_(bytes_per_second, Instant{}),
       rate_(bytes_per_second, peers_max),
-      slots_(slot_count_for(peers_max)) {}
+      slots_(slot_count_for(peers_max)) {
+  set_rate(bytes_per_second);
+}
 
 void RelayTable::set_rate(std::uint64_t bytes_per_second) {
+  is_signaling_only_ = bytes_per_second == kSignalingOnly;
+  if (is_signaling_only_) bytes_per_second = kUnlimited;
   policer_.set_rate(bytes_per_second);
   rate_.set_rate(bytes_per_second);
 }
@@ -69,6 +73,19 @@ Result<RelayTable::Slot*, Drop> RelayTable::admit(Instant now, ConstBytes packet
   return source;
 }
 
+// With a quota per sender, one member could use up another's by eliciting responses.
+bool RelayTable::consume_signaling_quota(Instant now, const Header& header, std::size_t bytes) {
+  constexpr Nanoseconds kPerByte = Nanoseconds(1s) / std::int64_t{kSignalingQuota.bytes_per_second};
+  const std::uint64_t pair =
+      std::uint64_t{header.source.value()} << 24 | header.destination.value();
+  const std::uint64_t hash = pair * 0x9e3779b97f4a7c15u >> 48;  // Fibonacci hashing
+  Instant& full_at = slots_[hash & (slots_.size() - 1)].signaling_full_at;
+  const Instant next = std::max(full_at, now) + kPerByte * static_cast<std::int64_t>(bytes);
+  if (next - now > kPerByte * std::int64_t{kSignalingQuota.burst_bytes}) return false;
+  full_at = next;
+  return true;
+}
+
 Result<Transmit, Drop> RelayTable::forward(Instant now, Bytes packet) {
   const auto header = parse_header(packet);
   if (!header) return drop(header.error());
@@ -77,6 +94,8 @@ Result<Transmit, Drop> RelayTable::forward(Instant now, Bytes packet) {
   if (header->destination == header->source) return drop(Drop::kSelfAddressed);
   Slot* const destination = find(header->destination);
   if (destination == nullptr) return drop(Drop::kUnknownDestination);
+  if (is_signaling_only_ && !consume_signaling_quota(now, *header, packet.size()))
+    return drop(Drop::kOverQuota);
   write_header({header->source, kHopsFromHub, header->destination, 0}, destination->key, packet);
 
   const std::size_t payload_bytes = packet.size() - kHeaderBytes;

@@ -15,6 +15,11 @@
 
 namespace ginnel::relay {
 
+// In place of a rate: the relay introduces nodes but does not carry their traffic. It cannot read
+// the packets, so it enforces that with a small quota from each node to each other node.
+inline constexpr std::uint64_t kSignalingOnly = 1;
+inline constexpr Quota kSignalingQuota{.bytes_per_second = 2000, .burst_bytes = 32'000};
+
 // A node that has a slot at this relay.
 struct Registration {
   Index index;           // from IndexAllocator
@@ -69,13 +74,16 @@ class RelayTable {
     FairSharePolicer::Sender policer;
     FairRateAllocator::Sender rate;
     TrafficStats traffic;
+    Instant signaling_full_at;  // the token bucket of the pairs that hash to this slot
   };
   Slot* find(Index index);
   const Slot* find(Index index) const;
   // Checks the hop count, source, tag and quota.
   Result<Slot*, Drop> admit(Instant now, ConstBytes packet, const Header& header);
+  bool consume_signaling_quota(Instant now, const Header& header, std::size_t bytes);
   Fail<Drop> drop(Drop reason);
 
+  bool is_signaling_only_ = false;
   FairSharePolicer policer_;
   FairRateAllocator rate_;
   std::optional<RateUpdate> rate_update_;

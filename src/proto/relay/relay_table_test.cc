@@ -42,6 +42,20 @@ class RelayTableTest : public ::testing::Test {
   RelayTable table_{64, kRate};
 };
 
+TEST_F(RelayTableTest, SignalingQuotaStopsFloodButNotOtherPairs) {
+  constexpr Index kCarol(0x30003);
+  table_.add({kCarol, {3}, kSocket, kBobEndpoint});
+  table_.set_rate(kSignalingOnly);
+  double forwarded = 0;
+  for (Instant now = kNow; now <= kNow + 10s; now = now + 1ms) {
+    ByteVector bytes = alice_to_bob();
+    if (table_.forward(now, bytes)) forwarded += static_cast<double>(bytes.size());
+  }
+  EXPECT_NEAR(forwarded, kSignalingQuota.burst_bytes + 10 * kSignalingQuota.bytes_per_second, 200);
+  ByteVector other = packet({kAlice, kHopsFromNode, kCarol, 0}, kAliceKey, 1000);
+  EXPECT_TRUE(table_.forward(kNow + 10s, other));
+}
+
 TEST_F(RelayTableTest, ForwardsAndRetags) {
   ByteVector bytes = alice_to_bob();
   const auto transmit = table_.forward(kNow, bytes);

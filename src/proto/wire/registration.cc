@@ -120,8 +120,9 @@ void encode(const HeartbeatAck& message, Writer& w) {
 Result<RelayRate, Drop> parse_relay_rate(ConstBytes body) {
   Reader r(body);
   const RelayRate out{.max_rate = r.u64le(), .current_rate = r.u64le()};
+  if (out == kRelayOff) return finish(r, out);
   if (out.current_rate > out.max_rate ||
-      (out.is_limited() && out.current_rate < RelayRate::kRateMin))
+      (out.max_rate > 0 && out.current_rate < RelayRate::kRateMin))
     return parse_error(r);
   return finish(r, out);
 }

@@ -111,9 +111,11 @@ struct RelayRate {
 
   std::uint64_t max_rate = 0;      // without contention; both rates are 0 if unlimited
   std::uint64_t current_rate = 0;  // in [kRateMin, max_rate]
-  bool is_limited() const { return max_rate > 0; }
+  bool is_limited() const { return current_rate > 0; }
   friend bool operator==(const RelayRate&, const RelayRate&) = default;
 };
+// The relay carries signaling but no traffic.
+inline constexpr RelayRate kRelayOff{.max_rate = 1, .current_rate = 0};
 // Errors: kTooShort, kBadField.
 Result<RelayRate, Drop> parse_relay_rate(ConstBytes body);
 void encode(const RelayRate& message, Writer& w);

@@ -145,6 +145,7 @@ struct Config {
     std::optional<HubAddress> tcp_front;       // a reverse proxy
     Nanoseconds election_timeout = 500ms;
     Etcd etcd;
+    bool is_relay_off = false;
     std::uint64_t relay_rate = 0;  // bits per second; 0 is unlimited
   };
   std::optional<Hub> hub;  // set on hubs

@@ -46,7 +46,8 @@ class Loader {
  public:
   LoadedConfig run(const Value& root) {
     for (const Field& field : root.fields) read_top(field);
-    reject_peer_relay_rate_on_hub();
+    reject_on_hub("relay.rate", "hub.relay_rate");
+    if (!out_.config.relay.enable) reject_on_hub("relay.enable", "hub.relay_rate = \"off\"");
     list_settings();
     return std::move(out_);
   }
@@ -196,11 +197,10 @@ class Loader {
   }
 
   // Ignoring the key would leave a metered hub unlimited.
-  void reject_peer_relay_rate_on_hub() {
-    const auto key = explicit_keys_.find("relay.rate");
+  void reject_on_hub(const std::string& path, const std::string& instead) {
+    const auto key = explicit_keys_.find(path);
     if (!out_.config.hub || key == explicit_keys_.end()) return;
-    report(key->second->at, Errc::kConfigKey, "relay.rate does not apply to a hub",
-           "hub.relay_rate");
+    report(key->second->at, Errc::kConfigKey, path + " does not apply to a hub", instead);
   }
 
   void list_settings() {

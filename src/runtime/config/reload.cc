@@ -59,7 +59,9 @@ constexpr std::array kReloadableKeys = {
     ReloadableKey{"relay.rate", [](Config& c, const Config& f) { c.relay.rate = f.relay.rate; }},
     ReloadableKey{"hub.relay_rate",
                   [](Config& c, const Config& f) {
-                    if (c.hub && f.hub) c.hub->relay_rate = f.hub->relay_rate;
+                    if (!c.hub || !f.hub) return;
+                    c.hub->relay_rate = f.hub->relay_rate;
+                    c.hub->is_relay_off = f.hub->is_relay_off;
                   }},
     ReloadableKey{"log.level", [](Config& c, const Config& f) { c.log.level = f.log.level; }},
 };

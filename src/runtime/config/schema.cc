@@ -273,7 +273,11 @@ AssignError assign_relay_rate(std::uint64_t& out, const Value& v) {
   return std::nullopt;
 }
 AssignError set_relay_rate(Config& c, const Value& v) {
-  return assign_relay_rate(c.hub->relay_rate, v);
+  c.hub->is_relay_off = v.text == "off";
+  if (c.hub->is_relay_off) return std::nullopt;
+  const AssignError error = assign_relay_rate(c.hub->relay_rate, v);
+  if (!error) return std::nullopt;
+  return *error + "; \"off\" disables relaying";
 }
 AssignError set_peer_relay_rate(Config& c, const Value& v) {
   return assign_relay_rate(c.relay.rate, v);

@@ -39,6 +39,11 @@ std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::strin
   return r.finished() ? std::optional(value) : std::nullopt;
 }
 
+std::uint64_t relay_rate_of(const config::Config& config) {
+  if (!config.hub) return config.relay.rate / 8;
+  return config.hub->is_relay_off ? relay::kSignalingOnly : config.hub->relay_rate / 8;
+}
+
 }  // namespace
 
 Engine::Engine(StartupState startup_state, Threads threads, std::size_t default_queues)
@@ -184,7 +189,7 @@ node::Config Engine::core_config() const {
         node::HubConfig{.public_endpoint = advertised ? advertised->endpoint() : std::nullopt,
                         .probe_port = probe_->local().port,
                         .public_text = advertised ? config::format_hub_address(*advertised) : "",
-                        .relay_rate = config.hub->relay_rate / 8,
+                        .relay_rate = relay_rate_of(config),
                         .election_timeout = config.hub->election_timeout,
                         .external_master = !config.hub->etcd.urls.empty()};
     add_tcp_addresses(*out.hub);
@@ -464,15 +469,14 @@ Result<config::ReloadPlan, Error> Engine::reload() {
     if (startup_state_.store.is_discarding() && is_from_join && setting.origin == "default")
       std::erase(plan.restart, key);
   }
-  node_->change_settings(
-      {.punch = config().punch.enable,
-       .port_search = config().punch.search,
-       .probes_per_second = config().punch.probes_per_second,
-       .resolve_timeout = config().network.resolve_timeout,
-       .retain = config().network.retain,
-       .overhead_max = config().link.overhead_max,
-       .relay_rate = (config().hub ? config().hub->relay_rate : config().relay.rate) / 8,
-       .prefer = config().paths.prefer});
+  node_->change_settings({.punch = config().punch.enable,
+                          .port_search = config().punch.search,
+                          .probes_per_second = config().punch.probes_per_second,
+                          .resolve_timeout = config().network.resolve_timeout,
+                          .retain = config().network.retain,
+                          .overhead_max = config().link.overhead_max,
+                          .relay_rate = relay_rate_of(config()),
+                          .prefer = config().paths.prefer});
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   if (network_) network_->schedule_scan();

@@ -92,6 +92,23 @@ TEST_F(RelayRateTest, SenderPacesToAvoidHubDrops) {
   EXPECT_NEAR(arrived_["alice>carol"], 2.5 * kHubRate, 0.4 * kHubRate);
 }
 
+TEST_F(RelayRateTest, MessagesWaitWhileRelayIsOffAndThenFail) {
+  const auto send_while_off = [&](Nanoseconds time) {
+    hub_->node->change_settings({.relay_rate = relay::kSignalingOnly});
+    run_for(1s, [] {});
+    Node& alice = *peers_["alice"]->node;
+    EXPECT_TRUE(alice.messages().send(wire_.now(), "bob", "bulk", bytes_of("hi")));
+    run_for(time, [] {});
+    EXPECT_EQ(arrived_["alice>bob"], 0);
+    EXPECT_LE(offered_, forwarded_ + 1500) << "signaling must fit the quota";
+    hub_->node->change_settings({});
+    run_for(1s, [] {});
+    return arrived_["alice>bob"];
+  };
+  EXPECT_EQ(send_while_off(10s), 2);
+  EXPECT_EQ(send_while_off(Config().retain + 5s), 0);
+}
+
 TEST_F(RelayRateTest, SplitsRateAmongActiveSenders) {
   const auto both = [&] {
     saturate("alice", "carol");
