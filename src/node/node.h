@@ -27,6 +27,7 @@
 #include "node/master/lock_service.h"
 #include "node/messaging/messaging.h"
 #include "node/node_state.h"
+#include "node/paths/address_observers.h"
 #include "node/peer_resolver.h"
 #include "node/port_search/port_search_manager.h"
 #include "node/relay/peer_relays.h"
@@ -269,6 +270,7 @@ class Node final : ChangeObserver,
   PathManager paths_;
   RelayServer relay_server_;
   PeerRelays peer_relays_;
+  AddressObservers observers_;
   RelayShaper relay_shaper_;
   LinkRepairManager link_repair_;
   Messaging messaging_;

@@ -120,6 +120,7 @@ struct Node::TimerTable {
       timer_of<&Node::relay_shaper_>(),
       timer_of<&Node::relay_server_>(),
       timer_of<&Node::peer_relays_>(),
+      timer_of<&Node::observers_>(),
       timer_of<&Node::hub_>(),
       timer_of<&Node::access_>(),
       timer_of<&Node::records_>([](Node& node, Instant now) {
@@ -219,6 +220,7 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 void Node::schedule_session(Instant now, Session& session) {
   paths_.report_traffic(now, session);
   peer_relays_.review(now, session);
+  observers_.review(now, session);
   port_searches_.review(now, session);
   messaging_.update_peer_timeout(now, session);
   if (session.last_used > now - 1s && session.messages.has_unacknowledged())

@@ -45,6 +45,45 @@ bool LocalEndpoints::set_observed(const Session& hub, const Endpoint& observed) 
   return true;
 }
 
+Endpoint LocalEndpoints::observed_by(const Session& hub) const {
+  const auto found = observed_.find(hub.handle);
+  return found == observed_.end() ? Endpoint{} : found->second;
+}
+
+// A private source is probably behind the hub's own router, and most routers preserve ports.
+Endpoint LocalEndpoints::predict_public(const Endpoint& source) const {
+  if (!source.address.is_v4() || !source.address.is_private()) return source;
+  const std::vector<Endpoint> own = config_.hub->endpoints();
+  const auto router = std::ranges::find_if(own, stun::is_public_v4, &Endpoint::address);
+  if (router == own.end()) return source;
+  // The router cannot preserve the hub's own port. The node still needs to learn the address.
+  if (router->port == source.port) return {router->address, UINT16_MAX};
+  return {router->address, source.port};
+}
+
+bool LocalEndpoints::has_outside_hub() const {
+  return std::ranges::any_of(nat_.mapped(), stun::is_public_v4, &Endpoint::address);
+}
+
+bool LocalEndpoints::needs_observers() const {
+  if (has_outside_hub()) return nat_.nat().mapping == stun::Mapping::kUnknown;
+  // Without a predicted endpoint, the whole network is private.
+  return std::ranges::any_of(
+      observed_, [](const auto& entry) { return stun::is_public_v4(entry.second.address); });
+}
+
+// Any two equal observations show an endpoint-independent mapping, whatever a third one claims.
+stun::NatClass LocalEndpoints::nat_class() const {
+  if (!needs_observers()) return nat_.nat();
+  for (const Endpoint& endpoint : peer_observed_) {
+    const auto agrees = [&](const auto& hub) { return hub.second == endpoint; };
+    if (std::ranges::count(peer_observed_, endpoint) > 1 || std::ranges::any_of(observed_, agrees))
+      return {stun::Mapping::kEim};
+  }
+  const std::size_t observations = peer_observed_.size() + (has_outside_hub() ? 1 : 0);
+  return {observations > 1 ? stun::Mapping::kApdm : stun::Mapping::kUnknown};
+}
+
 std::vector<Prefix> LocalEndpoints::overlay() const {
   return {config_.overlay_v4, Prefix::make(wire::overlay_ipv6(own_.network, self_.id), 48)};
 }
@@ -114,6 +153,15 @@ std::vector<path::Candidate> LocalEndpoints::candidates() const {
   return out;
 }
 
+std::vector<path::Candidate> LocalEndpoints::punch_candidates() const {
+  std::vector<path::Candidate> out = candidates();
+  for (const Endpoint& endpoint : peer_observed_) {
+    if (std::ranges::count(out, endpoint, &path::Candidate::endpoint) == 0)
+      out.push_back({path::CandidateKind::kPeerReflexive, endpoint});
+  }
+  return out;
+}
+
 const ByteVector& LocalEndpoints::network_info() {
   wire::NetworkInfo info;
   for (const path::Candidate& candidate : candidates()) {
@@ -140,8 +188,9 @@ std::optional<Endpoint> LocalEndpoints::wg_client_endpoint() const {
     const bool is_configured = forwarded_->kind == path::CandidateKind::kPublic;
     if (is_configured || !forwarded_->endpoint.address.is_private()) return forwarded_->endpoint;
   }
-  for (const auto& [hub, endpoint] : observed_) {  // look for an endpoint observed without NAT
-    if (std::ranges::count(addresses_, endpoint.address) > 0) return endpoint;
+  for (const auto& [kind, endpoint] : candidates()) {  // look for one observed without NAT
+    if (kind == path::CandidateKind::kServerReflexive && has_address(endpoint.address))
+      return endpoint;
   }
   if (addresses_.empty()) return std::nullopt;
   return Endpoint{addresses_.front(), port_};

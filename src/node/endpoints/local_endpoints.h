@@ -49,10 +49,23 @@ class LocalEndpoints : Component {
   // --- Hub input
   bool set_observed(const Session& hub, const Endpoint& observed);
   void remove_observed(wireguard::PeerHandle hub) { observed_.erase(hub); }
+  // Returns this node's endpoint according to the hub, or zero.
+  Endpoint observed_by(const Session& hub) const;
   NatDiscovery& nat() { return nat_; }
   const NatDiscovery& nat() const { return nat_; }
 
+  // --- Peer input; see AddressObservers
+  // Returns true if the hubs cannot determine how this node's NAT maps it.
+  bool needs_observers() const;
+  bool set_peer_observed(const std::vector<Endpoint>& endpoints) {
+    return std::exchange(peer_observed_, endpoints) != endpoints;
+  }
+
   // --- Queries
+  // Combines NAT discovery with the observations of peers.
+  stun::NatClass nat_class() const;
+  // On a hub, returns the likely public endpoint of a node whose packets come from `source`.
+  Endpoint predict_public(const Endpoint& source) const;
   std::uint16_t port() const { return port_; }
   const std::vector<Address>& addresses() const { return addresses_; }
   bool has_address(const Address& address) const {
@@ -74,6 +87,8 @@ class LocalEndpoints : Component {
   bool is_udp_blocked() const;
   // Returns the local candidates, best first.
   std::vector<path::Candidate> candidates() const;
+  // Adds what peers claim to observe, which is trusted for nothing but hole punching.
+  std::vector<path::Candidate> punch_candidates() const;
   // Returns the signed candidates for the hubs' peer tables, omitting LAN addresses. The bytes only
   // change when the candidates do.
   const ByteVector& network_info();
@@ -81,6 +96,8 @@ class LocalEndpoints : Component {
   std::optional<Endpoint> wg_client_endpoint() const;
 
  private:
+  bool has_outside_hub() const;
+
   const LocalIdentity& own_;
   std::uint64_t epoch_;
   std::vector<Prefix> subnets_;
@@ -92,6 +109,7 @@ class LocalEndpoints : Component {
   std::uint16_t port_ = 0;
   std::size_t interface_mtu_ = kInterfaceMtuBytes;
   std::map<wireguard::PeerHandle, Endpoint> observed_;  // reflexive endpoint per hub
+  std::vector<Endpoint> peer_observed_;                 // one per observer
   NatDiscovery nat_;
   std::uint32_t info_sequence_ = 0;
   ByteVector info_;                                 // the last signed bytes

@@ -22,6 +22,20 @@ TEST_F(LocalEndpointsTest, AdvertisesReflexiveButNotLanCandidates) {
   EXPECT_EQ(info->candidates[0].endpoint, outside);
 }
 
+TEST_F(LocalEndpointsTest, LyingObserverOnlyAddsCandidate) {
+  const Endpoint real = *Endpoint::parse("198.51.100.7:40000");
+  const Endpoint victim = *Endpoint::parse("192.0.2.1:7700");
+  local_endpoints.set_observed(add_peer("hub-b", Role::kHub), real);
+  const ByteVector published = local_endpoints.network_info();
+  local_endpoints.set_peer_observed({victim, real});
+  EXPECT_EQ(local_endpoints.network_info(), published);
+  EXPECT_EQ(local_endpoints.nat_class().mapping, stun::Mapping::kEim);
+  path::CandidateFilter filter;
+  filter.set_local_candidates(local_endpoints.punch_candidates());
+  EXPECT_EQ(filter.local_candidates().size(), 2u);
+  EXPECT_TRUE(filter.acceptable(victim));
+}
+
 TEST_F(LocalEndpointsTest, ReusesSignatureWhenUnchanged) {
   const ByteVector before = local_endpoints.network_info();
   EXPECT_EQ(local_endpoints.network_info(), before);

@@ -110,7 +110,8 @@ void NatDiscovery::advance(Instant now, Query& query, const std::optional<Endpoi
       if (!response || query.server.probe_port == 0) return finish(now, query);
       return start_step(now, query, Step::kProbePort);
     case Step::kProbePort:
-      if (response) classifier_.record_mapped(probe_endpoint(query.server), *response);
+      if (!response) return finish(now, query);  // the port may not be forwarded to the hub
+      classifier_.record_mapped(probe_endpoint(query.server), *response);
       return start_step(now, query, Step::kFilter);
     case Step::kFilter: record_change_port(response.has_value()); return finish(now, query);
     case Step::kDone: return;

@@ -3,7 +3,7 @@
 //
 // Each server has one request outstanding, sent up to kAttemptsMax times:
 //
-//   kMain --response--> kProbePort --response or timeout--> kFilter --response or timeout--> kDone
+//   kMain --response--> kProbePort --response--> kFilter --response or timeout--> kDone
 //     |  timeout: retry after kRetryInterval
 //
 // kFilter uses the dedicated kProbeSocket. On a Linux NAT whose INPUT chain accepts it, the

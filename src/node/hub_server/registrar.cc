@@ -149,7 +149,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
                             .relay_key = key,
-                            .observed = observed,
+                            .observed = local_endpoints_.predict_public(observed),
                             .heartbeat_ms = static_cast<std::uint32_t>(
                                 config_.hub_heartbeat / std::chrono::milliseconds(1)),
                             .hub_epoch = epoch_,
@@ -180,7 +180,7 @@ void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard:
   ack.state = *heartbeat;
   ack.state.table = peer_table_.position();
   ack.state.records_digest = records_.digest();
-  if (from.path == kSocket) ack.observed = from.endpoint;
+  if (from.path == kSocket) ack.observed = local_endpoints_.predict_public(from.endpoint);
   ack.ack_delay_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
   (void)sessions_.push_frame(session, ack);
   records_.handle_digest(*session.id, heartbeat->records_digest);

@@ -24,7 +24,7 @@ class Registrar final : Component, public RegisteredPeers {
   // All references must outlive this object.
   Registrar(const NodeContext& context, const LocalIdentity& own,
             const records::Authority& authority, RecordService& records, Directory& directory,
-            RelayServer& relay, std::uint64_t epoch)
+            const LocalEndpoints& local_endpoints, RelayServer& relay, std::uint64_t epoch)
       : Component(context),
         session_control_(context.services.session_control),
         admission_(context.services.admission),
@@ -33,6 +33,7 @@ class Registrar final : Component, public RegisteredPeers {
         authority_(authority),
         records_(records),
         mutable_directory_(directory),
+        local_endpoints_(local_endpoints),
         relay_(relay),
         epoch_(epoch),
         peer_table_(epoch, context.config.hub_heartbeat) {}
@@ -96,6 +97,7 @@ class Registrar final : Component, public RegisteredPeers {
   const records::Authority& authority_;
   RecordService& records_;
   Directory& mutable_directory_;  // aliases directory_
+  const LocalEndpoints& local_endpoints_;
   RelayServer& relay_;
   std::uint64_t epoch_;
   PeerTable peer_table_;

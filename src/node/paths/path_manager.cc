@@ -98,7 +98,8 @@ void PathManager::refresh(Instant now, Session& session) {
   agent.set_local_subnets(local_endpoints_.local_subnets());
   agent.set_tunnels(now, local_endpoints_.tunnels());
   agent.set_udp_blocked(local_endpoints_.is_udp_blocked());
-  agent.set_local_candidates(now, local_endpoints_.candidates(), local_endpoints_.nat().nat());
+  agent.set_local_candidates(now, local_endpoints_.punch_candidates(),
+                             local_endpoints_.nat_class());
   std::vector<path::Relay> relays = relays_of(session);
   if (!agent.selected()) {
     // Start with the relay that carried the handshake: an idle node is slow to notice a dead hub.

@@ -88,7 +88,8 @@ void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes 
   const Session* peer = find(request->peer);
   if (!peer || !peer->route || !opener.route) return;
   if (site_budget_.request(now, *opener.id, request->id,
-                           {opener.route->endpoint.address, peer->route->endpoint.address}))
+                           {local_endpoints_.predict_public(opener.route->endpoint).address,
+                            local_endpoints_.predict_public(peer->route->endpoint).address}))
     (void)sessions_.push_frame(opener, wire::SearchGrant{request->peer, request->id});
 }
 
@@ -147,6 +148,7 @@ void PortSearchManager::start(Instant now, port_search::Search::Options options)
   const Session* hub = coordinating_hub(options.peer);
   if (!hub) return;
   options.stun_server = hub->route->endpoint;
+  options.public_address = local_endpoints_.observed_by(*hub).address;
   options.is_symmetric = is_symmetric();
   options.sockets_max = port_search::kSocketsMax - punched_.size();
   options.probes_per_second = config_.probes_per_second;
@@ -162,7 +164,7 @@ void PortSearchManager::handle_address_check(Instant now, Session& requester, Co
     return out_.count_drop(DropReason::kRequestLimit);
   Session* peer = find(check->peer);
   if (!peer || !peer->is_ready() || !peer->uses_path(kSocket)) return;
-  if (peer->route->endpoint.address != check->address) return;
+  if (local_endpoints_.predict_public(peer->route->endpoint).address != check->address) return;
   packets_.send_immediately(now, *peer, wire::AddressChallenge{*requester.id, check->nonce});
 }
 

@@ -62,7 +62,7 @@ class PortSearchManager : Component {
 
   bool is_wanted(Instant now, const Session& session, Nanoseconds idle_max) const;
   bool is_busy(Instant now) const { return search_ || now < next_start_; }
-  bool is_symmetric() const { return stun::is_symmetric(local_endpoints_.nat().nat().mapping); }
+  bool is_symmetric() const { return stun::is_symmetric(local_endpoints_.nat_class().mapping); }
   Backoff backoff_of(const Id& peer) const;
   std::vector<Session*> shared_hubs(const Id& peer) const;
   Session* coordinating_hub(const Id& peer) const;

@@ -193,7 +193,7 @@ StatusSnapshot StatusView::snapshot_without_peers(Instant now) const {
   }
   for (HubStatus& hub : hub_client_.statuses()) out.hubs.push_back(std::move(hub));
   for (HubStatus& hub : out.hubs) transports_.describe(hub);
-  out.nat = local_endpoints_.nat().nat();
+  out.nat = local_endpoints_.nat_class();
   out.udp = udp_state(now);
   return out;
 }

@@ -191,6 +191,7 @@ Result<void, Drop> PathAgent::handle_probe_response(Instant now, PathId path, co
   if (path == kSocket) {
     find_pair(from)->validate(now);
     budget_.mark_validated(now, from.address);
+    if (stun::is_public_v4(response->observed.address)) observed_ = response->observed;
     on_peer_ready(now);
   } else {
     find_relay(path)->nominations = 0;

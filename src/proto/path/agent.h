@@ -164,6 +164,8 @@ class PathAgent {
   // Returns why the last hole punching round failed, if it did.
   std::optional<Reason> punch_failure() const;
   std::optional<Instant> last_received_from(const Endpoint& remote) const;
+  // Returns our public IPv4 endpoint as the peer claims to see it, while a direct path works.
+  std::optional<Endpoint> observed() const { return has_direct_path() ? observed_ : std::nullopt; }
   bool is_peer_search_disabled() const { return is_peer_search_disabled_; }
   // Returns the monitor and the MTU search of selected(), or null.
   const ProbedPath* active_path() const { return active_ ? find_path(*active_) : nullptr; }
@@ -282,6 +284,7 @@ class PathAgent {
   CandidateFilter filter_;
   stun::NatClass local_nat_;
   stun::NatClass remote_nat_;
+  std::optional<Endpoint> observed_;
   bool udp_blocked_ = false;
   bool is_peer_punch_disabled_ = false, is_peer_search_disabled_ = false;
   std::vector<Candidate> table_candidates_;     // from hubs, filtered

@@ -162,7 +162,10 @@ void PathAgent::send_call_me_maybe(bool reply) {
 std::vector<Candidate> PathAgent::advertised_candidates() const {
   if (!config_.punch) return {};
   std::vector<Candidate> out = filter_.local_candidates();
-  std::erase_if(out, [](const Candidate& c) { return c.kind == CandidateKind::kPeerReflexive; });
+  for (Candidate& candidate : out) {
+    if (candidate.kind == CandidateKind::kPeerReflexive)
+      candidate.kind = CandidateKind::kServerReflexive;
+  }
   if (out.size() > kCandidatesMax) out.resize(kCandidatesMax);
   return out;
 }

@@ -56,8 +56,10 @@ bool CandidateFilter::acceptable(const Endpoint& endpoint) const {
   if (address.is_link_local() || is_reserved_v4(address)) return false;
   if (!address.is_v4() && !address.is_loopback() && embeds_ipv4(address)) return false;
   if (is_in_overlay(address) || is_subnet_broadcast(subnets_, address)) return false;
-  return std::ranges::none_of(local_candidates_,
-                              [&](const Candidate& c) { return c.endpoint == endpoint; });
+  // A peer must not be able to hide a third node by reporting its endpoint as ours.
+  return std::ranges::none_of(local_candidates_, [&](const Candidate& c) {
+    return c.endpoint == endpoint && c.kind != CandidateKind::kPeerReflexive;
+  });
 }
 
 std::vector<Candidate> CandidateFilter::accept(const std::vector<Candidate>& candidates) const {

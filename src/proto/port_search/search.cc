@@ -82,6 +82,8 @@ void Search::handle_datagram(Instant now, const Flow& flow, ConstBytes bytes) {
 void Search::handle_sample(Instant now, std::size_t socket, const Endpoint& mapped) {
   using enum wire::PortPattern::Allocation;
   samples_[socket] = mapped;
+  if (mapped.address.is_private() && options_.public_address.is_v4())
+    samples_[socket].address = options_.public_address;
   if (std::ranges::count(samples_, 0, &Endpoint::port) > 0) return;
   own_.pattern = {options_.is_symmetric ? kRandom : kFixed, 0, samples_.back()};
   if (options_.is_symmetric && options_.predict) own_.pattern = infer_pattern(samples_);

@@ -38,6 +38,7 @@ class Search {
     std::uint64_t id = 0;  // chosen at random by the opener
     Id peer;
     Endpoint stun_server;
+    Address public_address;  // replaces the private address that a server inside the NAT reports
     bool is_symmetric = false;
     bool is_peer_symmetric = false;
     bool predict = true;                    // if false, treats sequential ports as random

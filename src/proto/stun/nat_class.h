@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/address.h"
+
 namespace ginnel::stun {
 
 // Mapping behavior (RFC 4787 section 4.1). The values are part of the wire format.
@@ -31,6 +33,11 @@ struct NatClass {
   Filtering filtering = Filtering::kUnknown;
   friend bool operator==(const NatClass&, const NatClass&) = default;
 };
+
+// Returns true if the address can be on the internet side of a NAT.
+inline bool is_public_v4(const Address& address) {
+  return address.is_v4() && !address.is_private() && !address.is_loopback();
+}
 
 constexpr bool is_symmetric(Mapping mapping) {
   return mapping == Mapping::kAdm || mapping == Mapping::kApdm;

@@ -37,11 +37,15 @@ Mapping NatClassifier::mapping() const {
   bool ports_same = false;
   bool addresses_differ = false;
   bool translated = false;
-  for (auto a = responses_.begin(); a != responses_.end(); ++a) {
+  // A server on this side of the NAT would make any mapping look address-dependent.
+  auto responses = responses_;
+  if (std::ranges::any_of(mapped(), is_public_v4, &Endpoint::address))
+    std::erase_if(responses, [](const auto& entry) { return entry.second.address.is_private(); });
+  for (auto a = responses.begin(); a != responses.end(); ++a) {
     const bool is_local =
         std::ranges::find(local_addresses_, a->second.address) != local_addresses_.end();
     translated = translated || !is_local || a->second.port != local_port_;
-    for (auto b = std::next(a); b != responses_.end(); ++b) {
+    for (auto b = std::next(a); b != responses.end(); ++b) {
       if (a->first.address.is_v4() != b->first.address.is_v4()) continue;
       compared = true;
       const bool differ = a->second != b->second;
