@@ -236,10 +236,10 @@ constexpr std::array kChecks = {
         "takes over through TCP, but only after about ten seconds."},
     CheckParagraph{
         "E_HUB_PUBLIC",
-        "hub.public does not appear to reach this hub: it is not a local address, other hubs see a "
-        "different one, and it does not respond. Nodes with new tokens will fail to join. If it is "
-        "unset, the hub cannot issue tokens. Set it to this host's public address. A NAT without "
-        "hairpinning can also trigger this warning."},
+        "hub.public does not appear to reach this hub: most nodes use another address, or it is "
+        "not local and does not respond. Nodes with new tokens may fail to join. If it is unset, "
+        "the hub cannot issue tokens. Set it to this host's public address and port. Behind a NAT, "
+        "it can be checked only while a node outside is connected."},
     CheckParagraph{
         "E_WITNESS",
         "The hubs elect a Master, which coordinates work that must run only once. With two hubs, "

@@ -52,6 +52,11 @@ bool is_own_address(const HostFacts& host, const Address& address) {
          std::ranges::count(host.network->addresses, address, &io::InterfaceAddress::address) > 0;
 }
 
+bool is_behind_nat(const HostFacts& host) {
+  return host.network && std::ranges::none_of(host.network->addresses, stun::is_public_v4,
+                                              &io::InterfaceAddress::address);
+}
+
 }  // namespace
 
 Check check_config(const NodeFacts& node) {
@@ -289,6 +294,8 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
     return {kCode, Severity::kWarning, "this hub is unreachable: " + text + " does not resolve",
             "point that DNS name at this host, or run `ginnel config set hub.public HOST:PORT`"};
   }
+  if (daemon && daemon->reached_at)
+    return ok(kCode, "nodes reach this hub at " + *daemon->reached_at);
   const auto is_configured = [&](const Address& address) {
     return std::ranges::any_of(node.public_endpoints,
                                [&](const Endpoint& at) { return at.address == address; });
@@ -302,10 +309,15 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
     if (!hub.result.mapped) continue;
     if (is_configured(hub.result.mapped->address))
       return ok(kCode, "other hubs see this hub at " + text);
+    if (!stun::is_public_v4(hub.result.mapped->address)) continue;
     seen = "; " + hub_label(hub) + " sees it at " + hub.result.mapped->address.text();
   }
   if (hub_responds) return ok(kCode, "a hub responds at " + text);
   if (!daemon && seen.empty()) return ok(kCode, text + ": not checked (the daemon is not running)");
+  // Many NATs do not loop back packets to their own address, so silence proves nothing.
+  if (seen.empty() && is_behind_nat(host) &&
+      stun::is_public_v4(node.public_endpoints.front().address))
+    return ok(kCode, text + ": not checked (no node outside this host's NAT is connected)");
   return {
       kCode, Severity::kWarning,
       "new tokens point to " + text + ", which is not a local address and does not respond" + seen,

@@ -21,6 +21,7 @@ struct DaemonView {
   std::vector<std::string> host_changes{};
   std::vector<Check> problems{};  // from its health report
   std::string selected_uplink{};
+  std::optional<std::string> reached_at{};  // by the nodes registered with this hub
 };
 using Daemon = std::optional<DaemonView>;
 

@@ -66,6 +66,12 @@ TEST(CheckState, WarnsIfPublicAddressPointsElsewhere) {
   NodeFacts node = healthy_node();
   EXPECT_EQ(check_public(host, node, kDaemonWithTun, {}, false).severity, Severity::kOk);
   set_public(node, "203.0.113.77:7700");
+  add_address(host, "192.168.1.2", 24);
+  EXPECT_THAT(check_public(host, node, kDaemonWithTun, {}, false).text, HasSubstr("not checked"));
+  add_address(host, "198.51.100.4", 24);
+  EXPECT_EQ(
+      check_public(host, node, DaemonView{.reached_at = "203.0.113.77:7700"}, {}, false).severity,
+      Severity::kOk);
   const Check wrong = check_public(host, node, kDaemonWithTun, {}, false);
   EXPECT_EQ(wrong.severity, Severity::kWarning);
   EXPECT_THAT(wrong.text, HasSubstr("203.0.113.77:7700"));

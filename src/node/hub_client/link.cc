@@ -165,6 +165,14 @@ void HubClient::send_register(Instant now, Session& hub, std::vector<wire::LinkR
   if (records_.should_await(*hub.id)) return;
   message.network_info = local_endpoints_.network_info();
   message.links = std::move(links);
+  // A hub's NAT may also have opened a path from a temporary port, which proves nothing.
+  if (hub.uses_path(kSocket)) {
+    const Endpoint at = nat64_.original(hub.route->endpoint);
+    const std::vector<Endpoint> advertised = learned_.endpoints_of(hub.key);
+    if (is_configured_at(hub.key, at) ||
+        std::ranges::count(advertised, at.port, &Endpoint::port) > 0)
+      message.hub_endpoint = at;
+  }
   (void)sessions_.push_frame(hub, message);
 }
 

@@ -71,9 +71,12 @@ bool PeerTable::upsert(Instant now, const PeerRecord& record, ConstBytes network
   return true;
 }
 
-void PeerTable::set_links(const Id& id, std::vector<wire::LinkReport> links) {
+void PeerTable::set_links(const Id& id, std::vector<wire::LinkReport> links,
+                          const Endpoint& hub_endpoint) {
   const auto it = entries_.find(id);
-  if (it != entries_.end()) it->second.links = std::move(links);
+  if (it == entries_.end()) return;
+  it->second.links = std::move(links);
+  it->second.hub_endpoint = hub_endpoint;
 }
 
 void PeerTable::remove(Instant now, const Id& id) {

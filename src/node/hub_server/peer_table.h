@@ -51,6 +51,7 @@ struct RegisteredNode {
   std::optional<std::uint32_t> added;
   std::optional<std::uint32_t> certified;
   std::vector<wire::LinkReport> links;  // latest link report
+  Endpoint hub_endpoint{};              // where it claims to reach this hub
 };
 
 struct ControlMessage {
@@ -69,7 +70,8 @@ class PeerTable {
               const Endpoint& endpoint, std::uint32_t relay_index,
               wire::TablePosition replica_position);
   // Link reports are not replicated.
-  void set_links(const Id& id, std::vector<wire::LinkReport> links);
+  void set_links(const Id& id, std::vector<wire::LinkReport> links,
+                 const Endpoint& hub_endpoint = {});
   // Removes the node's entry and stops replicating to it.
   void remove(Instant now, const Id& id);
   // Discards the follower's cursor until it registers again.

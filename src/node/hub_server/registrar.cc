@@ -145,7 +145,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
                                         index.value(), message->table);
   if (!added) return out_.count_drop(DropReason::kTableFull);
   relay_.cancel_release(*session.id);
-  peer_table_.set_links(*session.id, message->links);
+  peer_table_.set_links(*session.id, message->links, message->hub_endpoint);
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
                             .relay_key = key,
@@ -197,6 +197,39 @@ void Registrar::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
   const PathId via = path == kTcp ? kTcp : udp;
   out_.send({.path = via, .to = from, .source = reply_source, .size = response->size},
             Bytes(out).first(response->size));
+}
+
+// Each source address has one vote. The reports change nothing but this diagnosis, and the hint
+// does not repeat an address that a member has supplied.
+Reachability Registrar::reachability() const {
+  if (!config_.hub || !config_.hub->public_endpoint) return {};
+  const Endpoint& primary = *config_.hub->public_endpoint;
+  const std::vector<Endpoint> advertised = config_.hub->endpoints();
+  std::set<Address> confirming, dissenting;
+  std::optional<Endpoint> confirmed;
+  std::string example;
+  for (const auto& [id, node] : registered()) {
+    const Endpoint& at = node.hub_endpoint;
+    const Peer* peer = directory_.find(id);
+    if (!peer || at.port == 0 || node.endpoint.port == 0) continue;
+    const bool is_inside = at.address.is_private() || at.address.is_loopback();
+    if (is_inside && at != primary) continue;
+    if (std::ranges::count(advertised, at) > 0) {
+      confirming.insert(node.endpoint.address);
+      if (confirmed != primary) confirmed = at;
+    } else if (at.address.is_v4() == primary.address.is_v4()) {
+      dissenting.insert(node.endpoint.address);
+      example = peer->record.name + " reports " + at.text();
+    }
+  }
+  const bool is_bound =
+      local_endpoints_.has_address(primary.address) && local_endpoints_.port() == primary.port;
+  if (is_bound || dissenting.size() <= confirming.size()) return {.confirmed = confirmed};
+  return {.problem = Error{Errc::kConfigValue,
+                           "new tokens point to " + config_.hub->public_host_port() +
+                               ", but most nodes reach this hub elsewhere: " + example,
+                           "check this host's public address and forwarded port, list each one in "
+                           "hub.public, and restart the node"}};
 }
 
 // --- Sightings

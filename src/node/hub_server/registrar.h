@@ -19,6 +19,12 @@ struct Sighting {
   }
 };
 
+// What the registered nodes report about hub.public. At most one field is set.
+struct Reachability {
+  std::optional<Endpoint> confirmed;
+  std::optional<Error> problem;
+};
+
 class Registrar final : Component, public RegisteredPeers {
  public:
   // All references must outlive this object.
@@ -50,6 +56,7 @@ class Registrar final : Component, public RegisteredPeers {
   const PeerTable& peer_table() const { return peer_table_; }
   wire::TablePosition table_position() const { return peer_table_.position(); }
   const std::map<Id, Sighting>& sightings() const { return sightings_; }
+  Reachability reachability() const;
 
   // --- Message handlers
   void handle_register(Instant now, Session& session, const wireguard::Route& from,

@@ -55,6 +55,7 @@ Result<Register, Drop> parse_register(ConstBytes body) {
     if (!link) return parse_error(r);
     out.links.push_back(*link);
   }
+  out.hub_endpoint = read_endpoint(r);
   return finish(r, std::move(out));
 }
 
@@ -65,6 +66,7 @@ void encode(const Register& message, Writer& w) {
   write_blob16(w, message.network_info);
   w.u8(static_cast<std::uint8_t>(message.links.size()));
   for (const LinkReport& link : message.links) write_link(w, link);
+  write_endpoint(w, message.hub_endpoint);
 }
 
 Result<Registered, Drop> parse_registered(ConstBytes body) {

@@ -3,6 +3,7 @@
 //   REGISTER       0  sequence u32le    4  table epoch u64le   12  table sequence u32le
 //                 16  network info blob16    …  link count u8 (<= 32), 24 bytes each:
 //                     peer id 17, path kind u8, RTT u32le (us), loss u16le (of 65536)
+//                  …  hub endpoint 18
 //   REGISTERED     0  sequence u32le    4  relay index u24le    7  relay key 16
 //                 23  observed endpoint 18   41  heartbeat u32le (ms)   45  hub epoch u64le
 //                 53  probe port u16be
@@ -58,6 +59,7 @@ struct Register {
   TablePosition table;
   ConstBytes network_info;  // borrowed; see parse_network_info()
   std::vector<LinkReport> links;
+  Endpoint hub_endpoint{};  // at which the node reaches the hub over UDP, or zero
 };
 // Errors: kTooMany (links), kBadField.
 Result<Register, Drop> parse_register(ConstBytes body);

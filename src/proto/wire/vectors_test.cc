@@ -106,6 +106,7 @@ TEST_F(Vectors, Registration) {
   registration.sequence = 5;
   registration.network_info = info_;
   registration.links = {{hub_id(), PathKind::kDirect, 3100, 655}};
+  registration.hub_endpoint = {Address::v4(203, 0, 113, 9), 7700};
   expect_frame("REGISTER", registration);
   expect_frame("REGISTERED", Registered{5,
                                         0x0a0b0c,

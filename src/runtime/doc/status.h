@@ -145,8 +145,9 @@ struct Self {
   std::string role;
   std::string udp;
   std::optional<PeerRelay> relay;
+  std::optional<std::string> reached_at;  // an endpoint of hub.public that nodes confirm
   GINNEL_FIELDS(id, name, addresses, listen, nat, port_mapping, or_null(page), version, uptime,
-                or_null(mtu), role, udp, omit_null(relay))
+                or_null(mtu), role, udp, omit_null(relay), omit_null(reached_at))
 };
 
 struct Uplink {

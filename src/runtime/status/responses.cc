@@ -141,6 +141,9 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
     out.self.relay = doc::PeerRelay{.clients = server.slots_in_use()};
     if (server.rate() != relay::kUnlimited) out.self.relay->rate = server.rate() * 8;
   }
+  const auto [confirmed, problem] = node.hub().reachability();
+  if (confirmed) out.self.reached_at = confirmed->text();
+  if (problem) out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, problem->hint});
   add_election_status(node, out);
   add_kv_status(node, out);
   return out;

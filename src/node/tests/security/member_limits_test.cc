@@ -24,15 +24,18 @@ class MemberLimits : public NodeTest {
     EXPECT_TRUE(wire_.run(5s, [&] { return attacker->received(wire::FrameType::kRegistered); }));
     return attacker;
   }
-  static void send_register(const LocalIdentity& identity, Impostor& attacker,
-                            std::uint64_t epoch) {
+  static void send_register(const LocalIdentity& identity, Impostor& attacker, std::uint64_t epoch,
+                            const Endpoint& hub_endpoint = {}) {
     wire::NetworkInfo info;
     info.epoch = epoch;
     info.sequence = 1;
     wire::sign_network_info(info, identity.identity, identity.network);
     const ByteVector signed_info = wire::to_bytes(info);
-    attacker.send(
-        wire::Register{.sequence = 1, .table = {}, .network_info = signed_info, .links = {}});
+    attacker.send(wire::Register{.sequence = 1,
+                                 .table = {},
+                                 .network_info = signed_info,
+                                 .links = {},
+                                 .hub_endpoint = hub_endpoint});
   }
   void expect_reply_only_if_standalone(Impostor& attacker, const wire::Frame& request,
                                        wire::FrameType response) {
@@ -74,6 +77,17 @@ class MemberLimits : public NodeTest {
     return out;
   }
 };
+
+TEST_F(MemberLimits, CannotDiscreditConfirmedPublicEndpoint) {
+  const LocalIdentity identity = enroll("mallory").second;
+  const auto attacker = register_impostor(identity, 1);
+  const auto alice = join_and_start("alice");
+  const Endpoint lie{Address::v4(192, 0, 2, 1), 7700};
+  send_register(identity, *attacker, 1, lie);
+  run_for(1s);
+  ASSERT_EQ(hub_->node->hub().registered().at(identity.id()).hub_endpoint, lie);
+  EXPECT_EQ(hub_->node->hub().reachability().confirmed, kHubEndpoint);
+}
 
 // Amplification: a 17-byte request elicits the whole table.
 TEST_F(MemberLimits, RateLimitsSnapshotRequests) {
