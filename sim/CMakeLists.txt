@@ -59,7 +59,8 @@ set_tests_properties(gossip_rows PROPERTIES LABELS sim TIMEOUT 60
   PASS_REGULAR_EXPRESSION "memberlist,blocked,SWIM,16,2,4000,64,1,[0-9]+,")
 
 # NAT traversal between full nodes.
-ginnel_module(sim_nat SOURCES nat/nat_lab.cc DEPS ginnel::sim_nodes TESTS nat/port_search_test.cc)
+ginnel_module(sim_nat SOURCES nat/nat_lab.cc DEPS ginnel::sim_nodes
+  TESTS nat/hub_behind_nat_test.cc nat/port_search_test.cc nat/relay_off_test.cc)
 add_executable(ginnel-sim-nat nat/ginnel_sim_nat.cc)
 target_link_libraries(ginnel-sim-nat PRIVATE ginnel_sim_nat)
 

@@ -16,7 +16,25 @@ NatLab::NatLab(const NatConditions& conditions)
   send_packets();
 }
 
+void NatLab::add_hub_behind_router() {
+  hub_site_ = sites_.add_site(*conditions_.hub_router,
+                              {.wan = symmetric_link({.delay = rng_.between(5ms, 40ms)})});
+  NatBox& router = world.net().box(hub_site_->homes.front()).nat;
+  const Endpoint inside{Address::v4(192, 168, 1, 2), kHubPort};
+  router.forward(conditions_.hub_port, inside);
+  if (conditions_.forwards_probe_port) router.forward(kHubPort + 1, {inside.address, kHubPort + 1});
+  network.configure([&](node::Config& config) {
+    config.hub->public_endpoint = {router.outside(), conditions_.hub_port};
+    config.hub->alternate_endpoints = {inside};
+    config.hub->alternate_texts = {inside.text()};
+  });
+  network.add_hub("hub", sites_, *hub_site_);
+  network.configure({});
+  world.run_for(100ms);
+}
+
 void NatLab::add_hub() {
+  if (conditions_.hub_router && !hub_site_) return add_hub_behind_router();
   const LinkPair wan = symmetric_link({.delay = rng_.between(5ms, 40ms)});
   network.add_hub("hub" + std::string(network.hubs().size(), 'x'), sites_,
                   sites_.add_site(NatKind::kOpen, {.wan = wan}));
@@ -27,14 +45,18 @@ MachineId NatLab::add(NatKind kind) { return add_site(kind, 1).front(); }
 
 std::vector<MachineId> NatLab::add_site(NatKind kind, std::size_t peers) {
   const LinkPair wan = symmetric_link({.delay = rng_.between(5ms, 40ms), .loss = conditions_.loss});
-  const Site site = sites_.add_site(kind, {.wan = wan});
+  return add_peers(sites_.add_site(kind, {.wan = wan}), peers);
+}
+
+std::vector<MachineId> NatLab::add_peers(const Site& site, std::size_t peers) {
   std::vector<MachineId> out;
   while (out.size() < peers)
     out.push_back(network.add_peer("peer-" + std::to_string(network.nodes().size()), sites_, site));
   const bool is_online = network.wait(60s, [&] { return network.all_peers_online(); }, 500ms);
   GINNEL_ASSERT(is_online);
   world.run_for(3s);
-  if (kind != NatKind::kOpen && conditions_.flows_per_second > 0) open_other_flows(out.front());
+  if (site.kind != NatKind::kOpen && conditions_.flows_per_second > 0)
+    open_other_flows(out.front());
   return out;
 }
 

@@ -9,6 +9,10 @@ struct NatConditions {
   std::uint64_t seed = 1;
   double loss = 0;              // on each peer's internet link, in each direction
   double flows_per_second = 0;  // that other hosts open through each NAT
+  // The first hub's router, which forwards `hub_port` to its main port.
+  std::optional<NatConfig> hub_router{};
+  std::uint16_t hub_port = kHubPort;
+  bool forwards_probe_port = false;
 };
 
 class NatLab : Workload {
@@ -21,6 +25,8 @@ class NatLab : Workload {
   MachineId add(NatKind kind);
   // Likewise, for several peers behind one NAT.
   std::vector<MachineId> add_site(NatKind kind, std::size_t peers);
+  // Likewise, behind NatConditions::hub_router.
+  MachineId add_beside_hub() { return add_peers(*hub_site_, 1).front(); }
   void add_hub();
   // Sends five IP packets per second until stop_traffic().
   void start_traffic(MachineId from, MachineId to) { flows_.emplace_back(from, to); }
@@ -39,11 +45,14 @@ class NatLab : Workload {
   void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
   void on_packet(MachineId, ConstBytes) override { ++received; }
   void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  void add_hub_behind_router();
+  std::vector<MachineId> add_peers(const Site& site, std::size_t peers);
   void send_packets();
   void open_other_flows(MachineId peer);
 
   NatConditions conditions_;
   SiteBuilder sites_;
+  std::optional<Site> hub_site_;
   Rng rng_;
   std::vector<std::pair<MachineId, MachineId>> flows_;
 };

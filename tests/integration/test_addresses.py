@@ -146,16 +146,67 @@ def test_nodes_use_whichever_endpoint_works(network):
     assert_pings(by_name, by_ipv6.addresses[0])
 
 
-def test_home_hub_without_hairpinning(network):
+def hub_behind_router(network, site, port=PORT, hairpin=False):
+    """Forwards only the main port. A hairpinned packet gets the router's LAN address as its source."""
+    interface = "" if hairpin else "iifname wan"
+    site.edge.run("nft", "add chain inet lab forwarded { type nat hook prerouting priority dstnat; };"
+                  f"add rule inet lab forwarded {interface} ip daddr {site.external} udp dport {port} "
+                  f"dnat ip to {site.peers[0].address}:{PORT};"
+                  "add rule inet lab postrouting iifname lan oifname lan masquerade")
+    hub = network.node(site.peers[0], "hub")
+    hub.cli("init", "--hub", "--name", "hub", f"--public={site.external}:{port}", f"--listen={PORT}")
+    hub.up()
+    return hub
+
+
+def public_check(hub):
+    return next(check for check in hub.json("doctor", check=False)["checks"] if check["code"] == "E_HUB_PUBLIC")
+
+
+def assert_punches(source, target):
+    source.cli("wait", "--peer", target.name, "--timeout", "15")
+    assert wait_until(lambda: "punched" in source.cli("ping", target.name, "-c", "3", "-i", "0.2", check=False), 30)
+    assert_pings(source, target.addresses[0])
+
+
+@pytest.mark.parametrize("router", ["plain", "hairpin", "changes-ports"])
+def test_node_beside_home_hub_connects_directly(network, router):
     world = network.world("samelan", "portrestricted")
     home = world.sites[0]
-    home.edge.run("nft", "add chain inet lab forwarded { type nat hook prerouting priority dstnat; };"
-                  f"add rule inet lab forwarded iifname wan udp dport {PORT} dnat ip to {home.peers[0].address}")
-    hub = network.hub(home.peers[0], home.external)
-    inside = network.peer(home.peers[1], "inside", hub)
-    outside = network.peer(world.peers[2], "outside", hub)
-    assert online_endpoints(inside) == [f"{home.peers[0].address}:{PORT}"]
-    assert_pings(outside, inside.addresses[0])
+    hub = hub_behind_router(network, home, hairpin=router == "hairpin")
+    if router == "changes-ports":
+        home.edge.run("nft", f"insert rule inet lab postrouting oifname wan udp sport 7800 snat ip to {home.external}:23456")
+        network.peer(world.hubs[0], "observer", hub)
+    inside = network.peer(home.peers[1], "inside", hub, config='[node]\nlisten = ["udp://0.0.0.0:7800"]\n')
+    assert_punches(network.peer(world.peers[2], "outside", hub), inside)
+
+
+def test_doctor_judges_public_address_behind_nat(network):
+    world = network.world("portrestricted", "portrestricted")
+    address = world.sites[0].external
+    hub = hub_behind_router(network, world.sites[0], port=21000)
+    assert "not checked" in public_check(hub)["text"]
+    network.peer(world.peers[1], "outside", hub)
+    assert public_check(hub)["text"] == f"nodes reach this hub at {address}:21000"
+    hub.stop()
+    hub.cli("config", "set", "hub.public", f"{address}:{PORT}")
+    hub.up()
+    assert wait_until(lambda: any(problem["code"] == "E_HUB_PUBLIC" for problem in hub.status()["health"]))
+    assert f"outside reports {address}:21000" in public_check(hub)["text"]
+
+
+def test_hub_with_relay_off_only_introduces(network):
+    world = network.world(*["portrestricted"] * 3)
+    world.block(world.sites[0], world.sites[2])
+    hub = network.hub(world.hubs[0], world.hubs[0].addresses[0], config='[hub]\nrelay_rate = "off"\n')
+    alice, bob, carol = (network.peer(peer, name, hub) for peer, name in zip(world.peers, ("alice", "bob", "carol")))
+    assert_punches(alice, bob)
+    assert_pings(alice, hub.addresses[0])
+    assert " 0 received" in alice.ns.run("ping", "-c3", "-i0.1", "-W1", carol.addresses[0], check=False)
+    assert wait_until(lambda: "hub.relay_rate" in alice.cli("why", "carol"))
+    hub.cli("config", "set", "hub.relay_rate", "unlimited")
+    hub.cli("config", "reload")
+    assert_pings(alice, carol.addresses[0])
 
 
 def synthesize(address):

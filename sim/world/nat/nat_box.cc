@@ -103,7 +103,7 @@ void NatBox::sweep(Instant now) {
 }
 
 bool NatBox::is_free(Instant now, std::uint16_t port, const Endpoint& remote) {
-  return find_outside(now, {outside_, port}, remote) == nullptr;
+  return !forwarded_.contains(port) && find_outside(now, {outside_, port}, remote) == nullptr;
 }
 
 std::optional<std::uint16_t> NatBox::random_port(Instant now, const Endpoint& remote) {
@@ -176,6 +176,13 @@ NatVerdict NatBox::outbound(Instant now, Flow& flow) {
   if (is_transparent(flow.source.address)) return NatVerdict::kForward;
   const bool is_hairpin = translates(flow.source.address) && flow.target.address == outside_;
   if (is_hairpin && !config_.hairpin) return NatVerdict::kNoHairpin;
+  for (const auto& [port, inside] : forwarded_) {
+    if (flow.source != inside) continue;
+    flow.source = {outside_, port};
+    if (!is_hairpin) return NatVerdict::kForward;
+    const NatVerdict verdict = inbound(now, flow);
+    return verdict == NatVerdict::kForward ? NatVerdict::kHairpin : verdict;
+  }
   Entry* entry = mapping(now, flow);
   if (entry == nullptr) return NatVerdict::kFull;
   entry->refreshed_at = now;
@@ -204,6 +211,10 @@ bool NatBox::is_permitted(Instant now, const Entry& entry, const Endpoint& remot
 NatVerdict NatBox::inbound(Instant now, Flow& flow) {
   if (config_.blocks_udp) return NatVerdict::kBlocked;
   if (is_transparent(flow.target.address)) return NatVerdict::kForward;
+  if (flow.target.address == outside_ && forwarded_.contains(flow.target.port)) {
+    flow.target = forwarded_.at(flow.target.port);
+    return NatVerdict::kForward;
+  }
   Entry* entry = find_outside(now, flow.target, flow.source);
   if (entry == nullptr) {
     if (config_.unsolicited != Unsolicited::kAccept || flow.target.address != outside_) {

@@ -39,6 +39,8 @@ class NatBox {
   NatVerdict outbound(Instant now, Flow& flow);
   NatVerdict inbound(Instant now, Flow& flow);
 
+  // Forwards an external port permanently, in both directions.
+  void forward(std::uint16_t port, const Endpoint& inside) { forwarded_[port] = inside; }
   // Drops all mappings, as on a reboot.
   void flush();
   // Changes the external address and drops all mappings.
@@ -98,6 +100,7 @@ class NatBox {
   NatConfig config_;
   Address outside_;
   Rng rng_;
+  std::map<std::uint16_t, Endpoint> forwarded_;
   Entries by_outside_;
   std::map<Key, Key> outside_of_;       // inside key -> key in by_outside_
   std::map<Key, Instant> permissions_;  // (external endpoint, remote) -> last sent
