@@ -41,7 +41,7 @@ TEST(HubBehindNat, NeighborFindsIdleObserverIfRouterChangesPorts) {
 }
 
 TEST(HubBehindNat, NeighborSearchesPortsOfSymmetricNat) {
-  for (std::uint64_t seed = 0; seed < 16; seed += 4) {
+  for (std::uint64_t seed = 0; seed < 16; seed += 2) {
     NatLab lab(home_hub(seed));
     const MachineId inside = lab.add_beside_hub();
     if (!home_hub(seed).forwards_probe_port) lab.add(kOpen);

@@ -22,7 +22,9 @@ void NatLab::add_hub_behind_router() {
   NatBox& router = world.net().box(hub_site_->homes.front()).nat;
   const Endpoint inside{Address::v4(192, 168, 1, 2), kHubPort};
   router.forward(conditions_.hub_port, inside);
-  if (conditions_.forwards_probe_port) router.forward(kHubPort + 1, {inside.address, kHubPort + 1});
+  if (conditions_.forwards_probe_port)
+    router.forward(static_cast<std::uint16_t>(conditions_.hub_port + 1),
+                   {inside.address, kHubPort + 1});
   network.configure([&](node::Config& config) {
     config.hub->public_endpoint = {router.outside(), conditions_.hub_port};
     config.hub->alternate_endpoints = {inside};

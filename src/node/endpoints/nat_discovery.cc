@@ -1,6 +1,7 @@
 #include "node/endpoints/nat_discovery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/timers.h"
 
@@ -59,6 +60,7 @@ void NatDiscovery::start_step(Instant now, Query& query, Step step) {
 
 void NatDiscovery::restart_query(Instant now, Query& query) {
   query.mapped.reset();
+  query.server = *std::ranges::find(servers_, query.server.main, &StunServer::main);
   start_step(now, query, Step::kMain);
 }
 
@@ -110,7 +112,13 @@ void NatDiscovery::advance(Instant now, Query& query, const std::optional<Endpoi
       if (!response || query.server.probe_port == 0) return finish(now, query);
       return start_step(now, query, Step::kProbePort);
     case Step::kProbePort:
-      if (!response) return finish(now, query);  // the port may not be forwarded to the hub
+      if (!response) {
+        // A router in front of the hub may forward the ports under other numbers, or only the
+        // first.
+        const auto adjacent = static_cast<std::uint16_t>(query.server.main.port + 1);
+        if (std::exchange(query.server.probe_port, adjacent) == adjacent) return finish(now, query);
+        return start_step(now, query, Step::kProbePort);
+      }
       classifier_.record_mapped(probe_endpoint(query.server), *response);
       return start_step(now, query, Step::kFilter);
     case Step::kFilter: record_change_port(response.has_value()); return finish(now, query);
