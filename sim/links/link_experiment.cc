@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kPingBytes = 20 + 8 + 64;
 constexpr std::size_t kPacketBytes = 1392;
 constexpr std::uint16_t kForwardPort = 5001, kCrossPort = 5002, kReversePort = 5003;
-constexpr std::uint16_t kGreedyPort = 5999;
+constexpr std::uint16_t kGreedyPort = 5999, kFirstDownloadPort = 6000;
 
 }  // namespace
 
@@ -68,15 +68,37 @@ std::unique_ptr<TcpFlow> LinkExperiment::make_tcp(std::uint16_t port, Route rout
       [=, this](ConstBytes p) { send(route, p, port != kReversePort); });
 }
 
+Nanoseconds LinkExperiment::download(std::uint64_t bytes, double initial_cwnd) {
+  const Instant start = scheduler.now();
+  const auto port = static_cast<std::uint16_t>(kFirstDownloadPort + downloads_.size());
+  const TcpFlow::Config config{
+      .port = port, .window_max = config_.tcp_window, .bytes = bytes, .initial_cwnd = initial_cwnd};
+  const auto to_receiver = [this](ConstBytes p) { send(config_.route, p, false); };
+  const auto to_sender = [this](ConstBytes p) { send(config_.route, p, true); };
+  TcpFlow& flow =
+      downloads_.try_emplace(port, scheduler, config, to_receiver, to_sender).first->second;
+  run(config_.link.delay);
+  // An echo stands in for the SYN-ACK and the request.
+  to_receiver(
+      make_ip_packet(17, 7, false, kPingBytes, static_cast<std::uint64_t>(scheduler.now().ns)));
+  run(2 * config_.link.delay);
+  flow.start();
+  while (flow.received_bytes() < bytes && scheduler.now() - start < 1min) run(1ms);
+  return scheduler.now() - start;
+}
+
 void LinkExperiment::send(Route route, ConstBytes packet, bool is_far) {
   if (route == Route::kCore) return void((is_far ? far : near).push(packet));
   if (route != Route::kBare) return nodes->push(packet, is_far);
-  if (config_.scheduling_jitter == 0ns) return send_bare(packet, is_far);
+  const Starvation& starvation = (is_far ? far : near).starvation;
+  if (config_.scheduling_jitter == 0ns && starvation.length == 0ns)
+    return send_bare(packet, is_far);
   // A perfectly timed sender would lock onto a full queue and take every slot as it becomes free
   // (Floyd and Jacobson, "On Traffic Phase Effects in Packet-Switched Gateways").
   Instant& at = bare_busy_until_[is_far];
   at = std::max(at, scheduler.now() + rng_.between(0ns, config_.scheduling_jitter));
-  scheduler.schedule(at, [this, is_far, p = to_vector(packet)] { send_bare(p, is_far); });
+  scheduler.schedule(starvation.next_run(at),
+                     [this, is_far, p = to_vector(packet)] { send_bare(p, is_far); });
 }
 
 void LinkExperiment::send_bare(ConstBytes packet, bool is_far) {
@@ -176,7 +198,10 @@ void LinkExperiment::deliver(ConstBytes p, bool is_far) {
   const std::uint16_t source = r.u16be(), port = std::min(source, r.u16be());
   const bool is_greedy = port == kGreedyPort;
   if (protocol == 6 && !is_greedy) {
-    TcpFlow& flow = port == kForwardPort ? *tcp_ : port == kCrossPort ? *cross_tcp_ : *reverse_tcp_;
+    TcpFlow& flow = port >= kFirstDownloadPort ? downloads_.at(port)
+                    : port == kForwardPort     ? *tcp_
+                    : port == kCrossPort       ? *cross_tcp_
+                                               : *reverse_tcp_;
     return source == port ? flow.handle_ack(p) : flow.handle_data(p);
   }
   r.take(is_greedy ? 16 : 4);

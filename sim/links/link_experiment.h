@@ -50,6 +50,9 @@ class LinkExperiment {
   LinkExperiment& operator=(const LinkExperiment&) = delete;
 
   void run(Nanoseconds time) { scheduler.run_until(scheduler.now() + time); }
+  // Runs a transfer on a new connection for at most a minute. Returns its duration, including the
+  // handshake and the request.
+  Nanoseconds download(std::uint64_t bytes, double initial_cwnd);
   std::uint64_t delivered_bytes() const;  // payload only
   std::uint64_t cross_traffic_bytes() const;
   std::uint64_t wire_bytes() const { return uplink.link.counts.bytes + downlink.link.counts.bytes; }
@@ -86,6 +89,7 @@ class LinkExperiment {
   std::unique_ptr<TcpFlow> tcp_;
   std::unique_ptr<TcpFlow> reverse_tcp_;
   std::unique_ptr<TcpFlow> cross_tcp_;
+  std::map<std::uint16_t, TcpFlow> downloads_;  // by port
   std::list<TunnelEnd> cross_tunnel_ends_;
   std::vector<std::uint64_t> cross_tunnel_bytes_;
   std::vector<double> pings_;

@@ -26,7 +26,8 @@ class TcpFlow {
     std::uint32_t segment_bytes = 1340;  // MSS for an MTU of 1392
     double window_max = 4e6;             // bytes; the Linux default
     bool uses_bbr = false;
-    std::uint64_t bytes = 0;  // transfer size; 0 for unlimited
+    std::uint64_t bytes = 0;   // transfer size; 0 for unlimited
+    double initial_cwnd = 10;  // segments
   };
 
   TcpFlow(Scheduler& scheduler, Config config, Send to_receiver, Send to_sender);
@@ -92,7 +93,7 @@ class TcpFlow {
   std::uint32_t snd_una_ = 0;     // oldest unacknowledged segment
   std::uint32_t in_flight_ = 0;
   std::uint32_t lost_ = 0;
-  double cwnd_ = 10;  // segments
+  double cwnd_ = config_.initial_cwnd;  // segments
   double ssthresh_ = 1e9;
   double w_max_ = 0;
   Instant epoch_start_{};

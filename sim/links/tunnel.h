@@ -33,6 +33,16 @@ class SharedLink {
   Scheduler& scheduler_;
 };
 
+// A host that does not run for `length` at the start of each `period`.
+struct Starvation {
+  Nanoseconds length{0};
+  Nanoseconds period = 1s;
+
+  Instant next_run(Instant now) const {
+    return now + std::max(length - (now - Instant{}) % period, 0ns);
+  }
+};
+
 class TunnelEnd {
  public:
   TunnelEnd(Scheduler& scheduler, SharedLink& out, std::uint64_t seed = 1);
@@ -50,6 +60,7 @@ class TunnelEnd {
   std::uint64_t acks_sent = 0;
   bool is_suspended = false;
   Nanoseconds scheduling_jitter{0};  // maximum delay added to each event
+  Starvation starvation;
   void resume();
 
  private:
