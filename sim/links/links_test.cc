@@ -339,6 +339,26 @@ TEST(Links, FillsLinkWithPeriodicPauses) {
   EXPECT_GE(measure(experiment, 10s).mbits, 16.0);
 }
 
+TEST(Links, StarvedHostKeepsUpWithPlainTcp) {
+  std::vector<double> ratios;
+  for (std::uint64_t seed = 1; seed <= sweep_size(8u, 30u); ++seed) {
+    Rng rng = Rng::from_seed(seed);
+    const LossyLinkConfig link{
+        .rate = 1e6, .queue = rng.between(20ms, 200ms), .delay = rng.between(10ms, 150ms)};
+    const Nanoseconds length = rng.between(10ms, 150ms);
+    const Starvation starvation{length, length + rng.between(length / 8, 2 * length)};
+    const auto goodput = [&](Route route) {
+      LinkExperiment experiment({.link = link, .route = route});
+      (seed % 4 == 0 ? experiment.far : experiment.near).starvation = starvation;
+      experiment.run(10s);
+      return measure(experiment, 12s).mbits;
+    };
+    ratios.push_back(goodput(Route::kCore) / goodput(Route::kBare));
+    EXPECT_GT(ratios.back(), 0.5) << seed;
+  }
+  EXPECT_GT(quantile(ratios, 0.1), 0.75);  // headers alone make it 0.95
+}
+
 TEST(Links, DrainsQueueAfterBandwidthDrop) {
   LinkExperiment experiment({.link = {.rate = 3.75e6, .queue = 500ms, .loss = 0.01}});
   experiment.run(4s);

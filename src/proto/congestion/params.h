@@ -71,7 +71,9 @@ struct Params {
 
   // --- Pacing
   Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum
-  Nanoseconds catch_up_max = 10ms;       // Ginnel: credit for a late timer, about one time slice
+  Nanoseconds late_burst_max = 10ms;     // Ginnel: credit for a late timer, about one time slice
+  Nanoseconds lag_time_constant = 25ms;  // Ginnel: this much lag doubles the rate
+  Nanoseconds lag_max = 250ms;           // Ginnel: enough for a host that runs a tenth of the time
   double pacing_rate_min = 3000;         // bytes per second; Ginnel: two packets
   std::size_t urgent_bytes = 16 * 1024;  // Ginnel: per round, beyond cwnd
   Nanoseconds urgent_debt_max = 200ms;  // Ginnel: how far urgent packets may run ahead of the pacer

@@ -69,6 +69,7 @@ Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes b
   if (!sample.is_app_limited) saturated_at_ = now;
   count_outcomes();
   controller_->on_ack(now, sample, sent_packets_.bytes_in_flight());
+  if (!next_send(now)) pacer_.on_blocked();
   return {};
 }
 
