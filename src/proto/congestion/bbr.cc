@@ -23,13 +23,16 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
   rounds_in_state_ += sample.is_round_start;
   inflight_hi_.expire(now);
   // Deviation: TCP in the tunnel stalls whenever the path drops its bursts, so it can look
-  // app-limited while it overloads the path. A queue or excess loss shows that the path is the
-  // limit.
-  const bool is_congested =
-      policer_.was_last_interval_lossy() || sample.rtt > round_time() * kParams.probe_up_gain;
+  // app-limited while it overloads the path. A queue or heavy loss shows that the path is the
+  // limit. Lighter loss may be random loss that has not been measured yet.
+  const bool has_heavy_loss =
+      policer_.was_last_interval_lossy() && policer_.last_loss() > kParams.heavy_loss_thresh;
+  const bool is_congested = has_heavy_loss || sample.rtt > round_time() * kParams.probe_up_gain;
   is_app_limited_ =
       sample.is_app_limited && !(is_congested && sample.rate * to_seconds(round_time()) >
                                                      kParams.min_pipe_cwnd * (1 - sample.loss));
+  if (sample.is_round_start)
+    app_limited_flight_ = is_app_limited_ ? static_cast<double>(in_flight) + acked : 0;
   if (sample.rtt) update_min_rtt(now, sample, static_cast<double>(in_flight));
   update_max_bw(now, sample);
   update_ack_aggregation(now, acked);
@@ -72,8 +75,10 @@ void Bbr::handle_excess_loss(Instant now, double random_loss) {
 // Deviation: the burst that a policer admits would otherwise keep max_bw above its rate. If the
 // loss was random after all, the slow packets that follow correct its estimate.
 void Bbr::back_off(Instant now, double bw) {
-  // Without a queue, a rate far below what the loss explains means that little was sent.
-  if (!has_queue()) bw = std::max(bw, kParams.beta * max_bw_.get() * (1 - policer_.last_loss()));
+  // Without a queue, a rate far below what the loss explains means that little was sent. For an
+  // app-limited sender, what looks like a queue may be one late ACK.
+  if (!has_queue() || is_app_limited_)
+    bw = std::max(bw, kParams.beta * max_bw_.get() * (1 - policer_.last_loss()));
   max_bw_ = {};
   max_bw_.add(bw);
   successful_probes_ = 0;
@@ -252,8 +257,11 @@ double Bbr::extra_acked() const {
 double Bbr::inflight(double gain) const { return std::max(gain * bdp(), kParams.min_pipe_cwnd); }
 
 double Bbr::pacing_rate() const {
+  // Deviation: max_bw lags a round behind the slow start of TCP in the tunnel. Pacing by it alone
+  // would queue packets here, and HyStart would end the slow start on an empty path.
+  const double flight = std::max(kParams.initial_cwnd, app_limited_flight_);
   const double initial_bw =
-      full_bw_reached_ ? 0 : std::min(cwnd_, kParams.initial_cwnd) / to_seconds(round_time());
+      full_bw_reached_ ? 0 : std::min(cwnd_, flight) / to_seconds(round_time());
   return std::max(pacing_gain() * std::max(max_bw_.get(), initial_bw) * (1 - kParams.pacing_margin),
                   kParams.pacing_rate_min);
 }

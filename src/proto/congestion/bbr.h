@@ -87,7 +87,8 @@ class Bbr final : public CongestionController {
   int rounds_in_state_ = 0;
   double cwnd_ = kParams.initial_cwnd;
   double probe_rtt_cwnd_ = 0;
-  bool is_app_limited_ = true;  // the latest sample
+  bool is_app_limited_ = true;     // the latest sample
+  double app_limited_flight_ = 0;  // bytes at the start of this round; 0 unless app-limited
 
   MaxFilter max_bw_;
   double bw_latest_ = 0;  // the maximum of this round
