@@ -359,6 +359,27 @@ TEST(Links, StarvedHostKeepsUpWithPlainTcp) {
   EXPECT_GT(quantile(ratios, 0.1), 0.75);  // headers alone make it 0.95
 }
 
+// Each download is a new flow, and is app-limited for most of its life.
+TEST(Links, ShortDownloadsAreFastOnLossyHighRttLink) {
+  constexpr double kInitialCwnd = 32;  // as on the daemon's routes
+  std::map<std::uint64_t, std::vector<double>> times;
+  for (std::uint64_t seed = 1; seed <= sweep_size(3u, 10u); ++seed) {
+    LinkExperiment experiment({.link = {.rate = 6.25e6, .delay = 100ms, .loss = 0.03},
+                               .load = Load::kNone,
+                               .scheduling_jitter = 6ms,
+                               .seed = seed});
+    EXPECT_LT(seconds(experiment.download(10'000'000, kInitialCwnd)), 8) << seed;
+    for (const std::uint64_t kilobytes : {100u, 100u, 100u, 100u, 100u, 1000u, 1000u, 10'000u}) {
+      experiment.run(500ms);
+      times[kilobytes].push_back(seconds(experiment.download(1000 * kilobytes, kInitialCwnd)));
+    }
+  }
+  for (const auto& [kilobytes, limit] : {std::pair(100u, 0.7), {1000u, 1.7}, {10'000u, 3.8}}) {
+    EXPECT_LT(quantile(times[kilobytes], 0.5), limit) << kilobytes;
+    EXPECT_LT(quantile(times[kilobytes], 1), 2 * limit) << kilobytes;
+  }
+}
+
 TEST(Links, DrainsQueueAfterBandwidthDrop) {
   LinkExperiment experiment({.link = {.rate = 3.75e6, .queue = 500ms, .loss = 0.01}});
   experiment.run(4s);

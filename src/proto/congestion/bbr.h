@@ -28,7 +28,7 @@ class Bbr final : public CongestionController {
   double pacing_rate() const override;
   std::size_t cwnd() const override;
   Model model() const override {
-    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.best_guess()};
+    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.fec_rate()};
   }
 
  private:

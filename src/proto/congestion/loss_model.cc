@@ -23,7 +23,6 @@ void RandomLossEstimator::on_round_end(Instant now) {
   check_overestimate();
   if (slow_.packets < kParams.loss_sample_packets) return;
   const LossCount batch = std::exchange(slow_, {});
-  slow_total_ += batch.packets;
   const bool was_queue_full = std::exchange(slow_overflows_, 0) > batch.lost / 2;
   const Nanoseconds elapsed = now - std::exchange(updated_at_, now);
   double sample = std::min(batch.rate(), kParams.random_loss_max);
@@ -32,11 +31,6 @@ void RandomLossEstimator::on_round_end(Instant now) {
   const double gain = std::min(to_seconds(elapsed) / to_seconds(kParams.random_loss_memory),
                                kParams.random_loss_gain);
   rate_ = std::lerp(rate_.value_or(sample), sample, gain);
-}
-
-double RandomLossEstimator::best_guess() const {
-  if (slow_total_ >= kParams.loss_memory) return *rate_;
-  return with_room_.packets > 0 ? with_room_.rate() : 1;
 }
 
 // The loss at any sending rate is an upper bound on the random loss.

@@ -33,9 +33,9 @@ class RandomLossEstimator {
   std::optional<double> rate() const { return rate_; }
   // The recent loss of packets that met no full queue, at any sending rate.
   double rate_with_room() const { return with_room_.rate(); }
-  // For sizing FEC. Until there are enough slow packets to resolve a low loss rate, it uses all
-  // packets that met no full queue, so it may include a policer's drops. 1 if there were none.
-  double best_guess() const;
+  // The same, but 1 if unknown. Unlike rate(), it follows loss that is sudden or depends on the
+  // load.
+  double fec_rate() const { return with_room_.packets > 0 ? with_room_.rate() : 1; }
 
  private:
   void check_overestimate();
@@ -44,7 +44,6 @@ class RandomLossEstimator {
   double slow_overflows_ = 0;  // packets lost while the queue was full
   LossCount quiet_;            // all packets, while their loss is far below the estimate
   LossCount with_room_;        // recent packets that met no full queue
-  double slow_total_ = 0;      // packets
   bool was_last_slow_ = false;
   Instant updated_at_{};
   std::optional<double> rate_;

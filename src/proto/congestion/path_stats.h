@@ -11,7 +11,7 @@ struct PathStats {
   Nanoseconds min_rtt{0};  // 0 if unknown
   Nanoseconds smoothed_rtt{0};
   double loss = 0;               // 0..1, over about the last 1000 packets
-  double random_loss = 0;        // the part of the loss that slowing down does not avoid
+  double random_loss = 0;        // the part of the loss that no full queue explains
   double loss_burst_length = 1;  // mean, in packets
   std::uint64_t packets_sent = 0;
   std::uint64_t packets_lost = 0;  // excludes spurious losses

@@ -90,7 +90,7 @@ struct TransportTunables {
     Nanoseconds tail_gap = 1ms;          // empirical
     Nanoseconds flush_delay_min = 4ms;   // empirical
     Nanoseconds flush_delay_max = 20ms;  // empirical
-    std::uint64_t eviction_age = 4096;   // packets of other flows; empirical
+    Nanoseconds eviction_age = 500ms;    // empirical: longer than most RTTs
     // Packets this large indicate a bulk flow, which may use FEC.
     std::size_t bulk_packet_bytes = 1000;  // empirical
     // Longer than a single stall or the backlog that follows it.

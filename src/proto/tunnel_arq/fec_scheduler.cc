@@ -23,7 +23,7 @@ void FecScheduler::set_path(double loss, double burst, Nanoseconds rtt) {
 }
 
 void FecScheduler::add(Instant now, const Frame& frame, Slot slot, bool is_bulk) {
-  FlowState* const state = state_.acquire(frame.flow, is_bulk ? kFlows : 0);
+  FlowState* const state = state_.acquire(now, frame.flow, is_bulk ? kFlows : 0);
   if (state == nullptr) return;
   if (state->slots.empty()) state->slots.assign(kSlots, kNoSlot);
   state->encoder.add(frame.seq, frame.packet);

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "proto/recovery/tunables.h"
-
 namespace ginnel::tunnel_arq {
 namespace {
 
@@ -26,11 +24,8 @@ TEST(FecScheduler, EvictsIdleFlow) {
   for (; flow <= FecScheduler::kFlows; ++flow) {
     scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, 1, packet}, Slot(0), true);
   }
-  std::uint32_t seq = 1;
-  for (; seq < 2 * kTunables.fec.eviction_age; ++seq) {
-    scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, seq, packet}, Slot(0), true);
-  }
-  EXPECT_EQ(scheduler.find_slot(flow, seq - 1), Slot(0));
+  scheduler.add(Instant{} + 1s, Frame{0, flow, 0, Ordering::kLongWait, 1, packet}, Slot(0), true);
+  EXPECT_EQ(scheduler.find_slot(flow, 1), Slot(0));
 }
 
 int count_repairs(double loss, double burst) {

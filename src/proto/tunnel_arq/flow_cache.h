@@ -1,11 +1,12 @@
 // Small LRU cache of expensive per-flow state. To prevent thrashing, an entry is evicted only after
-// kTunables.fec.eviction_age packets of other flows.
+// its flow has been idle for kTunables.fec.eviction_age.
 //
-//   if (FecDecoder* decoder = decoders.acquire(flow, is_bulk ? 8 : 0)) ...
+//   if (FecDecoder* decoder = decoders.acquire(now, flow, is_bulk ? 8 : 0)) ...
 #pragma once
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 
 #include "proto/recovery/tunables.h"
 
@@ -16,18 +17,18 @@ class FlowCache {
  public:
   struct Entry {
     std::uint16_t flow = 0;
-    std::uint64_t last_use = 0;  // 0 if unused
+    std::optional<Instant> last_use;
     Value value{};
   };
 
   // Returns the flow's state, or null. An uncached flow may claim one of the first `claim_limit`
   // entries.
-  Value* acquire(std::uint16_t flow, std::size_t claim_limit) {
-    ++uses_;
+  Value* acquire(Instant now, std::uint16_t flow, std::size_t claim_limit) {
     auto it = std::ranges::find_if(entries_, matches(flow));
-    if (it == entries_.end() && claim_limit > 0) it = claim(flow, std::min(claim_limit, kCount));
+    if (it == entries_.end() && claim_limit > 0)
+      it = claim(now, flow, std::min(claim_limit, kCount));
     if (it == entries_.end()) return nullptr;
-    it->last_use = uses_;
+    it->last_use = now;
     return &it->value;
   }
   const Value* find(std::uint16_t flow) const {
@@ -40,19 +41,17 @@ class FlowCache {
 
  private:
   static auto matches(std::uint16_t flow) {
-    return [flow](const Entry& entry) { return entry.last_use > 0 && entry.flow == flow; };
+    return [flow](const Entry& entry) { return entry.last_use && entry.flow == flow; };
   }
-  auto claim(std::uint16_t flow, std::size_t count) {
+  auto claim(Instant now, std::uint16_t flow, std::size_t count) {
     const auto oldest =
         std::ranges::min_element(entries_.begin(), entries_.begin() + count, {}, &Entry::last_use);
-    if (oldest->last_use > 0 && uses_ - oldest->last_use < kTunables.fec.eviction_age)
-      return entries_.end();
+    if (oldest->last_use > now - kTunables.fec.eviction_age) return entries_.end();
     *oldest = {.flow = flow};
     return oldest;
   }
 
   std::array<Entry, kCount> entries_{};
-  std::uint64_t uses_ = 0;
 };
 
 }  // namespace ginnel::tunnel_arq

@@ -235,7 +235,7 @@ void Receiver::feed_decoder(Instant now, const Frame& frame) {
   const bool is_fec = frame.order == Ordering::kFec;
   const bool is_bulk = !is_fec && frame.packet.size() >= kTunables.fec.bulk_packet_bytes;
   const std::size_t allowed = capacity_ / SourceWindow::kCapacity;
-  FecDecoder* const decoder = decoders_.acquire(frame.flow, is_bulk ? allowed : 0);
+  FecDecoder* const decoder = decoders_.acquire(now, frame.flow, is_bulk ? allowed : 0);
   lacks_decoder_ = decoder == nullptr && is_bulk && allowed < kDecoders;
   if (decoder == nullptr) return;
   if (is_fec) {
