@@ -484,12 +484,13 @@ TEST_P(Triangle, TransportChangeToPeerRelayReachesRelayedSessions) {
   add_vps();
   ASSERT_LE(time_to_detour("vps"), 10);
   ASSERT_TRUE(network_.wait(10s, [&] { return received_ == sent_; }));
-  session(alice_, bob_).probing_packets = 1;  // a route change resets this
+  ASSERT_TRUE(session(alice_, bob_).link());
+  session(alice_, bob_).repair->mode.add(node::IpMode::kLoss);  // a move to TCP clears this
   node::Session& via = session(alice_, vps_);
   via.path.agent.reset();  // follow() ignores sessions that have an agent
   network_.node(alice_)->transports().follow(world_.now(), via, {kTcp, via.route->endpoint});
   ASSERT_TRUE(via.uses_path(kTcp));
-  EXPECT_EQ(session(alice_, bob_).probing_packets, 0);
+  EXPECT_FALSE(session(alice_, bob_).is_managed());
 }
 
 TEST_P(Triangle, RelayBoundIsIgnoredUntilRenewalIsDue) {

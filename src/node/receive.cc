@@ -246,7 +246,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
   if (frame.type == FrameType::kDatagram || frame.type == FrameType::kElection)
     state_.idle.record_use(now);
   switch (frame.type) {
-    case FrameType::kHello: return hello_.handle_hello(now, session, from, body);
+    case FrameType::kHello:
+      LinkRepairManager::handle_hello(now, session);
+      return hello_.handle_hello(now, session, from, body);
     case FrameType::kJoin: return enrollment_.handle_join(now, session, body);
     case FrameType::kProof: return records_.handle_proof(now, session, body);
     case FrameType::kLease: return certificate_.handle_lease(now, session, body);

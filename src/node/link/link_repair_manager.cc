@@ -59,10 +59,7 @@ bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
                              std::optional<Nanoseconds> rtt) {
   if (!session.is_ready()) return false;
   if (shaper_.shapes_ip(session)) add_reason(now, session, IpMode::kHubRate, rtt);
-  if (needs_probing(session, rtt)) {
-    ++session.probing_packets;
-    add_reason(now, session, IpMode::kProbing, rtt);
-  }
+  if (needs_probing(session, rtt)) add_reason(now, session, IpMode::kProbing, rtt);
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
   PeerLink& link = use_link(now, session, rtt);
   grant_capacity(now, link, PeerLink::Direction::kOut);
@@ -140,10 +137,13 @@ bool LinkRepairManager::can_manage(const Session& session) const {
          !sessions_.egresses_over_tcp(session);
 }
 
+// Loss can start at any time. At a high RTT, TCP needs many seconds to recover from the first few
+// losses, so a loss report would come too late.
 bool LinkRepairManager::needs_probing(const Session& session,
                                       std::optional<Nanoseconds> rtt) const {
-  return session.probing_packets < kTunables.mode.probing_packets &&
-         rtt >= kTunables.mode.high_rtt && session.is_ready() && can_manage(session);
+  if (session.repair && session.repair->is_fast) return false;
+  const bool is_long = rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
+  return is_long && session.is_ready() && can_manage(session);
 }
 
 bool LinkRepairManager::needs_slow_path(const Session& session,
@@ -159,6 +159,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   };
   if (std::ranges::none_of(session.key_pairs, is_busy)) return;
   if (!repair_of(session).meter.is_due(now)) return;
+  check_speed(now, session);
   check_saturation(now, session, rtt);
   const auto losses =
       session.repair->meter.sample(now, session.key_pairs, overflow_at_,
@@ -169,6 +170,19 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   }
 }
 
+// The control thread would limit a fast transfer. The receiving end counts it too, for its TCP
+// ACKs.
+void LinkRepairManager::check_speed(Instant now, Session& session) {
+  SessionRepair& repair = *session.repair;
+  if (now - repair.sustained.updated_at() < kTunables.mode.speed_interval) return;
+  repair.sustained.update(now, session.tx_total() + session.rx_total());
+  const double margin = repair.is_fast ? 1 : kTunables.mode.saturation_exit_ratio;
+  const bool is_fast = repair.sustained.rate > margin * kTunables.mode.saturation_rate_max;
+  if (std::exchange(repair.is_fast, is_fast) == is_fast) return;
+  if (is_fast) repair.mode.remove(IpMode::kProbing);
+  out_.forwarding_changed();
+}
+
 // TCP fills the bottleneck queue, which delays and drops interactive packets. Managing it moves
 // that queue here, where they can overtake.
 void LinkRepairManager::check_saturation(Instant now, Session& session,
@@ -176,9 +190,9 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
   SessionRepair& repair = *session.repair;
   repair.demand.update(now, session.tx_total());
   const Instant since = std::exchange(repair.saturated_since, std::nullopt).value_or(now);
-  if (repair.demand.tx_rate < kTunables.mode.saturation_rate_min ||
-      repair.demand.tx_rate > kTunables.mode.saturation_rate_max ||
-      rtt < kTunables.mode.lan_rtt_max || !can_manage(session))
+  if (repair.demand.rate < kTunables.mode.saturation_rate_min ||
+      repair.demand.rate > kTunables.mode.saturation_rate_max || rtt < kTunables.mode.lan_rtt_max ||
+      !can_manage(session))
     return;
   PeerLink& link = use_link(now, session, rtt);
   if (!session.is_managed()) link.request_rtt_sample();
@@ -241,7 +255,7 @@ void LinkRepairManager::review(Instant now, Session& session) {
   // The peer does not report the loss of very sparse traffic.
   const congestion::PathStats path = repair.link->path().stats();
   if (mode.has(IpMode::kLoss) && loss_limits_tcp(path.loss, path.min_rtt)) mode.add(IpMode::kLoss);
-  if (repair.demand.tx_rate >
+  if (repair.demand.rate >
       kTunables.mode.saturation_rate_max * kTunables.mode.saturation_exit_ratio)
     mode.remove(IpMode::kSaturated);
   set_mode(now, session, mode);
@@ -304,13 +318,18 @@ void LinkRepairManager::reset_session(Instant now, Session& session) {
   retire_link(sessions_, *session.repair);
 }
 
+// At either end, the first HELLO arrives about one RTT after its key pair was created.
+void LinkRepairManager::handle_hello(Instant now, Session& session) {
+  if (session.is_ready()) return;
+  session.had_slow_handshake = now - session.key_pair_created >= kTunables.mode.high_rtt;
+}
+
 void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
                                           std::optional<Nanoseconds> rtt) {
   if (needs_slow_path(session, before) != needs_slow_path(session, rtt)) out_.forwarding_changed();
 }
 
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {
-  session.probing_packets = 0;
   if (!session.link()) return;
   if (!is_validated || sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
   session.link()->restart(is_validated);

@@ -41,6 +41,8 @@ class LinkRepairManager : Component {
   // Unless `is_validated`, the new address may be a spoofed victim's, so pending packets are
   // discarded instead of retransmitted.
   void handle_route_change(Instant now, Session& session, bool is_validated);
+  // Call before the HELLO is processed.
+  static void handle_hello(Instant now, Session& session);
   // A new RTT may change whether the path needs probing.
   void handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
                          std::optional<Nanoseconds> rtt);
@@ -55,6 +57,7 @@ class LinkRepairManager : Component {
   bool can_manage(const Session& session) const;
   bool needs_probing(const Session& session, std::optional<Nanoseconds> rtt) const;
   void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
+  void check_speed(Instant now, Session& session);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_loss_report(Instant now, Session& session, wire::LossReport report,
                           std::optional<Nanoseconds> rtt);

@@ -16,7 +16,7 @@ class IpMode {
     kLoss,       // loss would limit TCP
     kSaturated,  // this node fills the bottleneck
     kHubRate,    // a relay has a rate limit
-    kProbing,    // the loss rate is not yet known, and the RTT is high or loss is suspected
+    kProbing,    // a precaution, because the RTT is high or loss is suspected
   };
 
   void add(Reason reason) {

@@ -115,6 +115,8 @@ struct SessionRepair {
   RepairInfo info;                                 // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
+  ThroughputMeter sustained;  // both directions
+  bool is_fast = false;       // too fast to manage as a precaution
 };
 
 // A hub has many idle sessions, so empty members must not allocate. Queues are lists because an
@@ -230,7 +232,7 @@ struct Session {
   bool has_genuine_certificate = false;  // although it was rejected
   bool for_gossip = false;               // opened for gossip, and not used otherwise
   bool wanted = false;                   // used for more than gossip
-  std::uint16_t probing_packets = 0;     // IP packets that probed this route for loss
+  bool had_slow_handshake = false;       // implies a high RTT until that is measured
 
   // --- Activity
   std::optional<Instant> last_used;  // excluding gossip

@@ -1,4 +1,4 @@
-// Measures a session's send rate.
+// Measures a session's data rate.
 #pragma once
 #include <cstdint>
 #include <utility>
@@ -9,17 +9,18 @@
 namespace ginnel::node {
 
 struct ThroughputMeter {
-  // Call a few times per second with a cumulative byte count. `now` must strictly increase.
-  void update(Instant now, std::uint64_t sent) {
+  // Call with a cumulative byte count. `now` must strictly increase.
+  void update(Instant now, std::uint64_t bytes) {
     const std::chrono::duration<float> elapsed = now - std::exchange(updated_at_, now);
-    tx_rate = static_cast<float>(sent_.update(sent)) / elapsed.count();
+    rate = static_cast<float>(bytes_.update(bytes)) / elapsed.count();
   }
+  Instant updated_at() const { return updated_at_; }
 
-  float tx_rate = 0;  // bytes per second, between the last two updates
+  float rate = 0;  // bytes per second, between the last two updates
 
  private:
   Instant updated_at_{-1};
-  CounterDelta sent_;
+  CounterDelta bytes_;
 };
 
 }  // namespace ginnel::node

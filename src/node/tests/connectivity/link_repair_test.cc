@@ -326,8 +326,6 @@ TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   };
   send_to(*hub_, 10);
   EXPECT_EQ(repair().pacing, Pacing::kProbing);
-  send_to(*hub_, 6000, 1ms);
-  ASSERT_EQ(repair().pacing, Pacing::kNone);
   set_bottleneck();
   send_to(*hub_, 20'000, 1ms);
   EXPECT_LT(link_idle_at_ - wire_.now(), 30ms);
@@ -344,7 +342,7 @@ TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   EXPECT_EQ(repair().pacing, Pacing::kSaturated);
   EXPECT_FALSE(repair().is_on);
   send_to(*hub_, 700, 100ms);
-  EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer saturated";
+  EXPECT_EQ(repair().pacing, Pacing::kProbing) << "the path is no longer saturated";
 }
 
 TEST_F(NodeLinkRepairTest, MessagesCanSaturateCleanPath) {
@@ -387,25 +385,37 @@ TEST_F(NodeLinkRepairTest, OverheadExcludesPacedOnlyTraffic) {
   EXPECT_GT(send_messages_for(8s, 5ms).overhead, 0.03);
 }
 
-TEST_F(NodeLinkRepairTest, ProbingOnSaturatedPathDoesNotEndInBurst) {
-  set_bottleneck();
-  send_to(*hub_, 2000, 1ms);
-  for (int i = 0; i < 60; ++i) {
-    send_to(*hub_, 100, 1ms);
-    ASSERT_LT(link_idle_at_ - wire_.now(), 100ms);
-  }
+TEST_F(NodeLinkRepairTest, SuddenLossOnUsedHighRttPathIsRepaired) {
+  send_to(*hub_, 3000);
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
+  const std::uint32_t first = sent_;
+  send_to(*hub_, 200);
+  wire_.run(2s, [] { return false; });
+  EXPECT_EQ(arrived_from(first, *hub_).size(), 200u);
 }
 
-TEST_F(NodeLinkRepairTest, RouteChangeRestartsProbing) {
-  const auto pacing = [&] {
-    return hub_->node->status().peer_info(wire_.now(), alice_->node->self().id)->repair.pacing;
-  };
-  send_between(*hub_, *alice_, 6000, 1ms);
-  ASSERT_EQ(pacing(), Pacing::kNone);
-  ++alice_->host->endpoint.port;
-  send_to(*hub_, 20);
-  send_between(*hub_, *alice_, 300, 10ms);
-  EXPECT_EQ(pacing(), Pacing::kProbing);
+TEST_F(NodeLinkRepairTest, HubRepairsHighRttPathBeforeNodeReportsRtt) {
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
+  const auto carol = start_direct("carol");
+  ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*carol, "bob"); }));
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
+  send_between(*hub_, *carol, 200, 5ms);
+  wire_.run(2s, [] { return false; });
+  EXPECT_EQ(arrived_from(0, *carol).size(), 200u);
+}
+
+TEST_F(NodeLinkRepairTest, HighRttPathIsBypassedOnlyWhileItIsFast) {
+  Session& session = *alice_->node->sessions().find(hub_->node->self().id);
+  for (std::uint64_t* counter : {&session.tx_bytes, &session.rx_bytes}) {
+    for (const unsigned mbits : {100u, 300u, 100u}) {
+      for (int tick = 0; tick < 60; ++tick) {
+        *counter += mbits * 12'500;
+        send_to(*hub_, 1, 50ms);
+        send_between(*hub_, *alice_, 1, 50ms);
+      }
+      EXPECT_EQ(session.is_managed(), mbits < 150) << mbits;
+    }
+  }
 }
 
 TEST_F(NodeLinkRepairTest, RepairedCountResetsPerEpisode) {
