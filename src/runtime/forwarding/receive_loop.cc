@@ -88,6 +88,9 @@ void ReceiveLoop::flush(Instant now) {
   }
   sender_.flush();
   for (const dataplane::RxEvent& entry : out_.control) {
+    // After a pause, the socket holds more than the queue does.
+    if (entry.kind == dataplane::RxEvent::Kind::kFrames && deps_.control.is_full())
+      deps_.control.wait_for_space(kControlQueueTimeout);
     ControlItem item;
     item.event = entry;
     deps_.control.push(item, entry.bytes);

@@ -12,10 +12,6 @@ using dataplane::Outcome;
 
 namespace {
 
-// After link repair fills a gap, TCP bursts a whole window, which can overflow the control queue.
-// Drops here would not be repaired, so wait briefly instead.
-constexpr Nanoseconds kControlQueueTimeout = 10ms;
-
 bool is_tcp(ConstBytes packet) {
   const auto ip = dataplane::IpPacket::parse(packet);
   return ip && ip->protocol == dataplane::kProtocolTcp;
@@ -75,6 +71,7 @@ void TransmitLoop::punt_to_control(ConstBytes read, std::size_t first_segment) {
   if (!packet) return;
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
     const Bytes segment = Bytes(segment_).first(packet->write_segment(i, segment_));
+    // After link repair fills a gap, TCP bursts a whole window. Drops here would not be repaired.
     if (deps_.control.is_full() && is_tcp(segment)) {
       send();
       deps_.control.wait_for_space(kControlQueueTimeout);
