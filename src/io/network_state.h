@@ -68,6 +68,7 @@ struct Route {
   // protocol, because DHCP client scripts add theirs with a plain `ip route add`.
   bool dynamic = false;
   std::uint8_t protocol = kGinnelProtocol;
+  std::uint32_t initial_cwnd = 0;  // TCP segments; 0 for the default. Written, but not read back.
   bool is_unicast() const { return type == RouteType::kUnicast; }
   bool is_default() const;  // includes split default routes
   friend bool operator==(const Route&, const Route&) = default;

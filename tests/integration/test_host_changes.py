@@ -54,6 +54,9 @@ class Host:
 
 def check_device_is_restored(machine, host):
     address = host.initial_state[2][0]
+    for family in ("-4", "-6"):
+        assert "initcwnd 32" in ip(family, "route", "show", "dev", "ginnel0")
+    assert "qlen 4096" in ip("link", "show", "ginnel0")
     host.change("the route was removed", "route", "del", RANGE, "dev", "ginnel0")
     host.change("the address was removed", "address", "del", f"{address}/16", "dev", "ginnel0")
     host.change("the link was set down", "link", "set", "ginnel0", "down")

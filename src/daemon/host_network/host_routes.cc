@@ -1,6 +1,7 @@
 #include "daemon/host_network/host_routes.h"
 
 #include "base/route_rule.h"
+#include "io/linux/tun.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -60,7 +61,8 @@ io::Route HostRoutes::to_route(const Entry& entry) const {
           .source = entry.source,
           .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
           .table = entry.table,
-          .type = entry.type};
+          .type = entry.type,
+          .initial_cwnd = entry.source.is_unspecified() ? io::kTunInitialCwnd : 0};
 }
 
 // Two full tunnels would each carry the other's encrypted packets, in a loop. In that case, all

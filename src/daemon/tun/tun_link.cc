@@ -195,6 +195,7 @@ Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addres
     (void)(*netlink)->remove_address(
         {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});
   }
+  tun_->raise_initial_cwnd(**netlink);
   return {};
 }
 

@@ -64,7 +64,8 @@ Result<void, Error> TunReconciler::restore() const {
   const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
   for (const Prefix& route : tun_drift(tun_, *network).routes) {
-    const auto added = (*netlink)->add_route({.target = route, .index = tun_.device().index()});
+    const auto added = (*netlink)->add_route(
+        {.target = route, .index = tun_.device().index(), .initial_cwnd = io::kTunInitialCwnd});
     if (!added) return added;
   }
   return {};

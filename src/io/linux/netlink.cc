@@ -57,6 +57,8 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
   if (!on_link) request.attribute(RTA_GATEWAY, route.gateway.wire());
   if (!route.source.is_unspecified()) request.attribute(RTA_PREFSRC, route.source.wire());
   if (route.metric != 0) request.attribute_u32(RTA_PRIORITY, route.metric);
+  if (type == RTM_NEWROUTE && route.initial_cwnd != 0)
+    request.begin_nest(RTA_METRICS).attribute_u32(RTAX_INITCWND, route.initial_cwnd).end_nest();
   return request;
 }
 
@@ -210,6 +212,7 @@ Result<void, Error> Netlink::set_link(InterfaceIndex index, const LinkChange& se
   }
   NetlinkRequest request(RTM_NEWLINK, NLM_F_ACK, header);
   if (settings.mtu_bytes) request.attribute_u32(IFLA_MTU, *settings.mtu_bytes);
+  if (settings.queue_packets) request.attribute_u32(IFLA_TXQLEN, *settings.queue_packets);
   if (settings.alias) request.attribute(IFLA_IFALIAS, bytes_of(*settings.alias));
   return change(request, "change interface " + std::to_string(index.value()));
 }

@@ -21,6 +21,7 @@ bool has_ipv6(const std::string& interface);
 
 struct LinkChange {
   std::optional<std::uint32_t> mtu_bytes{};
+  std::optional<std::uint32_t> queue_packets{};
   std::optional<bool> up{};
   std::optional<std::string> alias{};
 };

@@ -8,6 +8,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -150,6 +151,10 @@ Result<void, Error> Tun::configure(Netlink& netlink, const TunSetup& setup) cons
   if (auto result = netlink.disable_link_local(index_); !result) return result;
   auto result = netlink.set_link(index_, {.mtu_bytes = setup.mtu_bytes});
   if (!result) return result;
+  // After link repair fills a gap or the daemon has paused, TCP sends a whole window at once. The
+  // default of 500 packets would drop part of it, where nothing can repair the loss.
+  constexpr std::uint32_t kQueuePackets = 4096;
+  (void)netlink.set_link(index_, {.queue_packets = kQueuePackets});
   for (InterfaceAddress address : setup.addresses) {
     if (!v6 && !address.address.is_v4()) continue;
     address.index = index_;
@@ -162,7 +167,21 @@ Result<void, Error> Tun::configure(Netlink& netlink, const TunSetup& setup) cons
     route.index = index_;
     if (result = netlink.add_route(route); !result) return result;
   }
+  raise_initial_cwnd(netlink);
   return {};
+}
+
+void Tun::raise_initial_cwnd(Netlink& netlink) const {
+  auto routes = netlink.routes();
+  if (!routes) return;
+  std::erase_if(*routes, [](const Route& route) { return route.table != kMainTable; });
+  for (Route route : *routes) {
+    if (route.index != index_ || route.protocol != kKernelProtocol) continue;
+    // The kernel replaces the first route to the target, which might be another device's.
+    if (std::ranges::count(*routes, route.target, &Route::target) > 1) continue;
+    route.initial_cwnd = kTunInitialCwnd;
+    (void)netlink.add_route(route);
+  }
 }
 
 TunResult Tun::read(Bytes buffer) const {

@@ -49,6 +49,10 @@ struct TunResult {
   std::size_t size = 0;  // bytes, header included
 };
 
+// TCP's initial window on routes through the device, in segments. It equals the tunnel's own, and
+// saves almost two round trips over Linux's 10.
+inline constexpr std::uint32_t kTunInitialCwnd = 32;
+
 struct TunSetup {
   std::uint32_t mtu_bytes = 1392;
   std::vector<InterfaceAddress> addresses{};  // `index` is ignored
@@ -80,6 +84,9 @@ class Tun {
   // Sets the MTU, addresses and routes and brings the link up. Skips IPv6 if it is disabled. Does
   // not roll back on failure.
   Result<void, Error> configure(Netlink& netlink, const TunSetup& setup) const;
+  // Applies kTunInitialCwnd to the routes that the kernel has added for the device's addresses.
+  // Best effort; configure() calls it.
+  void raise_initial_cwnd(Netlink& netlink) const;
 
   // Reads one header and packet into a buffer of kTunBufferBytes. Never blocks.
   TunResult read(Bytes buffer) const;
