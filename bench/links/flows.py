@@ -17,7 +17,7 @@ PORT = 5300
 CHUNK = bytes(1 << 16)
 MESSAGE_BYTES = 64
 MESSAGE_INTERVAL = 1 / 30  # seconds
-HEADER = struct.Struct("<cQ")  # connection type and number
+HEADER = struct.Struct("<cQ")  # connection type, and its number or the size to fetch
 NAME_BYTES = 8  # length of the congestion control name in a download request
 SOCKET_TIMEOUT = 30  # seconds
 numbers = itertools.count()
@@ -34,6 +34,22 @@ def read_exactly(connection, size):
     return received
 
 
+def fetch(ns, address, size):
+    """Returns the seconds that it takes to connect, request `size` bytes and receive them, as in HTTP."""
+    with ns.socket(socket.AF_INET, socket.SOCK_STREAM) as connection:
+        connection.settimeout(SOCKET_TIMEOUT)
+        buffer = bytearray(1 << 18)
+        start = time.monotonic()
+        connection.connect(address)
+        connection.sendall(HEADER.pack(b"f", size))
+        while size > 0:
+            received = connection.recv_into(buffer)
+            if not received:
+                raise ConnectionError(f"the download ended {size} bytes early")
+            size -= received
+        return time.monotonic() - start
+
+
 class Sink:
     """The server at the far end. Counts uploaded bytes, serves downloads and echoes messages."""
 
@@ -41,7 +57,7 @@ class Sink:
         self.counts = {}
         self.listener = ns.socket(socket.AF_INET, socket.SOCK_STREAM)
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        # Always reply with CUBIC: BBR would delay replies by 0.1 s every 10 s.
+#Always reply with CUBIC : BBR would delay replies by 0.1 s every 10 s.
         self.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
         self.listener.bind(("0.0.0.0", PORT))
         self.listener.listen(64)
@@ -60,6 +76,9 @@ class Sink:
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 while message := read_exactly(connection, MESSAGE_BYTES):
                     connection.sendall(message)
+                return
+            if kind == b"f":
+                connection.sendall(bytes(number))
                 return
             if kind == b"d":
                 congestion = read_exactly(connection, NAME_BYTES).rstrip()
@@ -149,7 +168,7 @@ class Pings(Connection):
         super().__init__(ns, address, congestion)
 
     def work(self):
-        # Exclude the first exchange, because a proxy may still be connecting at the far end.
+#Exclude the first exchange, because a proxy may still be connecting at the far end.
         self.socket.sendall(bytes(MESSAGE_BYTES))
         read_exactly(self.socket, MESSAGE_BYTES)
         threading.Thread(target=self._send, daemon=True).start()

@@ -87,8 +87,7 @@ def main():
         if (lag := max(lag for _, lag, _ in results.values())) > LAG_US_MAX:
             notes.append(f"On {name}, the emulator's p99 lag reached {lag / 1000:.0f} ms.")
     method = (f"Each rate is one run of {options.seconds} s on a new connection, after a warm-up of {options.warmup} s. "
-              "The rivals start afresh, but Ginnel's session has already measured the loss during the RTT test, "
-              "so its [late start](#known-weaknesses) does not show.")
+              "The rivals start afresh, but Ginnel's session has already measured the loss during the RTT test.")
     save(options, table(["Link", *results, "Ratio to best rival"], rows), " ".join([method, *notes]), plotted=plotted)
 
 
