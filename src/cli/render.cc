@@ -284,7 +284,7 @@ std::string offline_text(const doc::Why::Offline& offline, const Style& style) {
 
 std::string pacing_reason(Pacing pacing) {
   switch (pacing) {
-    case Pacing::kProbing: return "probing a high-RTT path for loss";
+    case Pacing::kProbing: return "a precaution against loss on a high-RTT path";
     case Pacing::kSaturated: return "this node saturates the path, so bursts would be dropped";
     case Pacing::kHubRate: return "the relay has a rate limit";
     case Pacing::kNone: break;
