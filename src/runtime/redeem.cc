@@ -11,7 +11,7 @@
 #include "io/underlay.h"
 #include "node/identity/joiner.h"
 #include "runtime/config/values.h"
-#include "runtime/engine/host_network.h"
+#include "runtime/engine/uplinks.h"
 #include "runtime/outbox.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
@@ -96,7 +96,7 @@ class TcpFallbackDialer {
   TcpFallbackDialer(io::EventLoop& loop, node::Joiner& joiner, const ResolvedHubs& hubs)
       : loop_(loop), joiner_(joiner), hubs_(hubs), alarm_(loop.add_alarm([this] { dial(); })) {}
 
-  Result<void, Error> start(tcp_transport::DialPlanner planner) {
+  Result<void, Error> start(tcp_transport::DialPlanner planner, const io::EgressPolicy& egress) {
     auto created = tcp_transport::TcpTransport::make(
         loop_, std::move(planner), [this](const tcp_fallback::TcpEvent& report) {
           joiner_.set_connected(io::now(), report.to,
@@ -105,6 +105,7 @@ class TcpFallbackDialer {
         });
     if (!created) return Fail(created.error());
     transport_ = *std::move(created);
+    transport_->set_egress_lookup([&egress](const Address& to) { return egress.resolve(to, {}); });
     loop_.set(alarm_, io::now() + tcp_fallback::kTcpRaceDelay);
     return loop_.watch(pool()->fd(), {.read = true}, [this](io::Ready) {
       feed_joiner(joiner_, kTcp, pool()->receive(io::now()));
@@ -158,14 +159,26 @@ RedeemResult make_redeem_result(const node::JoinResult& outcome, const wire::Tok
   return out;
 }
 
-}  // namespace
+// Returns the rules that make each uplink the default, starting with the host's own choice.
+std::vector<io::EgressRules> rules_by_uplink(const UplinkOptions& options) {
+  const auto network = read_host_network();
+  const HostUplinks uplinks =
+      network ? find_uplinks(*network, options).value_or(HostUplinks{}) : HostUplinks{};
+  std::vector out{uplinks.rules};
+  for (std::size_t i = 1; i < uplinks.usable.size(); ++i) {
+    auto& by_source = out.emplace_back(uplinks.rules).by_source;
+    for (const Address& unspecified : {Address::v4(0), Address{}}) {
+      const auto source = uplinks.usable[i].source_for(unspecified);
+      if (source && by_source.contains(*source)) by_source[unspecified] = by_source[*source];
+    }
+  }
+  return out;
+}
 
-Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
+Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::UdpSocket& socket,
+                                           const io::EgressPolicy& egress, Nanoseconds timeout) {
   auto key = io::entropy();
   if (!key) return Fail(key.error());
-  auto socket = io::UdpSocket::open({.gro = false});
-  if (!socket) return Fail(socket.error());
-  io::mark_as_underlay((*socket)->fd());  // passes the kill switch
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
 
@@ -184,11 +197,12 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   io::ReceiveBatch batch(16, 2048);
   TcpFallbackDialer dialer(**loop, joiner, resolved);
   if (request.tcp) {
-    if (auto started = dialer.start(std::move(planner)); !started) return Fail(started.error());
+    if (auto started = dialer.start(std::move(planner), egress); !started)
+      return Fail(started.error());
   }
-  SocketOutbox outbox(**socket, nullptr, dialer.pool());
-  auto watched = (*loop)->watch((*socket)->fd(), {.read = true}, [&](io::Ready) {
-    feed_joiner(joiner, kSocket, (*socket)->receive(batch));
+  SocketOutbox outbox(socket, nullptr, dialer.pool());
+  auto watched = (*loop)->watch(socket.fd(), {.read = true}, [&](io::Ready) {
+    feed_joiner(joiner, kSocket, socket.receive(batch));
   });
   if (!watched) return Fail(watched.error());
   const auto report_progress = [&](const std::string& text) {
@@ -196,7 +210,7 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   };
   report_progress("contacting the hub at " + resolved.text);
   std::optional<Instant> progress_at = start + kProgressDelay;
-  while (!joiner.outcome() && io::now() - start < request.timeout) {
+  while (!joiner.outcome() && io::now() - start < timeout) {
     const Instant now = io::now();
     if (progress_at && *progress_at <= now) {
       report_progress(waiting_message(joiner, resolved.text, request.timeout));
@@ -206,12 +220,12 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
     if (deadline && *deadline <= now) joiner.handle_timeout(now);
     const auto next = drain(joiner, now, outbox, [](auto) {});
     outbox.flush();
-    const Instant timeout_at = start + request.timeout;
+    const Instant timeout_at = start + timeout;
     const Instant end =
         std::min({next.value_or(timeout_at), progress_at.value_or(timeout_at), timeout_at});
     (*loop)->run_once(std::max<Nanoseconds>(end - now, 0ns));
   }
-  (*loop)->unwatch((*socket)->fd());
+  (*loop)->unwatch(socket.fd());
   if (joiner.outcome() && *joiner.outcome()) {
     return make_redeem_result(**joiner.outcome(), request.token);
   }
@@ -221,6 +235,30 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
                     "check that the hub is running and reachable over UDP or TCP"};
   tcp_fallback::append_dial_failure(dialer.failure(), unreachable);
   return Fail(std::move(unreachable));
+}
+
+}  // namespace
+
+// Repeating a JOIN does not use up the token. The turns grow, so that a slow hub gets enough time.
+Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
+  constexpr Nanoseconds kUplinkTurnStep = 4s;
+  io::EgressPolicy egress;
+  auto socket = io::UdpSocket::open({.gro = false, .egress = &egress});
+  if (!socket) return Fail(socket.error());
+  io::mark_as_underlay((*socket)->fd());  // passes the kill switch
+  const auto uplinks = rules_by_uplink({request.uplinks, {}, io::mark_of((*socket)->fd())});
+  Nanoseconds left = request.timeout;
+  Nanoseconds turn = uplinks.size() > 1 ? kUplinkTurnStep : left;
+  for (std::size_t i = 0;;) {
+    egress.set(uplinks[i]);
+    auto result = redeem_through(request, **socket, egress, std::min(turn, left));
+    left -= turn;
+    if (result || left <= 0ns) return result;
+    if (result.error().code == Errc::kTimeout) continue;  // the hub is busy
+    if (result.error().code != Errc::kHubUnreachable) return result;
+    i = (i + 1) % uplinks.size();
+    if (i == 0) turn += kUplinkTurnStep;
+  }
 }
 
 }  // namespace ginnel::runtime

@@ -13,6 +13,7 @@
 #include "base/instant.h"
 #include "proto/wire/join.h"
 #include "proto/wire/token.h"
+#include "runtime/config/config.h"
 #include "runtime/tcp_transport/dial_planner.h"
 
 namespace ginnel::runtime {
@@ -26,6 +27,7 @@ struct RedeemRequest {
   Nanoseconds timeout = 15s;
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
   std::optional<tcp_transport::DialPlanner> tcp{};        // if unset, only UDP is tried
+  config::Config::Uplinks uplinks{};
 };
 
 struct RedeemResult {
@@ -35,7 +37,8 @@ struct RedeemResult {
   std::vector<wire::HubEntry> hubs;
 };
 
-// Tries the token's hubs in turn, blocking until one enrolls the node or the timeout expires.
+// Tries the token's hubs and the host's uplinks in turn, blocking until a hub enrolls the node or
+// the timeout expires.
 // Errors: kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken, kClock, kDenied
 // (with the hub's reason), kHubUnreachable (with the addresses tried).
 Result<RedeemResult, Error> redeem_token(const RedeemRequest& request);

@@ -129,6 +129,11 @@ def test_node_starts_while_the_preferred_uplink_is_dead(ginnel):
         assert "uplink eth0 is down" in diagnosis and "not responding" not in diagnosis
 
 
+def test_node_enrolls_while_the_preferred_uplink_is_dead(ginnel):
+    with uplink_lab(ginnel, prepare=lambda lab: lab.fail("eth0")) as lab:
+        wait_for("a reply", lambda: can_ping(lab))
+
+
 def test_unprivileged_embedded_node_loses_no_message(ginnel, artifact):
     with uplink_lab(ginnel) as lab, tempfile.TemporaryDirectory() as home:
         lab.alice.stop()

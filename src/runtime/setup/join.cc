@@ -113,6 +113,7 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
       token,           identity.identity,  identity.session, enrollment.name, enrollment.chain,
       options.timeout, options.on_progress};
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, io::environment);
+  request.uplinks = config.uplinks;
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
   enrollment.chain = std::move(redeemed->chain);
