@@ -141,12 +141,19 @@ void Receiver::count_peer_drop(const Origin& origin, Drop reason) {
 
 // --- 4: dispatch
 
+bool is_probing(ConstBytes plaintext) {
+  using enum wire::FrameType;
+  return std::ranges::any_of(
+      std::array{kProbe, kProbeResponse, kMeasure, kMeasureAck},
+      [&](wire::FrameType type) { return wire::is_single_frame(type, plaintext); });
+}
+
 void Receiver::handle_decrypted(const RxContext& rx, const Origin& origin, Bytes plaintext,
                                 ReceiveOutput& out) {
   using Packet = wireguard::Activity::Packet;
   origin.key_pair->activity().record_received(
       rx.now, plaintext.empty() ? Packet::kKeepalive : Packet::kData);
-  report_session_update(rx, origin, out);
+  report_session_update(rx, origin, plaintext, out);
   switch (wire::inner_kind(plaintext)) {
     case wire::InnerKind::kKeepalive: return;
     case wire::InnerKind::kUnknown: return count_peer_drop(origin, Drop::kUnknownInner);
@@ -170,7 +177,7 @@ void Receiver::punt_to_control(const RxContext& rx, const Origin& origin, Bytes 
 }
 
 void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
-                                     ReceiveOutput& out) {
+                                     ConstBytes plaintext, ReceiveOutput& out) {
   const bool confirmed = origin.key_pair->take_first_received(queue_);
   bool is_new_source = rx.from != origin.expected ||
                        (origin.expected_local != Address{} && rx.local != origin.expected_local);
@@ -179,7 +186,7 @@ void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
   } else {
     auto& reported = origin.traffic->source_reported_ns;
     const Instant last{reported.load(std::memory_order_relaxed)};
-    is_new_source = rx.now - last >= kSourceReportInterval;
+    is_new_source = rx.now - last >= kSourceReportInterval && !is_probing(plaintext);
     if (is_new_source) reported.store(rx.now.ns, std::memory_order_relaxed);
   }
   if (!confirmed && !is_new_source) return;

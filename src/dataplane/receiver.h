@@ -137,7 +137,8 @@ class Receiver {
   void handle_ip(const RxContext& rx, const Origin& origin, Bytes plaintext, ReceiveOutput& out);
   bool passes_acl(const RxContext& rx, const Origin& origin, ConstBytes packet, const IpPacket& ip,
                   ReceiveOutput& out);
-  void report_session_update(const RxContext& rx, const Origin& origin, ReceiveOutput& out);
+  void report_session_update(const RxContext& rx, const Origin& origin, ConstBytes plaintext,
+                             ReceiveOutput& out);
   void count_peer_drop(const Origin& origin, Drop reason);
   void forward(const RxContext& rx, const Transmit& transmit, Bytes bytes, ReceiveOutput& out);
 
@@ -147,5 +148,8 @@ class Receiver {
   std::size_t queue_;
   IcmpErrorGenerator icmp_;
 };
+
+// Returns true if the packet only tests a path, so that its source is no reason to send there.
+bool is_probing(ConstBytes plaintext);
 
 }  // namespace ginnel::dataplane

@@ -35,8 +35,8 @@ ginnel_module(node_hubs
     hub_client/hub_status.cc hub_client/lan_discovery.cc hub_client/learned_hubs.cc
     hub_client/link.cc hub_client/peer_cache.cc hub_client/revoked_hub_probe.cc hub_client/table.cc
     hub_server/enrollment_server.cc hub_server/lease_issuer.cc hub_server/peer_table.cc
-    hub_server/registrar.cc paths/address_observers.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
-    relay/peer_relays.cc relay/relay_server.cc
+    hub_server/registrar.cc paths/address_observers.cc paths/describe.cc paths/hub_paths.cc
+    paths/mtu.cc paths/path_manager.cc relay/peer_relays.cc relay/relay_server.cc
   DEPS ginnel_node_coordination)
 
 # State that the whole network agrees on.

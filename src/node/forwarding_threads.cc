@@ -33,10 +33,7 @@ void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverInd
   const auto pair = std::ranges::find(session->key_pairs, index, &wireguard::KeyPair::local_index);
   if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
   record_activity(arrived, *session, from);
-  sources_.handle_authenticated(now, *session, from, local);
-  link_repair_.check_path(now, *session, paths_.rtt(*session));
-  session->rx_bytes += plaintext.size();
-  handle_plaintext(now, *session, from, plaintext);
+  handle_authenticated(now, *session, from, local, plaintext);
 }
 
 void Node::handle_receive_report(Instant now, wireguard::ReceiverIndex index,
@@ -52,6 +49,7 @@ void Node::handle_receive_report(Instant now, wireguard::ReceiverIndex index,
   }
   if (!session || !report.from) return;
   record_activity(now, *session, *report.from);
+  paths_.follow_source(now, *session, *report.from);
   sources_.handle_authenticated(now, *session, *report.from, local);
 }
 

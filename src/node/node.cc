@@ -266,6 +266,7 @@ void Node::handle_uplink_change(Instant now) {
   for (const auto& [handle, hub] : state_.sessions.hubs()) {
     const auto endpoint = uplinks_.endpoint_of(*hub);
     if (!endpoint || !hub->is_direct()) continue;
+    paths_.close(now, *hub);
     session_manager_.set_route(now, *hub, {kSocket, *endpoint});
     if (hub->is_to_online_hub())
       state_.sessions.push_frame(*hub, wire::Ping{.id = kLivenessProbeId});
@@ -326,8 +327,11 @@ void Node::handle_route_change(Instant now, Session& session) {
   state_.sessions.wake(session);
   if (!session.id) return;
   peer_cache_.handle_session_changed(now, session);
-  relay_server_.move(*session.id, *session.route);
   state_.out.emit(PeerChanged{*session.id});
+}
+
+void Node::handle_default_route_change(const Session& session) {
+  if (session.id) relay_server_.move(*session.id, *session.default_route());
 }
 
 void Node::handle_peer_disconnected(const Id& id) {

@@ -213,6 +213,7 @@ class Node final : ChangeObserver,
   void handle_peer_accepted(Instant now, Session& session,
                             const HelloHandler::Accepted& hello) override;
   void handle_route_change(Instant now, Session& session) override;
+  void handle_default_route_change(const Session& session) override;
   void handle_peer_disconnected(const Id& id) override;
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
@@ -232,6 +233,10 @@ class Node final : ChangeObserver,
                         const Address& local);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                    const Address& local);
+  void handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
+                            const Address& local, Bytes plaintext);
+  void answer_probe(Instant now, Session& session, const wireguard::Route& from,
+                    const Address& local, ConstBytes packet);
   void record_activity(Instant now, Session& session, const wireguard::Route& from) override;
   void handle_plaintext(Instant now, Session& session, const wireguard::Route& from,
                         Bytes plaintext) override;

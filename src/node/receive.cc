@@ -9,6 +9,7 @@
 
 #include "base/reader.h"
 #include "dataplane/ip_packet.h"
+#include "dataplane/receiver.h"
 #include "node/common/ping_ids.h"
 #include "node/kv/kv_service.h"
 #include "node/node.h"
@@ -102,13 +103,35 @@ void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Byte
   state_.sessions.wake(*session);
   if (opened->type == wireguard::MessageType::kCookieReply) return;
   record_activity(now, *session, {path, from});
-  sources_.handle_authenticated(now, *session, {path, from}, local);
-  link_repair_.check_path(now, *session, paths_.rtt(*session));
+  // An attacker may have intercepted an initiation and forwarded it from another address.
+  if (opened->type == wireguard::MessageType::kInitiation)
+    return sources_.handle_authenticated(now, *session, {path, from}, local);
   if (opened->key_pair) session->key_pair_created = opened->key_pair->created();
-  if (!opened->plaintext.empty()) {
-    session->rx_bytes += opened->plaintext.size();
-    handle_plaintext(now, *session, {path, from}, opened->plaintext);
-  }
+  handle_authenticated(now, *session, {path, from}, local, opened->plaintext);
+}
+
+void Node::handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
+                                const Address& local, Bytes plaintext) {
+  session.rx_bytes += plaintext.size();
+  if (!PathManager::has_agent(session) && dataplane::is_probing(plaintext))
+    return answer_probe(now, session, from, local, plaintext);
+  paths_.follow_source(now, session, from);
+  sources_.handle_authenticated(now, session, from, local);
+  link_repair_.check_path(now, session, paths_.rtt(session));
+  if (!plaintext.empty()) handle_plaintext(now, session, from, plaintext);
+}
+
+void Node::answer_probe(Instant now, Session& session, const wireguard::Route& from,
+                        const Address& local, ConstBytes packet) {
+  const auto frame = wire::FrameReader(packet).next();
+  if (!frame || !authorize_frame(now, session, *frame)) return;
+  // Unlike PROBE, this arrives only at the address that the node has selected.
+  if (frame->type == FrameType::kMeasure) sources_.handle_authenticated(now, session, from, local);
+  std::array<std::byte, 256> response;
+  const std::size_t size = paths_.answer_probe(now, session, from, *frame, response);
+  if (size == 0 || !relay_shaper_.may_probe(now, session, from)) return;
+  packets_.seal_and_send(now, session, from, sources_.for_reply(local),
+                         ConstBytes(response).first(size));
 }
 
 void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
@@ -117,7 +140,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
   if (Reader(bytes).u16be() != stun::kBindingResponse) {
     return hub_.handle_stun(now, path, from, bytes, sources_.for_reply(local));
   }
-  uplinks_.handle_stun_response(now, bytes);
+  uplinks_.handle_stun_response(now, from, bytes);
   const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
                        (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
   if (!handled) return;
@@ -243,6 +266,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
   const ConstBytes body = frame.body;
   uplinks_.handle_frame(now, session, from, frame);
   transports_.handle_frame(now, session, from, frame);
+  paths_.follow_frame(now, session, from, frame);
+  if (frame.type == FrameType::kDatagram) session.data_at = now;
   if (frame.type == FrameType::kDatagram || frame.type == FrameType::kElection)
     state_.idle.record_use(now);
   switch (frame.type) {
@@ -258,6 +283,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       return hello_.handle_goodbye(now, session, body);
     case FrameType::kPing:
       if (const auto ping = state_.out.parsed(wire::parse_ping(body))) {
+        if (ping->id < kReservedPingIdMin) session.data_at = now;
         // Strip an MTU probe's padding so that the reply always fits.
         wire::Pong pong{*ping};
         if (ping->id == kMtuProbeId) pong.ping.padding = {};
@@ -332,6 +358,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
   if (!access_.allow_inbound(now, session, packet, *header))
     return state_.out.count_drop(DropReason::kAclDenied);
   state_.idle.record_use(now);
+  session.data_at = now;
   if (table_builder_.should_forward(session, header->destination))
     return handle_tun_packet(now, packet);
   state_.out.emit(TunPacket{to_vector(packet.first(header->size))});
@@ -360,6 +387,7 @@ void Node::handle_stream_events(Instant now, Session& session) {
   while (const auto event = messaging_.poll_event(session)) {
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
       state_.idle.record_use(now);
+      session.data_at = now;
       messaging_.handle_arrived(now, session, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
       messaging_.streams().handle_opened(session, opened->kcp_stream);

@@ -218,13 +218,16 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 }
 
 void Node::schedule_session(Instant now, Session& session) {
+  paths_.review(now, session);
   paths_.report_traffic(now, session);
   peer_relays_.review(now, session);
   observers_.review(now, session);
   port_searches_.review(now, session);
   messaging_.update_peer_timeout(now, session);
-  if (session.last_used > now - 1s && session.messages.has_unacknowledged())
+  if (session.last_used > now - 1s && session.messages.has_unacknowledged()) {
     state_.idle.record_use(now);  // messages are in flight
+    session.data_at = now;
+  }
   state_.sessions.set_deadline(session, next_deadline(session));
 }
 

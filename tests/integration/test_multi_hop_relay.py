@@ -1,4 +1,4 @@
-"""Messages, IP packets and TCP are relayed across two hubs when the peers have no reachable hub in common."""
+"""A hub that cannot be reached directly, and the peers behind it, are reached through another hub or a peer relay."""
 import subprocess
 import sys
 
@@ -78,3 +78,21 @@ def test_traffic_crosses_two_hubs(cluster):
     assert wait_until(lambda: hub_entry(alice, hub2).get("via") is None
                       and hub_entry(alice, hub2)["state"] == "online"), \
         "the direct path to the second hub is restored"
+
+
+def test_blocked_hub_is_reached_through_a_peer_relay_after_a_restart(cluster):
+    hub, relay, alice, _ = cluster.hubs
+    hub.run("init", "--hub", "--name", hub.name, "--public", f"{hub.address}:{PORT}")
+    start(hub)
+    for peer in (relay, alice):
+        peer.run("join", "--token-file", "-", "--name", peer.name, text=hub.run("invite"))
+    relay.run("config", "set", "relay.enable", "true")
+    for peer in (relay, alice):
+        start(peer)
+    alice.run("wait", "--peer", relay.name, "--timeout", "30")
+    alice.stop()
+    alice.cut([hub])
+    start(alice)
+    address = hub.status()["self"]["addresses"][0]
+    assert wait_until(lambda: can_ping(alice.ns, address, "-s1200")), "the hub responds"
+    assert alice.json("hubs")["hubs"][0]["via"] == relay.name

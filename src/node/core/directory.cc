@@ -36,9 +36,12 @@ void Directory::set_hub_entry(const Id& hub, const Id& peer, HubEntry entry) {
   }
   const auto claimed = wire::parse_network_info(entry.network_info);
   it->second.hubs.insert_or_assign(hub, std::move(entry));
+  set_relay(peer, claimed && claimed->is_relay && network_info(it->second, hub).is_relay);
+}
+
+void Directory::set_relay(const Id& peer, bool is_relay) {
   relays_.erase(peer);
-  if (claimed && claimed->is_relay && !peer.is_hub() && network_info(it->second, hub).is_relay)
-    relays_.insert(peer);
+  if (is_relay && !peer.is_hub()) relays_.insert(peer);
 }
 
 wire::NetworkInfo Directory::network_info(const Peer& peer, const Id& hub) const {

@@ -43,6 +43,8 @@ class Directory {
   bool set_record(const PeerRecord& record);
   // Ignored if the peer has no record.
   void set_hub_entry(const Id& hub, const Id& peer, HubEntry entry);
+  // Records whether the peer offers to relay. Requires that it has a record.
+  void set_relay(const Id& peer, bool is_relay);
   void record_seen(const Id& peer, Instant when);
   // Keeps the record, so the name and Id still resolve.
   void remove_hub_entry(const Id& hub, const Id& peer);

@@ -44,9 +44,9 @@ class SessionControl {
   virtual Session* create_session(Instant now, const crypto::SessionPublic& key) = 0;
   virtual void drop_session(wireguard::PeerHandle handle, const Error& reason) = 0;
   virtual void set_route(Instant now, Session& session, const wireguard::Route& route) = 0;
-  /// Makes the route follow the peer's source address instead of a path agent, and enables
-  /// duplicate-identity detection for the session.
-  virtual void enable_roaming(Session& session) = 0;
+  /// Sets SessionPath::direct.
+  virtual void set_direct_route(Instant now, Session& session,
+                                const std::optional<wireguard::Route>& route) = 0;
   /// Switches to the session key in `record`. Returns false unless `record` is a newer certificate
   /// of the same peer.
   virtual bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) = 0;

@@ -34,7 +34,7 @@ void SourceSelector::handle_authenticated(Instant now, const Session& session,
   prune();
   const Contact before = std::exchange(contacts_[from.endpoint], {session.handle, local, now});
   const bool changed = before.local != local || before.session != session.handle;
-  if (changed && session.route == from) out_.forwarding_changed();
+  if (changed && session.default_route() == from) out_.forwarding_changed();
 }
 
 void SourceSelector::prune() {
@@ -53,7 +53,7 @@ void SourceSelector::handle_addresses_changed(const std::vector<Address>& before
 
 bool SourceSelector::is_on_route(const Endpoint& remote, const Contact& contact) const {
   const Session* session = find(contact.session);
-  return session && session->route == wireguard::Route{kSocket, remote};
+  return session && session->udp_endpoint() == remote;
 }
 
 // Setting a source costs a control message per send, so omit it if the kernel has no other choice.

@@ -89,10 +89,9 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
     const Session* hub = find(relay->hub);
     if (!hub || !hub->can_relay()) return out;
     // The control thread adds the second relay header, or holds the packets.
-    out.slow_path =
-        out.slow_path || is_relay_path(hub->route->path) || sessions_.is_signaling_only(session);
+    out.slow_path = out.slow_path || !hub->is_direct() || sessions_.is_signaling_only(session);
     const RelaySlot slot = *hub->relay_slot();
-    out.to = hub->route->endpoint;
+    out.to = hub->default_route()->endpoint;
     out.relay = dataplane::RelayVia{slot.index, relay->destination, slot.key};
   }
   out.key_pair = device_.current_key_pair(session.handle);

@@ -37,7 +37,6 @@ class HubCertificateFetcher {
   // Sets the pause after each round of endpoints, or 0 for none. Lowering it retries immediately.
   void set_backoff(Instant now, Nanoseconds backoff);
   void stop(std::uint64_t hub) { queries_.erase(hub); }
-  bool is_active(std::uint64_t hub) const { return queries_.contains(hub); }
 
   // Returns true if the datagram matched a pending request.
   bool handle_response(Instant now, const Endpoint& from, ConstBytes datagram);

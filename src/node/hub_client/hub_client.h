@@ -18,9 +18,6 @@ namespace ginnel::node {
 
 // How long to try each of a hub's endpoints.
 inline constexpr Nanoseconds kHubEndpointTimeout = 1s;
-// Timing of the direct path probes to a hub that is reached through another hub.
-inline constexpr Nanoseconds kDirectProbeDuration = 3s;
-inline constexpr Nanoseconds kDirectProbeInterval = 30s;
 // Retry delay after being rejected as revoked or not allowed.
 inline constexpr Nanoseconds kRejectedBackoff = 10s;
 
@@ -139,9 +136,6 @@ class HubClient : Component {
   static std::vector<Endpoint> endpoints_of(const Session& hub);
   // Returns the endpoints of configured hubs whose key is still unknown.
   std::vector<Endpoint> unidentified_endpoints() const;
-  static bool is_response_overdue(Instant now, const Session& hub) {
-    return hub.hub.link && hub.hub.link->is_response_overdue(now);
-  }
 
   // --- Driver API
 
@@ -161,10 +155,6 @@ class HubClient : Component {
   std::optional<Instant> next_timeout() const;
 
  private:
-  // A certificate query id below this value is an index into configured_. Any other id is this
-  // value plus the session handle of a relayed hub.
-  static constexpr std::uint64_t kRelayedHubQueryBase = std::uint64_t{1} << 32;
-
   struct ConfiguredHub {
     std::string text;
     std::optional<crypto::SessionPublic> key;  // from the configuration or the certificate
@@ -194,9 +184,7 @@ class HubClient : Component {
   void apply_interval(Instant now, Session& hub);
   void try_next_endpoint(Instant now, Session& hub);
   bool is_registered_here(const Session& hub) const;
-  bool is_relayed(const Session& hub) const;
-  void probe_direct_path(Instant now, Session& hub);
-  void switch_to_direct_path(Instant now, const HubCertificate& found);
+  std::optional<wireguard::Route> next_relayed_route(Instant now, Session& hub);
   void set_observed(Instant now, const Session& hub, const Endpoint& observed);
   void resume_waiting_sessions(Instant now);
 

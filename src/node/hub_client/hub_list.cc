@@ -160,6 +160,7 @@ void HubClient::connect(Instant now, const crypto::SessionPublic& key) {
 void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> endpoints) {
   session.hub.dialer->endpoints = std::move(endpoints);
   session.hub.dialer->endpoint = 0;
+  paths_.refresh(now, session);
   wake(session);
   const std::vector<Endpoint>& candidates = session.hub.dialer->endpoints;
   const bool is_current =
@@ -172,10 +173,6 @@ void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> en
 
 void HubClient::handle_certificates(Instant now) {
   while (const auto found = certificate_fetcher_.poll_event()) {
-    if (found->hub >= kRelayedHubQueryBase) {
-      switch_to_direct_path(now, *found);
-      continue;
-    }
     const auto index = static_cast<std::size_t>(found->hub);
     ConfiguredHub& hub = configured_[index];
     const auto record = trust_.inspect(found->chain, wall(now));
@@ -298,14 +295,13 @@ void HubClient::refresh_stun_servers(Instant now) {
   std::vector<StunServer> servers;
   for (const auto& [handle, session] : sessions_.hubs()) {
     if (session->hub.dialer->endpoints.empty()) continue;
-    const bool online = session->is_to_online_hub() && session->route && !is_relayed(*session);
     // Unvalidated learned endpoints get handshakes but no STUN.
-    const bool answered = session->has_key_pair && session->route && !is_relayed(*session);
+    const bool answered =
+        (session->is_to_online_hub() || session->has_key_pair) && session->is_direct();
     const Endpoint& first = session->hub.dialer->endpoints[0];
-    if (!online && !answered && learned_.is_unvalidated(nat64_.original(first))) continue;
+    if (!answered && learned_.is_unvalidated(nat64_.original(first))) continue;
     StunServer& server = servers.emplace_back();
-    server.main =
-        (online || answered) && session->uses_path(kSocket) ? session->route->endpoint : first;
+    server.main = answered ? session->udp_endpoint().value_or(first) : first;
     const auto& registration = session->hub.link->registration();
     if (registration) server.probe_port = registration->probe_port;
   }
@@ -363,7 +359,7 @@ bool HubClient::has_all_hubs() const {
 
 std::optional<Endpoint> HubClient::endpoint() const {
   for (const auto& [handle, session] : sessions_.hubs()) {
-    if (session->route && !is_relayed(*session)) return session->route->endpoint;
+    if (session->is_direct()) return session->default_route()->endpoint;
   }
   return std::nullopt;
 }

@@ -46,7 +46,7 @@ void HubClient::learn(Instant now, const Id& id, const records::HubInfo& info) {
 
   const Session* session = find(id);
   if (session && session->is_to_online_hub()) {
-    if (session->is_direct()) hub.validated = nat64_.original(session->route->endpoint);
+    if (session->is_direct()) hub.validated = nat64_.original(session->default_route()->endpoint);
     if (session->key != info.session) return;  // its HELLO switches the session to the new key
   }
   const bool has_rotated =

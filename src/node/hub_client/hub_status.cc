@@ -21,7 +21,7 @@ bool HubClient::is_clock_confirmed() const {
   return std::ranges::any_of(sessions_.hubs(), [&](const auto& entry) {
     const Session& hub = *entry.second;
     if (!hub.is_to_online_hub() || !hub.route) return false;
-    const auto response = local_endpoints_.nat().last_response(hub.route->endpoint);
+    const auto response = local_endpoints_.nat().last_response(hub.default_route()->endpoint);
     return response && response->clock &&
            std::chrono::abs(*response->clock - wall(response->at)) < kClockSkewMax;
   });
@@ -30,7 +30,7 @@ bool HubClient::is_clock_confirmed() const {
 HubSymptoms HubClient::collect_symptoms(const Session& hub) const {
   HubSymptoms out;
   out.hub = name_of(hub);
-  if (out.hub.empty() && hub.route && !is_relayed(hub)) out.hub = hub.route->endpoint.text();
+  if (out.hub.empty() && hub.route && !hub.is_relayed()) out.hub = hub.route->endpoint.text();
   out.wrong_network = std::ranges::any_of(configured_, [&](const ConfiguredHub& configured) {
     return configured.key == hub.key && configured.wrong_network;
   });
@@ -64,7 +64,7 @@ HubStatus HubClient::status(const Session& session) const {
   if (hub) out.id = hub->record.id;
   out.name = name_of(session);
   out.rtt = session.rtt();
-  if (is_relayed(session)) {
+  if (session.is_relayed()) {
     out.via = paths_.relay_name(session.route->path);
   } else if (session.route) {
     out.endpoint = session.route->endpoint.text();

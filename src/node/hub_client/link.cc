@@ -6,6 +6,9 @@
 namespace ginnel::node {
 namespace {
 
+// Long enough to reach a peer relay and get a slot.
+constexpr Nanoseconds kRelaySearchDuration = 10s;
+
 // An Id is a hash, so its last bytes are as good as random ones.
 std::uint16_t phase_of(const Id& id) {
   return static_cast<std::uint16_t>(id.uuid()[14] << 8 | id.uuid()[15]);
@@ -34,12 +37,11 @@ void HubClient::add(Instant now, const crypto::SessionPublic& key,
   session->hub.dialer->endpoint = 0;
   if (!is_new) return;
   idle_.record_use(now);
-  // The session may have started as a relayed peer session, but a hub should be reached directly.
-  session_control_->enable_roaming(*session);
+  // The session may have started as a peer session.
+  paths_.close(now, *session);
+  device_.pin_endpoint(session->handle, takeover_delay(config_.hub_heartbeat));
   wake(*session);
-  const bool keep_route =
-      session->has_key_pair && session->route && !is_relay_path(session->route->path);
-  if (!keep_route)
+  if (!session->has_key_pair)
     session_control_->set_route(now, *session, {kSocket, session->hub.dialer->endpoints.front()});
   if (session->has_key_pair) {
     if (session->is_ready()) session->hub.link->session_up(now);
@@ -69,18 +71,17 @@ void HubClient::handle_session_timeout(Instant now, Session& hub) {
     sessions_.send_control(hub, request->kControlType, wire::to_bytes(*request));
 }
 
-// Cycles through the hub's endpoints, then tries another hub's relay.
+// Cycles through the hub's endpoints, then tries a relay. Probes need keys, so
+// path selection takes over only after the handshake.
 void HubClient::try_next_endpoint(Instant now, Session& hub) {
   HubDialer& dialer = *hub.hub.dialer;
   if (!dialer.next || *dialer.next > now || dialer.endpoints.empty()) return;
-  if (hub.has_key_pair && is_relayed(hub)) return probe_direct_path(now, hub);
   dialer.next = now + kHubEndpointTimeout;
   if (hub.has_key_pair) return;
   if (is_registered_here(hub)) return device_.start_handshake(now, hub.handle);
   dialer.endpoint = (dialer.endpoint + 1) % (dialer.endpoints.size() + 1);
   const bool tried_all = dialer.endpoint == dialer.endpoints.size();
-  const Peer* known = tried_all ? directory_.find_session_key(hub.key) : nullptr;
-  const auto detour = known ? paths_.relayed_route_to(known->record.id) : std::nullopt;
+  const auto detour = tried_all ? next_relayed_route(now, hub) : std::nullopt;
   if (tried_all && !detour) dialer.endpoint = 0;
   if (dialer.endpoint == 0) dialer.next = now + std::max(kHubEndpointTimeout, idle_.backoff());
   session_control_->set_route(
@@ -102,35 +103,23 @@ bool HubClient::is_registered_here(const Session& hub) const {
   return hub.id && registered_->is_registered(*hub.id);
 }
 
-// --- Hubs reached through another hub
-
-bool HubClient::is_relayed(const Session& hub) const {
-  return hub.route && is_relay_path(hub.route->path);
-}
-
-// Probes with certificate requests, so the session only moves once the right hub responds.
-void HubClient::probe_direct_path(Instant now, Session& hub) {
-  const std::uint64_t query_id = kRelayedHubQueryBase + hub.handle.value();
-  const bool was_probing = certificate_fetcher_.is_active(query_id);
-  if (was_probing) {
-    certificate_fetcher_.stop(query_id);
-  } else {
-    certificate_fetcher_.start(now, query_id, hub.hub.dialer->endpoints);
+// Also asks for peer relays, unless the hub is evidently down or has rejected this node.
+std::optional<wireguard::Route> HubClient::next_relayed_route(Instant now, Session& hub) {
+  HubDialer& dialer = *hub.hub.dialer;
+  if (const Peer* known = directory_.find_session_key(hub.key)) dialer.id = known->record.id;
+  for (const auto& [id, learned] : learned_.all()) {
+    if (!dialer.id && learned.info.session == hub.key) dialer.id = id;
   }
-  hub.hub.dialer->next =
-      now + (was_probing ? std::max(kDirectProbeInterval, idle_.discovery_backoff())
-                         : kDirectProbeDuration);
-}
-
-void HubClient::switch_to_direct_path(Instant now, const HubCertificate& found) {
-  Session* hub =
-      find(wireguard::PeerHandle(static_cast<std::uint32_t>(found.hub - kRelayedHubQueryBase)));
-  const auto record = trust_.inspect(found.chain, wall(now));
-  const bool is_expected_hub = hub && hub->is_to_hub() && record && record->session_key == hub->key;
-  if (!is_expected_hub || !is_relayed(*hub)) return;  // another hub has this address
-  certificate_fetcher_.stop(found.hub);
-  session_control_->set_route(now, *hub, {kSocket, found.endpoint});
-  announce_to(now, *hub);
+  if (!dialer.id) return std::nullopt;
+  const bool may_be_up = !has_online_hub() || is_listed_online(*dialer.id);
+  const Instant until = now + kRelaySearchDuration;
+  if (may_be_up && !hub.rejection() &&
+      dialer.seeks_relays_until <= until - idle_.discovery_backoff())
+    dialer.seeks_relays_until = until;
+  const std::vector<path::Relay> relays = paths_.relays_of(hub);
+  if (relays.empty()) return std::nullopt;
+  const path::Relay& relay = relays[dialer.relayed_attempts++ % relays.size()];
+  return wireguard::Route{relay.path, relay.endpoint};
 }
 
 // --- TCP fallback support
@@ -166,8 +155,8 @@ void HubClient::send_register(Instant now, Session& hub, std::vector<wire::LinkR
   message.network_info = local_endpoints_.network_info();
   message.links = std::move(links);
   // A hub's NAT may also have opened a path from a temporary port, which proves nothing.
-  if (hub.uses_path(kSocket)) {
-    const Endpoint at = nat64_.original(hub.route->endpoint);
+  if (hub.udp_endpoint()) {
+    const Endpoint at = nat64_.original(*hub.udp_endpoint());
     const std::vector<Endpoint> advertised = learned_.endpoints_of(hub.key);
     if (is_configured_at(hub.key, at) ||
         std::ranges::count(advertised, at.port, &Endpoint::port) > 0)
@@ -218,7 +207,8 @@ void HubClient::handle_not_registered(Instant now, Session& hub) {
 void HubClient::handle_hello(Instant now, Session& hub, bool is_new) {
   if (!hub.is_to_hub() || !is_new) return;
   hub.hub.link->session_up(now);
-  hub.hub.dialer->next = is_relayed(hub) ? std::optional(now + kHubEndpointTimeout) : std::nullopt;
+  hub.hub.dialer->next.reset();
+  hub.hub.dialer->seeks_relays_until.reset();
 }
 
 void HubClient::handle_synced(Instant now, Session& hub) {
@@ -235,7 +225,7 @@ std::optional<Instant> HubClient::next_deadline(const Session& session) {
 void HubClient::handle_registered(Instant now, Session& hub, const wire::Registered& message) {
   if (!hub.hub.link || !hub.id) return;
   const bool was_online = hub.is_to_online_hub();
-  if (hub.route && !is_relayed(hub)) {
+  if (hub.route && !hub.is_relayed()) {
     learned_.mark_validated(*hub.id, nat64_.original(hub.route->endpoint));
   }
   // Reaching the hub on a different port over TCP does not mean that it has moved.
@@ -321,6 +311,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   if (is_new_outage) idle_.record_use(now);
   hub.hub.link->session_down();
   hub.has_key_pair = false;
+  paths_.close(now, hub);
   apply_interval(now, hub);
   if (is_new_outage || !idle_.is_idle()) local_endpoints_.nat().reprobe(now);
   if (!hub.id) return;
@@ -332,12 +323,6 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   paths_.refresh_all(now);
   if (is_new_outage) resume_waiting_sessions(now);
   if (is_new_outage && is_lost()) records_.sync_all();  // a peer may know where a hub has moved
-  for (const auto& [handle, other] : sessions_.hubs()) {
-    if (!is_relayed(*other) || relay_hub(other->route->path) != hub.handle || !other->has_key_pair)
-      continue;
-    other->hub.dialer->next = now;
-    mark_lost(now, *other);
-  }
 }
 
 void HubClient::remove_link(Instant now, Session& session) {

@@ -117,8 +117,13 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
     if (const Session* session = find(id);
         session && session->is_ready() && session->uses_path(kSocket))
       at = session->route->endpoint;
-    if (at) out.push_back({peer->record.session_key, *at, peer->record.chain});
+    const bool is_relay =
+        old && peer->hubs.empty() ? old->is_relay : directory_.relays().contains(id);
+    if (at) out.push_back({peer->record.session_key, *at, peer->record.chain, is_relay});
   };
+  for (const Id& id : directory_.relays()) {
+    if (out.size() < kPeerRelaysMax) add(id);
+  }
   std::ranges::for_each(order, add);
   for (const auto& [id, peer] : directory_.peers()) {
     if (online >= kPeersMin) break;
@@ -138,7 +143,9 @@ void PeerCache::dial_all(Instant now) {
   if (!may_dial()) return;
   for (const StoredPeer& peer : peers_) {
     Session* session = open_session(now, peer.chain);
-    if (session && !session->has_key_pair) dial(now, *session, peer.endpoint);
+    if (!session || !session->id) continue;
+    if (peer.is_relay) mutable_directory_.set_relay(*session->id, true);
+    if (!session->has_key_pair) dial(now, *session, peer.endpoint);
   }
 }
 
@@ -157,7 +164,7 @@ Session* PeerCache::open_session(Instant now, ConstBytes chain) {
 void PeerCache::dial(Instant now, Session& session, const Endpoint& endpoint) {
   if (!session.id || session.is_backing_off() || !paths_.relays_to(*session.id).empty()) return;
   // A new agent adopts the endpoint if it responds, or a relay as soon as there is one.
-  paths_.close(session);
+  paths_.close(now, session);
   paths_.open(now, session);
   if (!PathManager::has_agent(session) || !PathManager::is_acceptable(session, endpoint)) return;
   session_control_->set_route(now, session, {kSocket, endpoint});

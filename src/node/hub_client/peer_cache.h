@@ -1,6 +1,6 @@
 // Persists the last known endpoints of a few peers and dials them when no hub responds. That keeps
-// them reachable, and they may know where the hubs are now. Unused on hubs, which persist their
-// registered nodes instead.
+// them reachable, and they may know where the hubs are now or relay to them. Unused on hubs, which
+// persist their registered nodes instead.
 #pragma once
 #include "node/identity/stored_peers.h"
 #include "node/paths/path_manager.h"
@@ -13,6 +13,8 @@ class PeerCache : Component {
   static constexpr std::size_t kPeersMax = 64;
   // Peers that were never contacted fill the cache up to this size.
   static constexpr std::size_t kPeersMin = 16;
+  // This many peer relays take precedence over other peers.
+  static constexpr std::size_t kPeerRelaysMax = 8;
   // These refreshes run while a hub is online, in addition to those after a change.
   static constexpr Nanoseconds kFirstRefreshDelay = 20s;
   static constexpr Nanoseconds kRefreshInterval = 10min;

@@ -62,6 +62,12 @@ std::vector<Endpoint> advertised_endpoints(const HubConfig& hub) {
   return out;
 }
 
+// The node's UDP endpoint is not observable over TCP, or if it has only a relayed path.
+Endpoint observed_endpoint(const Session& session, const wireguard::Route& from) {
+  if (from.path == kSocket) return from.endpoint;
+  return session.has_detour() ? session.udp_endpoint().value_or(Endpoint{}) : Endpoint{};
+}
+
 }  // namespace
 
 void Registrar::start(Instant now, const PersistentState& stored) {
@@ -117,8 +123,7 @@ void Registrar::set_wall(Instant now, Wall wall) {
 void Registrar::handle_register(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
   if (!config_.hub || !session.id) return;
-  // The node's UDP endpoint is not observable through a relay or over TCP.
-  const Endpoint observed = from.path == kSocket ? from.endpoint : Endpoint{};
+  const Endpoint observed = observed_endpoint(session, from);
   const auto message = out_.parsed(wire::parse_register(body));
   const Peer* peer = directory_.find(*session.id);
   if (!message || !peer) return;
@@ -134,13 +139,14 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   const bool changed = !is_known || before->chain != peer->record.chain;
   if (changed && !update_limiter_.try_consume(now, *session.id))
     return out_.count_drop(DropReason::kRequestLimit);  // the node will retry
-  const RelaySlot* slot = relay_.acquire(*session.id, from);
+  const RelaySlot* slot = relay_.acquire(*session.id, session.default_route().value_or(from));
   if (!slot) return out_.count_drop(DropReason::kTableFull);
   const auto& [index, key] = *slot;
   const bool is_new = before == nullptr;
   const bool has_moved = !is_new && before->endpoint != observed;
-  session_control_->enable_roaming(session);
-  session_control_->set_route(now, session, from);
+  device_.pin_endpoint(session.handle,
+                       takeover_delay(before ? before->heartbeat : config_.hub_heartbeat));
+  if (!is_known) mutable_directory_.set_relay(*session.id, info->is_relay);
   const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
                                         index.value(), message->table);
   if (!added) return out_.count_drop(DropReason::kTableFull);
@@ -180,7 +186,7 @@ void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard:
   ack.state = *heartbeat;
   ack.state.table = peer_table_.position();
   ack.state.records_digest = records_.digest();
-  if (from.path == kSocket) ack.observed = local_endpoints_.predict_public(from.endpoint);
+  ack.observed = local_endpoints_.predict_public(observed_endpoint(session, from));
   ack.ack_delay_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
   (void)sessions_.push_frame(session, ack);
   records_.handle_digest(*session.id, heartbeat->records_digest);

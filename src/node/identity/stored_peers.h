@@ -1,7 +1,7 @@
 // The `peers` state file: nodes to dial after a restart.
 //
-// Format: version u8 = 1, then per node: session key 32, address 16, port u16be, chain length
-// u16le, chain.
+// Format: version u8 = 1, then per node: session key 32, address 16, port u16be, is_relay u8,
+// chain length u16le, chain.
 #pragma once
 #include <vector>
 
@@ -16,6 +16,7 @@ struct StoredPeer {
   crypto::SessionPublic key;
   Endpoint endpoint;
   SharedBytes chain;
+  bool is_relay = false;
 };
 
 ByteVector write_stored_peers(const std::vector<StoredPeer>& peers);

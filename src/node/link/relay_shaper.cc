@@ -24,7 +24,7 @@ void RelayShaper::for_each_limited_hub(std::optional<wireguard::Route> route,
     const wireguard::PeerHandle handle = relay_hub(route->path);
     if (shapers_.contains(handle)) visit(handle);
     const Session* hub = find(handle);
-    route = hub ? hub->route : std::nullopt;
+    route = hub ? hub->default_route() : std::nullopt;
   }
 }
 

@@ -19,6 +19,7 @@ constexpr TokenBucket kRecruitLimit{32, 10s};
 void AddressObservers::review(Instant now, const Session& session) {
   if (!config_.punch || session.has_direct_path() || !PathManager::wants_relays(now, session))
     return;
+  if (session.is_to_hub()) return;
   if (!session.path.agent->punch_failure() || !local_endpoints_.needs_observers()) return;
   needed_until_ = now + kObserverDemandWindow;
   if (!next_tick_) next_tick_ = now;

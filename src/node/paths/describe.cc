@@ -20,8 +20,10 @@ PathInfo PathManager::info(Instant now, const Session& session) const {
     out.reason = std::string(path::reason_code(session.path.agent->reason()));
     if (session.path.agent->reason() == path::Reason::kOk) out.reason.clear();
     if (const auto* path = session.path.agent->active_path()) out.loss = path->monitor.loss(now);
+  } else if (session.has_detour()) {
+    out.reason = path::reason_code(path::Reason::kRelayBetter);
   }
-  if (session.is_to_hub()) out.loss = session.loss(now);
+  if (session.is_to_hub() && !out.loss) out.loss = session.loss(now);
   if (is_relay_path(session.route->path)) {
     out.kind = sessions_.egresses_over_tcp(session) ? PathKind::kRelayTcp : PathKind::kRelayUdp;
     out.via = relay_name(session.route->path);
@@ -47,7 +49,7 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
     const PathInfo path = info(now, session);
     if (path.kind == PathKind::kNone) return {};
     return {{.local = "",
-             .remote = path.endpoint,
+             .remote = path.via.empty() ? path.endpoint : path.via,
              .kind = std::string(path_kind_name(path.kind)),
              .result = std::string(path::attempt_result_name(path::AttemptResult::kSelected)),
              .reason = std::string(path::reason_code(path::Reason::kOk)),

@@ -1,4 +1,4 @@
-// Path MTU discovery. Peer sessions use their path agent; hub sessions use padded PINGs.
+// Path MTU discovery. A session without a path agent uses padded PINGs.
 #include <algorithm>
 
 #include "node/common/ping_ids.h"
@@ -10,14 +10,15 @@ namespace ginnel::node {
 wireguard::Route PathManager::first_hop(const wireguard::Route& route) const {
   const Session* hub = is_relay_path(route.path) ? find(relay_hub(route.path)) : nullptr;
   if (!hub) return route;
-  const std::optional<wireguard::Route>& hop = sessions_.first_hop(*hub).route;
+  const std::optional<wireguard::Route>& hop =
+      (hub->is_direct() ? *hub : sessions_.first_hop(*hub)).default_route();
   return hop ? *hop : route;
 }
 
 std::size_t PathManager::relay_hops(const wireguard::Route& route) const {
   if (!is_relay_path(route.path)) return 0;
   const Session* hub = find(relay_hub(route.path));
-  return hub && hub->route && is_relay_path(hub->route->path) ? 2 : 1;
+  return hub && hub->route && !hub->is_direct() ? 2 : 1;
 }
 
 std::size_t PathManager::overhead_to(const wireguard::Route& route) const {
@@ -44,25 +45,26 @@ std::size_t PathManager::mtu_to(const Session& session) const {
   return std::min(inner_mtu(session, path::MtuEstimate::kConfirmed) - repair, config_.tun_mtu);
 }
 
-// Without an agent, the first large packet starts discovery and must not be lost, so use the
-// minimum size until it finishes. Sessions that are not ready cannot probe and are exempt. A hub
-// sends its records to a new node before that registers, and so while the session has an agent.
+// To or from a hub, the first large packet starts discovery and must not be lost, so use the
+// minimum size until it finishes. Sessions that are not ready cannot probe and are exempt.
 std::size_t PathManager::frame_capacity(const Session& session) const {
   const bool unknown =
-      (!session.path.agent || config_.hub) && session.is_ready() && !mtu_is_known(session);
+      (!session.path.agent || session.is_to_hub()) && session.is_ready() && !mtu_is_known(session);
   return unknown || session.hello.is_unanswered()
              ? kSafePlaintextBytes
              : inner_mtu(session, path::MtuEstimate::kConservative);
 }
 
 void PathManager::start_mtu_discovery(Instant now, Session& session) {
-  if (session.path.agent || session.wg_client || !session.is_ready()) return;
+  if (session.path.agent && !session.is_to_hub()) return;
+  if (session.wg_client || !session.is_ready()) return;
   wake(session);
-  if (!session.path.mtu_search) {
+  if (!session.path.mtu_search)
     session.path.mtu_search = std::make_unique<path::MtuSearch>(local_endpoints_.interface_mtu());
-    session.path.mtu_search->start(now);
-  }
-  session.path.mtu_search->on_used(now);
+  path::MtuSearch* const search = mtu_search(session);
+  if (!search) return;
+  if (!search->is_settled() && !search->running()) search->start(now);
+  search->on_used(now);
 }
 
 // WireGuard clients are not probed; they use the TUN MTU.
@@ -84,22 +86,26 @@ void PathManager::publish_mtu(Session& session) {
 // Returns nullopt while no probe can be sent, so that the timer does not spin.
 std::optional<Instant> PathManager::next_mtu_probe(const Session& session) const {
   if (!session.path.mtu_search || !session.route || !session.is_ready()) return std::nullopt;
+  if (session.path.agent) return std::nullopt;
   if (session.uses_path(kTcp)) return std::nullopt;  // no MTU limit
   return device_.current_key_pair(session.handle) ? session.path.mtu_search->next() : std::nullopt;
 }
 
-std::size_t PathManager::poll_mtu_probe(Instant now, Session& session, Bytes plaintext) {
-  if (!next_mtu_probe(session)) return 0;
+std::optional<Transmit> PathManager::poll_mtu_probe(Instant now, Session& session,
+                                                    Bytes plaintext) {
+  if (!next_mtu_probe(session)) return std::nullopt;
   const auto size = session.path.mtu_search->poll_due(now, rtt(session));
   publish_mtu(session);
-  if (!size) return 0;
+  if (!size) return std::nullopt;
   const std::size_t inner = path::inner_bytes(*size, overhead_to(*session.route));
   const ByteVector padding(inner - wire::kFrameHeaderBytes - wire::kPingFixedBytes);
   const wire::Ping ping{.id = kMtuProbeId,
                         .sequence = static_cast<std::uint32_t>(*size),
                         .timestamp = static_cast<std::uint64_t>(now.ns),
                         .padding = padding};
-  return wire::write_frame(ping, plaintext.first(inner));
+  return Transmit{.path = session.route->path,
+                  .to = session.route->endpoint,
+                  .size = wire::write_frame(ping, plaintext.first(inner))};
 }
 
 void PathManager::handle_mtu_probe_reply(Instant now, Session& session, const wire::Ping& echo) {

@@ -17,22 +17,34 @@ std::uint32_t drained_rtt_us(Instant now, const Session& session) {
 
 }  // namespace
 
-bool PathManager::needs_agent(const Session& session) const {
-  return session.id && !session.wg_client && !session.is_to_hub() &&
-         !registered_->is_registered(*session.id);
+void PathManager::open(Instant now, Session& session) {
+  if (session.is_closed || session.path.agent || !session.id || session.wg_client) return;
+  if (config_.hub || session.is_to_hub()) return;  // see review()
+  create_agent(now, session);
+  refresh(now, session);
 }
 
-void PathManager::open(Instant now, Session& session) {
-  if (session.is_closed || session.path.agent || !needs_agent(session)) return;
+void PathManager::close(Instant now, Session& session) {
+  if (!session.path.agent) return;
+  sessions_.retire(std::move(session.path.agent));
+  if (session.default_route() != session.route) {
+    session_control_->set_route(now, session, *session.default_route());
+    session.expedite_heartbeat(now);
+  }
+  session_control_->set_direct_route(now, session, std::nullopt);
+  publish_mtu(session);
+}
+
+path::PathAgent& PathManager::create_agent(Instant now, Session& session) {
   path::Config config;
   config.mtu_bytes = local_endpoints_.interface_mtu();
   config.preference = config_.prefer;
-  config.is_leader = self_.id < *session.id;
+  config.is_to_hub = session.is_to_hub();
+  config.is_leader = (session.is_to_hub() && !config_.hub) || self_.id < *session.id;
   config.punch = config_.punch;
   config.overlay = local_endpoints_.overlay();
   session.path.agent = std::make_unique<path::PathAgent>(now, config, budget_, rng_.fork("path"));
-  refresh(now, session);
-  process_events(now, session);
+  return *session.path.agent;
 }
 
 // Orders by RTT to the hub, as an estimate until the paths are measured. Ties favor fewer relay
@@ -60,18 +72,14 @@ std::vector<path::Relay> PathManager::relays_to(const Id& id) const {
   return out;
 }
 
-std::optional<wireguard::Route> PathManager::relayed_route_to(const Id& hub) const {
-  for (const path::Relay& relay : relays_to(hub)) {
-    const Session* via = find(relay_hub(relay.path));
-    if (via && !is_relay_path(via->route->path))
-      return wireguard::Route{relay.path, relay.endpoint};
-  }
-  return std::nullopt;
-}
-
 std::vector<path::Relay> PathManager::relays_of(const Session& session) const {
   static_assert(kHubRelaysPerSession + kPeerRelaysPerSession <= path::PathAgent::kRelaysMax);
-  std::vector<path::Relay> out = relays_to(*session.id);
+  std::vector<path::Relay> out = relays_to(session.expected_id().value_or(Id()));
+  // A hub is at most one relay away, and does not relay to the peer through which it is reached.
+  std::erase_if(out, [&](const path::Relay& relay) {
+    const Session& via = *find(relay_hub(relay.path));
+    return !via.is_direct() && (session.is_to_hub() || &sessions_.first_hop(via) == &session);
+  });
   out.resize(std::min(out.size(), kHubRelaysPerSession));
   for (const RelayBinding& binding : session.relay.bindings) {
     const Session* via = find(binding.via);
@@ -107,6 +115,10 @@ void PathManager::refresh(Instant now, Session& session) {
                           [&](const path::Relay& relay) { return session.uses_path(relay.path); });
   }
   agent.set_relays(now, relays);
+  if (session.is_to_hub()) {
+    agent.set_hub_endpoints(now, session.hub_endpoints());
+    return process_events(now, session);
+  }
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
@@ -126,10 +138,16 @@ void PathManager::refresh_all(Instant now) {
 void PathManager::process_events(Instant now, Session& session) {
   if (!session.path.agent) return;
   path::PathAgent& agent = *session.path.agent;
+  if (session.is_to_hub()) {
+    std::optional<wireguard::Route> direct;
+    if (agent.has_direct_path()) direct = {kSocket, agent.default_path()->endpoint};
+    session_control_->set_direct_route(now, session, direct);
+  }
   while (const auto event = agent.poll_event()) {
     if (const auto* selected = std::get_if<path::PathSelected>(&*event)) {
-      session_control_->set_route(now, session,
-                                  {selected->selected.path, selected->selected.endpoint});
+      const wireguard::Route route{selected->selected.path, selected->selected.endpoint};
+      if (session.route != route) session.expedite_heartbeat(now);
+      session_control_->set_route(now, session, route);
     }
     if (session.id) emit(PeerChanged{*session.id});
   }
@@ -146,10 +164,8 @@ void PathManager::handle_frame(Instant now, Session& session, const wireguard::R
       handled = session.path.agent->handle_call_me_maybe(now, frame.body);
       break;
     case wire::FrameType::kProbe:
-      handled = session.path.agent->handle_probe(
-          now, from.path, from.endpoint, frame.body,
-          frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes,
-          reply_source);
+      handled = session.path.agent->handle_probe(now, from.path, from.endpoint, frame.body,
+                                                 sealed_size(frame), reply_source);
       break;
     case wire::FrameType::kProbeResponse:
       handled =
@@ -204,6 +220,7 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
 
 void PathManager::handle_sent(Instant now, Instant sent, Session& session) {
   if (!session.path.agent) return;
+  if (session.is_to_hub() && session.last_data() < now - 1s) return;  // only control traffic
   session.path.agent->request_direct(now);
   session.path.agent->handle_sent(sent, session.route->path, session.route->endpoint);
   process_events(now, session);
@@ -246,14 +263,16 @@ path::Limit PathManager::send_limit(Instant now, const Session& session) const {
 // Traffic over TCP uses none of the agent's paths.
 void PathManager::report_traffic(Instant now, Session& session) {
   if (!session.path.agent || !session.is_ready() || session.uses_path(kTcp)) return;
-  const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   session.path.agent->set_preference(config_.prefer);  // these may have been reloaded
   session.path.agent->set_punch(config_.punch);
   session.path.agent->set_search(config_.port_search);
+  session.path.agent->set_traffic(now, used_at(now, session), traffic_of(now, session));
+}
+
+path::Traffic PathManager::traffic_of(Instant now, const Session& session) const {
   path::Traffic traffic{send_limit(now, session), session.tx_total(), session.rx_total()};
   if (traffic.limit != path::Limit::kApplication) traffic.min_rtt_us = drained_rtt_us(now, session);
-  session.path.agent->set_traffic(now, std::max(session.last_used.value_or(received), received),
-                                  traffic);
+  return traffic;
 }
 
 std::optional<Nanoseconds> PathManager::lead_over_route(const Session& session,

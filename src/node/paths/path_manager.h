@@ -1,6 +1,5 @@
-// Path selection, MTU discovery and RTT measurement for all sessions. Each peer session has a
-// path::PathAgent, which this class feeds with candidates and relays and whose choice it applies as
-// the route. Hub sessions have no agent and are measured by their heartbeats.
+// Path selection, MTU discovery and RTT measurement for all sessions. This class feeds a session's
+// path::PathAgent with candidates and relays, and applies its choice as the route.
 #pragma once
 #include "node/common/route.h"
 #include "node/common/snapshot.h"
@@ -24,10 +23,9 @@ class PathManager : Component {
   std::vector<path::Relay> relays_to(const Id& id) const;
   // Returns 0 to kRelaysMax.
   std::size_t relay_hops(const wireguard::Route& route) const;
-  // Returns a route to `hub` through a directly reachable hub, if any.
-  std::optional<wireguard::Route> relayed_route_to(const Id& hub) const;
-  // Creates the session's agent. No-op for hubs, WireGuard clients and nodes registered with this
-  // hub.
+  // Returns the hubs and peer relays that the session can use without a loop.
+  std::vector<path::Relay> relays_of(const Session& session) const;
+  // Creates the agent of a session between two peers.
   void open(Instant now, Session& session);
   void refresh(Instant now, Session& session);
   void refresh_relays(Instant now, Session& session);
@@ -58,13 +56,26 @@ class PathManager : Component {
   void handle_received(Instant now, Session& session, const wireguard::Route& from);
   void handle_timeout(Instant now, Session& session);
   std::optional<Instant> next_deadline(const Session& session) const;
-  void close(Session& session) { sessions_.retire(std::move(session.path.agent)); }
+  // Discards the agent. A session with a hub leaves its detour.
+  void close(Instant now, Session& session);
   static bool has_agent(const Session& session) { return session.path.agent != nullptr; }
 
   // Applies the candidate filter to a peer-supplied endpoint. Requires has_agent().
   static bool is_acceptable(const Session& session, const Endpoint& at) {
     return session.path.agent->filter().may_probe(at);
   }
+
+  // --- Sessions between a node and a hub (hub_paths.cc)
+  // Opens or closes the agent as needed. Cheap.
+  void review(Instant now, Session& session);
+  // Writes the response of a session that has no agent. Returns its size, or 0 if there is none.
+  std::size_t answer_probe(Instant now, Session& session, const wireguard::Route& from,
+                           const wire::Frame& frame, Bytes response);
+  // These move a session that has no agent. Call for each packet that is not a probe, and each
+  // frame.
+  void follow_source(Instant now, Session& session, const wireguard::Route& from);
+  void follow_frame(Instant now, Session& session, const wireguard::Route& from,
+                    const wire::Frame& frame);
 
   // --- Change notifications
   void network_changed(Instant now);
@@ -86,8 +97,8 @@ class PathManager : Component {
   std::size_t frame_capacity(const Session& session) const;
   // Call when the session sends packets that might exceed the path MTU.
   void start_mtu_discovery(Instant now, Session& session);
-  // Writes a padded PING and returns its size, or 0 if none is due.
-  std::size_t poll_mtu_probe(Instant now, Session& session, Bytes plaintext);
+  // Writes a padded PING if one is due.
+  std::optional<Transmit> poll_mtu_probe(Instant now, Session& session, Bytes plaintext);
   void handle_mtu_probe_reply(Instant now, Session& session, const wire::Ping& echo);
   // Call with the number of packets that were just declared lost together.
   static void handle_losses(Instant now, Session& session, std::size_t packets);
@@ -111,11 +122,16 @@ class PathManager : Component {
   }
 
  private:
-  std::vector<path::Relay> relays_of(const Session& session) const;
+  path::PathAgent& create_agent(Instant now, Session& session);
+  void open_to_hub(Instant now, Session& hub);
+  static Instant used_at(Instant now, const Session& session);
+  static std::size_t sealed_size(const wire::Frame& frame) {
+    return frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes;
+  }
+  path::Traffic traffic_of(Instant now, const Session& session) const;
   path::Limit send_limit(Instant now, const Session& session) const;
   std::optional<Instant> next_mtu_probe(const Session& session) const;
   static path::MtuSearch* mtu_search(const Session& session);
-  bool needs_agent(const Session& session) const;
   std::size_t inner_mtu(const Session& session, path::MtuEstimate size) const;
   // Returns the route on which packets actually leave this host.
   wireguard::Route first_hop(const wireguard::Route& route) const;

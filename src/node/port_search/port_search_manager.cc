@@ -26,6 +26,7 @@ constexpr TokenBucket kAddressCheckLimit{8, 100ms};
 bool PortSearchManager::is_wanted(Instant now, const Session& session, Nanoseconds idle_max) const {
   if (!config_.punch || !config_.port_search || !session.id || !session.is_ready()) return false;
   if (!PathManager::has_agent(session) || session.path.agent->has_direct_path()) return false;
+  if (session.is_to_hub()) return false;
   if (punched_.size() >= kPunchedMax && !punched_.contains(*session.id)) return false;
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   return std::max(session.last_used.value_or(received), received) > now - idle_max;
@@ -48,11 +49,11 @@ std::vector<Session*> PortSearchManager::shared_hubs(const Id& peer) const {
 Session* PortSearchManager::coordinating_hub(const Id& peer) const {
   std::vector<Session*> hubs = shared_hubs(peer);
   std::erase_if(hubs, [](const Session* hub) {
-    return !hub->uses_path(kSocket) || !hub->route->endpoint.address.is_v4();
+    return !hub->udp_endpoint() || !hub->udp_endpoint()->address.is_v4();
   });
   if (hubs.empty()) return nullptr;
   return std::ranges::min(hubs, {}, [](const Session* hub) {
-    return std::pair(hub->route->endpoint.address.is_private(), hub->id);
+    return std::pair(hub->udp_endpoint()->address.is_private(), hub->id);
   });
 }
 
@@ -87,9 +88,10 @@ void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes 
     return out_.count_drop(DropReason::kRequestLimit);
   const Session* peer = find(request->peer);
   if (!peer || !peer->route || !opener.route) return;
-  if (site_budget_.request(now, *opener.id, request->id,
-                           {local_endpoints_.predict_public(opener.route->endpoint).address,
-                            local_endpoints_.predict_public(peer->route->endpoint).address}))
+  if (site_budget_.request(
+          now, *opener.id, request->id,
+          {local_endpoints_.predict_public(opener.default_route()->endpoint).address,
+           local_endpoints_.predict_public(peer->default_route()->endpoint).address}))
     (void)sessions_.push_frame(opener, wire::SearchGrant{request->peer, request->id});
 }
 
@@ -147,7 +149,7 @@ void PortSearchManager::handle_offer(Instant now, Session& session, std::uint64_
 void PortSearchManager::start(Instant now, port_search::Search::Options options) {
   const Session* hub = coordinating_hub(options.peer);
   if (!hub) return;
-  options.stun_server = hub->route->endpoint;
+  options.stun_server = *hub->udp_endpoint();
   options.public_address = local_endpoints_.observed_by(*hub).address;
   options.is_symmetric = is_symmetric();
   options.sockets_max = port_search::kSocketsMax - punched_.size();
@@ -163,8 +165,9 @@ void PortSearchManager::handle_address_check(Instant now, Session& requester, Co
   if (!kAddressCheckLimit.try_consume(now, requester.address_check_bucket.spent_until))
     return out_.count_drop(DropReason::kRequestLimit);
   Session* peer = find(check->peer);
-  if (!peer || !peer->is_ready() || !peer->uses_path(kSocket)) return;
-  if (local_endpoints_.predict_public(peer->route->endpoint).address != check->address) return;
+  if (!peer || !peer->is_ready() || !peer->udp_endpoint()) return;
+  if (local_endpoints_.predict_public(peer->default_route()->endpoint).address != check->address)
+    return;
   packets_.send_immediately(now, *peer, wire::AddressChallenge{*requester.id, check->nonce});
 }
 

@@ -5,6 +5,8 @@
 //   3. Each sends RELAY_BIND with the other's Id, and repeats it to keep its slot.
 //   4. RELAY_BOUND returns the slot, and the other node's index once that has a slot too.
 //   5. PathManager offers the relay to the session's path agent, as it does with hubs.
+//
+// A hub does not know which of its nodes need a relay, so the relay sends it a slot unasked.
 #pragma once
 #include <set>
 
@@ -22,6 +24,8 @@ class PeerRelays : Component {
   // A binding carries no new traffic this close to its expiry, because the other end's slot may
   // have been renewed earlier.
   static constexpr Nanoseconds kExpiryMargin = 2 * kRenewInterval;
+  // A hub that has this many slots ignores further offers.
+  static constexpr std::size_t kOffersMax = 256;
 
   PeerRelays(const NodeContext& context, PathManager& paths, RelayServer& server)
       : Component(context), opener_(context.services.opener), paths_(paths), server_(server) {}
@@ -39,6 +43,11 @@ class PeerRelays : Component {
   const std::set<wireguard::PeerHandle>& in_use() const { return in_use_; }
 
  private:
+  void grant_slot(Instant now, Session& client, const Id& peer);
+  void add_user(Instant now, const Session& session);
+  void set_slot(Session& relay, const wire::RelayBound& bound);
+  void handle_offer(Instant now, Session& relay, const wire::RelayBound& bound);
+  bool wants_relays(Instant now, const Session& session) const;
   std::vector<Id> choose_relays(const Id& peer) const;
   void request_bindings(Instant now, Session& session);
   // Returns false if the session needs no further attention.

@@ -77,7 +77,7 @@ std::optional<Transmit> PacketBuilder::add_relay_headers(wireguard::Route route,
     relay::write_header(
         {.source = own.index, .destination = std::get<RelayHop>(to_next_hop(route)).destination},
         own.key, slot.subspan(front, size));
-    route = *hub->route;
+    route = *hub->default_route();
   }
   if (is_relay_path(route.path)) return std::nullopt;
   return Transmit{.path = route.path, .to = route.endpoint, .size = size};
@@ -100,14 +100,17 @@ bool PacketBuilder::has_sending_keys(Instant now, const Session& session) const 
   return keys && keys->can_send(now);
 }
 
-void PacketBuilder::seal_and_send(Instant now, Session& session, ConstBytes frame) {
+void PacketBuilder::seal_and_send(Instant now, Session& session, const wireguard::Route& route,
+                                  const Address& source, ConstBytes frame) {
   // The device would stage the frame, and send it on whichever route the next handshake takes.
-  if (!session.route || !has_sending_keys(now, session)) return;
+  if (!has_sending_keys(now, session)) return;
   std::array<std::byte, 512> packet;
-  const std::size_t headers = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
+  const std::size_t headers = relay_overhead(route) + wireguard::kDataHeaderBytes;
   std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
-  const auto transmit = seal(now, session, *session.route, frame.size(), packet);
-  if (transmit) out_.send(*transmit, ConstBytes(packet).first(transmit->size));
+  auto transmit = seal(now, session, route, frame.size(), packet);
+  if (!transmit) return;
+  if (route.path == kSocket) transmit->source = source;
+  out_.send(*transmit, ConstBytes(packet).first(transmit->size));
 }
 
 // Each probe is a separate packet, sent on the path under test.
@@ -117,7 +120,8 @@ std::optional<Transmit> PacketBuilder::poll_probe(Instant now, Session& session,
   for (;;) {
     auto probe = transports_.poll(session, plaintext);
     if (!probe) probe = paths_.poll(now, session, plaintext);
-    if (!probe) break;
+    if (!probe) probe = paths_.poll_mtu_probe(now, session, plaintext);
+    if (!probe) return std::nullopt;
     const wireguard::Route route{probe->path, probe->to};
     if (!relay_shaper_.may_probe(now, session, route)) continue;
     std::memmove(plaintext.data() + relay_overhead(route), plaintext.data(), probe->size);
@@ -127,8 +131,6 @@ std::optional<Transmit> PacketBuilder::poll_probe(Instant now, Session& session,
     out->source = probe->source;
     return out;
   }
-  const std::size_t size = paths_.poll_mtu_probe(now, session, plaintext);
-  return size == 0 ? std::nullopt : seal(now, session, *session.route, size, slot);
 }
 
 // While the route is only for signaling, traffic waits for another one. A small PING stands in for

@@ -45,8 +45,13 @@ class PacketBuilder : Component {
   template <wire::FrameBody Body>
   void send_immediately(Instant now, Session& session, const Body& body) {
     std::array<std::byte, 256> frame{};
-    seal_and_send(now, session, ConstBytes(frame).first(wire::write_frame(body, frame)));
+    if (const auto& route = session.default_route())
+      seal_and_send(now, session, *route, {},
+                    ConstBytes(frame).first(wire::write_frame(body, frame)));
   }
+  // Likewise for an encoded frame of at most 256 bytes, on any route.
+  void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
+                     const Address& source, ConstBytes frame);
 
  private:
   struct Composed {
@@ -55,7 +60,6 @@ class PacketBuilder : Component {
   };
 
   bool has_sending_keys(Instant now, const Session& session) const;
-  void seal_and_send(Instant now, Session& session, ConstBytes frame);
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
   void hold_traffic(Instant now, Session& session);
   bool has_sendable_frame(const Session& session) const;

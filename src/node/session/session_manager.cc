@@ -7,6 +7,7 @@ Session* SessionManager::ensure_session(Instant now, const Id& id) {
   if (!session) return nullptr;
   idle_.record_use(now);
   session->mark_wanted();
+  session->data_at = now;
   return session;
 }
 
@@ -92,7 +93,7 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   const wireguard::Route route = transports_.select_route(session, proposed);
   if (session.route == route) return;
   const bool transport_changed = session.uses_path(kTcp) != (route.path == kTcp);
-  const bool was_peer_relay = session.relay.slot && session.can_relay();
+  const auto default_before = session.default_route();
   session.route = route;
   delegate_.handle_route_change(now, session);
   if (transport_changed && (session.is_to_hub() || session.relay.slot)) {
@@ -105,19 +106,27 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   // Dialing an offline hub changes no link report.
   if (session.id && (session.has_key_pair || !session.is_to_hub())) hub_client_.announce(now);
   out_.forwarding_changed();
-  // This comes last because it changes the routes of other sessions.
-  if (was_peer_relay && !session.can_relay()) {
-    for (const auto& [handle, other] : sessions_.all()) {
-      if (!other->relay.bindings.empty()) paths_.refresh_relays(now, *other);
-    }
-  }
+  publish_default_route(now, session, default_before);
 }
 
-void SessionManager::enable_roaming(Session& session) {
-  paths_.close(session);
-  const RegisteredNode* node = session.id ? hub_.find_registered(*session.id) : nullptr;
-  device_.pin_endpoint(session.handle,
-                       takeover_delay(node ? node->heartbeat : config_.hub_heartbeat));
+void SessionManager::set_direct_route(Instant now, Session& session,
+                                      const std::optional<wireguard::Route>& route) {
+  const auto default_before = session.default_route();
+  session.path.direct = route;
+  publish_default_route(now, session, default_before);
+}
+
+// May change the routes of other sessions, which the peer relays.
+void SessionManager::publish_default_route(Instant now, Session& session,
+                                           const std::optional<wireguard::Route>& before) {
+  if (session.default_route() == before) return;
+  delegate_.handle_default_route_change(session);
+  out_.forwarding_changed();
+  const bool is_relay = session.is_to_online_hub() || session.relay.slot;
+  if (!is_relay || before->path == session.default_route()->path) return;
+  for (const auto& [handle, other] : sessions_.all()) {
+    if (handle != session.handle) paths_.refresh_relays(now, *other);
+  }
 }
 
 // Existing key pairs remain valid.
@@ -159,16 +168,12 @@ void SessionManager::handle_device_events(Instant now) {
   }
 }
 
-// Endpoint roaming. It does not apply where a path agent selects the route. Relayed packets never
-// move the route to a hub (which may temporarily send through another hub) or to a WireGuard client
-// (whose traffic could otherwise be hijacked by wrapping its packets in a relay header).
+// A ready session may receive probes, so Node follows its packets after looking at their content.
 void SessionManager::handle_source(Instant now, const wireguard::Authenticated& packet) {
   Session* session = find(packet.peer);
-  const bool direct_only = session && (session->is_to_hub() || session->wg_client);
-  const bool ignored = direct_only && is_relay_path(packet.from.path);
-  if (session && !PathManager::has_agent(*session) && !ignored)
-    set_route(now, *session, packet.from);
-  if (session && !session->is_ready()) transports_.follow(now, *session, packet.from);
+  if (!session || session->is_ready()) return;
+  paths_.follow_source(now, *session, packet.from);
+  transports_.follow(now, *session, packet.from);
 }
 
 void SessionManager::handle_established(Instant now, Session& session) {

@@ -19,6 +19,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
    public:
     /// The session's route, or the transport to its relay, changed.
     virtual void handle_route_change(Instant now, Session& session) = 0;
+    virtual void handle_default_route_change(const Session& session) = 0;
     /// The peer's current session is closing.
     virtual void handle_peer_disconnected(const Id& id) = 0;
     /// Called for every session, authenticated or not, just before it is closed.
@@ -50,7 +51,8 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   Session* create_session(Instant now, const crypto::SessionPublic& key) override;
   void drop_session(wireguard::PeerHandle handle, const Error& reason) override;
   void set_route(Instant now, Session& session, const wireguard::Route& route) override;
-  void enable_roaming(Session& session) override;
+  void set_direct_route(Instant now, Session& session,
+                        const std::optional<wireguard::Route>& route) override;
   bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) override;
 
   /// Drains the WireGuard device's events.
@@ -64,6 +66,8 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   wireguard::PeerConfig make_peer_config(const crypto::SessionPublic& key, bool provisional) const;
   void handle_unknown_initiator(Instant now, const wireguard::UnknownInitiator& initiator);
   std::optional<wireguard::Route> initial_route(const Peer& peer) const;
+  void publish_default_route(Instant now, Session& session,
+                             const std::optional<wireguard::Route>& before);
   void handle_source(Instant now, const wireguard::Authenticated& packet);
   void handle_established(Instant now, Session& session);
   void handle_failed(Instant now, Session& session);

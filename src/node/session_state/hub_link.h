@@ -57,6 +57,7 @@ class HubLink {
   bool register_due(Instant now) const { return register_.is_due(now); }
   // Builds the next REGISTER. The caller adds the network info and links.
   wire::Register next_register(Instant now);
+  void expedite_heartbeat(Instant now) { next_heartbeat_ = now; }  // requires kOnline
   bool heartbeat_due(Instant now) const;
   // Builds the next heartbeat. The caller adds the digest of its revocations.
   wire::Heartbeat next_heartbeat(Instant now);

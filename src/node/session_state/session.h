@@ -50,13 +50,16 @@ struct SessionMessages {
   }
 };
 
-// Rotates through a hub's candidate endpoints.
+// Rotates the handshakes with a hub through its endpoints and relays.
 struct HubDialer {
   std::vector<Endpoint> endpoints;
   std::size_t endpoint = 0;         // current index
   std::optional<Instant> next;      // when to try the next one
   std::string revocation_reason{};  // supplied by the hub
   std::optional<Endpoint> last_endpoint, moved_from;
+  std::size_t relayed_attempts = 0;
+  std::optional<Id> id;  // expected, even before the first HELLO
+  std::optional<Instant> seeks_relays_until;
 };
 
 // Owned by HubClient.
@@ -68,7 +71,7 @@ struct SessionHub {
 
 // Owned by PathManager.
 struct SessionPath {
-  std::unique_ptr<path::PathAgent> agent;       // peer sessions only
+  std::unique_ptr<path::PathAgent> agent;       // see also paths/hub_paths.cc
   std::unique_ptr<path::MtuSearch> mtu_search;  // created on demand if there is no agent
   std::pair<std::uint32_t, bool> published{};   // last published (MTU, is known)
   // On a hub, the RTT that the node has reported, or 0.
@@ -76,6 +79,10 @@ struct SessionPath {
   Instant rate_advised_at;                   // of the last RELAY_RATE from this peer
   double relay_rate = path::kUnlimitedRate;  // its limit in bytes per second; 0 if off
   StrayProbes stray_probes;
+  // The working direct path between a node and a hub, while the node compares paths.
+  std::optional<wireguard::Route> direct;
+  std::uint32_t heartbeat_sequence = 0;  // on a hub, the latest received
+  Instant measured_at;                   // on a hub, of the last MEASURE on `direct`
 };
 
 // A node's credentials at a relay.
@@ -144,9 +151,36 @@ struct Session {
     if (!registration()) return relay.slot;
     return RelaySlot{relay::Index(registration()->relay_index), registration()->relay_key};
   }
-  bool is_direct() const { return route && is_underlay(route->path); }
+  bool is_heartbeat_overdue(Instant now) const {
+    return hub.link && hub.link->is_response_overdue(now);
+  }
+  // Requires is_to_hub().
+  const std::vector<Endpoint>& hub_endpoints() const { return hub.dialer->endpoints; }
+  std::optional<Id> expected_id() const { return id || !hub.dialer ? id : hub.dialer->id; }
+  // Returns true while a hub that does not respond should be tried through peer relays.
+  bool seeks_relays(Instant now) const {
+    return hub.dialer && hub.dialer->seeks_relays_until > now;
+  }
+  // Makes a hub move to the current route.
+  void expedite_heartbeat(Instant now) {
+    if (is_to_online_hub()) hub.link->expedite_heartbeat(now);
+  }
+  bool is_relayed() const { return route && !is_underlay(route->path); }
+  // Returns the route for packets that either end relays, and for address discovery. These ignore a
+  // detour between a node and a hub, which is chosen for the session's own traffic.
+  const std::optional<wireguard::Route>& default_route() const {
+    return path.direct && is_relayed() ? path.direct : route;
+  }
+  bool is_direct() const { return default_route() && is_underlay(default_route()->path); }
+  // Returns the endpoint of the default route if that is direct UDP.
+  std::optional<Endpoint> udp_endpoint() const {
+    const auto& at = default_route();
+    return at && at->path == kSocket ? std::optional(at->endpoint) : std::nullopt;
+  }
   // Returns true if a relay is in use because it measures better than the direct path.
-  bool has_detour() const { return path.agent && path.agent->detour(); }
+  bool has_detour() const {
+    return path.agent ? path.agent->detour().has_value() : default_route() != route;
+  }
   // Returns true if a direct UDP path to a peer works, even if a detour avoids it.
   bool has_direct_path() const { return path.agent && path.agent->has_direct_path(); }
   // Returns true if packets may be relayed through the peer. Only hubs may be behind another relay.
@@ -181,6 +215,10 @@ struct Session {
     const Instant data{traffic->last_received_ns.load(std::memory_order_relaxed)};
     if (data.ns == dataplane::PeerCounters::kNever) return last_received;
     return std::max(last_received.value_or(data), data);
+  }
+  // Time of the last IP packet or application message in either direction, on any thread.
+  Instant last_data() const {
+    return {std::max({data_at.ns, traffic->last_sent_ns.load(), traffic->last_received_ns.load()})};
   }
 
   // Records that the session is needed for more than gossip.
@@ -235,7 +273,8 @@ struct Session {
   bool had_slow_handshake = false;       // implies a high RTT until that is measured
 
   // --- Activity
-  std::optional<Instant> last_used;  // excluding gossip
+  std::optional<Instant> last_used;                  // excluding gossip
+  Instant data_at{dataplane::PeerCounters::kNever};  // also excluding control traffic
   // Data plane counters, and their values at the last sweep.
   std::shared_ptr<dataplane::PeerCounters> traffic = std::make_shared<dataplane::PeerCounters>();
   std::int64_t swept_sent_ns = dataplane::PeerCounters::kNever;

@@ -178,8 +178,10 @@ Losses SessionTable::losses(const Id& id) const {
 
 const Session& SessionTable::first_hop(const Session& session) const {
   const Session* out = &session;
-  for (std::size_t i = 0; i < kRelaysMax && out->route && is_relay_path(out->route->path); ++i) {
-    if (const Session* hub = find(relay_hub(out->route->path))) out = hub;
+  const std::optional<wireguard::Route>* route = &session.route;
+  for (std::size_t i = 0; i < kRelaysMax && *route && is_relay_path((*route)->path); ++i) {
+    if (const Session* hub = find(relay_hub((*route)->path))) out = hub;
+    route = &out->default_route();
   }
   return *out;
 }

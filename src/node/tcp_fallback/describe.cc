@@ -42,7 +42,8 @@ path::Explanation TransportManager::explanation(const Session& session) const {
 
 path::Reason TransportManager::reason_against_tcp(const Session& session) const {
   if (!can_check(session)) return path::Reason::kTcpOff;
-  if (PathManager::has_agent(session) && !config_.punch) return path::Reason::kPunchDisabled;
+  if (PathManager::has_agent(session) && !session.is_to_hub() && !config_.punch)
+    return path::Reason::kPunchDisabled;
   const Link* const link = find_link(session);
   const bool tcp_lost_probe =
       link && link->selector && link->selector->throttle_probe().has_failed();

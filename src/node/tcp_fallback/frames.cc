@@ -72,7 +72,6 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   if (by_tcp) retain_connection(session, link);
   if (check.timestamp < link.timestamp) return;
   link.timestamp = check.timestamp;
-  if (from.path == kSocket && !PathManager::has_agent(session)) link.udp = from;
   set_mode(now, session, link, link.tcp ? check.mode : Mode::kUdp);
   if (!by_tcp || check.filler_bytes == 0 || now < link.next_fill) return;
   link.next_fill = now + kFillInterval;
@@ -94,8 +93,6 @@ void TransportManager::handle_checked(Instant now, Session& session, const wireg
     link->last_tcp_activity = now;
     if (session.is_to_hub() && checked.observed.port != 0) link->observed = checked.observed;
     if (checked.filler_done) return handle_filled(now, session, *link);
-  } else if (from.path == kSocket && session.is_to_hub()) {
-    link->udp = from;
   }
   link->load.is_overloaded |= checked.is_overloaded;
   const Instant sent{static_cast<std::int64_t>(checked.timestamp)};
@@ -136,6 +133,7 @@ void TransportManager::send_dial_me(Instant now, Session& peer) {
 void TransportManager::handle_dial_me(Instant now, Session& session,
                                       const tcp_fallback::DialMe& dial) {
   if (!config_.tcp || !config_.punch || !PathManager::has_agent(session)) return;
+  if (session.is_to_hub()) return;
   Link& link = ensure_link(now, session);
   if (now < link.next_dial) return out_.count_drop(DropReason::kRequestLimit);
   link.next_dial = now + kDialInterval;

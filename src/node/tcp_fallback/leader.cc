@@ -119,7 +119,7 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
       .is_direct = is_direct || PathManager::is_bypassing(session),
       .is_busy = now - link.busy_at < kBusyWindow,
       .is_offline = !is_up && !recently_rejected,
-      .heartbeat_overdue = HubClient::is_response_overdue(now, session),
+      .heartbeat_overdue = session.is_heartbeat_overdue(now),
       .last_received = is_up ? std::max(data, link.last_tcp_activity) : session.last_activity(),
       .last_ack = HubClient::last_data_ack(session),
       .load = is_direct && link.udp->endpoint.address.is_loopback() ? tcp_fallback::Load() : load,

@@ -45,9 +45,8 @@ wireguard::Route TransportManager::select_route(const Session& session,
 
 void TransportManager::follow(Instant now, Session& session, const wireguard::Route& from) {
   const bool by_tcp = from.path == kTcp;
-  // A hub follows a node to TCP even if the session has a path agent, because the agent would never
-  // discover an unregistered node's new connection.
-  const bool agent_decides = PathManager::has_agent(session) && !(by_tcp && config_.hub);
+  // A hub that has restarted may be reachable only over a new connection.
+  const bool agent_decides = PathManager::has_agent(session) && !(by_tcp && session.is_to_hub());
   if (session.wg_client || agent_decides || is_relay_path(from.path)) return;
   if (!by_tcp && !find_link(session)) return;
   Link& link = ensure_link(now, session);

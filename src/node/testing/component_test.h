@@ -40,7 +40,7 @@ struct FakeServices final : NameResolver,
   void set_route(Instant, Session& session, const wireguard::Route& route) override {
     session.route = route;
   }
-  void enable_roaming(Session&) override {}
+  void set_direct_route(Instant, Session&, const std::optional<wireguard::Route>&) override {}
   bool apply_key_rotation(Instant, Session&, const PeerRecord&) override { return false; }
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
   Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) override {

@@ -59,7 +59,7 @@ bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) 
 // --- evidence
 
 bool UplinkManager::carries(const Session& session) const {
-  const auto& route = sessions_.first_hop(session).route;
+  const auto& route = sessions_.first_hop(session).default_route();
   return route && !session.wg_client && local_endpoints_.is_beyond_uplink(route->endpoint.address);
 }
 
@@ -81,8 +81,11 @@ void UplinkManager::handle_frame(Instant now, const Session& session, const wire
   connected_at_ = now;
 }
 
-void UplinkManager::handle_stun_response(Instant now, ConstBytes datagram) {
+void UplinkManager::handle_stun_response(Instant now, const Endpoint& from, ConstBytes datagram) {
   if (!is_enabled() || datagram.size() < stun::kHeaderBytes) return;
+  for (Entry& entry : entries_) {
+    if (entry.monitor.is_outstanding(probe_id(datagram))) entry.responder = from;
+  }
   handle_response(now, probe_id(datagram));
 }
 
@@ -116,7 +119,7 @@ void UplinkManager::review_sessions(Instant now) {
 
 bool UplinkManager::is_busy(Instant now) const {
   const auto is_waiting = [&](const auto& hub) {
-    return hub.second->is_to_online_hub() && HubClient::is_response_overdue(now, *hub.second);
+    return hub.second->is_to_online_hub() && hub.second->is_heartbeat_overdue(now);
   };
   return now - idle_.last_use() < 3s || std::ranges::any_of(sessions_.hubs(), is_waiting);
 }
@@ -127,47 +130,78 @@ bool UplinkManager::is_overdue(Instant now, const Entry& entry, Nanoseconds by) 
 
 // --- selection
 
-// Returns true if no session has worked for a whole trial, and `entry` has a hub to probe.
-bool UplinkManager::is_cut_off(Instant now, const Entry& entry) const {
-  return now - connected_at_ >= kUplinkTrial + idle_.backoff() && entry.monitor.last_probe();
-}
-
-// Both probes and sessions give evidence of the selected uplink.
-path::Health UplinkManager::selected_health(Instant now) const {
-  using enum path::Health;
-  const Entry& entry = entries_[selected_];
-  if (entry.ignores_probes) return is_cut_off(now, entry) ? kDead : kAlive;
-  const Nanoseconds timeout = entry.monitor.rtt() ? kUplinkTimeout : kFirstUplinkTimeout;
-  return std::max(entry.monitor.health(now, timeout), is_cut_off(now, entry) ? kDoubtful : kAlive);
-}
-
-// A standby is rarely probed, so the evidence that it needs depends on the selected uplink.
-path::Health UplinkManager::standby_health(Instant now, std::size_t index) const {
-  using enum path::Health;
-  const Entry &entry = entries_[index], &current = entries_[selected_];
-  const bool has_answered = entry.monitor.rtt().has_value();
-  const bool is_held = now < entry.hold.until;
-  // Where UDP is blocked, only the sessions can tell whether an uplink works again.
-  const path::Health assumed = entry.ignores_probes && !is_held ? kAlive : kDead;
-  const path::Health known = has_answered ? entry.monitor.health(now, kUplinkTimeout) : assumed;
-  switch (selected_health(now)) {
-    case kAlive: return known;
-    case kDoubtful: return is_held && index > 0 ? kDead : known;
-    case kDead: break;
+UplinkManager::State UplinkManager::state(Instant now) const {
+  const Entry& current = entries_[selected_];
+  const bool is_cut_off = now - connected_at_ >= kUplinkTrial + idle_.backoff();
+  // Only the sessions show whether an uplink works if it blocks UDP or has no hub to probe.
+  if (current.ignores_probes || !current.monitor.last_probe())
+    return is_cut_off ? State::kOffline : State::kConnected;
+  switch (option(now, selected_).health) {
+    case path::Health::kAlive: return is_cut_off ? State::kImpaired : State::kConnected;
+    case path::Health::kDoubtful: return State::kImpaired;
+    case path::Health::kDead: break;
   }
+  return is_cut_off ? State::kOffline : State::kSilent;
+}
+
+// A standby is rarely probed, so the evidence that it needs depends on the state.
+bool UplinkManager::is_eligible(Instant now, State state, std::size_t index) const {
+  const Entry &entry = entries_[index], &current = entries_[selected_];
+  const path::Option standby = option(now, index);
+  const bool has_answered = entry.monitor.rtt().has_value();
+  const bool may_work = has_answered ? standby.health != path::Health::kDead
+                                     : entry.ignores_probes && !standby.is_held;
   // If the hubs have been silent, the selected uplink is about to answer too.
   const Nanoseconds grace = 2 * kUplinkTick + current.monitor.rtt().value_or(0ns);
-  if (known != kDead && now - entry.confirmed_at.value_or(now) >= grace) return known;
-  // Try an uplink that probes cannot judge, and then go back to the host's own choice.
-  const bool hubs_were_down = current.monitor.silence(connected_at_) > 3 * kUplinkTrial;
-  const bool may_try = index == 0 || (!is_held && (!has_answered || hubs_were_down));
-  return may_try && is_cut_off(now, entry) ? kDoubtful : kDead;
+  const bool is_confirmed = may_work && now - entry.confirmed_at.value_or(now) >= grace;
+  switch (state) {
+    case State::kConnected: return may_work;
+    case State::kImpaired:
+      if (standby.is_held && index > 0) return false;
+      return may_work && standby.health == path::Health::kAlive;
+    case State::kSilent: return is_confirmed;
+    case State::kOffline: break;
+  }
+  // Try each uplink that probes cannot judge, and then go back to the host's own choice.
+  if (is_confirmed) return true;
+  if (!entry.monitor.last_probe()) return false;
+  if (index == 0) return true;
+  if (standby.is_held) return false;
+  if (!has_answered || !current.monitor.last_probe()) return true;
+  return current.monitor.silence(connected_at_) > 3 * kUplinkTrial;  // the hubs were down before
+}
+
+// The selected uplink competes only while it is connected.
+path::Choice UplinkManager::choose(Instant now) const {
+  const State current = state(now);
+  std::vector<std::size_t> indices;
+  if (current == State::kConnected) indices.push_back(selected_);
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    if (i != selected_ && is_eligible(now, current, i)) indices.push_back(i);
+  }
+  if (indices.empty()) return {selected_};
+  std::vector<path::Option> options;
+  for (const std::size_t i : indices) options.push_back(option(now, i));
+  const auto [index, verdict] =
+      path::select_path(options, current == State::kConnected ? 0 : options.size(), kUplinkPolicy);
+  const bool is_preferred_down = std::ranges::count(indices, 0u) == 0;
+  return {indices[index],
+          is_preferred_down ? std::max(verdict, path::Verdict::kPreferredDown) : verdict};
+}
+
+path::Verdict UplinkManager::judge(Instant now, std::size_t index) const {
+  if (!is_eligible(now, state(now), index)) return path::Verdict::kBest;
+  return path::judge(option(now, index), option(now, selected_), kUplinkPolicy);
 }
 
 path::Option UplinkManager::option(Instant now, std::size_t index) const {
   const Entry& entry = entries_[index];
-  path::Option out{entry.monitor.estimate(now), static_cast<int>(index), now < entry.hold.until};
-  out.health = index == selected_ ? selected_health(now) : standby_health(now, index);
+  const bool has_answered = entry.monitor.rtt().has_value();
+  const Nanoseconds timeout = has_answered ? kUplinkTimeout : kFirstUplinkTimeout;
+  // Probes say nothing about an uplink that carries, or has only ever carried, TCP.
+  const bool is_measured = !entry.ignores_probes || (has_answered && index != selected_);
+  path::Option out{is_measured ? entry.monitor.estimate(now, timeout) : path::Estimate{},
+                   static_cast<int>(index), now < entry.hold.until};
   out.is_settling = index != selected_ && !entry.hold.is_forgotten(now) &&
                     now - entry.contender_since.value_or(now) < kUplinkTrial;
   return out;
@@ -200,13 +234,11 @@ bool UplinkManager::handle_timeout(Instant now) {
   ticked_at_ = now;
   review_sessions(now);
   Entry& current = entries_[selected_];
-  std::vector<path::Option> options;
-  for (std::size_t i = 0; i < entries_.size(); ++i) {
-    if (entries_[i].confirmed_at < current.monitor.awaiting_reply_since().value_or(now))
-      entries_[i].confirmed_at.reset();
-    options.push_back(option(now, i));
+  for (Entry& entry : entries_) {
+    if (entry.confirmed_at < current.monitor.awaiting_reply_since().value_or(now))
+      entry.confirmed_at.reset();
   }
-  const auto [index, verdict] = path::select_path(options, selected_, kUplinkPolicy);
+  const auto [index, verdict] = choose(now);
   if (path::is_move(verdict)) {
     // The host's own choice is not penalized for an outage that began before it was selected.
     const bool is_at_fault = selected_ > 0 ||
@@ -219,9 +251,7 @@ bool UplinkManager::handle_timeout(Instant now) {
   explanation_.record(verdict);
   for (std::size_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[i];
-    const bool contends =
-        (i < index || is_busy(now)) &&
-        path::judge(options[i], options[index], kUplinkPolicy) == path::Verdict::kMeasuring;
+    const bool contends = (i < index || is_busy(now)) && judge(now, i) == path::Verdict::kMeasuring;
     entry.contender_since = contends ? earlier(entry.contender_since, now) : std::nullopt;
     const bool is_due = entry.monitor.last_probe() <= now - probe_interval(now, i);
     const bool carries_data = i == index && is_busy(now);
@@ -267,20 +297,31 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   return now < entry.burst_until ? kBusyProbeInterval : kStandbyProbeInterval;
 }
 
-std::optional<Endpoint> UplinkManager::target(std::size_t index, const Session& hub) const {
-  std::vector<Endpoint> endpoints = HubClient::endpoints_of(hub);
-  if (hub.uses_path(kSocket)) endpoints.insert(endpoints.begin(), hub.route->endpoint);
-  for (const Endpoint& at : endpoints) {
-    if (carries(hub) && local_endpoints_.uplinks()[index].source_for(at.address) &&
-        local_endpoints_.is_beyond_uplink(at.address) && !hub_client_.is_unvalidated(at))
-      return at;
-  }
-  return std::nullopt;
+// Returns the hub's endpoints that the uplink may reach, the most promising first.
+std::vector<Endpoint> UplinkManager::targets_of(std::size_t index, const Session& hub) const {
+  if (!carries(hub)) return {};
+  std::vector<Endpoint> out = HubClient::endpoints_of(hub);
+  const auto prefer = [&](const Endpoint& at) {
+    std::erase(out, at);
+    out.insert(out.begin(), at);
+  };
+  if (hub.udp_endpoint()) prefer(*hub.udp_endpoint());
+  if (std::ranges::count(out, entries_[index].responder) > 0) prefer(entries_[index].responder);
+  std::erase_if(out, [&](const Endpoint& at) {
+    return !local_endpoints_.uplinks()[index].source_for(at.address) ||
+           !local_endpoints_.is_beyond_uplink(at.address) || hub_client_.is_unvalidated(at);
+  });
+  return out;
+}
+
+std::optional<Endpoint> UplinkManager::endpoint_of(const Session& hub) const {
+  const std::vector<Endpoint> targets = targets_of(selected_, hub);
+  return targets.empty() ? std::nullopt : std::optional(targets.front());
 }
 
 bool UplinkManager::can_probe() const {
   return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
-    return hub.second->is_to_online_hub() && hub.second->uses_path(kSocket) && carries(*hub.second);
+    return hub.second->is_to_online_hub() && hub.second->udp_endpoint() && carries(*hub.second);
   });
 }
 
@@ -296,11 +337,15 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
   std::vector<Endpoint> targets;
   std::size_t pings = 0;
   for (const auto& [handle, hub] : sessions_.hubs()) {
-    const auto at = target(index, *hub);
-    if (!at) continue;
-    targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), *at);
+    const std::vector<Endpoint> all = targets_of(index, *hub);
+    if (all.empty()) continue;
+    targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), all.front());
+    // This uplink may reach the hub only at another address.
+    if (all.size() > 1 && monitor.unanswered() > 0)
+      targets.push_back(all[1 + rng_.below(all.size() - 1)]);
     if (index == selected_ && pings < kProbedHubs && hub->is_to_online_hub() &&
-        hub->route == wireguard::Route{kSocket, *at} && hub->last_activity() > now - 1s) {
+        hub->uses_path(kSocket) && std::ranges::count(all, hub->route->endpoint) > 0 &&
+        hub->last_activity() > now - 1s) {
       ++pings;
       sessions_.push_frame(*hub, ping);
     }
@@ -330,18 +375,15 @@ std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
     status = {local_endpoints_.uplinks()[i], i == selected_, {}, monitor.rtt(), monitor.loss(now)};
     if (!is_enabled() || (!monitor.last_received() && monitor.silence(now) < monitor.kTimeout))
       continue;
-    status.is_alive =
-        (i == selected_ ? selected_health(now) : monitor.health(now, kUplinkTimeout)) ==
-        path::Health::kAlive;
+    status.is_alive = i == selected_ ? state(now) == State::kConnected
+                                     : monitor.health(now, kUplinkTimeout) == path::Health::kAlive;
     if (!*status.is_alive) {
       status.rtt.reset();
       status.reason =
           monitor.drops_data() ? "large packets are dropped" : "no hub responds over UDP";
       continue;
     }
-    const auto verdict = i == selected_
-                             ? explanation_.verdict
-                             : path::judge(option(now, i), option(now, selected_), kUplinkPolicy);
+    const auto verdict = i == selected_ ? explanation_.verdict : judge(now, i);
     if (i == selected_ || verdict != path::Verdict::kBest)
       status.reason = path::verdict_text(verdict);
   }

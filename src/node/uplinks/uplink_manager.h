@@ -16,23 +16,33 @@ class UplinkManager : Component {
   bool set_uplinks(Instant now, std::vector<path::Uplink> uplinks);
   bool handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
-  void handle_stun_response(Instant now, ConstBytes datagram);
+  void handle_stun_response(Instant now, const Endpoint& from, ConstBytes datagram);
   // Call for every received frame.
   void handle_frame(Instant now, const Session& session, const wireguard::Route& from,
                     const wire::Frame& frame);
 
   // Returns true if the session's packets leave through the selected uplink.
   bool carries(const Session& session) const;
-  // Returns an endpoint of the hub that the selected uplink can reach, preferably the current one.
-  std::optional<Endpoint> endpoint_of(const Session& hub) const { return target(selected_, hub); }
+  // Returns an endpoint of the hub that the selected uplink can reach, preferably one that has
+  // responded there.
+  std::optional<Endpoint> endpoint_of(const Session& hub) const;
   std::vector<path::UplinkStatus> status(Instant now) const;
 
  private:
+  // What works through the selected uplink. The state determines which other uplinks are eligible,
+  // and select_path() chooses among those by the estimates of their monitors.
+  enum class State {
+    kConnected,
+    kImpaired,  // probes are answered, but data is dropped or no session has worked for a trial
+    kSilent,    // probes are unanswered, because of either the uplink or the hubs
+    kOffline,   // neither probes nor sessions have worked for a trial
+  };
   struct Entry {
     path::PathMonitor monitor;
     path::HoldDown hold;
     std::optional<Instant> confirmed_at;  // first response since the selected uplink fell silent
     std::optional<Instant> contender_since;
+    Endpoint responder;  // of the last STUN probe
     Instant burst_until, bursts_full_at;
     bool ignores_probes = false;  // a hub session works, so UDP is blocked
   };
@@ -41,13 +51,14 @@ class UplinkManager : Component {
   bool is_overdue(Instant now, const Entry& entry, Nanoseconds by) const;
   void handle_response(Instant now, std::uint64_t id);
   void review_sessions(Instant now);
-  bool is_cut_off(Instant now, const Entry& entry) const;
-  path::Health selected_health(Instant now) const;
-  path::Health standby_health(Instant now, std::size_t index) const;
+  State state(Instant now) const;
+  bool is_eligible(Instant now, State state, std::size_t index) const;
+  path::Choice choose(Instant now) const;
+  path::Verdict judge(Instant now, std::size_t index) const;
   path::Option option(Instant now, std::size_t index) const;
   void move_to(Instant now, std::size_t index, path::Verdict verdict);
   Nanoseconds probe_interval(Instant now, std::size_t index);
-  std::optional<Endpoint> target(std::size_t index, const Session& hub) const;
+  std::vector<Endpoint> targets_of(std::size_t index, const Session& hub) const;
   bool can_probe() const;
   void probe(Instant now, std::size_t index, std::size_t padded_bytes);
 

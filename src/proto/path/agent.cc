@@ -26,6 +26,13 @@ std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
 
 }  // namespace
 
+ProbeResponse response_to(const Probe& probe, PathId path, const Endpoint& from, std::size_t size) {
+  return {.transaction = probe.transaction,
+          .sequence = probe.sequence,
+          .observed = path == kSocket ? from : Endpoint{},
+          .received_bytes = static_cast<std::uint16_t>(std::min<std::size_t>(size, 0xffff))};
+}
+
 PathAgent::PathAgent(Instant now, const Config& config, ProbeBudget& budget, Rng rng)
     : config_(config),
       budget_(budget),
@@ -53,11 +60,33 @@ void PathAgent::set_remote_candidates(Instant now, const std::vector<Candidate>&
   on_candidates_changed(now);
 }
 
+void PathAgent::set_hub_endpoints(Instant now, const std::vector<Endpoint>& endpoints) {
+  filter_.set_exempt(endpoints);
+  std::vector<Candidate> candidates;
+  for (const Endpoint& at : endpoints) candidates.push_back({CandidateKind::kPublic, at});
+  set_remote_candidates(now, candidates);
+}
+
+void PathAgent::adopt(Instant now, const Endpoint& remote) {
+  filter_.set_exempt({remote});
+  budget_.mark_validated(now, remote.address);
+  CandidatePair& pair = *add_pair(now, {CandidateKind::kPublic, remote});
+  pair.validate(now);
+  pair.monitor.on_received(now);
+  send_probe(now, pair, 0);
+  reselect(now);
+}
+
+void PathAgent::probe_candidates(Instant now, Nanoseconds interval) {
+  timers_.set(Timer::kIdle, now + config_.idle_after);
+  if (round_started_at_ <= now - interval) start_round(now);
+}
+
 void PathAgent::set_tunnels(Instant now, const TunnelRanges& tunnels) {
   if (tunnels == filter_.tunnels()) return;
   filter_.set_tunnels(tunnels);
   const std::size_t removed = std::erase_if(pairs_, [&](const CandidatePair& pair) {
-    return filter_.is_in_overlay(pair.remote().address);
+    return filter_.is_in_overlay(pair.remote().address) && !filter_.is_exempt(pair.remote());
   });
   if (removed > 0) reselect(now);
 }
@@ -97,6 +126,7 @@ void PathAgent::network_changed(Instant now) {
   now_ = now;
   failures_ = 0;
   must_announce_ = true;
+  round_started_at_.reset();
   unvalidated_probes_.reset();
   for (CandidatePair& pair : pairs_) pair.mark_suspect(now);
   if (in_use() || now < demand_until_) start_round(now);
@@ -154,12 +184,9 @@ Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpo
   handle_authenticated(now, path, from);
   if (path == kSocket && !find_pair(from)) return Fail(Drop::kTooManyPairs);
 
-  ProbeResponse response{.transaction = probe->transaction, .sequence = probe->sequence};
-  response.received_bytes = static_cast<std::uint16_t>(std::min<std::size_t>(size, 0xffff));
-  if (path == kSocket) response.observed = from;
   outgoing_.push({.path = path,
                   .to = from,
-                  .body = response,
+                  .body = response_to(*probe, path, from, size),
                   .source = path == kSocket ? reply_source : Address{}});
   if (path == kSocket) {
     on_peer_ready(now);
@@ -226,7 +253,7 @@ void PathAgent::handle_timeout(Instant now) {
 // dead too, and starts a new round in case the peer has moved.
 void PathAgent::fail_over(Instant now) {
   reselect(now);
-  if (has_direct_path()) return;  // another direct path works
+  if (selected_pair() && selected_pair()->is_validated()) return;  // another direct path works
   RelayPath* const relay = selected_ ? find_relay(selected_->path) : nullptr;
   if (relay) relay->nominations = RelayPath::kNominateMax;
   failures_ = 0;

@@ -44,6 +44,7 @@ struct Config {
   std::vector<Prefix> overlay;  // excluded from candidates
   Preference preference = Preference::kAuto;
   bool is_leader = false;  // true at exactly one end
+  bool is_to_hub = false;  // its addresses need no hole punching, and may be the only paths
 };
 
 // The leader's latest measurement of one path, for `ginnel why`.
@@ -82,6 +83,9 @@ struct Attempt {
   Instant at;  // last state change
 };
 
+// `size` is the size of the datagram in which the probe arrived.
+ProbeResponse response_to(const Probe& probe, PathId path, const Endpoint& from, std::size_t size);
+
 class PathAgent {
  public:
   using Event = std::variant<PathSelected, StatusChanged>;
@@ -112,6 +116,12 @@ class PathAgent {
   // Sets the candidates learned from hubs. Host candidates are ignored; they are only exchanged end
   // to end.
   void set_remote_candidates(Instant now, const std::vector<Candidate>& remote);
+  // Sets the candidates of a hub. They are not filtered, since handshakes go there anyway.
+  void set_hub_endpoints(Instant now, const std::vector<Endpoint>& endpoints);
+  // Selects the direct path that the session is already using. Call before setting any other.
+  void adopt(Instant now, const Endpoint& remote);
+  // Starts a round even without traffic, unless the last one started less than `interval` ago.
+  void probe_candidates(Instant now, Nanoseconds interval);
   // Sets the available relays in order of preference.
   void set_relays(Instant now, const std::vector<Relay>& relays);
   // These take effect with the next measurement or round.
@@ -155,6 +165,7 @@ class PathAgent {
 
   // --- queries
   const std::optional<SelectedPath>& selected() const { return active_; }
+  const std::optional<SelectedPath>& default_path() const { return selected_; }
   PathKind kind() const { return active_ ? active_->kind : PathKind::kNone; }
   Reason reason() const { return reason_; }
   // Returns true even if a better relay carries the data.
@@ -269,6 +280,7 @@ class PathAgent {
   // agent_selection.cc
   Options relay_options(Instant now) const;
   const RelayPath* best_relay() const;
+  std::optional<SelectedPath> last_resort() const;
   void reselect(Instant now);
   void select(Instant now, const std::optional<SelectedPath>& next, Verdict verdict);
   void update_active(Instant now, Verdict verdict);
@@ -292,6 +304,7 @@ class PathAgent {
   std::vector<CandidatePair> pairs_;            // at most kPairsMax, one per remote endpoint
   std::vector<RelayPath> relays_;               // at most kRelaysMax, one per path id
   PunchRound round_;
+  std::optional<Instant> round_started_at_;  // on the current network
   // The network has changed. The peer learns LAN candidates only from CALL_ME_MAYBE, so one is due
   // even if a direct path works.
   bool must_announce_ = false;

@@ -51,7 +51,7 @@ bool PathAgent::is_lan_retry_due(Instant now) const {
 
 void PathAgent::start_round(Instant now) {
   init_round(now);
-  const bool can_call = config_.punch && !relays_.empty();
+  const bool can_call = config_.punch && !config_.is_to_hub && !relays_.empty();
   if (can_call) prime_all(now);
   for (CandidatePair& pair : pairs_) {
     if (is_directly_reachable(pair)) pair.start_probing(now);
@@ -67,6 +67,7 @@ void PathAgent::start_round(Instant now) {
 // forever.
 void PathAgent::init_round(Instant now) {
   round_ = {.running = true};
+  round_started_at_ = now;
   timers_.stop(Timer::kRetry);
   timers_.stop(Timer::kCall);
   timers_.set(Timer::kRoundEnd, now + kRoundDuration);

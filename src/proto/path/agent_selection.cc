@@ -61,6 +61,18 @@ const RelayPath* PathAgent::best_relay() const {
   return &relays_[select_path(all.options, all.index_of(selected_), kDefaultPathPolicy).index];
 }
 
+// With no alternative, an unvalidated path is kept until it fails. A hub's heartbeats must go
+// somewhere, so for those a dead path will do.
+std::optional<SelectedPath> PathAgent::last_resort() const {
+  const CandidatePair* const current = selected_pair();
+  if (current && current->state() == PairState::kProbing) return selected_;
+  if (!config_.is_to_hub) return std::nullopt;
+  if (current) return selected_;
+  const auto dead = std::ranges::find(pairs_, PairState::kDead, &CandidatePair::state);
+  if (dead == pairs_.end()) return std::nullopt;
+  return SelectedPath{kSocket, dead->remote(), dead->path_kind()};
+}
+
 void PathAgent::reselect(Instant now) {
   selected_at_ = now;
   const CandidatePair* const current = selected_pair();
@@ -80,11 +92,7 @@ void PathAgent::reselect(Instant now) {
     option.quality->rtt += kIpv6Bonus;
     option.quality->high_rtt += kIpv6Bonus;
   }
-  if (all.options.empty()) {
-    // With no alternative, keep an unvalidated path until it fails.
-    const bool provisional = current && current->state() == PairState::kProbing;
-    return select(now, provisional ? selected_ : std::nullopt, Verdict::kFailover);
-  }
+  if (all.options.empty()) return select(now, last_resort(), Verdict::kFailover);
   const Choice choice = select_path(all.options, all.index_of(selected_), kDefaultPathPolicy);
   select(now, all.routes[choice.index], choice.verdict);
 }
@@ -141,6 +149,7 @@ Reason PathAgent::compute_reason() const {
 
 Reason PathAgent::diagnose_failure() const {
   if (udp_blocked_) return Reason::kUdpBlocked;
+  if (config_.is_to_hub) return Reason::kNoResponse;
   if (!config_.punch) return Reason::kPunchDisabled;
   if (is_peer_punch_disabled_) return Reason::kPeerNoPunch;
   if (round_.call_sent && !round_.peer_ready) return Reason::kPeerSilent;

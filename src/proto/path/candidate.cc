@@ -42,6 +42,10 @@ bool is_subnet_broadcast(const std::vector<Prefix>& subnets, const Address& addr
 
 }  // namespace
 
+bool CandidateFilter::is_exempt(const Endpoint& endpoint) const {
+  return std::ranges::count(exempt_, endpoint) > 0;
+}
+
 bool CandidateFilter::is_local(const Address& address) const { return in_any(subnets_, address); }
 
 bool CandidateFilter::is_in_overlay(const Address& address) const {
@@ -50,6 +54,7 @@ bool CandidateFilter::is_in_overlay(const Address& address) const {
 
 bool CandidateFilter::acceptable(const Endpoint& endpoint) const {
   const Address& address = endpoint.address;
+  if (is_exempt(endpoint)) return true;
   if (is_forbidden_port(endpoint.port)) return false;
   if (address.is_unspecified() || address.is_multicast_or_broadcast()) return false;
   if (address.is_loopback() && !is_local(address)) return false;

@@ -43,17 +43,20 @@ class CandidateFilter {
   void set_overlay(std::vector<Prefix> overlay) { overlay_ = std::move(overlay); }
   // Addresses routed through any tunnel are rejected.
   void set_tunnels(TunnelRanges tunnels) { tunnels_ = std::move(tunnels); }
+  // These endpoints pass all checks.
+  void set_exempt(std::vector<Endpoint> endpoints) { exempt_ = std::move(endpoints); }
 
   // Rejects unspecified, loopback, link-local (including cloud metadata), multicast, broadcast,
   // IPv4-embedding, overlay and our own addresses, and ports of well-known amplifiers.
   bool acceptable(const Endpoint& endpoint) const;
   // For an advertised endpoint, from which no packet has arrived.
   bool may_probe(const Endpoint& endpoint) const {
-    return acceptable(endpoint) && tunnels_.may_probe(endpoint.address);
+    return is_exempt(endpoint) || (acceptable(endpoint) && tunnels_.may_probe(endpoint.address));
   }
   // Returns up to kCandidatesMax candidates that may be probed, in order. Duplicates are merged,
   // keeping the highest kind.
   std::vector<Candidate> accept(const std::vector<Candidate>& candidates) const;
+  bool is_exempt(const Endpoint& endpoint) const;
   bool is_local(const Address& address) const;
   bool is_in_overlay(const Address& address) const;
   const TunnelRanges& tunnels() const { return tunnels_; }
@@ -64,6 +67,7 @@ class CandidateFilter {
   std::vector<Candidate> local_candidates_;
   std::vector<Prefix> overlay_;
   TunnelRanges tunnels_;
+  std::vector<Endpoint> exempt_;
 };
 
 // Classifies a direct path to a candidate.

@@ -237,8 +237,10 @@ void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent,
   checks.monitor.on_received(now);
   checks.last_acked_sent = sent;
   if (sent >= mode_changed_at_) mode_acked_ = true;
-  if (path != kTcp && path != kSocket) return;
-  checks.monitor.on_response(now, static_cast<std::uint64_t>(sent.ns));
+  const bool is_relayed = path != kTcp && path != kSocket;
+  // Padded checks also follow a hub's session on a detour.
+  if (to_hub_ || !is_relayed) checks.monitor.on_response(now, static_cast<std::uint64_t>(sent.ns));
+  if (is_relayed) return;
   checks.consecutive_acks = std::min(checks.consecutive_acks + 1, kAcksToResumeUdp);
   if (path == kSocket) throttle_probe_.handle_udp_ack(now - sent, is_burst);
   if (path == kTcp) dials_ = 0;
