@@ -169,13 +169,16 @@ def assert_punches(source, target):
     assert_pings(source, target.addresses[0])
 
 
-@pytest.mark.parametrize("router", ["plain", "hairpin", "changes-ports"])
+@pytest.mark.parametrize("router", ["plain", "hairpin", "changes-ports", "hides-sources"])
 def test_node_beside_home_hub_connects_directly(network, router):
     world = network.world("samelan", "portrestricted")
     home = world.sites[0]
     hub = hub_behind_router(network, home, hairpin=router == "hairpin")
     if router == "changes-ports":
         home.edge.run("nft", f"insert rule inet lab postrouting oifname wan udp sport 7800 snat ip to {home.external}:23456")
+    if router == "hides-sources":  # as a userspace port proxy does
+        home.edge.run("nft", "add rule inet lab postrouting ct status dnat masquerade fully-random")
+    if router in ("changes-ports", "hides-sources"):
         network.peer(world.hubs[0], "observer", hub)
     inside = network.peer(home.peers[1], "inside", hub, config='[node]\nlisten = ["udp://0.0.0.0:7800"]\n')
     assert_punches(network.peer(world.peers[2], "outside", hub), inside)
