@@ -102,7 +102,7 @@ class HubPaths : public ::testing::TestWithParam<int>, Workload {
 
 int hub_path_seeds() {
   const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
-  return requested ? std::stoi(requested) : sweep_size(2, 4);
+  return requested ? std::stoi(requested) : sweep_size(3, 4);
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, HubPaths, ::testing::Range(0, hub_path_seeds()));
 
@@ -120,7 +120,7 @@ TEST_P(HubPaths, IdleSessionLeavesItsDetourAndKeepsNoAgent) {
   const std::size_t before = idle_bytes();
   chat(10s);
   ASSERT_TRUE(session(alice_, hub_)->is_relayed());
-  world_.run_for(8min);  // the path to a peer relay is kept open for ten minutes
+  world_.run_for(9min);  // the path to a peer relay is kept open for ten minutes
   EXPECT_LE(idle_bytes(), before * 11 / 10);
   for (const node::Session* end : {session(alice_, hub_), session(hub_, alice_)}) {
     EXPECT_FALSE(end->is_relayed());

@@ -8,8 +8,10 @@
 namespace ginnel::node {
 namespace {
 
-// The agent, and with it a detour, outlasts the application's traffic by this long.
-constexpr Nanoseconds kHubAgentLinger = 30s;
+// A detour outlasts the application's traffic by this long.
+constexpr Nanoseconds kHubDetourLinger = 30s;
+// The agent then stays silent, but remembers its measurements and hold-downs.
+constexpr Nanoseconds kHubAgentLinger = 15min;
 // Between probes of the addresses that have not responded.
 constexpr Nanoseconds kHubRoundInterval = 30s;
 // The node measures a working direct path twice per second during a detour.
@@ -17,14 +19,15 @@ constexpr Nanoseconds kBypassedPathLifetime = 3s;
 
 enum class HubDemand {
   kNone,
-  kCheck,      // a heartbeat is overdue
+  kCheck,      // only an overdue heartbeat causes probes
   kBetterPath  // the session is relayed or carries data
 };
 
 HubDemand demand_of(Instant now, const Session& hub) {
   if (!hub.is_to_online_hub() || !hub.has_key_pair) return HubDemand::kNone;  // HubClient dials
   if (hub.uses_path(kTcp)) return HubDemand::kNone;  // TransportManager checks UDP
-  if (!hub.is_direct() || hub.last_data() > now - kHubAgentLinger) return HubDemand::kBetterPath;
+  if (!hub.is_direct() || hub.last_data() > now - kHubDetourLinger) return HubDemand::kBetterPath;
+  if (hub.last_data() > now - kHubAgentLinger) return HubDemand::kCheck;
   return hub.is_heartbeat_overdue(now) ? HubDemand::kCheck : HubDemand::kNone;
 }
 
@@ -61,7 +64,10 @@ void PathManager::open_to_hub(Instant now, Session& hub) {
 
 // Heartbeats are no reason to compare paths, but the hub needs MEASURE throughout a detour.
 Instant PathManager::used_at(Instant now, const Session& session) {
-  if (session.is_to_hub()) return session.has_detour() ? now : session.last_data();
+  if (session.is_to_hub()) {
+    const Instant last = session.last_data();
+    return session.has_detour() ? std::min(now, last + kHubDetourLinger) : last;
+  }
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   return std::max(session.last_used.value_or(received), received);
 }
@@ -107,7 +113,9 @@ void PathManager::follow_frame(Instant now, Session& session, const wireguard::R
                                const wire::Frame& frame) {
   switch (frame.type) {
     case wire::FrameType::kHello: session.path.heartbeat_sequence = 0; break;
-    case wire::FrameType::kRegister: break;
+    case wire::FrameType::kRegister:
+      if (session.path.heartbeat_sequence > 0) return;  // a heartbeat may have overtaken it
+      break;
     case wire::FrameType::kHeartbeat: {
       const auto heartbeat = wire::parse_heartbeat(frame.body);
       if (!heartbeat || heartbeat->sequence < session.path.heartbeat_sequence) return;
@@ -116,8 +124,9 @@ void PathManager::follow_frame(Instant now, Session& session, const wireguard::R
     }
     default: return;
   }
-  if (!has_agent(session) && !session.is_to_online_hub())
-    session_control_->set_route(now, session, from);
+  if (has_agent(session) || session.is_to_online_hub() || session.route == from) return;
+  if (session.path.mtu_search) session.path.mtu_search->expire(now);
+  session_control_->set_route(now, session, from);
 }
 
 }  // namespace ginnel::node

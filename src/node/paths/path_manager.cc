@@ -26,6 +26,8 @@ void PathManager::open(Instant now, Session& session) {
 
 void PathManager::close(Instant now, Session& session) {
   if (!session.path.agent) return;
+  if (session.path.mtu_search && mtu_search(session) && !session.has_detour())
+    *session.path.mtu_search = *mtu_search(session);
   sessions_.retire(std::move(session.path.agent));
   if (session.default_route() != session.route) {
     session_control_->set_route(now, session, *session.default_route());
@@ -40,6 +42,7 @@ path::PathAgent& PathManager::create_agent(Instant now, Session& session) {
   config.mtu_bytes = local_endpoints_.interface_mtu();
   config.preference = config_.prefer;
   config.is_to_hub = session.is_to_hub();
+  if (config.is_to_hub) config.keepalive = config.idle_after = 24h;  // heartbeats keep it open
   config.is_leader = (session.is_to_hub() && !config_.hub) || self_.id < *session.id;
   config.punch = config_.punch;
   config.overlay = local_endpoints_.overlay();

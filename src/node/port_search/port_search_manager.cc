@@ -166,8 +166,7 @@ void PortSearchManager::handle_address_check(Instant now, Session& requester, Co
     return out_.count_drop(DropReason::kRequestLimit);
   Session* peer = find(check->peer);
   if (!peer || !peer->is_ready() || !peer->udp_endpoint()) return;
-  if (local_endpoints_.predict_public(peer->default_route()->endpoint).address != check->address)
-    return;
+  if (local_endpoints_.predict_public(*peer->udp_endpoint()).address != check->address) return;
   packets_.send_immediately(now, *peer, wire::AddressChallenge{*requester.id, check->nonce});
 }
 

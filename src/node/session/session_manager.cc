@@ -124,8 +124,12 @@ void SessionManager::publish_default_route(Instant now, Session& session,
   out_.forwarding_changed();
   const bool is_relay = session.is_to_online_hub() || session.relay.slot;
   if (!is_relay || before->path == session.default_route()->path) return;
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    if (handle != session.handle) paths_.refresh_relays(now, *hub);
+  }
+  if (config_.hub) return;  // its other sessions have no agents
   for (const auto& [handle, other] : sessions_.all()) {
-    if (handle != session.handle) paths_.refresh_relays(now, *other);
+    if (handle != session.handle && !other->is_to_hub()) paths_.refresh_relays(now, *other);
   }
 }
 

@@ -132,7 +132,10 @@ bool UplinkManager::is_overdue(Instant now, const Entry& entry, Nanoseconds by) 
 
 UplinkManager::State UplinkManager::state(Instant now) const {
   const Entry& current = entries_[selected_];
-  const bool is_cut_off = now - connected_at_ >= kUplinkTrial + idle_.backoff();
+  // A slow host may need longer to connect, so a standby that has failed a trial gets more time.
+  const bool is_retry = selected_ > 0 && !current.hold.is_forgotten(now);
+  const Nanoseconds trial = is_retry ? 4 * kUplinkTrial : kUplinkTrial;
+  const bool is_cut_off = now - connected_at_ >= trial + idle_.backoff();
   // Only the sessions show whether an uplink works if it blocks UDP or has no hub to probe.
   if (current.ignores_probes || !current.monitor.last_probe())
     return is_cut_off ? State::kOffline : State::kConnected;

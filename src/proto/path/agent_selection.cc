@@ -109,6 +109,11 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Ver
 }
 
 void PathAgent::update_active(Instant now, Verdict verdict) {
+  // Only heartbeats keep the direct path to an idle hub open.
+  if (detour_ && config_.is_to_hub && now >= measure_until_) {
+    detour_.reset();
+    verdict = Verdict::kPreferredUp;
+  }
   const RelayPath* const relay = detour_ ? find_relay(*detour_) : nullptr;
   const bool works = relay && relay->relay.carries_traffic() &&
                      relay->monitor.health(now) == Health::kAlive &&
