@@ -10,9 +10,11 @@ namespace ginnel::congestion {
 std::uint8_t Bbr::mark() const { return pacing_gain() < 1 || state_ == State::kProbeRtt; }
 
 void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
+  if (is_queue_full()) last_at_full_queue_ = std::max(last_at_full_queue_, outcome.number);
+  // The last drops of a burst are detected only after the queue has drained.
   random_loss_.add({.is_lost = outcome.is_lost,
                     .was_slow = outcome.mark != 0,
-                    .was_queue_full = is_queue_full()});
+                    .was_queue_full = outcome.number <= last_at_full_queue_});
   policer_.add(outcome.is_lost);
   if (is_queue_full() && state_ != State::kStartup && state_ != State::kDrain)
     inflight_hi_.add(outcome.is_lost, recent_bw() * to_seconds(latest_rtt_));
@@ -23,11 +25,9 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
   rounds_in_state_ += sample.is_round_start;
   inflight_hi_.expire(now);
   // Deviation: TCP in the tunnel stalls whenever the path drops its bursts, so it can look
-  // app-limited while it overloads the path. A queue or heavy loss shows that the path is the
-  // limit. Lighter loss may be random loss that has not been measured yet.
-  const bool has_heavy_loss =
-      policer_.was_last_interval_lossy() && policer_.last_loss() > kParams.heavy_loss_thresh;
-  const bool is_congested = has_heavy_loss || sample.rtt > round_time() * kParams.probe_up_gain;
+  // app-limited while it overloads the path. A queue or unusual loss shows that the path is the
+  // limit.
+  const bool is_congested = has_unusual_loss() || sample.rtt > round_time() * kParams.probe_up_gain;
   is_app_limited_ =
       sample.is_app_limited && !(is_congested && sample.rate * to_seconds(round_time()) >
                                                      kParams.min_pipe_cwnd * (1 - sample.loss));
@@ -216,6 +216,13 @@ void Bbr::enter_probe_rtt(Instant now) {
   const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
   probe_rtt_cwnd_ = std::max(gain * recent_bdp, kParams.drained_cwnd);
   enter(now, State::kProbeRtt);
+}
+
+// Excess loss is not enough, because the random loss is first measured after Startup.
+bool Bbr::has_unusual_loss() const {
+  const double usual = 2 * random_loss_.rate_with_room() + kParams.loss_thresh;
+  return policer_.was_last_interval_lossy() &&
+         policer_.last_loss() > std::min(usual, kParams.heavy_loss_thresh);
 }
 
 bool Bbr::has_queue() const {

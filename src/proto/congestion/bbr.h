@@ -73,6 +73,7 @@ class Bbr final : public CongestionController {
   void enter(Instant now, State state);
   void enter_probe_rtt(Instant now);
 
+  bool has_unusual_loss() const;
   bool has_queue() const;
   bool is_queue_full() const;
   double pacing_gain() const;
@@ -111,6 +112,7 @@ class Bbr final : public CongestionController {
   int successful_probes_ = 0;  // consecutive
 
   RandomLossEstimator random_loss_;
+  recovery::PacketNumber last_at_full_queue_ = 0;
   PolicerDetector policer_;
   Instant policed_until_{};
   double policed_bw_ = 0;  // at the last backoff
