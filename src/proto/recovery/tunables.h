@@ -91,6 +91,12 @@ struct TransportTunables {
     Nanoseconds flush_delay_min = 4ms;   // empirical
     Nanoseconds flush_delay_max = 20ms;  // empirical
     Nanoseconds eviction_age = 500ms;    // empirical: longer than most RTTs
+    // A low loss rate takes about a thousand packets to measure. Until then, a long path that is
+    // not slow gets FEC for an assumed rate, because one retransmission would end TCP's slow start.
+    double prior_loss = 0.01;               // empirical
+    std::uint64_t prior_bytes = 2'000'000;  // empirical
+    Nanoseconds prior_rtt_min = 100ms;      // empirical
+    double prior_rate_min = 250'000;        // bytes per second; empirical
     // Packets this large indicate a bulk flow, which may use FEC.
     std::size_t bulk_packet_bytes = 1000;  // empirical
     // Longer than a single stall or the backlog that follows it.

@@ -19,16 +19,26 @@ bool is_due(Instant now, const auto& waiting) {
 
 Sender::PathParams Sender::PathParams::from(const congestion::PathStats& path,
                                             std::uint8_t sparse_copies) {
+  const bool has_prior =
+      path.min_rtt >= kTunables.fec.prior_rtt_min && path.rate >= kTunables.fec.prior_rate_min;
   return {path.rate,
           path.smoothed_rtt > 0ns ? path.smoothed_rtt : PathParams().rtt,
           path.loss,
           path.random_loss,
           path.loss_burst_length,
-          sparse_copies};
+          sparse_copies,
+          has_prior ? kTunables.fec.prior_loss : 0};
 }
 
 Sender::Sender(std::uint8_t incarnation, std::size_t capacity)
     : incarnation_(incarnation % Frame::kIncarnations), capacity_(capacity), store_(capacity) {}
+
+void Sender::set_path(const PathParams& path) {
+  path_ = path;
+  redundancy_.set_copies(path.copies);
+  const double prior_loss = stats_.bytes < kTunables.fec.prior_bytes ? path.prior_loss : 0;
+  fec_.set_path(std::max(path.random_loss, prior_loss), path.burst, path.rtt);
+}
 
 void Sender::grow_capacity(std::size_t capacity) {
   capacity_ = std::clamp(capacity, capacity_, kPacketsMax);

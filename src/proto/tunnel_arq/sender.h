@@ -48,6 +48,7 @@ class Sender {
     double random_loss = loss;                    // excludes queue drops; determines the FEC ratio
     double burst = 1;                             // mean loss burst length
     std::uint8_t copies = copies_for_loss(loss);  // per sparse packet
+    double prior_loss = 0;                        // the least random_loss to assume at first
 
     static PathParams from(const congestion::PathStats& path, std::uint8_t sparse_copies);
   };
@@ -91,11 +92,7 @@ class Sender {
   void handle_outcome(Instant now, const recovery::PacketOutcome& outcome);
   // Takes a value from the peer's Receiver::poll_feedback().
   void handle_feedback(std::uint32_t bits);
-  void set_path(const PathParams& path) {
-    path_ = path;
-    redundancy_.set_copies(path.copies);
-    fec_.set_path(path.random_loss, path.burst, path.rtt);
-  }
+  void set_path(const PathParams& path);
 
   // Limits duplicates and FEC relative to the data sent. Retransmissions are exempt.
   void set_redundancy_ratio(double ratio) { redundancy_.set_ratio(ratio); }
