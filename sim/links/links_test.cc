@@ -562,9 +562,13 @@ TEST(Links, StaleLossEstimateDoesNotOverflowShallowQueue) {
 
 TEST(Links, QueueOverflowDoesNotEnableFec) {
   LinkExperiment experiment({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
-  experiment.run(10s);
+  experiment.run(2500ms);
+  ASSERT_GT(experiment.near.sender.stats().bytes, kTunables.fec.prior_bytes);
+  const std::uint64_t initial = experiment.near.sender.stats().fec_packets;
+  EXPECT_NEAR(static_cast<double>(initial), 55, 20);
+  experiment.run(7500ms);
   EXPECT_GT(experiment.uplink.link.counts.queue_drops, 20u);
-  EXPECT_EQ(experiment.near.sender.stats().fec_packets, 0u);
+  EXPECT_EQ(experiment.near.sender.stats().fec_packets, initial);
 }
 
 TEST(Links, RecoversAfterPolicerIsRemoved) {
