@@ -22,7 +22,7 @@ class Tap {
       : batch_(batch), sockets_(sockets), handler_(handler) {}
   Bytes slot() { return slot_ = batch_.slot(); }
   void commit(Transmit transmit) {
-    transmit.path = sockets_.outbound(transmit);
+    transmit.path = sockets_.outbound(transmit, slot_.first(transmit.size));
     if (handler_) handler_(slot_.first(transmit.size));
     batch_.commit(transmit);
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/stun/wire.h"
+
 namespace ginnel::sim {
 
 void SearchSockets::execute(const node::SocketCommand& command, Machine& machine,
@@ -13,6 +15,11 @@ void SearchSockets::execute(const node::SocketCommand& command, Machine& machine
       punched_[keep->flow.remote] = kept.mapped();
   } else if (const auto* close = std::get_if<node::ClosePunchedSocket>(&command)) {
     if (const auto closed = punched_.extract(close->remote)) machine.close(closed.mapped());
+  } else if (std::holds_alternative<node::OpenTrialSocket>(command)) {
+    machine.bind(punched_[node::kTrialSocketKey] = PathId(next_path_++), Machine::kAnyPort);
+  } else if (const auto* trial = std::get_if<node::KeepTrialSocket>(&command)) {
+    if (const auto kept = punched_.extract(node::kTrialSocketKey))
+      punched_[trial->remote] = kept.mapped();
   } else {
     for (const auto& [index, path] : searching_) machine.close(path);
     searching_.clear();
@@ -40,9 +47,12 @@ std::optional<std::size_t> SearchSockets::index_of(PathId path) const {
   return std::nullopt;
 }
 
-PathId SearchSockets::outbound(const Transmit& transmit) const {
-  const auto found = punched_.find(transmit.to);
-  return transmit.path == kSocket && found != punched_.end() ? found->second : transmit.path;
+PathId SearchSockets::outbound(const Transmit& transmit, ConstBytes datagram) const {
+  const bool is_trial = transmit.path == node::kTrialSocket;
+  if (!is_trial && (transmit.path != kSocket || stun::is_stun(datagram, stun::Accept::kWithCookie)))
+    return transmit.path;
+  const auto found = punched_.find(is_trial ? node::kTrialSocketKey : transmit.to);
+  return found != punched_.end() ? found->second : transmit.path;
 }
 
 }  // namespace ginnel::sim

@@ -14,7 +14,7 @@ class SearchSockets {
   // Returns the index of the search socket that is bound to `path`, if any.
   std::optional<std::size_t> index_of(PathId path) const;
   // Translate between the node's kSocket and the punched sockets.
-  PathId outbound(const Transmit& transmit) const;
+  PathId outbound(const Transmit& transmit, ConstBytes datagram) const;
   static PathId inbound(PathId path) { return path.value() >= kFirstPath ? kSocket : path; }
 
  private:

@@ -144,7 +144,7 @@ void Receiver::count_peer_drop(const Origin& origin, Drop reason) {
 bool is_probing(ConstBytes plaintext) {
   using enum wire::FrameType;
   return std::ranges::any_of(
-      std::array{kProbe, kProbeResponse, kMeasure, kMeasureAck},
+      std::array{kProbe, kProbeResponse, kMeasure, kMeasureAck, kTrial},
       [&](wire::FrameType type) { return wire::is_single_frame(type, plaintext); });
 }
 

@@ -15,7 +15,7 @@ Result<std::unique_ptr<PunchedSockets>, Error> PunchedSockets::make() {
   return std::unique_ptr<PunchedSockets>(new PunchedSockets(*std::move(poller)));
 }
 
-void PunchedSockets::add(const Endpoint& remote, std::unique_ptr<UdpSocket> socket) {
+void PunchedSockets::add(const Endpoint& remote, std::shared_ptr<UdpSocket> socket) {
   remove(remote);
   const std::lock_guard lock(mutex_);
   if (!poller_->add(socket->fd(), {.read = true}, static_cast<std::uint64_t>(socket->fd()))) return;

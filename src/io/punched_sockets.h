@@ -15,7 +15,7 @@ class PunchedSockets {
   static Result<std::unique_ptr<PunchedSockets>, Error> make();
 
   // Replaces any socket for `remote`. Drops `socket` if the kernel cannot watch it.
-  void add(const Endpoint& remote, std::unique_ptr<UdpSocket> socket);
+  void add(const Endpoint& remote, std::shared_ptr<UdpSocket> socket);
   void remove(const Endpoint& remote);
 
   // Returns null if the main socket serves `remote`. Ownership is shared, so that remove() cannot

@@ -8,6 +8,7 @@ ginnel_module(node
     persistent_state.cc receive.cc timers.cc session/admission_control.cc session/authorization.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
     session/packet_builder.cc session/session_manager.cc port_search/port_search_manager.cc
+    port_search/trial_manager.cc
   DEPS ginnel_node_admin ginnel_node_gossip)
 
 # The commands that sign records.

@@ -30,6 +30,7 @@
 #include "node/paths/address_observers.h"
 #include "node/peer_resolver.h"
 #include "node/port_search/port_search_manager.h"
+#include "node/port_search/trial_manager.h"
 #include "node/relay/peer_relays.h"
 #include "node/session/admission_control.h"
 #include "node/session/authorization.h"
@@ -309,6 +310,7 @@ class Node final : ChangeObserver,
   SessionManager session_manager_;
   PacketBuilder packets_;
   PortSearchManager port_searches_;
+  TrialManager trials_;
   DuplicateDetector duplicates_;
   HelloHandler hello_;
   Evictor evictor_;

@@ -25,7 +25,8 @@ constexpr Nanoseconds kOutageThreshold = 1s;
 
 // Matches frames that each elicit a separate reply to a possibly spoofed source.
 bool is_path_probe(FrameType type) {
-  return type == FrameType::kCheck || type == FrameType::kProbe || type == FrameType::kMeasure;
+  return type == FrameType::kCheck || type == FrameType::kProbe || type == FrameType::kMeasure ||
+         type == FrameType::kTrial;
 }
 
 // Matches frames that need a packet of their own, because a packet full of them would cost the
@@ -125,6 +126,10 @@ void Node::answer_probe(Instant now, Session& session, const wireguard::Route& f
                         const Address& local, ConstBytes packet) {
   const auto frame = wire::FrameReader(packet).next();
   if (!frame || !authorize_frame(now, session, *frame)) return;
+  if (frame->type == FrameType::kTrial) {
+    sources_.handle_authenticated(now, session, from, local);
+    return trials_.handle_frame(now, session, from, frame->body);
+  }
   // Unlike PROBE, this arrives only at the address that the node has selected.
   if (frame->type == FrameType::kMeasure) sources_.handle_authenticated(now, session, from, local);
   std::array<std::byte, 256> response;
@@ -141,6 +146,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
     return hub_.handle_stun(now, path, from, bytes, sources_.for_reply(local));
   }
   uplinks_.handle_stun_response(now, from, bytes);
+  trials_.handle_stun_response(now, bytes);
   const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
                        (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
   if (!handled) return;
@@ -338,6 +344,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kProbeResponse:
       return paths_.handle_frame(now, session, from, frame, sources_.select(now, from.endpoint));
     case FrameType::kPortSearch: return port_searches_.handle_search(now, session, body);
+    case FrameType::kTrial: return trials_.handle_frame(now, session, from, body);
     case FrameType::kAddressCheck: return port_searches_.handle_address_check(now, session, body);
     case FrameType::kAddressChallenge: return port_searches_.handle_address_challenge(now, body);
     case FrameType::kSearchRequest: return port_searches_.handle_request(now, session, body);

@@ -52,7 +52,8 @@ void store_handshake_history(Instant now, NodeState& state) {
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
   auto transmit = next_datagram(now, slot);
-  if (transmit && transmit->path == kSocket && transmit->source.is_unspecified())
+  const bool is_to_peer = transmit && (transmit->path == kSocket || transmit->path == kTrialSocket);
+  if (is_to_peer && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
   if (transmit && transmit->path == kProbeSocket && transmit->source.is_unspecified())
     transmit->source = local_endpoints_.uplink_source(transmit->to.address);
@@ -145,6 +146,10 @@ struct Node::TimerTable {
       }),
       timer_of<&Node::transports_>(),
       timer_of<&Node::port_searches_>(),
+      timer_of<&Node::trials_>([](Node& node, Instant now) {
+        if (Session* moved = node.trials_.handle_timeout(now))
+          node.handle_route_change(now, *moved);
+      }),
       timer_of<&Node::peer_cache_>(),
       timer_of<&Node::lan_discovery_>(),
       timer_of<&Node::routes_>(),
@@ -223,6 +228,7 @@ void Node::schedule_session(Instant now, Session& session) {
   peer_relays_.review(now, session);
   observers_.review(now, session);
   port_searches_.review(now, session);
+  trials_.review(now, session);
   messaging_.update_peer_timeout(now, session);
   if (session.last_used > now - 1s && session.messages.has_unacknowledged()) {
     state_.idle.record_use(now);  // messages are in flight

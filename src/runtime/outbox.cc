@@ -3,8 +3,20 @@
 #include "dataplane/sealed_batch.h"
 #include "io/clock.h"
 #include "node/common/sockets.h"
+#include "proto/stun/wire.h"
 
 namespace ginnel::runtime {
+namespace {
+
+// Returns the key under which a punched socket may replace the main one.
+std::optional<Endpoint> punched_key_of(const Transmit& transmit, ConstBytes datagram) {
+  if (transmit.path == node::kTrialSocket) return node::kTrialSocketKey;
+  if (transmit.path != kSocket || stun::is_stun(datagram, stun::Accept::kWithCookie))
+    return std::nullopt;
+  return transmit.to;
+}
+
+}  // namespace
 
 SocketOutbox::SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe,
                            tcp_transport::TcpConnectionPool* tcp, const io::PunchedSockets* punched)
@@ -32,7 +44,8 @@ void SocketOutbox::commit(const Transmit& transmit) {
   SocketQueue& queue = transmit.path == kTcp ? tcp_queue_ : udp;
   const ConstBytes datagram = ConstBytes(memory_).subspan(used_, transmit.size);
   used_ += transmit.size;
-  if (can_append(queue, transmit)) {
+  const auto punched_key = punched_key_of(transmit, datagram);
+  if (can_append(queue, transmit) && punched_key == group_.punched_key) {
     ConstBytes& group = group_.message.bytes;
     group = {group.data(), group.size() + datagram.size()};
     return;
@@ -45,17 +58,18 @@ void SocketOutbox::commit(const Transmit& transmit) {
              .bytes = datagram,
              .segment_size = transmit.segment_size == 0 ? transmit.size : transmit.segment_size,
              .ttl = transmit.ttl,
-             .ecn = transmit.ecn}};
+             .ecn = transmit.ecn},
+            punched_key};
 }
 
 void SocketOutbox::close_group() {
-  const bool may_be_punched = punched_ && group_.queue == &main_;
-  if (const auto socket = may_be_punched ? punched_->find(group_.message.to) : nullptr) {
+  const bool may_be_punched = punched_ && group_.queue && group_.punched_key;
+  if (const auto socket = may_be_punched ? punched_->find(*group_.punched_key) : nullptr) {
     punched_batch_.add(group_.message);
     socket->send(punched_batch_);
     dropped_ += punched_batch_.pending().size();
     punched_batch_.clear();  // one peer's full socket must not hold up the others
-  } else if (group_.queue) {
+  } else if (group_.queue && group_.punched_key != node::kTrialSocketKey) {
     group_.queue->batch.add(group_.message);
   }
   group_.queue = nullptr;

@@ -40,6 +40,7 @@ class SocketOutbox {
   struct GsoGroup {
     SocketQueue* queue = nullptr;  // null if none is open
     io::Outgoing message;          // contiguous in memory_
+    std::optional<Endpoint> punched_key;
   };
 
   bool can_append(const SocketQueue& queue, const Transmit& transmit) const;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/stun/request.h"
+
 namespace ginnel::runtime {
 namespace {
 
@@ -65,6 +67,13 @@ TEST_F(OutboxTest, PunchedSocketServesItsRemoteUntilRemoved) {
   };
   EXPECT_EQ(source_of(outbox, remote, *receiver_), local);
   EXPECT_EQ(source_of(back, local, *punched), remote);
+  stun::write_request({.transaction = stun::make_transaction({})}, outbox.slot());
+  outbox.commit({.to = remote, .size = stun::kRequestBytes});
+  outbox.flush();
+  ASSERT_TRUE(io::wait_readable(receiver_->fd(), 5s));
+  io::ReceiveBatch stun_batch(1);
+  EXPECT_EQ(receiver_->receive(stun_batch).front().from, sender_->local());
+  std::ranges::fill(outbox.slot(), std::byte{0});
   punched->remove(remote);
   EXPECT_EQ(source_of(outbox, remote, *receiver_), sender_->local());
 }

@@ -72,6 +72,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip<path::ProbeResponse>(input);
   round_trip<path::Measure>(input);
   round_trip<path::MeasureAck>(input);
+  round_trip<path::TrialFrame>(input);
   feed(input);
   return 0;
 }

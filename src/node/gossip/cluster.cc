@@ -291,6 +291,7 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kMeasure:
     case FrameType::kMeasureAck:
     case FrameType::kPortSearch:
+    case FrameType::kTrial:
     case FrameType::kLossReport:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:

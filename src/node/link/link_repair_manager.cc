@@ -161,9 +161,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   if (!repair_of(session).meter.is_due(now)) return;
   check_speed(now, session);
   check_saturation(now, session, rtt);
-  const auto losses =
-      session.repair->meter.sample(now, session.key_pairs, overflow_at_,
-                                   session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
+  const auto losses = session.repair->meter.sample(
+      now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
+      session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);

@@ -244,23 +244,11 @@ void PathManager::handle_link_reports(Session& session,
 void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes body) {
   const auto advice = wire::parse_relay_rate(body);
   if (!advice) return;
-  relay.path.rate_advised_at = now;
   double rate = advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
   if (*advice == wire::kRelayOff && relay.is_to_hub()) rate = 0;
   if ((rate == 0) != (relay.path.relay_rate == 0)) out_.forwarding_changed();
   // The bindings of a peer relay are refreshed periodically.
   if (std::exchange(relay.path.relay_rate, rate) != rate && relay.is_to_hub()) refresh_all(now);
-}
-
-// A relay repeats RELAY_RATE several times per second while a node uses much of its share.
-path::Limit PathManager::send_limit(Instant now, const Session& session) const {
-  using path::Limit;
-  if (!session.link() || now - session.link()->path().saturated_at() > 1s)
-    return Limit::kApplication;
-  const Session* via = session.route && is_relay_path(session.route->path)
-                           ? find(relay_hub(session.route->path))
-                           : nullptr;
-  return via && now - via->path.rate_advised_at < 500ms ? Limit::kRelayRate : Limit::kCongestion;
 }
 
 // Traffic over TCP uses none of the agent's paths.
@@ -273,8 +261,9 @@ void PathManager::report_traffic(Instant now, Session& session) {
 }
 
 path::Traffic PathManager::traffic_of(Instant now, const Session& session) const {
-  path::Traffic traffic{send_limit(now, session), session.tx_total(), session.rx_total()};
-  if (traffic.limit != path::Limit::kApplication) traffic.min_rtt_us = drained_rtt_us(now, session);
+  const bool is_saturated = session.link() && now - session.link()->path().saturated_at() <= 1s;
+  path::Traffic traffic{is_saturated, session.tx_total(), session.rx_total()};
+  if (is_saturated) traffic.min_rtt_us = drained_rtt_us(now, session);
   return traffic;
 }
 

@@ -48,6 +48,11 @@ class PathManager : Component {
   // Returns the longest time by which a packet from `from` can have overtaken those on the route.
   static std::optional<Nanoseconds> lead_over_route(const Session& session,
                                                     const wireguard::Route& from);
+  // Returns true while a trial is in progress, or that of a fresh port is about to start.
+  static bool is_trying_alternatives(Instant now, const Session& session) {
+    if (now - session.last_trial() < 500ms) return true;
+    return has_agent(session) && session.path.agent->expects_fresh_port_trial(now);
+  }
   // Returns true if the session is relayed by choice.
   static bool is_bypassing(const Session& session) {
     return has_agent(session) && session.path.agent->is_bypassing();
@@ -129,7 +134,6 @@ class PathManager : Component {
     return frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes;
   }
   path::Traffic traffic_of(Instant now, const Session& session) const;
-  path::Limit send_limit(Instant now, const Session& session) const;
   std::optional<Instant> next_mtu_probe(const Session& session) const;
   static path::MtuSearch* mtu_search(const Session& session);
   std::size_t inner_mtu(const Session& session, path::MtuEstimate size) const;

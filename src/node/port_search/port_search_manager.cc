@@ -21,6 +21,11 @@ constexpr Nanoseconds kPunchedStableAfter = 60s;
 constexpr Nanoseconds kPunchedExpiryInterval = 10s;
 constexpr TokenBucket kAddressCheckLimit{8, 100ms};
 
+std::optional<Instant> last_received_from(const Session& session, const Endpoint& remote) {
+  if (PathManager::has_agent(session)) return session.path.agent->last_received_from(remote);
+  return session.udp_endpoint() == remote ? session.last_received : std::nullopt;
+}
+
 }  // namespace
 
 bool PortSearchManager::is_wanted(Instant now, const Session& session, Nanoseconds idle_max) const {
@@ -249,15 +254,30 @@ void PortSearchManager::finish(Instant now) {
 
 void PortSearchManager::keep(Instant now, Session& session, const port_search::Flow& flow) {
   end_request();
-  if (is_used_by_another(*session.id, flow.remote)) return;
+  if (!can_keep(*session.id, flow.remote)) return;
+  add_punched(now, session, flow.remote);
+  session.path.agent->add_punched(now, flow.remote);
+  commands_.emplace_back(KeepSocket{flow});
+  commands_.emplace_back(CloseSearchSockets{});
+}
+
+void PortSearchManager::keep_trial_socket(Instant now, Session& session, const Endpoint& remote) {
+  add_punched(now, session, remote);
+  if (PathManager::has_agent(session)) session.path.agent->handle_port_change(now, remote);
+  commands_.emplace_back(KeepTrialSocket{remote});
+}
+
+void PortSearchManager::add_punched(Instant now, Session& session, const Endpoint& remote) {
   if (const auto previous = punched_.extract(*session.id))
     commands_.emplace_back(ClosePunchedSocket{previous.mapped().remote});
   if (punched_.empty()) next_expiry_ = now + kPunchedExpiryInterval;
-  punched_[*session.id] = {flow.remote, now, now};
-  commands_.emplace_back(KeepSocket{flow});
-  commands_.emplace_back(CloseSearchSockets{});
-  session.path.agent->add_punched(now, flow.remote);
+  punched_[*session.id] = {remote, now, now};
   wake(session);
+}
+
+bool PortSearchManager::can_keep(const Id& peer, const Endpoint& remote) const {
+  const bool has_room = punched_.size() < kPunchedMax || punched_.contains(peer);
+  return has_room && !is_used_by_another(peer, remote);
 }
 
 // Otherwise a peer could divert our traffic with a node that shares its address to the new socket.
@@ -266,7 +286,7 @@ bool PortSearchManager::is_used_by_another(const Id& peer, const Endpoint& remot
     return entry.first != peer && entry.second.remote == remote;
   };
   const auto has_route = [&](const auto& entry) {
-    return entry.second->id != peer && entry.second->route == wireguard::Route{kSocket, remote};
+    return entry.second->id != peer && entry.second->udp_endpoint() == remote;
   };
   return std::ranges::any_of(punched_, has_socket) ||
          std::ranges::any_of(sessions_.all(), has_route);
@@ -277,9 +297,7 @@ void PortSearchManager::expire_punched(Instant now) {
   for (auto it = punched_.begin(); it != punched_.end();) {
     auto& [peer, socket] = *it;
     const Session* session = find(peer);
-    const auto received = session && PathManager::has_agent(*session)
-                              ? session->path.agent->last_received_from(socket.remote)
-                              : std::nullopt;
+    const auto received = session ? last_received_from(*session, socket.remote) : std::nullopt;
     if (received > socket.last_received) {
       const Instant stable = socket.created + kPunchedStableAfter;
       if (socket.last_received < stable && *received >= stable) backoffs_.erase(peer);

@@ -37,6 +37,12 @@ class PortSearchManager : Component {
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 
+  // --- The socket of a trial, which may become a punched socket
+  void open_trial_socket() { commands_.emplace_back(OpenTrialSocket{}); }
+  void close_trial_socket() { commands_.emplace_back(ClosePunchedSocket{kTrialSocketKey}); }
+  bool can_keep(const Id& peer, const Endpoint& remote) const;
+  void keep_trial_socket(Instant now, Session& session, const Endpoint& remote);
+
   // --- Driver API (Config::port_search)
   // Handles a datagram that arrived on a search socket.
   void handle_datagram(Instant now, const port_search::Flow& flow, ConstBytes bytes);
@@ -74,6 +80,7 @@ class PortSearchManager : Component {
   void send_output(Instant now, Session& session);
   void finish(Instant now);
   void keep(Instant now, Session& session, const port_search::Flow& flow);
+  void add_punched(Instant now, Session& session, const Endpoint& remote);
   bool is_used_by_another(const Id& peer, const Endpoint& remote) const;
   void expire_punched(Instant now);
 

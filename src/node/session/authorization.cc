@@ -39,6 +39,7 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kMeasure, From::kMember, To::kAnyNode, "MEASURE"},
     {FrameType::kMeasureAck, From::kMember, To::kAnyNode, "MEASURE_ACK"},
     {FrameType::kPortSearch, From::kMember, To::kAnyNode, "PORT_SEARCH"},
+    {FrameType::kTrial, From::kMember, To::kAnyNode, "TRIAL"},
     {FrameType::kAddressCheck, From::kMember, To::kHub, "ADDRESS_CHECK"},
     {FrameType::kAddressChallenge, From::kOurHub, To::kAnyNode, "ADDRESS_CHALLENGE"},
     {FrameType::kSearchRequest, From::kMember, To::kHub, "SEARCH_REQUEST"},

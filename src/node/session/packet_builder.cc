@@ -101,15 +101,16 @@ bool PacketBuilder::has_sending_keys(Instant now, const Session& session) const 
 }
 
 void PacketBuilder::seal_and_send(Instant now, Session& session, const wireguard::Route& route,
-                                  const Address& source, ConstBytes frame) {
+                                  const Address& source, ConstBytes frame, std::uint8_t ttl) {
   // The device would stage the frame, and send it on whichever route the next handshake takes.
   if (!has_sending_keys(now, session)) return;
-  std::array<std::byte, 512> packet;
+  std::array<std::byte, path::kMtuAssumedBytes> packet;
   const std::size_t headers = relay_overhead(route) + wireguard::kDataHeaderBytes;
   std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
   auto transmit = seal(now, session, route, frame.size(), packet);
   if (!transmit) return;
   if (route.path == kSocket) transmit->source = source;
+  transmit->ttl = ttl;
   out_.send(*transmit, ConstBytes(packet).first(transmit->size));
 }
 

@@ -49,9 +49,9 @@ class PacketBuilder : Component {
       seal_and_send(now, session, *route, {},
                     ConstBytes(frame).first(wire::write_frame(body, frame)));
   }
-  // Likewise for an encoded frame of at most 256 bytes, on any route.
+  // Likewise for an encoded frame that fits every path, on any route.
   void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
-                     const Address& source, ConstBytes frame);
+                     const Address& source, ConstBytes frame, std::uint8_t ttl = 0);
 
  private:
   struct Composed {

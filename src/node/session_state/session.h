@@ -76,7 +76,7 @@ struct SessionPath {
   std::pair<std::uint32_t, bool> published{};   // last published (MTU, is known)
   // On a hub, the RTT that the node has reported, or 0.
   Nanoseconds rtt{0};
-  Instant rate_advised_at;                   // of the last RELAY_RATE from this peer
+  Instant trial_at;                          // when a trial was last in progress
   double relay_rate = path::kUnlimitedRate;  // its limit in bytes per second; 0 if off
   StrayProbes stray_probes;
   // The working direct path between a node and a hub, while the node compares paths.
@@ -183,6 +183,8 @@ struct Session {
   }
   // Returns true if a direct UDP path to a peer works, even if a detour avoids it.
   bool has_direct_path() const { return path.agent && path.agent->has_direct_path(); }
+  // Filler that a trial lost up to this time looks like loss on the route.
+  Instant last_trial() const { return path.trial_at; }
   // Returns true if packets may be relayed through the peer. Only hubs may be behind another relay.
   bool can_relay() const { return registration() ? route.has_value() : relay.slot && is_direct(); }
   // Why either side of a hub session rejected the other.

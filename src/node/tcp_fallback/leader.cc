@@ -50,7 +50,8 @@ tcp_fallback::Load TransportManager::LoadMeter::sample(Instant now, const Sessio
   const double out_loss = std::max(now < reported_until ? reported_loss : 0,
                                    is_paced && lost < packets ? lost / packets : 0);
   const LossMeter::Snapshot count = LossMeter::snapshot(session.key_pairs);
-  const wire::LossReport gaps = count.since(std::exchange(arrived, count));
+  wire::LossReport gaps = count.since(std::exchange(arrived, count));
+  if (now - session.last_trial() < 2 * kSelectorTick) gaps.lost = 0;
   return {ignore_small_packets({out * (1 - out_loss), out * out_loss, is_paced}, packets),
           ignore_small_packets({in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u),
                                 packets_in * kPacketBytesMax > in / 2},
@@ -105,6 +106,7 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
                                                                           const Session& session,
                                                                           Link& link) const {
   link.load.is_overloaded |= is_overloaded(now);
+  link.load.is_on_trial = PathManager::is_trying_alternatives(now, session);
   const tcp_fallback::Load load = std::exchange(link.load, {});
   const bool is_direct = link.udp && link.udp->path == kSocket;
   // A hub that rejects this node is reachable, so the backoff does not count as an outage.

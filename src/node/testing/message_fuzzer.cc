@@ -119,6 +119,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"MEASURE", &MessageFuzzer::measure},
       {"MEASURE_ACK", &MessageFuzzer::measure_ack},
       {"PORT_SEARCH", &MessageFuzzer::port_search},
+      {"TRIAL", &MessageFuzzer::trial},
       {"ADDRESS_CHECK", &MessageFuzzer::address_check},
       {"ADDRESS_CHALLENGE", &MessageFuzzer::address_challenge},
       {"SEARCH_REQUEST", &MessageFuzzer::search_request},

@@ -151,7 +151,13 @@ class MessageFuzzer {
   void measure_ack(Impostor& to) {
     send_path_frame(to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
                                          path::Preference(rng_.below(3)),
-                                         {path::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
+                                         {rng_.chance(0.5), rng_.u64(), rng_.u64()}});
+  }
+  void trial(Impostor& to) {
+    const path::TrialPlan plan{path::TrialPlan::kRateMax, path::TrialPlan::Goal(rng_.below(3)),
+                               rng_.chance(0.5), rng_.chance(0.5)};
+    send_path_frame(to, path::TrialFrame{rng_.u32() % 2, path::TrialFrame::Step(rng_.below(11)),
+                                         plan, 0, rng_.u32()});
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);

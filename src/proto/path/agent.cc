@@ -217,6 +217,7 @@ Result<void, Drop> PathAgent::handle_probe_response(Instant now, PathId path, co
     return Fail(Drop::kUnknownTransaction);
   if (path == kSocket) {
     find_pair(from)->validate(now);
+    complete_port_change(now, from);
     budget_.mark_validated(now, from.address);
     if (stun::is_public_v4(response->observed.address)) observed_ = response->observed;
     on_peer_ready(now);

@@ -28,6 +28,7 @@
 #include "proto/path/rate_cap.h"
 #include "proto/path/reason.h"
 #include "proto/path/relay_path.h"
+#include "proto/path/trial.h"
 
 namespace ginnel::path {
 
@@ -54,6 +55,11 @@ struct Measurement {
   double loss = 0;
   bool carries_less = false;  // than the path in use
   Instant at;
+};
+
+struct TrialRequest {
+  SelectedPath route;
+  TrialPlan plan;
 };
 
 struct PathSelected {
@@ -163,6 +169,18 @@ class PathAgent {
   std::optional<Event> poll_event();
   std::optional<Instant> next_timeout() const;
 
+  // --- trials. The caller runs each one, and must report its result.
+  std::optional<TrialRequest> poll_trial();
+  void handle_trial_result(Instant now, const TrialResult& result);
+  // Either end has changed its port. `remote` replaces the direct path once it is validated.
+  void handle_port_change(Instant now, const Endpoint& remote);
+  // Returns the endpoint of the direct path, or else the one most likely to work.
+  std::optional<Endpoint> direct_endpoint() const;
+  // Whether this end leads, and the NATs do not explain why there is no direct path.
+  bool suspects_blocked_flow() const;
+  bool is_peer_harder_to_reach() const;
+  bool expects_fresh_port_trial(Instant now) const;
+
   // --- queries
   const std::optional<SelectedPath>& selected() const { return active_; }
   const std::optional<SelectedPath>& default_path() const { return selected_; }
@@ -205,11 +223,25 @@ class PathAgent {
     Option& add(const SelectedPath& route, const Option& option);
     std::size_t index_of(const std::optional<SelectedPath>& route) const;
   };
+  // An alternative is tried routinely, and early if there is a reason to expect that it wins.
+  struct TrialBackoff {
+    Instant routine_at, early_at;
+    Nanoseconds routine_interval{}, early_interval{};
+    bool is_due(Instant now, bool is_promising) const;
+    void extend(Instant now, const TrialPlan& plan, const TrialResult& result);
+  };
+  struct PendingTrial {
+    TrialRequest request;
+    PathId compared_with;
+    bool is_running = false;
+  };
   // The MEASURE exchange on a relay or on the direct path.
   struct Survey {
     HoldDown hold;  // on returning to the relay, or on leaving the direct path
     std::optional<Measurement> result;
     std::optional<Instant> probed_at;
+    Instant tried_until;  // a trial vouches for the capacity until then
+    TrialBackoff backoff;
     int probes = 0;
   };
   // One hole punching attempt, started by either side.
@@ -274,8 +306,15 @@ class PathAgent {
   void measure_if_due(Instant now, const SelectedPath& route, Verdict verdict);
   Load load_on(Instant now, const ProbedPath& path) const;
   void record_throughput(Instant now, PathMonitor& monitor, const Load& load);
-  Limit lasting_limit(Instant now) const;
+  bool is_saturated(Instant now) const;
   std::optional<Measurement> measurement(PathId path) const;
+
+  // agent_trial.cc
+  bool is_fresh_port_due(Instant now) const;
+  void request_trial(const SelectedPath& route, TrialPlan plan);
+  bool verify_capacity(Instant now, const SelectedPath& route);
+  void try_alternatives(Instant now, const Options& all);
+  void complete_port_change(Instant now, const Endpoint& validated);
 
   // agent_selection.cc
   Options relay_options(Instant now) const;
@@ -341,7 +380,12 @@ class PathAgent {
   DeliveryMeter meter_;
   Instant measure_until_, direct_seen_at_;
   Instant unsaturated_at_;  // when the active path last had spare capacity
-  Instant uncapped_at_;     // when its rate limit was last not reached
+  Instant ramping_until_;   // the winner of a trial is kept until then
+  std::optional<PendingTrial> trial_;
+  TrialBackoff port_backoff_;
+  double peak_since_port_trial_ = 0;
+  std::optional<Endpoint> successor_;  // of the direct path
+  std::uint64_t compared_bytes_ = 0;   // traffic at the last compare_paths()
   std::optional<Instant> detour_changed_at_, followed_at_;
   std::uint32_t measure_sequence_ = 0;  // of the last MEASURE sent or followed
 };

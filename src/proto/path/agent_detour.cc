@@ -20,6 +20,8 @@ constexpr Nanoseconds kMeasureLifetime = 3s;
 constexpr int kFirstProbes = 8;
 // A direct path that stays down for this long must not keep the session from trying TCP.
 constexpr Nanoseconds kBypassGrace = 60s;
+// Hysteresis: a path that has narrowly lost a trial must not come back for its lower cost.
+constexpr double kWinnerBonus = 1.12;
 
 // MEASURE and PROBE are numbered separately, but share a path's monitor.
 std::uint64_t measure_id(std::uint32_t sequence) { return std::uint64_t{1} << 32 | sequence; }
@@ -35,7 +37,7 @@ void PathAgent::set_traffic(Instant now, Instant used_at, const Traffic& traffic
 
 bool PathAgent::should_measure(Instant now) const {
   return config_.is_leader && now < measure_until_ &&
-         (detour_ || relays_.size() + has_direct_path() > 1);
+         (detour_ || has_direct_path() || relays_.size() > 1);
 }
 
 bool PathAgent::is_pinned() const {
@@ -94,7 +96,13 @@ void PathAgent::follow(Instant now, PathId path, const Measure& measure) {
 // Unlike for the default path, all relays have the same rank, and only round trips count.
 PathAgent::Options PathAgent::detour_options(Instant now) {
   Options out;
-  if (has_direct_path()) out.add(*selected_, {find_path(*selected_)->monitor.estimate(now)});
+  if (has_direct_path()) {
+    Option& direct = out.add(*selected_, {find_path(*selected_)->monitor.estimate(now)});
+    // An old figure must not keep the traffic on a relay. verify_capacity() renews it if needed.
+    const Survey& survey = surveys_[kSocket];
+    if (now >= std::max(survey.tried_until, survey.backoff.routine_at))
+      direct.capacity = kUnlimitedRate;
+  }
   for (const RelayPath& relay : relays_) {
     if (is_pinned()) break;
     const Survey& survey = surveys_[relay.relay.path];
@@ -102,9 +110,13 @@ PathAgent::Options PathAgent::detour_options(Instant now) {
     option.is_held |= active_->path == kSocket && now < surveys_[kSocket].hold.until;
     if (!survey.result || relay.monitor.is_silent()) option.health = Health::kDead;
   }
-  for (Option& option : out.options)
+  for (Option& option : out.options) {
     option.is_settling = detour_ && detour_changed_at_ > now - kDwellTime;
-  out.options[out.index_of(active_)].health = Health::kAlive;  // or it would have been replaced
+    option.is_held |= now < ramping_until_;
+  }
+  Option& current = out.options[out.index_of(active_)];
+  current.health = Health::kAlive;  // or it would have been replaced
+  if (explanation_.last_change == Verdict::kMoreCapacity) current.rate *= kWinnerBonus;
   return out;
 }
 
@@ -112,18 +124,24 @@ void PathAgent::compare_paths(Instant now) {
   timers_.set(Timer::kMeasure, now + kContenderInterval);
   if (has_direct_path()) direct_seen_at_ = now;
   if (now - direct_seen_at_ > kBypassGrace) is_bypassing_ = false;
+  // Without a relay, only a fresh port could do better, and only under load.
+  const std::uint64_t bytes = traffic_.sent_bytes + traffic_.received_bytes;
+  const auto recent = static_cast<double>(bytes - std::exchange(compared_bytes_, bytes));
+  if (relays_.empty() && recent < PathMonitor::kLightLoad * to_seconds(kContenderInterval)) return;
   const Options all = detour_options(now);
-  const Policy policy{
-      .over_rank = joint_preference() == Preference::kFastest ? kFastestMargins : kAutoMargins,
-      .limit = lasting_limit(now)};
-  const auto [index, verdict] = select_path(all.options, all.index_of(active_), policy);
+  const Policy policy{.over_rank = joint_preference() == Preference::kFastest ? kFastestMargins
+                                                                              : kAutoMargins};
+  Choice choice = select_path(all.options, all.index_of(active_), policy);
+  if (is_move(choice.verdict) && !verify_capacity(now, all.routes[choice.index]))
+    choice = {all.index_of(active_), Verdict::kMeasuring};
+  const auto [index, verdict] = choice;
   explanation_.record(is_pinned() ? Verdict::kPinned : verdict);
   if (verdict == Verdict::kPreferredUp) surveys_[kSocket].hold.extend(now);
-  if (verdict == Verdict::kMoreCapacity) surveys_[active_->path].hold.extend(now);
   if (const PathId next = all.routes[index].path; is_move(verdict))
     set_detour(now, next == kSocket ? std::nullopt : std::optional(next), verdict);
   for (std::size_t i = 0; i < all.routes.size(); ++i)
     measure_if_due(now, all.routes[i], judge(all.options[i], all.options[index], policy));
+  try_alternatives(now, all);
 }
 
 void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict verdict) {
@@ -181,21 +199,18 @@ Load PathAgent::load_on(Instant now, const ProbedPath& path) const {
 }
 
 void PathAgent::record_throughput(Instant now, PathMonitor& monitor, const Load& load) {
-  Limit limit = std::max(traffic_.limit, remote_traffic_.limit);
   const RelayPath* const relay = find_relay(active_->path);
-  if (relay && load.offered > 0.7 * relay->relay.rate) limit = Limit::kRelayRate;
-  const bool is_full =
-      limit != Limit::kApplication || monitor.has_queue() || meter_.is_overloaded();
+  const bool is_limited = traffic_.is_saturated || remote_traffic_.is_saturated ||
+                          (relay && load.offered > 0.7 * relay->relay.rate);
+  const bool is_full = is_limited || monitor.has_queue() || meter_.is_overloaded();
   if (!is_full || load.offered < PathMonitor::kLightLoad) unsaturated_at_ = now;
-  if (limit != Limit::kRelayRate) uncapped_at_ = now;
-  if (load.delivered > 0)
-    monitor.on_delivered(now, load.delivered, lasting_limit(now) != Limit::kApplication);
+  if (load.delivered > 0) monitor.on_delivered(now, load.delivered, is_saturated(now));
 }
 
 // Leaves the congestion controller time to start before DeliveryMeter's window begins.
-Limit PathAgent::lasting_limit(Instant now) const {
-  if (now - unsaturated_at_ < 2 * DeliveryMeter::kWindow) return Limit::kApplication;
-  return now - uncapped_at_ < DeliveryMeter::kWindow ? Limit::kCongestion : Limit::kRelayRate;
+bool PathAgent::is_saturated(Instant now) const {
+  return meter_.offered() >= PathMonitor::kLightLoad &&
+         now - unsaturated_at_ >= DeliveryMeter::kWindow + kMeasureInterval;
 }
 
 // --- queries

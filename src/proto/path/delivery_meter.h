@@ -1,9 +1,6 @@
-// Measures a session's throughput from the counters of both ends. Rates are in bytes per second,
-// and are the sum of both directions.
+// Measures a session's throughput in its busier direction, from the counters of both ends. Rates
+// are in bytes per second.
 #pragma once
-#include <algorithm>
-#include <chrono>
-#include <optional>
 #include <vector>
 
 #include "base/instant.h"
@@ -13,46 +10,30 @@ namespace ginnel::path {
 
 class DeliveryMeter {
  public:
-  static constexpr Nanoseconds kWindow = 3s;
+  static constexpr Nanoseconds kWindow = 1800ms;
 
   // Call a few times per second.
-  void update(Instant now, const Traffic& local, const Traffic& remote) {
-    const Reading reading{
-        now, static_cast<double>(local.sent_bytes) + static_cast<double>(remote.sent_bytes),
-        static_cast<double>(local.received_bytes) + static_cast<double>(remote.received_bytes)};
-    std::erase_if(readings_, [&](const Reading& old) {
-      return now - old.at > kWindow || old.sent > reading.sent || old.received > reading.received;
-    });
-    readings_.push_back(reading);
-  }
-  // Reacts to an increase at once.
-  double offered() const {
-    if (readings_.size() < 2) return 0;
-    return std::max(rate(readings_.front(), &Reading::sent),
-                    rate(readings_[readings_.size() - 2], &Reading::sent));
-  }
-  double delivered() const {
-    return readings_.empty() ? 0 : rate(readings_.front(), &Reading::received);
-  }
+  void update(Instant now, const Traffic& local, const Traffic& remote);
+  bool is_outbound() const { return is_outbound_; }
+  double offered() const;  // reacts to an increase at once
+  double delivered() const { return average_.received; }
+  bool is_rising() const;
   // Whether more than a fifth of the data does not arrive.
-  bool is_overloaded() const {
-    return !readings_.empty() && delivered() < 0.8 * rate(readings_.front(), &Reading::sent);
-  }
+  bool is_overloaded() const { return average_.received < 0.8 * average_.sent; }
 
  private:
   struct Reading {
     Instant at;
-    double sent = 0;
-    double received = 0;
+    Traffic local, remote;
   };
-  // Responses may arrive in a burst, which must not look like a high rate.
-  double rate(const Reading& from, double Reading::* counter) const {
-    const std::chrono::duration<double> time =
-        std::max<Nanoseconds>(readings_.back().at - from.at, 500ms);
-    return (readings_.back().*counter - from.*counter) / time.count();
-  }
+  struct Rates {
+    double sent = 0, received = 0;
+  };
+  Rates rates_since(const Reading& from, bool is_outbound) const;
 
   std::vector<Reading> readings_;
+  Rates average_, latest_;
+  bool is_outbound_ = false;
 };
 
 }  // namespace ginnel::path

@@ -175,10 +175,15 @@ void PathMonitor::summarize(Instant now) {
   quality_ = {recent[0], recent[samples * 3 / 4], static_cast<int>(samples), probes, lost};
 }
 
+void PathMonitor::set_capacity(Instant now, double rate) {
+  capacity_ = rate;
+  capacity_at_ = now;
+}
+
 // What a path carried before it degraded says nothing about it now.
 void PathMonitor::on_delivered(Instant now, double rate, bool is_saturated) {
-  capacity_ = is_saturated ? rate : std::max(capacity_, rate);
-  if (is_saturated) capacity_at_ = now;
+  capacity_ = std::max(capacity_, rate);
+  if (is_saturated) set_capacity(now, rate);
   const Nanoseconds cost = path_cost(quality_->rtt, quality_->loss_low());
   if (rate < peak_rate_ && now - peak_at_ <= kPeakLifetime && cost <= peak_cost_ * 3 / 2) return;
   peak_rate_ = rate;

@@ -61,6 +61,7 @@ class PathMonitor {
   // --- throughput
   // `rate` shows the capacity only if the sender has more to send. Requires a response.
   void on_delivered(Instant now, double rate, bool is_saturated);
+  void set_capacity(Instant now, double rate);
   // Call when traffic moves to this path, since other paths have carried the load so far.
   void forget_load() { trusted_load_ = {}; }
   bool has_queue() const { return has_queue_; }  // whether the last response was delayed

@@ -11,7 +11,7 @@ namespace {
 constexpr int kChallengerSamplesMin = 8, kRecoverySamplesMin = 5, kIncumbentSamplesMin = 3;
 constexpr double kHeavyLoss = 0.2;
 // The rates include the redundancy that link repair adds on a lossy path.
-constexpr double kCarriesLessRatio = 0.8;
+constexpr double kCarriesLessRatio = 0.85;
 constexpr Nanoseconds kHoldMin = 15s, kHoldMax = 15min;
 
 // Returns for how many of the low and the high RTT `a` beats `b`. One may be due to jitter.
@@ -24,10 +24,8 @@ bool is_measured(const Option& option, int samples) {
   return option.is_fresh && option.quality->rtt_samples >= samples;
 }
 
-// Only a configured limit justifies trying a path that has not shown what it carries.
-bool carries_more(const Option& other, const Option& current, Limit limit) {
-  const double rate = std::max(other.rate, limit == Limit::kRelayRate ? other.capacity / 2 : 0);
-  return limit != Limit::kApplication && current.capacity < kCarriesLessRatio * rate;
+bool carries_less(const Option& other, const Option& current) {
+  return other.capacity < kCarriesLessRatio * current.rate;
 }
 
 Verdict judge_preferred(const Option& other, const Option& current, const Policy& policy) {
@@ -36,6 +34,7 @@ Verdict judge_preferred(const Option& other, const Option& current, const Policy
   const Quality &ours = *current.quality, &theirs = *other.quality;
   if (count_wins(ours, ours.loss_low(), theirs, theirs.loss(), policy.over_rank->to_continue) > 0)
     return Verdict::kStillBetter;
+  if (carries_less(other, current)) return Verdict::kCarriesLess;
   if (other.is_held) return Verdict::kHeldDown;
   const bool is_proven = !other.is_settling && is_measured(other, kRecoverySamplesMin);
   return is_proven ? Verdict::kPreferredUp : Verdict::kMeasuring;
@@ -47,7 +46,7 @@ Verdict judge_cost(const Option& other, const Option& current, const Policy& pol
   const double our_loss = ours.loss_low();
   if (!margin.is_met(path_cost(theirs.rtt, theirs.loss_low()), path_cost(ours.rtt, our_loss)))
     return Verdict::kBest;
-  if (other.capacity < kCarriesLessRatio * current.rate) return Verdict::kCarriesLess;
+  if (carries_less(other, current)) return Verdict::kCarriesLess;
   if (other.is_held) return Verdict::kHeldDown;
   // Behind our own queue or under heavy loss, no further samples are to be expected.
   const bool has_samples =
@@ -84,8 +83,6 @@ Verdict judge(const Option& other, const Option& current, const Policy& policy) 
   if (other.health < current.health) return Verdict::kFailover;
   if (other.health != Health::kAlive)
     return other.rank < current.rank ? Verdict::kPreferredDown : Verdict::kBest;
-  if (other.rank <= current.rank && !other.is_held && carries_more(other, current, policy.limit))
-    return Verdict::kMoreCapacity;
   if (other.rank < current.rank) return judge_preferred(other, current, policy);
   if (!other.quality || !current.quality) return Verdict::kBest;
   if (other.rank > current.rank && !policy.over_rank) return Verdict::kBest;

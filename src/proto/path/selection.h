@@ -59,9 +59,6 @@ struct Margin {
   }
 };
 
-// What limits the send rate.
-enum class Limit : std::uint8_t { kApplication, kCongestion, kRelayRate };
-
 struct Policy {
   // The gap between the two margins is the hysteresis.
   struct Override {
@@ -69,8 +66,7 @@ struct Policy {
   };
   std::optional<Override> over_rank;  // when cost outweighs rank; never if unset
   Margin within_rank{0.7, 5ms};
-  bool needs_samples = true;          // false where alternatives are probed only rarely
-  Limit limit = Limit::kApplication;  // on the current path
+  bool needs_samples = true;  // false where alternatives are probed only rarely
 };
 
 // Later values take precedence. They are part of the MEASURE wire format.

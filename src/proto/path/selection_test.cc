@@ -53,8 +53,6 @@ TEST(SelectPath, RateLimitCountsOnlyIfTrafficReachesIt) {
   relays[0] = {{.quality = Quality{20ms, 20ms, 8, 8}, .is_fresh = true, .capacity = 250e3}};
   relays[1] = {{.quality = Quality{90ms, 90ms, 8, 8}, .is_fresh = true, .capacity = 12e6}};
   EXPECT_EQ(select_path(relays, 1, {}).verdict, Verdict::kLowerCost);
-  EXPECT_EQ(select_path(relays, 0, {.limit = Limit::kCongestion}).verdict, Verdict::kBest);
-  EXPECT_EQ(select_path(relays, 0, {.limit = Limit::kRelayRate}).verdict, Verdict::kMoreCapacity);
   relays[1].rate = 1e6;
   EXPECT_EQ(select_path(relays, 1, {}).verdict, Verdict::kCarriesLess);
 }

@@ -11,6 +11,7 @@ constexpr std::uint8_t kNoPunch = 4;
 constexpr std::uint8_t kNoSearch = 8;
 constexpr std::uint8_t kNominate = 1;
 constexpr std::array<std::uint8_t, 12> kMeasurePadding{};
+constexpr std::array<std::uint8_t, TrialFrame::kFillerBytes - 20> kFillerPadding{};
 
 Endpoint read_endpoint(Reader& r) {
   Endpoint out;
@@ -143,22 +144,57 @@ Result<MeasureAck, Drop> MeasureAck::parse(ConstBytes body) {
   MeasureAck m;
   m.sequence = r.u32le();
   m.preference = static_cast<Preference>(r.u8());
-  m.traffic.limit = static_cast<Limit>(r.u8());
+  const std::uint8_t flag = r.u8();
+  m.traffic.is_saturated = flag != 0;
   m.traffic.sent_bytes = r.u64le();
   m.traffic.received_bytes = r.u64le();
   m.traffic.min_rtt_us = r.u32le();
   if (!r.ok()) return Fail(Drop::kTooShort);
   if (!r.finished()) return Fail(Drop::kTrailing);
-  if (m.preference > Preference::kDirect || m.traffic.limit > Limit::kRelayRate)
-    return Fail(Drop::kBadField);
+  if (m.preference > Preference::kDirect || flag > 1) return Fail(Drop::kBadField);
   return m;
 }
 
 std::size_t MeasureAck::write(Bytes out) const {
   Writer w(out);
   w.u32le(sequence).u8(static_cast<std::uint8_t>(preference));
-  w.u8(static_cast<std::uint8_t>(traffic.limit));
+  w.u8(traffic.is_saturated);
   w.u64le(traffic.sent_bytes).u64le(traffic.received_bytes).u32le(traffic.min_rtt_us);
+  return w.ok() ? w.size() : 0;
+}
+
+Result<TrialFrame, Drop> TrialFrame::parse(ConstBytes body) {
+  Reader r(body);
+  TrialFrame m;
+  m.id = r.u32le();
+  m.step = static_cast<Step>(r.u8());
+  m.plan.rate = r.u32le();
+  m.plan.goal = static_cast<TrialPlan::Goal>(r.u8());
+  const auto [is_sender, is_fresh_port] = r.array<2>();
+  m.plan.is_sender = is_sender != 0;
+  m.plan.is_fresh_port = is_fresh_port != 0;
+  m.train = r.u8();
+  m.value = r.u32le();
+  const bool is_padded =
+      m.step != Step::kFiller || r.array<kFillerPadding.size()>() == kFillerPadding;
+  if (!r.ok()) return Fail(Drop::kTooShort);
+  if (!r.finished()) return Fail(Drop::kTrailing);
+  if (m.step > Step::kKept || is_sender > 1 || is_fresh_port > 1 || !is_padded)
+    return Fail(Drop::kBadField);
+  if (m.plan.rate < TrialPlan::kRateMin || m.plan.rate > TrialPlan::kRateMax ||
+      m.plan.goal > TrialPlan::Goal::kCompare)
+    return Fail(Drop::kBadField);
+  return m;
+}
+
+std::size_t TrialFrame::write(Bytes out) const {
+  Writer w(out);
+  w.u32le(id)
+      .u8(static_cast<std::uint8_t>(step))
+      .u32le(plan.rate)
+      .u8(static_cast<std::uint8_t>(plan.goal));
+  w.u8(plan.is_sender).u8(plan.is_fresh_port).u8(train).u32le(value);
+  if (step == Step::kFiller) w.array(kFillerPadding);
   return w.ok() ? w.size() : 0;
 }
 

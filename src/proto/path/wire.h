@@ -33,8 +33,11 @@
 // MEASURE (0x26) samples a path's quality: sequence u32, detour u8, carries_less u8, RTT u32 (us),
 // loss u16 (of 65535), verdict u8, last change u8, and 12 zeros to match the response's size.
 //
-// MEASURE_ACK (0x27) is sent back over the same path: sequence u32, preference u8, limit u8,
+// MEASURE_ACK (0x27) is sent back over the same path: sequence u32, preference u8, saturated u8,
 // sent bytes u64, received bytes u64, minimum RTT u32 (us).
+//
+// TRIAL (0x29) is one step of a trial (trial.h): id u32, step u8, rate u32, goal u8, is_sender
+// u8, is_fresh_port u8, train u8, value u32. Filler continues with zeros.
 #pragma once
 #include <ginnel/result.h>
 
@@ -52,7 +55,8 @@ enum class FrameType : std::uint8_t {
   kProbe = 0x21,
   kProbeResponse = 0x22,
   kMeasure = 0x26,
-  kMeasureAck = 0x27
+  kMeasureAck = 0x27,
+  kTrial = 0x29
 };
 inline constexpr std::size_t kFrameHeaderBytes = 3;
 
@@ -120,7 +124,7 @@ struct Measure {
 
 // One end's view of a session's traffic.
 struct Traffic {
-  Limit limit = Limit::kApplication;
+  bool is_saturated = false;  // congestion control limits what this end sends
   std::uint64_t sent_bytes = 0;
   std::uint64_t received_bytes = 0;
   // From the congestion controller while it limits all that this end sends, otherwise 0.
@@ -138,6 +142,48 @@ struct MeasureAck {
   static Result<MeasureAck, Drop> parse(ConstBytes body);
   std::size_t write(Bytes out) const;  // 0 if `out` is too small
   friend bool operator==(const MeasureAck&, const MeasureAck&) = default;
+};
+
+struct TrialPlan {
+  static constexpr std::uint32_t kRateMin = 16'000, kRateMax = 12'500'000;
+  enum class Goal : std::uint8_t {
+    kReach,    // does a fresh port work where the old one does not?
+    kMeasure,  // what does the alternative carry?
+    kCompare,  // does it carry more than the path in use can?
+  };
+  std::uint32_t rate = kRateMin;  // of the path in use, in bytes per second
+  Goal goal = Goal::kReach;
+  bool is_sender = false;  // this end sends the filler
+  bool is_fresh_port = false;
+  friend bool operator==(const TrialPlan&, const TrialPlan&) = default;
+};
+
+struct TrialFrame {
+  static constexpr FrameType kType = FrameType::kTrial;
+  static constexpr int kFillerBytes = 1168;  // with the frame header; fits every path
+  enum class Step : std::uint8_t {
+    kInvite,
+    kOffer,  // `value` is the external port of the new socket
+    kAnswer,
+    kStart,   // `value` is the cookie, once known
+    kReady,   // `value` is the cookie
+    kFiller,  // `value` is the position in the train
+    kEnd,
+    kReport,  // `value` is the rate
+    kCheck,
+    kCheckReply,
+    kKept,
+  };
+  std::uint32_t id = 0;
+  Step step = Step::kStart;
+  TrialPlan plan;
+  std::uint8_t train = 0;
+  std::uint32_t value = 0;
+
+  // Errors: kTooShort, kTrailing, kBadField.
+  static Result<TrialFrame, Drop> parse(ConstBytes body);
+  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  friend bool operator==(const TrialFrame&, const TrialFrame&) = default;
 };
 
 // Writes the frame header and body. Returns 0 if `out` is too small.

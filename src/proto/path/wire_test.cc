@@ -48,7 +48,7 @@ TEST(PathFrames, MatchVectors) {
 TEST(PathFrames, MeasurementsMatchVectorsAndDoNotAmplify) {
   const auto vectors = ginnel::testing::read_vectors(GINNEL_TESTDATA "/vectors.txt");
   const Measure measure{9, Measure::Detour::kThisPath, false, 60'000, 655};
-  const MeasureAck ack{1, Preference::kFastest, {Limit::kRelayRate, 1000, 2000, 40'000}};
+  const MeasureAck ack{1, Preference::kFastest, {true, 1000, 2000, 40'000}};
   EXPECT_EQ(frame_hex(measure), vectors.at("MEASURE"));
   EXPECT_EQ(frame_hex(ack), vectors.at("MEASURE_ACK"));
   EXPECT_EQ(*Measure::parse(body_bytes(measure)), measure);
@@ -56,6 +56,18 @@ TEST(PathFrames, MeasurementsMatchVectorsAndDoNotAmplify) {
   EXPECT_EQ(body_bytes(measure).size(), body_bytes(ack).size());
   EXPECT_FALSE(Measure::parse(body_bytes(Measure{.detour = Measure::Detour(3)})));
   EXPECT_FALSE(MeasureAck::parse(body_bytes(MeasureAck{.preference = Preference(3)})));
+}
+
+TEST(PathFrames, TrialMatchesVectorAndBoundsTheRate) {
+  const auto vectors = ginnel::testing::read_vectors(GINNEL_TESTDATA "/vectors.txt");
+  TrialFrame frame{
+      7, TrialFrame::Step::kReport, {65'536, TrialPlan::Goal::kCompare, false, true}, 1, 9};
+  EXPECT_EQ(frame_hex(frame), vectors.at("TRIAL"));
+  EXPECT_EQ(*TrialFrame::parse(body_bytes(frame)), frame);
+  for (const std::uint32_t rate : {0u, TrialPlan::kRateMax + 1}) {
+    frame.plan.rate = rate;
+    EXPECT_FALSE(TrialFrame::parse(body_bytes(frame)));
+  }
 }
 
 TEST(PathFrames, VectorsMatchProtocolDocument) {

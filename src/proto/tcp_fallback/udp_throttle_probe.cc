@@ -74,7 +74,10 @@ void UdpThrottleProbe::step(Instant now, const Load& load) {
   if (state_ != State::kMonitoring && now >= deadline_) expire(now);
   if (now - *sampled_ < kSampleInterval) return;
   sample(now);
-  if (state_ == State::kMonitoring) return monitor(now);
+  if (state_ == State::kMonitoring) {
+    if (!load.is_on_trial) monitor(now);
+    return;
+  }
   // UDP is still ramping up. Abort so that the gain is not attributed to TCP.
   if (state_ < State::kVerifying &&
       directions_[direction_].mean(0, 2).delivered >= udp_.delivered * kRequiredSpeedup) {

@@ -37,6 +37,7 @@ struct FlowSample {
 struct Load {
   FlowSample out, in;
   bool is_overloaded = false;  // either end is short of CPU time
+  bool is_on_trial = false;    // UDP alternatives, which go first
   void add(const Load& other) {
     out.add(other.out);
     in.add(other.in);

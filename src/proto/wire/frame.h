@@ -52,6 +52,7 @@ enum class FrameType : std::uint8_t {
   kMeasure = 0x26,
   kMeasureAck = 0x27,
   kPortSearch = 0x28,
+  kTrial = 0x29,
   kKcp = 0x30,
   kKcpWindow = 0x31,
   kDatagram = 0x32,

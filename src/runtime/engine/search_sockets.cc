@@ -31,16 +31,31 @@ void SearchSockets::apply(const node::CloseSearchSockets&) {
   sockets_.clear();
 }
 
+void SearchSockets::apply(const node::OpenTrialSocket&) {
+  if (auto socket = open()) punched_.add(node::kTrialSocketKey, std::move(socket));
+}
+
+void SearchSockets::apply(const node::KeepTrialSocket& command) {
+  auto socket = punched_.find(node::kTrialSocketKey);
+  punched_.remove(node::kTrialSocketKey);
+  if (socket) punched_.add(command.remote, std::move(socket));
+}
+
+std::unique_ptr<io::UdpSocket> SearchSockets::open() const {
+  auto socket = io::UdpSocket::open(options_);
+  if (!socket || io::is_near_descriptor_limit((*socket)->fd())) return nullptr;
+  io::mark_as_underlay((*socket)->fd());
+  return *std::move(socket);
+}
+
 io::UdpSocket* SearchSockets::find_or_open(std::size_t index) {
   if (const auto found = sockets_.find(index); found != sockets_.end()) return found->second.get();
-  auto socket = io::UdpSocket::open(options_);
+  auto socket = open();
   if (!socket) return nullptr;
-  const int fd = (*socket)->fd();
-  if (io::is_near_descriptor_limit(fd)) return nullptr;
-  io::mark_as_underlay(fd);
+  const int fd = socket->fd();
   if (!loop_.watch(fd, {.read = true}, [this, index](io::Ready) { receive(index); }))
     return nullptr;
-  return (sockets_[index] = *std::move(socket)).get();
+  return (sockets_[index] = std::move(socket)).get();
 }
 
 void SearchSockets::receive(std::size_t index) {

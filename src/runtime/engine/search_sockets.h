@@ -33,6 +33,9 @@ class SearchSockets {
   void apply(const node::KeepSocket& command);
   void apply(const node::CloseSearchSockets&);
   void apply(const node::ClosePunchedSocket& command) { punched_.remove(command.remote); }
+  void apply(const node::OpenTrialSocket&);
+  void apply(const node::KeepTrialSocket& command);
+  std::unique_ptr<io::UdpSocket> open() const;
   io::UdpSocket* find_or_open(std::size_t index);
   void receive(std::size_t index);
 

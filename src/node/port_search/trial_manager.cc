@@ -1,0 +1,287 @@
+#include "node/port_search/trial_manager.h"
+
+#include <algorithm>
+
+#include "node/common/sockets.h"
+#include "proto/stun/request.h"
+
+namespace ginnel::node {
+namespace {
+
+using TrialState = path::Trial::State;
+using TrialStep = path::TrialFrame::Step;
+
+constexpr TokenBucket kTrialsPerPeer{12, 1s};
+// Each socket takes up to two NAT entries. Trials beyond these limits count as lost.
+constexpr TokenBucket kTrialSocketsPerPeer{4, 10s}, kTrialSocketsPerNode{8, 2s};
+constexpr int kTrialBurstMax = 64;  // frames per call, so that they fit the send queue
+constexpr Nanoseconds kTrialStunInterval = 300ms;
+constexpr std::uint8_t kTrialPrimerTtl = 2;
+constexpr int kKeptFrames = 3;  // if all are lost, the peer moves when the old path times out
+// A direct path that has worked for the minimum starts a new backoff.
+constexpr Nanoseconds kOutageRetryMin = 5s, kOutageRetryMax = 10min;
+
+std::optional<Endpoint> direct_endpoint_of(const Session& session) {
+  if (session.udp_endpoint()) return session.udp_endpoint();
+  if (PathManager::has_agent(session)) return session.path.agent->direct_endpoint();
+  if (!session.is_to_hub()) return std::nullopt;
+  const std::vector<Endpoint> endpoints = HubClient::endpoints_of(session);
+  // Prefer the address at which TCP reaches the hub.
+  for (const Endpoint& at : endpoints) {
+    if (session.uses_path(kTcp) && at.address == session.route->endpoint.address) return at;
+  }
+  return endpoints.empty() ? std::nullopt : std::optional(endpoints.front());
+}
+
+bool has_filler(const path::Trial& trial) {
+  return trial.plan().goal != path::TrialPlan::Goal::kReach;
+}
+
+bool is_direct_path_down(const Session& session) {
+  if (PathManager::has_agent(session)) return session.path.agent->suspects_blocked_flow();
+  return session.is_to_hub() && !session.uses_path(kSocket);
+}
+
+}  // namespace
+
+// --- starting
+
+void TrialManager::review(Instant now, Session& session) {
+  if (!session.id || !session.is_ready()) return;
+  if (is_direct_path_down(session)) {
+    review_outage(now, session);
+  } else if (const auto found = histories_.find(session.handle); found != histories_.end()) {
+    History& history = found->second;
+    if (session.udp_endpoint() && now - history.down_at > kOutageRetryMin) {
+      history.retry_interval = 0s;
+      history.retry_at = now;
+    }
+  }
+  if (!PathManager::has_agent(session)) return;
+  const auto wanted = session.path.agent->poll_trial();
+  if (wanted && !request(now, session, *wanted)) session.path.agent->handle_trial_result(now, {});
+}
+
+void TrialManager::review_outage(Instant now, Session& session) {
+  if (!may_use_fresh_port() || session.last_data() < now - 2s) return;
+  History& history = histories_[session.handle];
+  history.down_at = now;
+  if (now < history.retry_at || is_running(history)) return;
+  history.retry_interval = std::clamp(3 * history.retry_interval, kOutageRetryMin, kOutageRetryMax);
+  history.retry_at = now + history.retry_interval;
+  request(now, session, {.plan = {.is_fresh_port = true}});
+}
+
+// The end that is harder to reach changes its port.
+bool TrialManager::should_invite(const Session& session, const History& history) const {
+  if (session.id->is_hub() != self_.id.is_hub()) return self_.id.is_hub();
+  if (!PathManager::has_agent(session)) return false;
+  return session.path.agent->is_peer_harder_to_reach() != history.swaps_roles;
+}
+
+bool TrialManager::request(Instant now, Session& session, const path::TrialRequest& request) {
+  History& history = histories_[session.handle];
+  if (is_running(history)) return false;
+  const std::uint32_t id = rng_.u32();
+  if (!request.plan.is_fresh_port) {
+    Run& run = begin(now, session, TrialState::kStarting, id, request.plan);
+    run.alternative = {request.route.path, request.route.endpoint};
+  } else if (should_invite(session, history)) {
+    begin(now, session, TrialState::kInviting, id, request.plan);
+  } else if (!begin_with_socket(now, session, id, request.plan)) {
+    return false;
+  }
+  history.run->is_requested_here = true;
+  return true;
+}
+
+bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame& frame) {
+  const bool is_invitation = frame.step == TrialStep::kInvite;
+  if (!is_invitation && frame.step != TrialStep::kOffer && frame.step != TrialStep::kStart)
+    return false;
+  History& history = histories_[session.handle];
+  if (is_running(history) && history.run->is_requested_here) return false;
+  if (socket_ && socket_->session == session.handle) return false;
+  if (!kTrialsPerPeer.try_consume(now, history.requests_full_at)) return false;
+  path::TrialPlan plan = frame.plan;
+  plan.is_sender = !plan.is_sender;
+  if (is_invitation) return begin_with_socket(now, session, frame.id, plan);
+  begin(now, session, TrialState::kListening, frame.id, plan);
+  return true;
+}
+
+TrialManager::Run& TrialManager::begin(Instant now, Session& session, TrialState state,
+                                       std::uint32_t id, const path::TrialPlan& plan) {
+  History& history = histories_[session.handle];
+  next_timeout_ = now;
+  return history.run.emplace(Run{{now, state, id, plan, rng_.u32() | 1}, session.route});
+}
+
+bool TrialManager::begin_with_socket(Instant now, Session& session, std::uint32_t id,
+                                     const path::TrialPlan& plan) {
+  if (self_.id.is_hub() && !session.id->is_hub()) return false;  // nodes know only its main port
+  const auto remote = direct_endpoint_of(session);
+  if (!may_use_fresh_port() || socket_ || !remote) return false;
+  if (remote->address.is_loopback()) return false;
+  if (!sockets_.can_keep(*session.id, *remote)) return false;
+  if (!kTrialSocketsPerPeer.try_consume(now, histories_[session.handle].sockets_full_at) ||
+      !kTrialSocketsPerNode.try_consume(now, sockets_full_at_))
+    return false;
+  socket_ = Socket{session.handle, stun::make_transaction(rng_.array<12>())};
+  begin(now, session, TrialState::kMapping, id, plan).alternative = {kTrialSocket, *remote};
+  return true;
+}
+
+// --- opening the peer's NAT
+
+void TrialManager::map_socket(Instant now, Session& session, Run& run) {
+  if (!std::exchange(socket_->is_open, true)) sockets_.open_trial_socket();
+  if (session.id->is_hub()) return run.trial.start(now);
+  if (now < socket_->next_request) return;
+  socket_->next_request = now + kTrialStunInterval;
+  std::optional<Endpoint> server;
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    const auto at = hub->is_to_online_hub() ? hub->udp_endpoint() : std::nullopt;
+    if (!at || at->address.is_v4() != run.alternative->endpoint.address.is_v4()) continue;
+    if (!server || server->address.is_private()) server = at;  // which may be inside our NAT
+  }
+  if (!server) return run.trial.start(now);
+  std::array<std::byte, stun::kRequestBytes> bytes;
+  stun::write_request({.transaction = socket_->transaction}, bytes);
+  out_.send({.path = kTrialSocket, .to = *server}, bytes);
+}
+
+void TrialManager::handle_stun_response(Instant now, ConstBytes bytes) {
+  Session* const session = socket_ ? find(socket_->session) : nullptr;
+  if (!session) return;
+  Run& run = *histories_.at(session->handle).run;
+  const auto message = stun::Message::parse(bytes);
+  const auto mapped = message ? stun::mapped_address(*message, socket_->transaction) : std::nullopt;
+  if (!mapped || run.trial.state() != TrialState::kMapping) return;
+  send(now, *session, *run.alternative, run.trial.frame(TrialStep::kAnswer), kTrialPrimerTtl);
+  run.trial.offer(now, mapped->port);
+  next_timeout_ = now;
+}
+
+void TrialManager::punch(Instant now, Session& session, const path::Trial& trial,
+                         std::uint16_t port) {
+  const auto remote = direct_endpoint_of(session);
+  if (!remote || !config_.punch || !PathManager::has_agent(session)) return;
+  const Endpoint to{remote->address, port};
+  if (!kTrialsPerPeer.try_consume(now, histories_[session.handle].requests_full_at)) return;
+  if (PathManager::is_acceptable(session, to) && paths_.consume_probe_budget(now, to.address))
+    send(now, session, {kSocket, to}, trial.frame(TrialStep::kAnswer));
+}
+
+// --- running
+
+void TrialManager::handle_frame(Instant now, Session& session, const wireguard::Route& from,
+                                ConstBytes body) {
+  const auto frame = out_.parsed(path::TrialFrame::parse(body));
+  if (!frame) return;
+  session.rx_bytes -= std::min<std::uint64_t>(body.size(), session.rx_bytes);  // it is not traffic
+  std::optional<Run>& run = histories_[session.handle].run;
+  const bool is_known = run && run->trial.id() == frame->id;
+  if (!is_known && !accept(now, session, *frame)) return;
+  switch (frame->step) {
+    case TrialStep::kOffer:
+      punch(now, session, run->trial, static_cast<std::uint16_t>(frame->value));
+      break;
+    case TrialStep::kStart:
+      if (!run->alternative) run->alternative = from;
+      break;
+    case TrialStep::kReady:
+      if (!run->alternative || from.endpoint != run->alternative->endpoint) return;
+      break;
+    case TrialStep::kCheck:
+      return send(now, session, from, run->trial.frame(TrialStep::kCheckReply));
+    case TrialStep::kKept:
+      if (from == run->alternative && from.path == kSocket && PathManager::has_agent(session))
+        session.path.agent->handle_port_change(now, from.endpoint);
+      return;
+    default: break;
+  }
+  run->trial.handle_frame(now, *frame);
+  if (frame->step != TrialStep::kFiller) next_timeout_ = now;
+}
+
+// Sockets open and close only here, so that the driver sees the commands before the datagrams.
+Session* TrialManager::handle_timeout(Instant now) {
+  if (!next_timeout_ || now < next_timeout_) return nullptr;
+  next_timeout_.reset();
+  if (socket_ && !find(socket_->session)) close_socket();
+  std::erase_if(histories_, [&](const auto& entry) { return !find(entry.first); });
+  Session* moved = nullptr;
+  for (auto& [handle, history] : histories_) {
+    if (!history.run) continue;
+    Session& session = *find(handle);
+    advance(now, session, history);
+    const bool has_ended = is_running(history) && history.run->trial.state() == TrialState::kDone;
+    if (has_ended && finish(now, session, history)) moved = &session;
+    next_timeout_ = earlier(next_timeout_, history.run->trial.next_timeout());
+  }
+  return moved;
+}
+
+void TrialManager::advance(Instant now, Session& session, History& history) {
+  Run& run = *history.run;
+  if (is_running(history) && has_filler(run.trial)) session.path.trial_at = now;
+  if (run.trial.state() == TrialState::kMapping) map_socket(now, session, run);
+  for (int i = 0; i < kTrialBurstMax; ++i) {
+    const auto output = run.trial.poll(now);
+    if (!output) return;
+    auto route = output->via == path::Trial::Via::kCurrent ? session.route : run.alternative;
+    if (!route) continue;
+    if (output->via == path::Trial::Via::kDirect) route->path = kSocket;
+    if (output->frame.step == TrialStep::kFiller) {
+      // A peer can neither redirect filler, nor obtain much more of it than it has obtained data.
+      if (session.route != run.current || history.filler_bytes > 2 * session.tx_total())
+        return run.trial.abort(now);
+      history.filler_bytes += path::TrialFrame::kFillerBytes;
+    }
+    const bool is_unproven =
+        route->path == kTrialSocket && !session.uses_path(kSocket) && !session.has_direct_path();
+    if (is_unproven && !paths_.consume_probe_budget(now, route->endpoint.address)) continue;
+    send(now, session, *route, output->frame);
+  }
+}
+
+// Returns true if the session's route now starts at another port.
+bool TrialManager::finish(Instant now, Session& session, History& history) {
+  Run& run = *history.run;
+  run.is_finished = true;
+  const path::TrialResult& result = run.trial.result();
+  if (run.trial.plan().is_fresh_port && !result.is_answered)
+    history.swaps_roles = !history.swaps_roles;
+  if (run.is_requested_here && has_filler(run.trial) && PathManager::has_agent(session)) {
+    session.path.agent->handle_trial_result(now, result);
+    paths_.process_events(now, session);
+  }
+  if (!socket_ || socket_->session != session.handle) return false;
+  const wireguard::Route direct{kSocket, run.alternative->endpoint};
+  const bool keeps = result.is_better && sockets_.can_keep(*session.id, direct.endpoint);
+  if (keeps) {
+    sockets_.keep_trial_socket(now, session, direct.endpoint);
+    for (int i = 0; i < kKeptFrames; ++i)
+      send(now, session, direct, run.trial.frame(TrialStep::kKept));
+    out_.notice(Notice::Level::kInfo, "",
+                "moved to a new source port, because the UDP flow to " + direct.endpoint.text() +
+                    " was " + (result.trains > 0 ? "throttled" : "blocked"));
+  }
+  close_socket();
+  return keeps && session.route == direct;
+}
+
+void TrialManager::close_socket() {
+  sockets_.close_trial_socket();
+  socket_.reset();
+}
+
+void TrialManager::send(Instant now, Session& session, const wireguard::Route& route,
+                        const path::TrialFrame& frame, std::uint8_t ttl) {
+  std::array<std::byte, path::TrialFrame::kFillerBytes> bytes;
+  packets_.seal_and_send(now, session, route, {},
+                         Bytes(bytes).first(path::write_frame(frame, bytes)), ttl);
+}
+
+}  // namespace ginnel::node

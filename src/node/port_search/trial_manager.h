@@ -1,0 +1,79 @@
+// Runs the trials of all sessions (see proto/path/trial.h). A path agent requests one when its path
+// is saturated. This class adds those of a fresh source port for a direct path that is down.
+#pragma once
+#include <map>
+
+#include "node/port_search/port_search_manager.h"
+#include "proto/path/trial.h"
+
+namespace ginnel::node {
+
+class TrialManager : Component {
+ public:
+  TrialManager(const NodeContext& context, PathManager& paths, PortSearchManager& sockets,
+               PacketBuilder& packets, Rng& rng)
+      : Component(context), paths_(paths), sockets_(sockets), packets_(packets), rng_(rng) {}
+
+  // Starts a trial if the session needs one. Cheap.
+  void review(Instant now, Session& session);
+  void handle_frame(Instant now, Session& session, const wireguard::Route& from, ConstBytes body);
+  void handle_stun_response(Instant now, ConstBytes bytes);
+  // Returns the session that has moved to a fresh port, if any.
+  Session* handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const { return next_timeout_; }
+
+ private:
+  struct Run {
+    path::Trial trial;
+    std::optional<wireguard::Route> current;
+    std::optional<wireguard::Route> alternative;  // the responder learns it from START
+    bool is_requested_here = false;
+    bool is_finished = false;
+  };
+  // Exists for sessions that have needed a trial.
+  struct History {
+    std::optional<Run> run;                     // the latest
+    Instant requests_full_at, sockets_full_at;  // token buckets
+    std::uint64_t filler_bytes = 0;
+    bool swaps_roles = false;   // the end that was expected to get through did not
+    Instant down_at, retry_at;  // of the direct path
+    Nanoseconds retry_interval{};
+  };
+  struct Socket {
+    wireguard::PeerHandle session;
+    std::array<std::uint8_t, 16> transaction;
+    bool is_open = false;
+    Instant next_request;
+  };
+
+  static bool is_running(const History& history) {
+    return history.run && !history.run->is_finished;
+  }
+  bool may_use_fresh_port() const { return config_.punch && config_.port_search; }
+  bool should_invite(const Session& session, const History& history) const;
+  void review_outage(Instant now, Session& session);
+  bool request(Instant now, Session& session, const path::TrialRequest& request);
+  bool accept(Instant now, Session& session, const path::TrialFrame& frame);
+  Run& begin(Instant now, Session& session, path::Trial::State state, std::uint32_t id,
+             const path::TrialPlan& plan);
+  bool begin_with_socket(Instant now, Session& session, std::uint32_t id,
+                         const path::TrialPlan& plan);
+  void map_socket(Instant now, Session& session, Run& run);
+  void punch(Instant now, Session& session, const path::Trial& trial, std::uint16_t port);
+  void advance(Instant now, Session& session, History& history);
+  bool finish(Instant now, Session& session, History& history);
+  void close_socket();
+  void send(Instant now, Session& session, const wireguard::Route& route,
+            const path::TrialFrame& frame, std::uint8_t ttl = 0);
+
+  PathManager& paths_;
+  PortSearchManager& sockets_;
+  PacketBuilder& packets_;
+  Rng& rng_;
+  std::map<wireguard::PeerHandle, History> histories_;
+  std::optional<Socket> socket_;  // kTrialSocket serves one session at a time
+  Instant sockets_full_at_;
+  std::optional<Instant> next_timeout_;
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,165 @@
+// PathAgent: decides when the leader asks for a trial (trial.h), and acts on the result.
+#include <algorithm>
+
+#include "proto/path/agent.h"
+
+namespace ginnel::path {
+namespace {
+
+// A short train costs a few packets, so it is repeated often. A fresh port costs NAT entries.
+constexpr Nanoseconds kTrialIntervalMin = 4s, kShortTrialIntervalMax = 60s,
+                      kTrialIntervalMax = 10min;
+constexpr Nanoseconds kFreshPortIntervalMin = 30s;
+constexpr Nanoseconds kTrialValidity = 10s;
+// TCP in the tunnel needs this long to use the capacity of a new path.
+constexpr Nanoseconds kRampUpTime = 15s;
+// A fresh port is tried early if the rate falls below this share of its peak.
+constexpr double kThrottledRatio = 0.6;
+
+}  // namespace
+
+bool PathAgent::TrialBackoff::is_due(Instant now, bool is_promising) const {
+  return now >= routine_at || (is_promising && now >= early_at);
+}
+
+void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
+                                     const TrialResult& result) {
+  if (result.is_better) {
+    early_interval = 0s;
+  } else if (now < routine_at) {
+    early_interval = std::clamp(3 * early_interval, kTrialIntervalMin / 2, kTrialIntervalMax);
+  } else {
+    early_interval /= 2;
+  }
+  early_at = now + early_interval;
+  if (plan.is_fresh_port || result.trains > 1) {
+    const Nanoseconds min =
+        plan.is_fresh_port && result.rate ? kFreshPortIntervalMin : kTrialIntervalMin;
+    routine_interval = std::clamp(3 * routine_interval, min, kTrialIntervalMax);
+  } else {
+    routine_interval =
+        std::clamp(routine_interval * 5 / 4, kTrialIntervalMin, kShortTrialIntervalMax);
+  }
+  routine_at = now + routine_interval;
+}
+
+bool PathAgent::is_fresh_port_due(Instant now) const {
+  if (!config_.punch || !config_.search || is_peer_search_disabled_) return false;
+  if (!has_direct_path() || selected_->kind == PathKind::kLan) return false;
+  return port_backoff_.is_due(now, meter_.delivered() < kThrottledRatio * peak_since_port_trial_);
+}
+
+bool PathAgent::expects_fresh_port_trial(Instant now) const {
+  return should_measure(now) && now - unsaturated_at_ > 1s && is_fresh_port_due(now) &&
+         meter_.delivered() <= TrialPlan::kRateMax;
+}
+
+void PathAgent::request_trial(const SelectedPath& route, TrialPlan plan) {
+  plan.rate = static_cast<std::uint32_t>(
+      std::clamp<double>(meter_.delivered(), TrialPlan::kRateMin, TrialPlan::kRateMax));
+  plan.is_sender = meter_.is_outbound();
+  trial_ = {{route, plan}, active_->path};
+}
+
+// A path with lower latency must show that it can take a heavy load before the load moves there.
+bool PathAgent::verify_capacity(Instant now, const SelectedPath& route) {
+  if (meter_.delivered() < TrialPlan::kRateMin) return true;
+  if (meter_.delivered() > TrialPlan::kRateMax || route.kind == PathKind::kLan) return true;
+  if (trial_) return false;
+  const Survey& survey = surveys_[route.path];
+  if (now < survey.tried_until) return true;
+  if (survey.backoff.is_due(now, true)) request_trial(route, {.goal = TrialPlan::Goal::kMeasure});
+  return false;
+}
+
+void PathAgent::try_alternatives(Instant now, const Options& all) {
+  const double rate = meter_.delivered();
+  peak_since_port_trial_ = std::max(peak_since_port_trial_, rate);
+  if (trial_ || !is_saturated(now) || meter_.is_rising()) return;
+  if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
+  const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
+  if (active_->path == kSocket && is_fresh_port_due(now))
+    return request_trial(*selected_, fresh_port);
+  for (std::size_t i = 0; i < all.routes.size(); ++i) {
+    const SelectedPath& route = all.routes[i];
+    const Option& option = all.options[i];
+    if (route.path == active_->path || option.health != Health::kAlive) continue;
+    const RelayPath* const relay = find_relay(route.path);
+    if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
+    if (surveys_[route.path].backoff.is_due(now, option.capacity > Trial::kGainMin * rate))
+      return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
+  }
+  if (is_fresh_port_due(now)) request_trial(*selected_, fresh_port);
+}
+
+std::optional<TrialRequest> PathAgent::poll_trial() {
+  if (!trial_ || std::exchange(trial_->is_running, true)) return std::nullopt;
+  return trial_->request;
+}
+
+void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
+  const auto trial = std::exchange(trial_, std::nullopt);
+  if (!trial) return;
+  const auto& [route, plan] = trial->request;
+  ProbedPath* const tried = find_path(route);
+  if (!tried) return;
+  Survey& survey = surveys_[route.path];
+  (plan.is_fresh_port ? port_backoff_ : survey.backoff).extend(now, plan, result);
+  if (plan.is_fresh_port) {
+    if (result.rate) peak_since_port_trial_ = 0;
+    if (!result.is_better) return;
+    tried->monitor.reset_loss();
+  }
+  if (!result.rate) return;
+  survey.tried_until = now + kTrialValidity;
+  tried->monitor.set_capacity(now, *result.rate);
+  if (!result.is_better || !active_ || active_->path != trial->compared_with) return;
+  unsaturated_at_ = now;
+  ramping_until_ = now + kRampUpTime;
+  explanation_.record(Verdict::kMoreCapacity);
+  set_detour(now, route.path == kSocket ? std::nullopt : std::optional(route.path),
+             Verdict::kMoreCapacity);
+}
+
+// --- fresh ports
+
+std::optional<Endpoint> PathAgent::direct_endpoint() const {
+  if (has_direct_path()) return selected_->endpoint;
+  const auto best = std::ranges::max_element(pairs_, {}, [](const CandidatePair& pair) {
+    return std::tuple(pair.monitor.rtt().has_value(), pair.last_received(),
+                      !pair.remote().address.is_private(), pair.remote().address.is_v4());
+  });
+  return best == pairs_.end() ? std::nullopt : std::optional(best->remote());
+}
+
+bool PathAgent::suspects_blocked_flow() const {
+  if (!config_.is_leader || is_peer_search_disabled_) return false;
+  if (has_direct_path()) return selected_pair()->has_died();  // kept as a last resort
+  return punch_failure() == Reason::kNoResponse ||
+         std::ranges::any_of(pairs_, &CandidatePair::has_died);
+}
+
+bool PathAgent::is_peer_harder_to_reach() const {
+  return std::pair(remote_nat_.mapping, remote_nat_.filtering) >
+         std::pair(local_nat_.mapping, local_nat_.filtering);
+}
+
+// The probes that the trial triggered were answered from the old port, so they start again.
+void PathAgent::handle_port_change(Instant now, const Endpoint& remote) {
+  CandidatePair* const pair = find_pair(remote);
+  if (!pair || std::exchange(successor_, remote) == remote) return;
+  pair->start_round(now);
+  pair->on_received(now, true);
+}
+
+void PathAgent::complete_port_change(Instant now, const Endpoint& validated) {
+  if (successor_ != validated) return;
+  successor_.reset();
+  CandidatePair* const previous = selected_pair();
+  if (!previous || previous->remote() == validated) return;
+  previous->reset(now);
+  select(now, SelectedPath{kSocket, validated, find_pair(validated)->path_kind()},
+         Verdict::kMoreCapacity);
+}
+
+}  // namespace ginnel::path

@@ -1,0 +1,178 @@
+#include "proto/path/trial.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace ginnel::path {
+namespace {
+
+using Step = TrialFrame::Step;
+using Goal = TrialPlan::Goal;
+
+constexpr int kControlTrainsMax = 3;
+constexpr int kTrainPacketsMax = 8192;  // a fast train is shorter
+constexpr Nanoseconds kTrialRepeatInterval = 150ms;
+constexpr Nanoseconds kTrialStepTimeout = 2500ms, kOldPortTimeout = 1s;
+// Filler displaces cross traffic, so a path that seems to have room may still lose by a wide
+// margin.
+constexpr double kHeadroomRatio = 1.15, kGainOverHeadroom = 1.4;
+
+}  // namespace
+
+Trial::Trial(Instant now, State state, std::uint32_t id, const TrialPlan& plan,
+             std::uint32_t cookie)
+    : id_(id), cookie_(cookie), plan_(plan) {
+  enter(now, state);
+}
+
+void Trial::enter(Instant now, State state) {
+  state_ = state;
+  next_send_ = now;
+  deadline_ = now + (state == State::kCheckingOldPort ? kOldPortTimeout : kTrialStepTimeout);
+  value_ = 0;
+}
+
+TrialFrame Trial::frame(Step step, std::uint32_t value) const {
+  return {id_, step, plan_, static_cast<std::uint8_t>(result_.trains), value};
+}
+
+void Trial::offer(Instant now, std::uint16_t mapped_port) {
+  enter(now, State::kOffering);
+  value_ = mapped_port;
+}
+
+void Trial::handle_frame(Instant now, const TrialFrame& received) {
+  switch (received.step) {
+    case Step::kOffer:
+      if (state_ == State::kInviting) enter(now, State::kListening);
+      reply_ = {Via::kCurrent, frame(Step::kAnswer)};
+      return;
+    case Step::kAnswer:
+      if (state_ == State::kOffering) start(now);
+      return;
+    case Step::kStart: return handle_start(now, received.value);
+    case Step::kReady: return handle_ready(now, received.value);
+    case Step::kFiller:
+    case Step::kEnd: return handle_train(now, received);
+    case Step::kReport:
+      if (state_ == State::kSending && received.train == result_.trains)
+        finish_train(now, received.value);
+      return;
+    case Step::kCheckReply:
+      if (state_ == State::kCheckingOldPort) enter(now, State::kDone);
+      return;
+    default: return;
+  }
+}
+
+// The cookie keeps a member from directing filler at an address that it has spoofed.
+void Trial::handle_start(Instant now, std::uint32_t cookie) {
+  if (cookie != cookie_) reply_ = {Via::kAlternative, frame(Step::kReady, cookie_)};
+  if (state_ == State::kInviting) enter(now, State::kListening);
+  if (state_ != State::kListening) return;
+  result_.is_answered = true;
+  if (plan_.goal == Goal::kReach) return;
+  if (!plan_.is_sender || cookie == cookie_) start_train(now);
+}
+
+void Trial::handle_ready(Instant now, std::uint32_t cookie) {
+  if (state_ != State::kStarting || std::exchange(result_.is_answered, true)) return;
+  if (plan_.goal == Goal::kReach) return enter(now, State::kCheckingOldPort);
+  if (plan_.is_sender) return start_train(now);
+  start(now);
+  value_ = cookie;
+}
+
+void Trial::handle_train(Instant now, const TrialFrame& received) {
+  if (state_ == State::kStarting && result_.is_answered) start_train(now);
+  if (received.step == Step::kEnd && received.train < result_.trains) reply_ = last_report_;
+  if (state_ != State::kReceiving || received.train != result_.trains) return;
+  const auto [packets, warm_up, gap] = shape();
+  if (received.step == Step::kFiller) {
+    if (std::cmp_less(received.value, warm_up)) return;
+    if (packets_++ == 0) first_arrival_ = now;
+    last_arrival_ = now;
+    return;
+  }
+  // A train cannot show a higher rate than it was sent at, even if it is read in one batch.
+  const Nanoseconds time = std::max(last_arrival_ - first_arrival_, gap * (packets - warm_up - 1));
+  const int gaps = std::clamp(packets_, 1, packets - warm_up) - 1;
+  const auto rate = static_cast<std::uint32_t>(gaps * TrialFrame::kFillerBytes / to_seconds(time));
+  reply_ = last_report_ = {Via::kCurrent, frame(Step::kReport, rate)};
+  finish_train(now, rate);
+}
+
+void Trial::start_train(Instant now) {
+  enter(now, plan_.is_sender ? State::kSending : State::kReceiving);
+  deadline_ = deadline_ + shape().gap * shape().packets;
+  packets_ = 0;
+}
+
+// Both ends reach the same conclusion from the same reports.
+void Trial::finish_train(Instant now, double rate) {
+  ++result_.trains;
+  if (train_ == Train::kControl) {
+    const bool has_room = rate >= kHeadroomRatio * plan_.rate;
+    if (has_room && result_.trains <= kControlTrainsMax) return start_train(now);
+    if (has_room) rate_to_beat_ = kGainOverHeadroom * rate;
+    train_ = Train::kLong;
+    return start_train(now);
+  }
+  if (train_ == Train::kShort && rate >= rate_to_beat_) {
+    train_ = plan_.goal == Goal::kCompare ? Train::kControl : Train::kLong;
+    return start_train(now);
+  }
+  result_.rate = rate;
+  result_.is_better = plan_.goal == Goal::kCompare && rate >= rate_to_beat_;
+  enter(now, State::kDone);
+}
+
+Trial::Shape Trial::shape() const {
+  const auto make = [&](double gain, Nanoseconds duration, int packets_min) {
+    const Nanoseconds gap(std::llround(1e9 * TrialFrame::kFillerBytes / (gain * plan_.rate)));
+    return Shape{std::clamp(static_cast<int>(duration / gap), packets_min, kTrainPacketsMax), 0,
+                 gap};
+  };
+  if (train_ == Train::kShort) return make(8, 3ms, 12);
+  if (train_ == Train::kControl) return make(3, 200ms, 24);
+  Shape out = make(3, 600ms, 64);
+  out.warm_up = out.packets / 2;
+  return out;
+}
+
+Trial::Output Trial::next_in_train(Instant now) {
+  const Via via = train_ == Train::kControl ? Via::kCurrent : Via::kAlternative;
+  if (packets_ == shape().packets) {
+    next_send_ = now + kTrialRepeatInterval;
+    return {via, frame(Step::kEnd)};
+  }
+  next_send_ = next_send_ + shape().gap;
+  return {via, frame(Step::kFiller, packets_++)};
+}
+
+std::optional<Trial::Output> Trial::poll(Instant now) {
+  if (reply_) return std::exchange(reply_, std::nullopt);
+  if (state_ != State::kDone && now >= deadline_) {
+    result_.is_better = state_ == State::kCheckingOldPort;
+    enter(now, State::kDone);
+  }
+  if (now < next_send_) return std::nullopt;
+  if (state_ == State::kSending) return next_in_train(now);
+  next_send_ = now + kTrialRepeatInterval;
+  switch (state_) {
+    case State::kInviting: return Output{Via::kCurrent, frame(Step::kInvite)};
+    case State::kOffering: return Output{Via::kCurrent, frame(Step::kOffer, value_)};
+    case State::kStarting: return Output{Via::kAlternative, frame(Step::kStart, value_)};
+    case State::kCheckingOldPort: return Output{Via::kDirect, frame(Step::kCheck)};
+    default: return std::nullopt;
+  }
+}
+
+std::optional<Instant> Trial::next_timeout() const {
+  if (reply_) return Instant{};
+  if (state_ == State::kDone) return std::nullopt;
+  return std::min(next_send_, deadline_);
+}
+
+}  // namespace ginnel::path
