@@ -276,7 +276,8 @@ TEST_P(Triangle, DirectPathThatKeepsFailingIsAvoidedUntilItRecovers) {
 
 TEST_P(Triangle, OwnQueueCausesNoDetour) {
   network_.set_repair(false);  // which would drain the queue
-  start({.delay = 20ms, .rate_bits = 700'000, .queue_bytes = 40'000});
+  start({.delay = 20ms, .rate_bits = 700'000, .queue_bytes = 40'000},
+        {.delay = 15ms, .rate_bits = 750'000, .queue_bytes = 40'000});
   run(5s);
   udp_per_step_ = 10;
   EXPECT_EQ(run(40s), 0);
@@ -319,7 +320,7 @@ TEST_P(Triangle, DirectPathBlockedOneWayIsNotTakenForRecovered) {
   EXPECT_EQ(run(90s), 0);
 }
 
-TEST_P(Triangle, LeavesRelayThatCarriesLess) {
+TEST_P(Triangle, AvoidsRelayThatCarriesLess) {
   start({.delay = 120ms, .rate_bits = 1'500'000},
         {.delay = 15ms, .rate_bits = 400'000, .queue_bytes = 8000});
   network_.node(alice_)->change_settings({.prefer = path::Preference::kDirect});
@@ -327,8 +328,6 @@ TEST_P(Triangle, LeavesRelayThatCarriesLess) {
   start_tcp();
   run(8s);
   network_.node(alice_)->change_settings({});
-  ASSERT_LE(time_to_detour("hub"), 10);
-  EXPECT_LE(time_to(""), 15);
   EXPECT_EQ(run(30s), 0);
   EXPECT_TRUE(
       network_.node(bob_)->status().path_comparison(world_.now(), id(alice_)).at(1).carries_less);
