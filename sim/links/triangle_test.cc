@@ -382,6 +382,44 @@ TEST_P(Triangle, IdleSessionProbesNoRelayAndReleasesSlots) {
   EXPECT_FALSE(network_.node(alice_)->sessions().find(id(vps_))->relay_slot());
 }
 
+// --- trials
+
+class TriangleTrials : public Triangle {
+ protected:
+  void count_sockets() {
+    for (const MachineId end : {alice_, bob_}) {
+      network_.host(end).on_socket_command([this](const node::SocketCommand& command) {
+        opened_ += std::holds_alternative<node::OpenTrialSocket>(command);
+        kept_ += std::holds_alternative<node::KeepTrialSocket>(command);
+      });
+    }
+  }
+  int opened_ = 0, kept_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTrials, seeds(1));
+
+TEST_P(TriangleTrials, FullPathCostsLittle) {
+  start_transfer(kNarrowRoute);
+  count_sockets();
+  EXPECT_EQ(run(100s), 0);
+  EXPECT_EQ(opened_, 2);
+  EXPECT_EQ(kept_, 0);
+  EXPECT_LT(relayed_bytes_[alice_], tcp_->received_bytes() / 50);
+}
+
+// https://github.com/xtaci/kcptun/issues/404
+TEST_P(TriangleTrials, IntermittentTrafficDoesNotResetBackoffOfFreshPorts) {
+  start(kBlocked);
+  count_sockets();
+  for (int i = 0; i < 60; ++i) {
+    send_ip(alice_, bob_, datagram_);
+    world_.run_for(15s);
+  }
+  EXPECT_GT(opened_, 0);
+  EXPECT_LE(opened_, 6);
+  EXPECT_EQ(kept_, 0);
+}
+
 // --- peer relays
 
 TEST_P(TriangleTarget, MovesToPeerRelay) {
