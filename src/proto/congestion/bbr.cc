@@ -121,7 +121,8 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   latest_rtt_ = *sample.rtt;
   if (sample.is_round_start) max_rtt_.advance();
   max_rtt_.add(to_seconds(latest_rtt_));
-  if (!min_rtt_stamp_) min_rtt_stamp_ = now;
+  // An app-limited sample near the minimum confirms it, and spares the next transfer a ProbeRTT.
+  if (!min_rtt_stamp_ || (is_app_limited_ && latest_rtt_ <= round_time())) min_rtt_stamp_ = now;
   // Deviation: min_rtt expires early if the RTT is more than our own window explains. After a route
   // change or behind another flow's queue, max_bw and the window would shrink each other.
   high_rtt_rounds_ += sample.is_round_start;
@@ -222,7 +223,7 @@ void Bbr::enter_probe_rtt(Instant now) {
 bool Bbr::has_unusual_loss() const {
   const double usual = 2 * random_loss_.rate_with_room() + kParams.loss_thresh;
   return policer_.was_last_interval_lossy() &&
-         policer_.last_loss() > std::min(usual, kParams.heavy_loss_thresh);
+         policer_.last_loss() > std::min(usual, kParams.usual_loss_max);
 }
 
 bool Bbr::has_queue() const {

@@ -59,6 +59,7 @@ struct Params {
   double random_loss_max = 1. / 3;      // Ginnel: limits the compensation to a factor of 1.5
   double loss_thresh = 0.02;            // BBRv3 LossThresh, beyond the random loss
   double heavy_loss_thresh = 0.2;       // Linux bbr_lt_loss_thresh, beyond the random loss
+  double usual_loss_max = 0.1;          // Ginnel: more may be a policer, which has no queue
   double excess_loss_sigmas = 3;        // Ginnel: the random loss is only an estimate
   double loss_sample_packets = 32;      // Ginnel: the fewest that give a usable loss rate
   int policer_intervals = 2;            // Linux bbr_lt_bw_interval_done
