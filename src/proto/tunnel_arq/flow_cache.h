@@ -22,13 +22,13 @@ class FlowCache {
   };
 
   // Returns the flow's state, or null. An uncached flow may claim one of the first `claim_limit`
-  // entries.
+  // entries. A flow that may claim none counts as idle.
   Value* acquire(Instant now, std::uint16_t flow, std::size_t claim_limit) {
     auto it = std::ranges::find_if(entries_, matches(flow));
     if (it == entries_.end() && claim_limit > 0)
       it = claim(now, flow, std::min(claim_limit, kCount));
     if (it == entries_.end()) return nullptr;
-    it->last_use = now;
+    if (claim_limit > 0) it->last_use = now;
     return &it->value;
   }
   const Value* find(std::uint16_t flow) const {
