@@ -21,9 +21,6 @@ namespace ginnel::forwarding {
 inline constexpr std::size_t kItemBytesMax = 2048;
 // How long the wakeup for a deferrable item may be delayed.
 inline constexpr Nanoseconds kWakeupDelayMax = 100ms;
-// How long a forwarding thread waits for space before it drops an item. The control thread
-// may need this long for a whole TCP window, or to be scheduled on a busy host.
-inline constexpr Nanoseconds kControlQueueTimeout = 100ms;
 
 // Initializes and copies only the bytes in use.
 class ItemBytes {

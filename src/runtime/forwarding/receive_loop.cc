@@ -88,9 +88,10 @@ void ReceiveLoop::flush(Instant now) {
   }
   sender_.flush();
   for (const dataplane::RxEvent& entry : out_.control) {
-    // After a pause, the socket holds more than the queue does.
+    // After a pause, the socket holds more than the queue does. Other peers wait too, so be brief.
+    constexpr Nanoseconds kFrameTimeout = 10ms;
     if (entry.kind == dataplane::RxEvent::Kind::kFrames && deps_.control.is_full())
-      deps_.control.wait_for_space(kControlQueueTimeout);
+      deps_.control.wait_for_space(kFrameTimeout);
     ControlItem item;
     item.event = entry;
     deps_.control.push(item, entry.bytes);

@@ -12,6 +12,9 @@ using dataplane::Outcome;
 
 namespace {
 
+// The control thread may need this long for a whole TCP window, or to be scheduled on a busy host.
+constexpr Nanoseconds kControlQueueTimeout = 100ms;
+
 bool is_tcp(ConstBytes packet) {
   const auto ip = dataplane::IpPacket::parse(packet);
   return ip && ip->protocol == dataplane::kProtocolTcp;
