@@ -26,6 +26,10 @@ bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
          tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) < kTunables.mode.tcp_rate_enough;
 }
 
+bool has_high_rtt(const Session& session, std::optional<Nanoseconds> rtt) {
+  return rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
+}
+
 SessionRepair& repair_of(Session& session) {
   if (!session.repair) session.repair = std::make_unique<SessionRepair>();
   return *session.repair;
@@ -142,8 +146,7 @@ bool LinkRepairManager::can_manage(const Session& session) const {
 bool LinkRepairManager::needs_probing(const Session& session,
                                       std::optional<Nanoseconds> rtt) const {
   if (session.repair && session.repair->is_fast) return false;
-  const bool is_long = rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
-  return is_long && session.is_ready() && can_manage(session);
+  return has_high_rtt(session, rtt) && session.is_ready() && can_manage(session);
 }
 
 bool LinkRepairManager::needs_slow_path(const Session& session,
@@ -159,7 +162,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   };
   if (std::ranges::none_of(session.key_pairs, is_busy)) return;
   if (!repair_of(session).meter.is_due(now)) return;
-  check_speed(now, session);
+  if (has_high_rtt(session, rtt)) check_speed(now, session);
   check_saturation(now, session, rtt);
   const auto losses = session.repair->meter.sample(
       now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
@@ -177,10 +180,24 @@ void LinkRepairManager::check_speed(Instant now, Session& session) {
   if (now - repair.sustained.updated_at() < kTunables.mode.speed_interval) return;
   repair.sustained.update(now, session.tx_total() + session.rx_total());
   const double margin = repair.is_fast ? 1 : kTunables.mode.saturation_exit_ratio;
-  const bool is_fast = repair.sustained.rate > margin * kTunables.mode.saturation_rate_max;
+  const bool is_fast = repair.sustained.rate > margin * kTunables.mode.saturation_rate_max ||
+                       total_rate(now) > margin * kTunables.mode.total_rate_max;
   if (std::exchange(repair.is_fast, is_fast) == is_fast) return;
   if (is_fast) repair.mode.remove(IpMode::kProbing);
   out_.forwarding_changed();
+}
+
+// Returns the sum over all high-RTT paths, which share the control thread.
+double LinkRepairManager::total_rate(Instant now) {
+  if (now - total_rate_at_ < kTunables.mode.speed_interval) return total_rate_;
+  total_rate_at_ = now;
+  total_rate_ = 0;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->repair) continue;
+    const ThroughputMeter& meter = session->repair->sustained;
+    if (now - meter.updated_at() < 2 * kTunables.mode.speed_interval) total_rate_ += meter.rate;
+  }
+  return total_rate_;
 }
 
 // TCP fills the bottleneck queue, which delays and drops interactive packets. Managing it moves
@@ -309,6 +326,12 @@ void LinkRepairManager::handle_timeout(Instant now, Session& session,
   if (is_due(link_expiry(session))) return retire_link(sessions_, *session.repair);
   if (is_due(session.link()->next_timeout())) session.link()->handle_timeout(now, deliver);
   if (is_due(session.repair->next_review)) review(now, session);
+  // Lets the link and its stale estimates expire. The next packet restores the reason.
+  if (is_due(session.link()->last_push() + kTunables.link.ip_idle_timeout)) {
+    IpMode mode = session.repair->mode;
+    mode.remove(IpMode::kProbing);
+    set_mode(now, session, mode);
+  }
 }
 
 void LinkRepairManager::reset_session(Instant now, Session& session) {

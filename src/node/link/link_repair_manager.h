@@ -58,6 +58,7 @@ class LinkRepairManager : Component {
   bool needs_probing(const Session& session, std::optional<Nanoseconds> rtt) const;
   void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
   void check_speed(Instant now, Session& session);
+  double total_rate(Instant now);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_loss_report(Instant now, Session& session, wire::LossReport report,
                           std::optional<Nanoseconds> rtt);
@@ -70,6 +71,8 @@ class LinkRepairManager : Component {
   const RelayShaper& shaper_;
   std::uint32_t socket_drops_ = 0;
   Instant overflow_at_;
+  double total_rate_ = 0;  // bytes per second; cached
+  Instant total_rate_at_;
 };
 
 }  // namespace ginnel::node

@@ -173,8 +173,9 @@ struct TransportTunables {
     // Higher loss indicates an outage or a path switch.
     double outage_loss = 0.4;  // empirical
     // Above this RTT, one early loss slows a TCP connection for seconds.
-    Nanoseconds high_rtt = 40ms;      // empirical
-    Nanoseconds speed_interval = 2s;  // empirical: longer than the overshoot of Startup
+    Nanoseconds high_rtt = 40ms;        // empirical
+    Nanoseconds speed_interval = 2s;    // empirical: longer than the overshoot of Startup
+    double total_rate_max = 300e6 / 8;  // bytes per second, of all such paths; empirical
     // Saturation counts only in this range of rates, in bytes per second. Voice calls use less, and
     // faster traffic stays on the forwarding threads.
     double saturation_rate_min = 32'000;     // empirical

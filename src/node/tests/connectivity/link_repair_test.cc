@@ -407,7 +407,7 @@ TEST_F(NodeLinkRepairTest, HubRepairsHighRttPathBeforeNodeReportsRtt) {
 TEST_F(NodeLinkRepairTest, HighRttPathIsBypassedOnlyWhileItIsFast) {
   Session& session = *alice_->node->sessions().find(hub_->node->self().id);
   for (std::uint64_t* counter : {&session.tx_bytes, &session.rx_bytes}) {
-    for (const unsigned mbits : {100u, 300u, 100u}) {
+    for (const unsigned mbits : {140u, 200u, 140u}) {
       for (int tick = 0; tick < 60; ++tick) {
         *counter += mbits * 12'500;
         send_to(*hub_, 1, 50ms);
@@ -416,6 +416,26 @@ TEST_F(NodeLinkRepairTest, HighRttPathIsBypassedOnlyWhileItIsFast) {
       EXPECT_EQ(session.is_managed(), mbits < 150) << mbits;
     }
   }
+}
+
+TEST_F(NodeLinkRepairTest, BusyNodeBypassesHighRttPaths) {
+  const auto carol = start_direct("carol");
+  ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*carol, "bob"); }));
+  for (int tick = 0; tick < 150; ++tick) {
+    for (TestNode* peer : {alice_.get(), bob_.get(), carol.get()}) {
+      hub_->node->sessions().find(peer->node->self().id)->tx_bytes += 140 * 12'500;
+      send_between(*hub_, *peer, 1, 16ms);
+      send_between(*peer, *hub_, 1, 17ms);
+    }
+  }
+  EXPECT_FALSE(hub_->node->sessions().find(alice_->node->self().id)->is_managed());
+}
+
+TEST_F(NodeLinkRepairTest, IdleHighRttPathStopsBeingManaged) {
+  send_to(*hub_, 10);
+  const Session& session = *alice_->node->sessions().find(hub_->node->self().id);
+  ASSERT_TRUE(session.is_managed());
+  EXPECT_TRUE(wire_.run(90s, [&] { return !session.link(); }));
 }
 
 TEST_F(NodeLinkRepairTest, RepairedCountResetsPerEpisode) {
