@@ -58,6 +58,7 @@ def check_device_is_restored(machine, host):
         assert "initcwnd 32" in ip(family, "route", "show", "dev", "ginnel0")
     assert "qlen 4096" in ip("link", "show", "ginnel0")
     host.change("the route was removed", "route", "del", RANGE, "dev", "ginnel0")
+    assert "initcwnd 32" in ip("route", "show", "dev", "ginnel0")
     host.change("the address was removed", "address", "del", f"{address}/16", "dev", "ginnel0")
     host.change("the link was set down", "link", "set", "ginnel0", "down")
     host.change("the MTU was changed", "link", "set", "ginnel0", "mtu", "9000")
