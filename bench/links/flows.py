@@ -57,7 +57,7 @@ class Sink:
         self.counts = {}
         self.listener = ns.socket(socket.AF_INET, socket.SOCK_STREAM)
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-#Always reply with CUBIC : BBR would delay replies by 0.1 s every 10 s.
+        # Always reply with CUBIC: BBR would delay replies by 0.1 s every 10 s.
         self.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
         self.listener.bind(("0.0.0.0", PORT))
         self.listener.listen(64)
@@ -168,7 +168,7 @@ class Pings(Connection):
         super().__init__(ns, address, congestion)
 
     def work(self):
-#Exclude the first exchange, because a proxy may still be connecting at the far end.
+        # Exclude the first exchange, because a proxy may still be connecting at the far end.
         self.socket.sendall(bytes(MESSAGE_BYTES))
         read_exactly(self.socket, MESSAGE_BYTES)
         threading.Thread(target=self._send, daemon=True).start()
