@@ -91,13 +91,12 @@ void LinkExperiment::send(Route route, ConstBytes packet, bool is_far) {
   if (route == Route::kCore) return void((is_far ? far : near).push(packet));
   if (route != Route::kBare) return nodes->push(packet, is_far);
   const Starvation& starvation = (is_far ? far : near).starvation;
-  if (config_.scheduling_jitter == 0ns && starvation.length == 0ns)
-    return send_bare(packet, is_far);
+  if (config_.scheduling_jitter == 0ns && starvation.pause == 0ns) return send_bare(packet, is_far);
   // A perfectly timed sender would lock onto a full queue and take every slot as it becomes free
   // (Floyd and Jacobson, "On Traffic Phase Effects in Packet-Switched Gateways").
   Instant& at = bare_busy_until_[is_far];
   at = std::max(at, scheduler.now() + rng_.between(0ns, config_.scheduling_jitter));
-  scheduler.schedule(starvation.next_run(at),
+  scheduler.schedule(starvation.runs_at(at),
                      [this, is_far, p = to_vector(packet)] { send_bare(p, is_far); });
 }
 

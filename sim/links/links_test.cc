@@ -346,7 +346,9 @@ TEST(Links, StarvedHostKeepsUpWithPlainTcp) {
     const LossyLinkConfig link{
         .rate = 1e6, .queue = rng.between(20ms, 200ms), .delay = rng.between(10ms, 150ms)};
     const Nanoseconds length = rng.between(10ms, 150ms);
-    const Starvation starvation{length, length + rng.between(length / 8, 2 * length)};
+    const Starvation starvation{.period = length + rng.between(length / 8, 2 * length),
+                                .pause = length,
+                                .is_irregular = seed % 3 == 0};
     const auto goodput = [&](Route route) {
       LinkExperiment experiment({.link = link, .route = route});
       (seed % 4 == 0 ? experiment.far : experiment.near).starvation = starvation;

@@ -23,15 +23,15 @@ void TunnelEnd::resume() {
 }
 
 void TunnelEnd::run_with_jitter(std::function<void()> callback) {
-  if (scheduling_jitter == 0ns && starvation.length == 0ns) return callback();
+  if (scheduling_jitter == 0ns && starvation.pause == 0ns) return callback();
   busy_until_ = std::max(busy_until_, scheduler_.now() + rng_.between(0ns, scheduling_jitter));
-  scheduler_.schedule(starvation.next_run(busy_until_), std::move(callback));
+  scheduler_.schedule(starvation.runs_at(busy_until_), std::move(callback));
 }
 
 void TunnelEnd::run() {
   if (is_suspended) return;
   const Instant now = scheduler_.now();
-  if (starvation.next_run(now) > now) return timer_.set(now);
+  if (starvation.runs_at(now) > now) return timer_.set(now);
   if (const auto due = path.next_timeout(); due && *due <= now) path.handle_timeout(now);
   if (const auto due = receiver.next_timeout(); due && *due <= now) receiver.handle_timeout(now);
   for (ConstBytes p = receiver.poll(); !p.empty(); p = receiver.poll()) deliver(p);

@@ -14,6 +14,7 @@
 #include "proto/tunnel_arq/sender.h"
 #include "sim/links/lossy_link.h"
 #include "sim/links/scheduler.h"
+#include "sim/world/starvation.h"
 
 namespace ginnel::sim::links {
 
@@ -31,16 +32,6 @@ class SharedLink {
 
  private:
   Scheduler& scheduler_;
-};
-
-// A host that does not run for `length` at the start of each `period`.
-struct Starvation {
-  Nanoseconds length{0};
-  Nanoseconds period = 1s;
-
-  Instant next_run(Instant now) const {
-    return now + std::max(length - (now - Instant{}) % period, 0ns);
-  }
 };
 
 class TunnelEnd {
