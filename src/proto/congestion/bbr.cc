@@ -184,7 +184,7 @@ void Bbr::finish_probe(Instant now) {
   if (has_grown) {
     inflight_hi_.discard_samples();
   } else if (inflight_hi_.set_if_overflowed(now, random_loss_.rate_with_room(),
-                                            inflight(kParams.policed_gain) + extra_acked())) {
+                                            inflight(kParams.policed_gain))) {
     policer_ = {};  // the loss so far has had its response
   }
   // On a congested path, the gain came at the expense of other flows.
@@ -197,8 +197,10 @@ void Bbr::finish_probe(Instant now) {
 }
 
 void Bbr::update_cwnd(double acked) {
+  const double extra_acked =
+      std::min(extra_acked_.get(), max_bw_.get() * to_seconds(kParams.extra_acked_max));
   const double target =
-      inflight(full_bw_reached_ ? kParams.cwnd_gain : kParams.startup_gain) + extra_acked();
+      inflight(full_bw_reached_ ? kParams.cwnd_gain : kParams.startup_gain) + extra_acked;
   cwnd_ = std::min(cwnd_ + acked, full_bw_reached_ ? target : std::max(target, cwnd_));
   cwnd_ = std::min(cwnd_, inflight_hi_.bytes());
 }
@@ -256,10 +258,6 @@ double Bbr::pacing_gain() const {
 Nanoseconds Bbr::round_time() const {
   return min_rtt_.value_or(recovery::RttEstimator::kInitialRtt) +
          recovery::ReceivedPacketTracker::kMaxAckDelay;
-}
-
-double Bbr::extra_acked() const {
-  return std::min(extra_acked_.get(), max_bw_.get() * to_seconds(kParams.extra_acked_max));
 }
 
 double Bbr::inflight(double gain) const { return std::max(gain * bdp(), kParams.min_pipe_cwnd); }

@@ -78,7 +78,6 @@ class Bbr final : public CongestionController {
   bool is_queue_full() const;
   double pacing_gain() const;
   Nanoseconds round_time() const;
-  double extra_acked() const;
   double recent_bw() const { return std::max(bw_latest_, bw_previous_); }
   double bdp() const { return max_bw_.get() * to_seconds(round_time()); }
   double inflight(double gain) const;  // `gain` times the BDP, in bytes
