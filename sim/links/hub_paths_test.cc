@@ -72,7 +72,7 @@ class HubPaths : public ::testing::TestWithParam<int>, Workload {
   std::size_t idle_bytes() {
     world_.run_for(3min);
     sent_bytes_ = 0;
-    world_.run_for(4min);
+    world_.run_for(10min);  // a multiple of the periodic tasks
     return sent_bytes_;
   }
 

@@ -84,7 +84,10 @@ std::size_t PathManager::answer_probe(Instant now, Session& session, const wireg
     return path::write_frame(
         path::response_to(*probe, from.path, from.endpoint, sealed_size(frame)), response);
   }
-  if (frame.type != wire::FrameType::kMeasure) return 0;  // a late response to a closed agent
+  if (frame.type != wire::FrameType::kMeasure) {
+    out_.count_drop(DropReason::kPathProbe);  // a response, but no probe was sent
+    return 0;
+  }
   const auto measure = out_.parsed(path::Measure::parse(frame.body));
   if (!measure) return 0;
   if (from.path == kSocket) {

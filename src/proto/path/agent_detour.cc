@@ -223,6 +223,8 @@ std::optional<Measurement> PathAgent::measurement(PathId path) const {
 bool PathAgent::wants_relays(Instant now) const {
   if (now >= measure_until_ || is_pinned()) return false;
   if (!active_ || active_->path != kSocket) return true;
+  // Nothing is measured until there is a relay to compare with.
+  if (relays_.empty()) return active_path()->monitor.rtt() > kFastestMargins.to_start.gain;
   const auto direct = measurement(kSocket);
   return direct && path_cost(direct->rtt, direct->loss) > kFastestMargins.to_start.gain;
 }
