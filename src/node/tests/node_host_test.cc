@@ -164,6 +164,7 @@ TEST_F(NodeHostTest, FollowsHubDnsChange) {
 // it was relayed twice.
 TEST_F(NodeHostTest, SwitchesRelayedHubToConfiguredEndpoint) {
   auto [config, identity] = enroll("bob", Role::kHub);
+  config.hub = HubConfig{};  // advertises no address
   const crypto::SessionPublic key = crypto::derive_public_key(identity.session);
   const auto bob = start(std::move(config), std::move(identity), next_endpoint(), 5);
   auto [alice_config, alice_identity] = enroll("alice");
@@ -182,6 +183,7 @@ TEST_F(NodeHostTest, SwitchesRelayedHubToConfiguredEndpoint) {
     return alice->node->status().peer_info(wire_.now(), bob->node->self().id)->path;
   };
   ASSERT_EQ(path().kind, PathKind::kRelayUdp);
+  wire_.drop = [](const Endpoint&, const Endpoint&) { return false; };
   alice->node->set_hub_endpoints(wire_.now(), 1, {b});
   run_for(1s);
   EXPECT_EQ(path().endpoint, b.text());
