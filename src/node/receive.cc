@@ -114,7 +114,10 @@ void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Byte
 void Node::handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
                                 const Address& local, Bytes plaintext) {
   session.rx_bytes += plaintext.size();
-  if (!PathManager::has_agent(session) && dataplane::is_probing(plaintext))
+  // Another hub also probes our other addresses, which must not become the source of our packets.
+  const bool is_address_probe = is_hub() && session.udp_endpoint() == from.endpoint &&
+                                wire::is_single_frame(FrameType::kProbe, plaintext);
+  if (PathManager::has_agent(session) ? is_address_probe : dataplane::is_probing(plaintext))
     return answer_probe(now, session, from, local, plaintext);
   paths_.follow_source(now, session, from);
   sources_.handle_authenticated(now, session, from, local);
