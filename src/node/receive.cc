@@ -115,7 +115,7 @@ void Node::handle_authenticated(Instant now, Session& session, const wireguard::
                                 const Address& local, Bytes plaintext) {
   session.rx_bytes += plaintext.size();
   // Another hub also probes our other addresses, which must not become the source of our packets.
-  const bool is_address_probe = is_hub() && session.udp_endpoint() == from.endpoint &&
+  const bool is_address_probe = is_hub() && from.path == kSocket && session.route == from &&
                                 wire::is_single_frame(FrameType::kProbe, plaintext);
   if (PathManager::has_agent(session) ? is_address_probe : dataplane::is_probing(plaintext))
     return answer_probe(now, session, from, local, plaintext);
