@@ -73,7 +73,7 @@ class Console {
   std::vector<std::string> failures_;
 };
 
-// The slowest step, `ping --until-direct`, takes up to 10 s.
-inline constexpr std::chrono::seconds kCommandTimeout{20};
+// Only ends a command that hangs. The slowest one sends the program, which has 290 MB if sanitized.
+inline constexpr std::chrono::seconds kCommandTimeout{300};
 
 }  // namespace ginnel::demo
