@@ -56,7 +56,7 @@ struct Losses {
 /// repair.
 enum class Pacing : std::uint8_t {
   kNone,       ///< Not paced.
-  kProbing,    ///< The RTT is high and the loss rate is not yet known.
+  kProbing,    ///< A precaution against loss on a high-RTT path.
   kSaturated,  ///< This node would overflow the bottleneck queue.
   kHubRate,    ///< The relaying hub has a rate limit.
 };
