@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from support import SOURCE_DIR
+from support import SANITIZED, SOURCE_DIR
 from support.daemon import Daemon
 from support.polling import wait_for
 from support.process_stats import ProcessStats
@@ -91,7 +91,7 @@ def test_memory_is_flat(start, jobs, hub_language, leader_language):
         print(f"{first + step} jobs: hub, leader and worker use {samples[-1]} MiB")
     for program, sizes in zip(programs, zip(*samples)):
         assert program.process.poll() is None, program.errors
-        assert sizes[-1] <= max(sizes[:5]) + 2, (program.process.args, sizes)
+        assert SANITIZED or sizes[-1] <= max(sizes[:5]) + 2, (program.process.args, sizes)
 
 
 def test_network_in_one_process(artifact, workdir):
