@@ -21,7 +21,7 @@ from support.process_stats import ProcessStats
 
 # Latency is the CPU time, in seconds, that the daemon uses while a request waits.
 MEDIAN_LATENCY_MAX = 0.05
-LATENCY_MAX = 1.0
+LATENCY_MAX = 6.0 if SANITIZED else 1.0
 GROWTH_MIB_MAX = 32
 
 ROUTES = ("invite", "revoke", "key/rotate", "wg/export", "ping", "events", "log", "wait",
