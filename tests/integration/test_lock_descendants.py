@@ -15,7 +15,7 @@ from signal import SIGCONT, SIGHUP, SIGKILL, SIGSTOP, SIGTERM
 
 import pytest
 
-from support import state_db
+from support import SANITIZED, state_db
 from support.daemon import Daemon, join
 from support.polling import TIMEOUT, wait_for
 
@@ -82,10 +82,13 @@ def test_no_descendant_outlives_the_lock(shared_hub, ginnel, workdir):
     os.chmod(workdir, 0o1777)
     shutil.copy(ginnel, workdir)
     users = {"root": [], "nobody": AS_NOBODY} if os.geteuid() == 0 else {"user": []}
+    inputs = ("tty", "pipe")
+    if SANITIZED:  # all 44 jobs would starve the hub until leases expire
+        users, inputs = {"user": []}, ("tty",)
     nodes = {(user, fate): Peer(shared_hub, workdir, f"{user}-{fate}", users[user])
              for user, fate in itertools.product(users, DAEMON_SIGNALS)}
     cases = [(Job(nodes[user, fate], f"{name}-{user}-{stdin}", stdin == "tty"), inject, status)
-             for name, (inject, fate, status) in FAULTS.items() for user in users for stdin in ("tty", "pipe")]
+             for name, (inject, fate, status) in FAULTS.items() for user in users for stdin in inputs]
     successors = {}
     for job, _, _ in cases:
         job.supervisor()
