@@ -52,8 +52,7 @@ path::Reason TransportManager::reason_against_tcp(const Session& session) const 
   if (link && link->failure && !(tcp_lost_probe && link->failure == path::Reason::kTcpClosed))
     return *link->failure;
   if (tcp_lost_probe) return path::Reason::kTcpNoBetter;
-  if (!is_relay_path(session.route->path) || PathManager::is_bypassing(session))
-    return path::Reason::kTcpNotNeeded;
+  if (session.is_direct() || PathManager::is_bypassing(session)) return path::Reason::kTcpNotNeeded;
   return link ? path::Reason::kProbing : path::Reason::kIdle;
 }
 
