@@ -203,7 +203,9 @@ void PathAgent::record_throughput(Instant now, PathMonitor& monitor, const Load&
   const bool is_limited = traffic_.is_saturated || remote_traffic_.is_saturated ||
                           (relay && load.offered > 0.7 * relay->relay.rate);
   const bool is_full = is_limited || monitor.has_queue() || meter_.is_overloaded();
-  if (!is_full || load.offered < PathMonitor::kLightLoad) unsaturated_at_ = now;
+  if (load.offered < PathMonitor::kLightLoad) unsaturated_at_ = now;
+  // TCP empties the queue after each loss, so one such sample only sets the time back.
+  if (!is_full) unsaturated_at_ = std::clamp(unsaturated_at_ + 1s, now - 1500ms, now);
   if (load.delivered > 0) monitor.on_delivered(now, load.delivered, is_saturated(now));
 }
 

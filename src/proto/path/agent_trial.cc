@@ -15,6 +15,8 @@ constexpr Nanoseconds kTrialValidity = 10s;
 constexpr Nanoseconds kRampUpTime = 15s;
 // A fresh port is tried early if the rate falls below this share of its peak.
 constexpr double kThrottledRatio = 0.6;
+// No trial starts during a dip, which any alternative would beat.
+constexpr double kSteadyRatio = 0.9;
 
 }  // namespace
 
@@ -76,6 +78,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   const double rate = meter_.delivered();
   peak_since_port_trial_ = std::max(peak_since_port_trial_, rate);
   if (trial_ || !is_saturated(now) || meter_.is_rising()) return;
+  if (rate < kSteadyRatio * active_path()->monitor.estimate(now).rate) return;
   if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
   if (active_->path == kSocket && is_fresh_port_due(now))
@@ -106,8 +109,10 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   Survey& survey = surveys_[route.path];
   (plan.is_fresh_port ? port_backoff_ : survey.backoff).extend(now, plan, result);
   if (plan.is_fresh_port) {
-    if (result.rate) peak_since_port_trial_ = 0;
+    // After a deep drop or an inconclusive trial, the next one is early too.
+    peak_since_port_trial_ = std::max(peak_since_port_trial_ / 2, result.rate.value_or(0));
     if (!result.is_better) return;
+    peak_since_port_trial_ = 0;
     tried->monitor.reset_loss();
   }
   if (!result.rate) return;

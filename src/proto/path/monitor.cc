@@ -21,6 +21,8 @@ constexpr Nanoseconds kQueueDelayMin = 10ms;
 constexpr double kLoadTolerance = 1.5;
 // Our own queue keeps the bottleneck busy, so it cannot persist far below a rate once delivered.
 constexpr double kSafeUtilization = 0.6;
+// Congestion control lowers the rate now and then, so the capacity follows a dip only slowly.
+constexpr double kDipRatio = 0.6, kCapacityDecay = 0.98;
 constexpr Nanoseconds kPeakLifetime = 5min, kCapacityLifetime = 30min;
 
 }  // namespace
@@ -183,7 +185,8 @@ void PathMonitor::set_capacity(Instant now, double rate) {
 // What a path carried before it degraded says nothing about it now.
 void PathMonitor::on_delivered(Instant now, double rate, bool is_saturated) {
   capacity_ = std::max(capacity_, rate);
-  if (is_saturated) set_capacity(now, rate);
+  const bool is_dip = rate > kDipRatio * capacity_;
+  if (is_saturated) set_capacity(now, is_dip ? std::max(rate, kCapacityDecay * capacity_) : rate);
   const Nanoseconds cost = path_cost(quality_->rtt, quality_->loss_low());
   if (rate < peak_rate_ && now - peak_at_ <= kPeakLifetime && cost <= peak_cost_ * 3 / 2) return;
   peak_rate_ = rate;
