@@ -1,5 +1,7 @@
 #include "node/paths/address_observers.h"
 
+#include <set>
+
 #include "base/token_bucket.h"
 
 namespace ginnel::node {
@@ -13,6 +15,17 @@ constexpr Nanoseconds kObserverTick = 1s;
 constexpr Nanoseconds kObserverDemandWindow = 10s;
 constexpr std::size_t kRecruitsPerTick = 4;
 constexpr TokenBucket kRecruitLimit{32, 10s};
+
+// Returns the address that a peer without a forwarded port claims. Only a hint, so it is not
+// verified.
+std::optional<Address> reflexive_address_of(const Peer* peer) {
+  if (!peer || peer->hubs.empty()) return std::nullopt;
+  const auto info = wire::parse_network_info(peer->hubs.begin()->second.network_info);
+  if (!info || info->candidates.empty()) return std::nullopt;
+  const auto& [kind, endpoint] = info->candidates.front();
+  if (kind != wire::Candidate::Kind::kServerReflexive) return std::nullopt;
+  return endpoint.address;
+}
 
 }  // namespace
 
@@ -63,11 +76,27 @@ void AddressObservers::recruit(Instant now) {
     Session* session = find(id);
     if (session && session->route) paths_.handle_sent(now, now, *session);
   }
+  // Peers behind one NAT fail alike, and would use up the probe budget for its address.
+  std::set<Address> tried;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || !PathManager::has_agent(*session)) continue;
+    if (session->path.agent->reason() == path::Reason::kIdle) continue;
+    if (const auto address = reflexive_address_of(directory_.find(*session->id)))
+      tried.insert(*address);
+  }
+  const std::vector<path::Candidate> own = local_endpoints_.candidates();
+  const auto is_new_site = [&](const Address& address) {
+    // A hub that sees no real sources predicts the same address for everyone.
+    const auto is_same = [&](const path::Candidate& at) { return at.endpoint.address == address; };
+    return std::ranges::any_of(own, is_same) || tried.insert(address).second;
+  };
   const std::map<Id, Peer>& peers = directory_.peers();
   auto next = peers.upper_bound(cursor_);
   for (std::size_t i = 0; i < peers.size() && recruits_.size() < kRecruitsPerTick; ++i, ++next) {
     if (next == peers.end()) next = peers.begin();
     if (!is_untried(next->second)) continue;
+    const auto address = reflexive_address_of(&next->second);
+    if (address && !is_new_site(*address)) continue;
     if (!kRecruitLimit.try_consume(now, recruits_bucket_)) break;
     cursor_ = next->first;
     recruits_.push_back(cursor_);
