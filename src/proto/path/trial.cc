@@ -13,6 +13,8 @@ using Goal = TrialPlan::Goal;
 constexpr int kControlTrainsMax = 3;
 constexpr int kTrainPacketsMax = 8192;  // a fast train is shorter
 constexpr Nanoseconds kTrialRepeatInterval = 150ms;
+// Packets to an address that does not respond share their small budget with hole punching.
+constexpr Nanoseconds kReachRepeatInterval = 900ms;
 constexpr Nanoseconds kTrialStepTimeout = 2500ms, kOldPortTimeout = 1s;
 // Filler displaces cross traffic, so a path that seems to have room may still lose by a wide
 // margin.
@@ -159,7 +161,8 @@ std::optional<Trial::Output> Trial::poll(Instant now) {
   }
   if (now < next_send_) return std::nullopt;
   if (state_ == State::kSending) return next_in_train(now);
-  next_send_ = now + kTrialRepeatInterval;
+  const bool is_reaching = state_ == State::kStarting && plan_.goal == Goal::kReach;
+  next_send_ = now + (is_reaching ? kReachRepeatInterval : kTrialRepeatInterval);
   switch (state_) {
     case State::kInviting: return Output{Via::kCurrent, frame(Step::kInvite)};
     case State::kOffering: return Output{Via::kCurrent, frame(Step::kOffer, value_)};
