@@ -10,11 +10,15 @@ namespace {
 constexpr Nanoseconds kTrialIntervalMin = 4s, kShortTrialIntervalMax = 60s,
                       kTrialIntervalMax = 10min;
 constexpr Nanoseconds kFreshPortIntervalMin = 30s;
-constexpr Nanoseconds kTrialValidity = 10s;
+constexpr Nanoseconds kTrialValidity = 10s, kRecoveryTime = 8s;
 // TCP in the tunnel needs this long to use the capacity of a new path.
 constexpr Nanoseconds kRampUpTime = 15s;
 // A fresh port is tried early if the rate falls below this share of its peak.
 constexpr double kThrottledRatio = 0.6;
+// Another path is tried early if it once carried this much more, which exceeds the error of a
+// train.
+constexpr double kPromisingRatio = 1.35;
+constexpr double kSharedRatio = 0.75;
 // No trial starts during a dip, which any alternative would beat.
 constexpr double kSteadyRatio = 0.9;
 
@@ -39,8 +43,11 @@ void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
         plan.is_fresh_port && result.rate ? kFreshPortIntervalMin : kTrialIntervalMin;
     routine_interval = std::clamp(3 * routine_interval, min, kTrialIntervalMax);
   } else {
-    routine_interval =
-        std::clamp(routine_interval * 5 / 4, kTrialIntervalMin, kShortTrialIntervalMax);
+    // A similar rate suggests a shared bottleneck, where each train delays the traffic.
+    const bool may_be_shared = result.rate > kSharedRatio * plan.rate;
+    const Nanoseconds next = may_be_shared ? 3 * std::max(routine_interval, kTrialIntervalMin)
+                                           : routine_interval * 5 / 4;
+    routine_interval = std::clamp(next, kTrialIntervalMin, kShortTrialIntervalMax);
   }
   routine_at = now + routine_interval;
 }
@@ -89,7 +96,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
     if (route.path == active_->path || option.health != Health::kAlive) continue;
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
-    if (surveys_[route.path].backoff.is_due(now, option.capacity > Trial::kGainMin * rate))
+    if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
   if (is_fresh_port_due(now)) request_trial(*selected_, fresh_port);
@@ -108,9 +115,15 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   if (!tried) return;
   Survey& survey = surveys_[route.path];
   (plan.is_fresh_port ? port_backoff_ : survey.backoff).extend(now, plan, result);
+  // Long trains make congestion control yield, and that drop must not call for further trials.
+  if (result.trains > 1 && !result.is_better) {
+    const auto postpone = [&](Instant& at) { at = std::max(at, now + kRecoveryTime); };
+    postpone(port_backoff_.early_at);
+    for (auto& [path, other] : surveys_) postpone(other.backoff.early_at);
+  }
   if (plan.is_fresh_port) {
-    // After a deep drop or an inconclusive trial, the next one is early too.
-    peak_since_port_trial_ = std::max(peak_since_port_trial_ / 2, result.rate.value_or(0));
+    // After a deep drop, the next trial is early too.
+    peak_since_port_trial_ /= 2;
     if (!result.is_better) return;
     peak_since_port_trial_ = 0;
     tried->monitor.reset_loss();
