@@ -195,7 +195,6 @@ TEST(Config, RejectsInvalidValues) {
 }
 
 TEST(Config, RejectsPeerRelayRateOnHub) {
-  EXPECT_THAT(problems("[relay]\nenable = false\n[hub]\n"), ElementsAre(HasSubstr("off")));
   EXPECT_THAT(problems("[relay]\nrate = \"1mbit\"\n[hub]\n"),
               ElementsAre(HasSubstr("hub.relay_rate")));
 }

@@ -46,8 +46,7 @@ class Loader {
  public:
   LoadedConfig run(const Value& root) {
     for (const Field& field : root.fields) read_top(field);
-    reject_on_hub("relay.rate", "hub.relay_rate");
-    if (!out_.config.relay.enable) reject_on_hub("relay.enable", "hub.relay_rate = \"off\"");
+    reject_peer_relay_rate_on_hub();
     list_settings();
     return std::move(out_);
   }
@@ -197,10 +196,11 @@ class Loader {
   }
 
   // Ignoring the key would leave a metered hub unlimited.
-  void reject_on_hub(const std::string& path, const std::string& instead) {
-    const auto key = explicit_keys_.find(path);
+  void reject_peer_relay_rate_on_hub() {
+    const auto key = explicit_keys_.find("relay.rate");
     if (!out_.config.hub || key == explicit_keys_.end()) return;
-    report(key->second->at, Errc::kConfigKey, path + " does not apply to a hub", instead);
+    report(key->second->at, Errc::kConfigKey, "relay.rate does not apply to a hub",
+           "hub.relay_rate");
   }
 
   void list_settings() {
