@@ -173,7 +173,10 @@ void StreamBroker::deliver(Entry& entry) {
     auto chunk = core_.streams().take(entry.id);
     if (!chunk && chunk.error().code == Errc::kWouldBlock) return;
     entry.is_end_delivered = !chunk || chunk->empty();
-    if (!chunk) return notify_(key.client, StreamData{key.number, {}, chunk.error()});
+    if (!chunk) {
+      transmit(entry);  // first, so that a flush after the failed read reports the lost writes
+      return notify_(key.client, StreamData{key.number, {}, chunk.error()});
+    }
     entry.delivered += chunk->size();
     unconsumed_.add(key.client, chunk->size());
     notify_(key.client, StreamData{key.number, *std::move(chunk)});
