@@ -238,6 +238,9 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
       if (session.route != run.current || history.filler_bytes > 2 * session.tx_total())
         return run.trial.abort(now);
       history.filler_bytes += path::TrialFrame::kFillerBytes;
+      // The short train often shares the bottleneck, where it would leave a standing queue.
+      if (output->frame.train == 0 && session.link())
+        session.link()->path().yield(now, path::TrialFrame::kFillerBytes);
     }
     const bool is_unproven =
         route->path == kTrialSocket && !session.uses_path(kSocket) && !session.has_direct_path();

@@ -54,6 +54,10 @@ void PathTransport::on_packet_sent(Instant now, std::size_t bytes, bool is_app_l
   wants_probe_ = false;
 }
 
+void PathTransport::yield(Instant now, std::size_t bytes) {
+  pacer_.on_packet_sent(now, bytes, controller_->pacing_rate(), false);
+}
+
 Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes body) {
   const auto ack = recovery::AckFrame::parse(body);
   if (!ack) return Fail(ack.error());

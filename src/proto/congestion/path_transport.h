@@ -56,6 +56,8 @@ class PathTransport {
   // Consumes next_number(). `bytes` includes the IP and UDP headers. `is_app_limited` means that
   // nothing else is queued.
   void on_packet_sent(Instant now, std::size_t bytes, bool is_app_limited);
+  // Pauses for `bytes` that were sent outside this transport, possibly through its bottleneck.
+  void yield(Instant now, std::size_t bytes);
   // On error, the state is unchanged.
   Result<void, recovery::Drop> handle_ack(Instant now, ConstBytes body);
   // Reports each packet once. A packet reported as lost may still arrive if it was reordered.

@@ -136,7 +136,7 @@ Trial::Shape Trial::shape() const {
     return Shape{std::clamp(static_cast<int>(duration / gap), packets_min, kTrainPacketsMax), 0,
                  gap};
   };
-  if (train_ == Train::kShort) return make(8, 3ms, 12);
+  if (train_ == Train::kShort) return make(8, 3ms, 15);
   if (train_ == Train::kControl) return make(3, 200ms, 24);
   Shape out = make(3, 600ms, 64);
   out.warm_up = out.packets / 2;

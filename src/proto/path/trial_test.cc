@@ -69,7 +69,7 @@ TEST_P(TrialPair, WiderPathWins) {
 
 TEST_P(TrialPair, EqualPathCostsOneShortTrain) {
   EXPECT_FALSE(run({1}, {1}).is_better);
-  EXPECT_EQ(filler_, 12);
+  EXPECT_EQ(filler_, 15);
 }
 
 TEST_P(TrialPair, BurstAllowanceIsNotTakenForCapacity) {
