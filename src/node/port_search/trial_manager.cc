@@ -239,7 +239,8 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
         return run.trial.abort(now);
       history.filler_bytes += path::TrialFrame::kFillerBytes;
       // The short train often shares the bottleneck, where it would leave a standing queue.
-      if (output->frame.train == 0 && session.link())
+      const bool is_full = run.trial.plan().goal == path::TrialPlan::Goal::kCompare;
+      if (is_full && output->frame.train == 0 && session.link())
         session.link()->path().yield(now, path::TrialFrame::kFillerBytes);
     }
     const bool is_unproven =
@@ -273,6 +274,15 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   }
   close_socket();
   return keeps && session.route == direct;
+}
+
+bool TrialManager::has_validated(const Session& session) const {
+  const auto found = histories_.find(session.handle);
+  if (found == histories_.end() || !found->second.run) return false;
+  const Run& run = *found->second.run;
+  // Only the sender of the trains has had to check the address.
+  return run.alternative == session.route && run.trial.plan().is_sender &&
+         run.trial.result().trains > 0;
 }
 
 void TrialManager::close_socket() {

@@ -21,6 +21,8 @@ class TrialManager : Component {
   // Returns the session that has moved to a fresh port, if any.
   Session* handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return next_timeout_; }
+  // Whether a trial has shown that the peer receives on the session's route.
+  bool has_validated(const Session& session) const;
 
  private:
   struct Run {
