@@ -19,12 +19,15 @@ constexpr Nanoseconds kTrialStepTimeout = 2500ms, kOldPortTimeout = 1s;
 // Filler displaces cross traffic, so a path that seems to have room may still lose by a wide
 // margin.
 constexpr double kHeadroomRatio = 1.15, kGainOverHeadroom = 1.4;
+// A fresh port takes the same route, so a smaller gain usually means a dip and not a throttle.
+constexpr double kFreshPortGainMin = 1.7;
 
 }  // namespace
 
 Trial::Trial(Instant now, State state, std::uint32_t id, const TrialPlan& plan,
              std::uint32_t cookie)
     : id_(id), cookie_(cookie), plan_(plan) {
+  if (plan.is_fresh_port) rate_to_beat_ = kFreshPortGainMin * plan.rate;
   enter(now, state);
 }
 
@@ -117,7 +120,7 @@ void Trial::finish_train(Instant now, double rate) {
   if (train_ == Train::kControl) {
     const bool has_room = rate >= kHeadroomRatio * plan_.rate;
     if (has_room && result_.trains <= kControlTrainsMax) return start_train(now);
-    if (has_room) rate_to_beat_ = kGainOverHeadroom * rate;
+    if (has_room) rate_to_beat_ = std::max(rate_to_beat_, kGainOverHeadroom * rate);
     train_ = Train::kLong;
     return start_train(now);
   }
