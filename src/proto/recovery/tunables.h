@@ -53,7 +53,7 @@ struct TransportTunables {
     Nanoseconds retransmit_age_max = 30s;  // for TCP; empirical
     Nanoseconds retransmit_slack = 50ms;   // for other flows, beyond 2.5 RTTs; empirical
     int probes_max = 2;                    // per packet; empirical
-    Nanoseconds peer_timeout = 15s;        // without an ACK; empirical
+    Nanoseconds peer_timeout = 3s;         // without an ACK, beyond two RTTs; empirical
     // Above this loss rate, repeatedly lost packets are duplicated.
     double high_loss = 0.02;                      // empirical
     std::uint64_t feedback_repeat_interval = 16;  // duplicate packets; empirical

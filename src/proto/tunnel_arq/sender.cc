@@ -252,13 +252,13 @@ void Sender::schedule_copy(Instant now, Slot slot) {
       .push({now + kTunables.duplication.gaps[stage], slot});
 }
 
-// Returns true after kTunables.arq.peer_timeout without an ACK. By then, the tunneled TCP
-// connections have retransmitted on their own.
-bool Sender::is_peer_unresponsive(Instant now) const {
-  return unacked_since_ && now - *unacked_since_ > kTunables.arq.peer_timeout;
+// By then, TCP in the tunnel has retransmitted on its own. Delivering older packets would raise its
+// retransmission timeout to three times the outage, and the next loss would stall it for that long.
+bool Sender::is_stale(Instant now, Instant since) const {
+  return now - since > kTunables.arq.peer_timeout + 2 * path_.rtt;
 }
 
-void Sender::discard_all() {
+void Sender::discard_all(Instant now) {
   stats_.abandoned += store_.size();
   store_ = PacketStore<Meta>(capacity_);
   urgent_ = {};
@@ -277,7 +277,7 @@ void Sender::discard_all() {
     if (!has_discarded_) flow.next_seq = (flow.next_seq + kPacketsMax) % Frame::kSeqModulus;
   }
   has_discarded_ = true;
-  unacked_since_.reset();
+  unacked_since_ = now;  // the window may stay full, so that nothing else is sent
 }
 
 void Sender::handle_outcome(Instant now, const recovery::PacketOutcome& outcome) {
@@ -333,7 +333,7 @@ bool Sender::is_last(const Meta& meta) const {
 
 bool Sender::should_retransmit(Instant now, const Meta& meta) const {
   if (meta.retransmits >= kRetransmitsMax) return false;
-  if (meta.is_pure_ack) return is_last(meta);  // otherwise superseded
+  if (meta.is_pure_ack) return is_last(meta) && !is_stale(now, meta.enqueued_at);
   const Nanoseconds age = now - meta.enqueued_at;
   return age < (meta.order == Ordering::kLongWait
                     ? kTunables.arq.retransmit_age_max

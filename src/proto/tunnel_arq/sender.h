@@ -153,8 +153,8 @@ class Sender {
   bool needs_fec(std::uint16_t flow) const;
   Slot next_copy(Instant now, Fifo<ScheduledPacket>& stage);
   Slot next_from_queues(Instant now);
-  bool is_peer_unresponsive(Instant now) const;
-  void discard_all();
+  bool is_stale(Instant now, Instant since) const;
+  void discard_all(Instant now);
   bool apply_aqm(Instant now, Slot slot);
   Slot next_slot(Instant now);
   Slot next_sparse(Instant now);

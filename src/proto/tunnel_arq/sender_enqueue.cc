@@ -18,7 +18,7 @@ constexpr std::size_t kUrgentMax = 32;
 bool Sender::push(Instant now, ConstBytes packet) {
   const auto inner = InnerPacket::parse(packet);
   if (!inner || packet.size() > kPacketBytesMax) return false;
-  if (is_peer_unresponsive(now)) discard_all();
+  if (unacked_since_ && is_stale(now, *unacked_since_)) discard_all(now);
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_pure_ack && hold_ack(now, id, packet, *inner)) return true;
   const bool is_low_rate = update_flow_rate(now, flows_[id], packet.size());

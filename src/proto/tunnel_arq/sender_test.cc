@@ -216,11 +216,13 @@ TEST(ArqSender, DiscardsPacketsAfterPeerTimeout) {
   SenderHarness harness;
   fill(harness, 1, 50);
   for (int i = 0; i < 20; ++i) harness.write();
-  ASSERT_TRUE(harness.sender.push(kBegin + 14s, udp(9, 1)));
+  ASSERT_TRUE(harness.sender.push(kBegin + 3s, udp(9, 1)));
   EXPECT_EQ(harness.sender.packets(), 51u);
-  ASSERT_TRUE(harness.sender.push(kBegin + 16s, udp(9, 2)));
+  ASSERT_TRUE(harness.sender.push(kBegin + 4s, udp(9, 2)));
   EXPECT_EQ(harness.sender.packets(), 1u);
-  EXPECT_EQ(mark(harness.write(kBegin + 16s)), 2);
+  ASSERT_TRUE(harness.sender.push(kBegin + 8s, udp(9, 3)));
+  EXPECT_EQ(harness.sender.packets(), 1u);
+  EXPECT_EQ(mark(harness.write(kBegin + 8s)), 3);
 }
 
 TEST(ArqSender, BudgetLimitsRedundancyButNotRetransmissions) {
