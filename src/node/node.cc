@@ -321,7 +321,6 @@ void Node::handle_peer_accepted(Instant now, Session& session,
 void Node::handle_route_change(Instant now, Session& session) {
   const bool is_validated =
       PathManager::has_agent(session) || !session.uses_path(kSocket) ||
-      trials_.has_validated(session) ||
       (session.is_to_hub() && !hub_client_.is_unvalidated(session.route->endpoint) &&
        std::ranges::count(HubClient::endpoints_of(session), session.route->endpoint) > 0);
   link_repair_.handle_route_change(now, session, is_validated);

@@ -63,7 +63,7 @@ bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
                              std::optional<Nanoseconds> rtt) {
   if (!session.is_ready()) return false;
   if (shaper_.shapes_ip(session)) add_reason(now, session, IpMode::kHubRate, rtt);
-  if (needs_probing(session, rtt)) add_reason(now, session, IpMode::kProbing, rtt);
+  if (needs_precaution(session, rtt)) add_reason(now, session, IpMode::kPrecaution, rtt);
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
   PeerLink& link = use_link(now, session, rtt);
   grant_capacity(now, link, PeerLink::Direction::kOut);
@@ -143,15 +143,15 @@ bool LinkRepairManager::can_manage(const Session& session) const {
 
 // Loss can start at any time. At a high RTT, TCP needs many seconds to recover from the first few
 // losses, so a loss report would come too late.
-bool LinkRepairManager::needs_probing(const Session& session,
-                                      std::optional<Nanoseconds> rtt) const {
+bool LinkRepairManager::needs_precaution(const Session& session,
+                                         std::optional<Nanoseconds> rtt) const {
   if (session.repair && session.repair->is_fast) return false;
   return has_high_rtt(session, rtt) && session.is_ready() && can_manage(session);
 }
 
 bool LinkRepairManager::needs_slow_path(const Session& session,
                                         std::optional<Nanoseconds> rtt) const {
-  return session.is_managed() || needs_probing(session, rtt) || shaper_.shapes_ip(session);
+  return session.is_managed() || needs_precaution(session, rtt) || shaper_.shapes_ip(session);
 }
 
 void LinkRepairManager::check_path(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
@@ -183,7 +183,7 @@ void LinkRepairManager::check_speed(Instant now, Session& session) {
   const bool is_fast = repair.sustained.rate > margin * kTunables.mode.saturation_rate_max ||
                        total_rate(now) > margin * kTunables.mode.total_rate_max;
   if (std::exchange(repair.is_fast, is_fast) == is_fast) return;
-  if (is_fast) repair.mode.remove(IpMode::kProbing);
+  if (is_fast) repair.mode.remove(IpMode::kPrecaution);
   out_.forwarding_changed();
 }
 
@@ -233,7 +233,7 @@ void LinkRepairManager::handle_loss_report(Instant now, Session& session, wire::
   if (strays == 0 || previous > now - kTunables.meter.window) {
     handle_loss(now, session, report.loss_rate(), rtt);
   } else {
-    add_reason(now, session, IpMode::kProbing, rtt);
+    add_reason(now, session, IpMode::kPrecaution, rtt);
   }
 }
 
@@ -305,7 +305,7 @@ RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
   }
   RepairInfo out = repair.info;
   out.is_on = false;
-  if (repair.mode.has(IpMode::kProbing)) out.pacing = Pacing::kProbing;
+  if (repair.mode.has(IpMode::kPrecaution)) out.pacing = Pacing::kProbing;
   if (repair.mode.has(IpMode::kSaturated)) out.pacing = Pacing::kSaturated;
   if (repair.mode.has(IpMode::kHubRate)) out.pacing = Pacing::kHubRate;
   return out;
@@ -329,7 +329,7 @@ void LinkRepairManager::handle_timeout(Instant now, Session& session,
   // Lets the link and its stale estimates expire. The next packet restores the reason.
   if (is_due(session.link()->last_push() + kTunables.link.ip_idle_timeout)) {
     IpMode mode = session.repair->mode;
-    mode.remove(IpMode::kProbing);
+    mode.remove(IpMode::kPrecaution);
     set_mode(now, session, mode);
   }
 }
@@ -354,7 +354,7 @@ void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<
 
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {
   if (!session.link()) return;
-  if (!is_validated || sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
+  if (sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
   session.link()->restart(is_validated);
 }
 

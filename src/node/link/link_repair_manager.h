@@ -38,8 +38,8 @@ class LinkRepairManager : Component {
   static RepairInfo info(Instant now, const Session& session);
 
   static std::optional<Instant> next_deadline(const Session& session);
-  // Unless `is_validated`, the new address may be a spoofed victim's, so pending packets are
-  // discarded instead of retransmitted.
+  // Unless `is_validated`, the new address may be a spoofed victim's, so pending packets wait
+  // for an ACK from there.
   void handle_route_change(Instant now, Session& session, bool is_validated);
   // Call before the HELLO is processed.
   static void handle_hello(Instant now, Session& session);
@@ -55,7 +55,7 @@ class LinkRepairManager : Component {
 
  private:
   bool can_manage(const Session& session) const;
-  bool needs_probing(const Session& session, std::optional<Nanoseconds> rtt) const;
+  bool needs_precaution(const Session& session, std::optional<Nanoseconds> rtt) const;
   void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
   void check_speed(Instant now, Session& session);
   double total_rate(Instant now);

@@ -13,10 +13,10 @@ namespace ginnel::node {
 class IpMode {
  public:
   enum Reason : std::uint8_t {
-    kLoss,       // loss would limit TCP
-    kSaturated,  // this node fills the bottleneck
-    kHubRate,    // a relay has a rate limit
-    kProbing,    // a precaution, because the RTT is high or loss is suspected
+    kLoss,        // loss would limit TCP
+    kSaturated,   // this node fills the bottleneck
+    kHubRate,     // a relay has a rate limit
+    kPrecaution,  // the RTT is high or loss is suspected
   };
 
   void add(Reason reason) {

@@ -14,7 +14,7 @@ int seconds_until_bypassed(IpMode mode) {
 TEST(IpMode, StaysManagedUntilLastReasonExpires) {
   IpMode mode;
   EXPECT_FALSE(mode.is_managed());
-  mode.add(IpMode::kProbing);
+  mode.add(IpMode::kPrecaution);
   mode.add(IpMode::kLoss);
   EXPECT_EQ(seconds_until_bypassed(mode), 60);
   mode.remove(IpMode::kLoss);

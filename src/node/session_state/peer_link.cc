@@ -260,7 +260,6 @@ void PeerLink::handle_timeout(Instant now, const Deliver& deliver) {
 void PeerLink::restart(bool is_validated) {
   duplication_ = {};
   if (is_validated) return path_.restart();
-  reset_sender();
   path_.reset_controller();
 }
 

@@ -86,7 +86,8 @@ class PeerLink {
   bool handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver);
   std::optional<Instant> next_timeout() const;
   void handle_timeout(Instant now, const Deliver& deliver);
-  // Call when the session's route changes. Unless `is_validated`, pending IP packets are discarded.
+  // Call when the session's route changes. Unless `is_validated`, nothing is retransmitted until a
+  // probe is acknowledged.
   void restart(bool is_validated);
   // Drain after handle_frame(), handle_timeout() and restart().
   std::optional<recovery::PacketOutcome> poll_outcome(Instant now);

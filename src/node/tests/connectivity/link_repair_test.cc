@@ -182,6 +182,31 @@ TEST_F(NodeLinkRepairTest, LostFlightTriggersMtuCheck) {
   EXPECT_LT(time_to_detect(1300), path::MtuSearch::kConfirmInterval - 400ms);
 }
 
+TEST_F(NodeLinkRepairTest, HubDeliversPendingPacketsToNewAddress) {
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };
+  send_between(*hub_, *alice_, 1000, 5ms);
+  wire_.drop = [](const Endpoint&, const Endpoint&) { return true; };
+  const std::uint32_t first = sent_;
+  send_between(*hub_, *alice_, 50, 1ms);
+  wire_.drop = {};
+  ++alice_->host->endpoint.port;
+  send_to(*hub_, 1, 2s);
+  EXPECT_EQ(arrived_from(first, *alice_).size(), 50u);
+}
+
+TEST_F(NodeLinkRepairTest, OnlyLatestRetransmissionOutlastsLongOutage) {
+  set_loss(0.03);
+  send(1000);
+  wire_.drop = [](const Endpoint&, const Endpoint&) { return true; };
+  const std::uint32_t first = sent_;
+  send(200, 1ms);
+  for (Nanoseconds timeout = 400ms; timeout < 5s; timeout *= 2) send(1, timeout);
+  send(1, 4s);
+  wire_.drop = {};
+  wire_.run(10s, [] { return false; });
+  EXPECT_EQ(arrived_from(first), std::vector{sent_ - 1});
+}
+
 // A hub follows a member's source address, which may be spoofed.
 TEST_F(NodeLinkRepairTest, DoesNotRetransmitToEveryNewAddress) {
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };
