@@ -18,7 +18,7 @@
 
 namespace ginnel::wire {
 
-inline constexpr std::uint8_t kWireVersion = 3;
+inline constexpr std::uint8_t kWireVersion = 4;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Borrows from the frame it was parsed from.
