@@ -47,6 +47,9 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   out.reached_at = status->self.reached_at;
   out.lacks_witness = status->master && status->master->lacks_witness;
   if (!status->self.listen.empty()) out.listen = status->self.listen.front();
+  for (const doc::Hub& hub : status->hubs) {
+    if (hub.state == PeerState::kOnline && !hub.via.empty()) out.hub_relay = hub.via;
+  }
   for (const doc::Uplink& uplink : status->uplinks) {
     if (uplink.selected) out.selected_uplink = uplink.name;
   }

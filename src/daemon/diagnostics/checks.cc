@@ -233,7 +233,7 @@ static bool is_unused_alternative(const SurveyedHub& hub, const Survey& survey) 
   });
 }
 
-Check check_hubs(const NodeFacts& node, const Survey& survey) {
+Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
   if (survey.error) return {kCode, Severity::kError, survey.error->text, survey.error->hint};
   if (node.hubs.empty()) {
@@ -259,6 +259,12 @@ Check check_hubs(const NodeFacts& node, const Survey& survey) {
             "no UDP connectivity to " + join_with_commas(unreachable) + ": " +
                 connectivity_summary(survey),
             "for faster paths, allow UDP through all firewalls"};
+  }
+  if (reachable.empty() && daemon && !daemon->hub_relay.empty()) {
+    return {kCode, Severity::kWarning,
+            "no direct path to " + join_with_commas(unreachable) + ": connected through " +
+                daemon->hub_relay,
+            "allow UDP to the hub through all firewalls, so that this node needs no relay"};
   }
   // A node needs only one hub.
   const Severity severity = reachable.empty() && !by_tcp ? Severity::kError : Severity::kWarning;

@@ -22,6 +22,7 @@ struct DaemonView {
   std::vector<Check> problems{};  // from its health report
   std::string selected_uplink{};
   std::optional<std::string> reached_at{};  // by the nodes registered with this hub
+  std::string hub_relay{};                  // through which an online hub is reached, if any
 };
 using Daemon = std::optional<DaemonView>;
 
@@ -40,7 +41,7 @@ Check check_buffers(const HostFacts& host);
 Check check_port(const NodeFacts& node, const Daemon& daemon,
                  const std::optional<Error>& bind_error);
 Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemon& daemon);
-Check check_hubs(const NodeFacts& node, const Survey& survey);
+Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& survey);
 Check check_hub_names(const Survey& survey);
 // Checks that the address in a hub's tokens reaches this host. `hub_responds` is the result of
 // probing that address.

@@ -117,8 +117,8 @@ TEST(CheckState, HealthyHostPassesAll) {
         check_tun(host, node, kNoDaemon), check_capability(host, node, kNoDaemon),
         check_range(host, node, kNoDaemon), check_reverse_path(host),
         check_forwarding(node, kNoDaemon), check_buffers(host), check_port(node, kNoDaemon, {}),
-        check_hosts_file(host, node, kNoDaemon), check_hubs(node, survey), check_clock(survey),
-        check_path_mtu(survey)}) {
+        check_hosts_file(host, node, kNoDaemon), check_hubs(node, kNoDaemon, survey),
+        check_clock(survey), check_path_mtu(survey)}) {
     EXPECT_EQ(check.severity, Severity::kOk) << check.code << ": " << check.text;
     EXPECT_EQ(check.fix, "") << check.code;
     EXPECT_NE(check.text, "") << check.code;
@@ -197,13 +197,17 @@ TEST(CheckState, ReadOnlyHostsFileIsOkIfNamesDisabled) {
 TEST(CheckState, UnreachableHubIsErrorOnlyIfNoneRespond) {
   Survey survey = healthy_survey();
   survey.hubs.push_back({"hub-b", {.endpoint = *Endpoint::parse("203.0.113.8:7700")}});
-  const Check one = check_hubs(healthy_node(), survey);
+  const Check one = check_hubs(healthy_node(), kNoDaemon, survey);
   EXPECT_EQ(one.severity, Severity::kWarning);
   EXPECT_THAT(one.text, HasSubstr("hub-b (203.0.113.8:7700)"));
   survey.hubs.erase(survey.hubs.begin());
-  EXPECT_EQ(check_hubs(healthy_node(), survey).severity, Severity::kError);
+  EXPECT_EQ(check_hubs(healthy_node(), kNoDaemon, survey).severity, Severity::kError);
+  const Check relayed = check_hubs(healthy_node(), DaemonView{.hub_relay = "carol"}, survey);
+  EXPECT_EQ(relayed.severity, Severity::kWarning);
+  EXPECT_THAT(relayed.text, HasSubstr("connected through carol"));
   survey.hubs.front().result.send_error = ProbeSendError::kBlocked;
-  EXPECT_THAT(check_hubs(healthy_node(), survey).text, HasSubstr("host firewall blocks"));
+  EXPECT_THAT(check_hubs(healthy_node(), kNoDaemon, survey).text,
+              HasSubstr("host firewall blocks"));
 }
 TEST(CheckState, ReportsClockSkewAndDirection) {
   Survey survey = healthy_survey();

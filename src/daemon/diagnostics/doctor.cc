@@ -120,7 +120,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_hosts_file(host, node, daemon),
                 check_leftovers(),
                 check_hub_names(survey),
-                check_hubs(node, survey),
+                check_hubs(node, daemon, survey),
                 check_public(host, node, daemon, survey, hub_responds),
                 check_witness(node, daemon),
                 check_hub_keys(node),

@@ -72,6 +72,8 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
                    .reason = std::string(path::reason_code(attempt.reason)),
                    .fix = direct ? "" : std::string(path::reason_hint(attempt.reason)),
                    .at = to_time_point(wall(now) + (attempt.at - now))});
+    if (attempt.reason == path::Reason::kRelayOff && !sessions_.is_signaling_only(session))
+      out.back().fix.clear();  // another path carries the traffic
     if (direct || attempt.reason != path::Reason::kSymmetricNat) continue;
     if (config_.port_search && !session.path.agent->is_peer_search_disabled()) continue;
     out.back().fix = std::string("port search is off on ") +

@@ -143,6 +143,7 @@ void PathAgent::refresh_reason() {
 }
 
 Reason PathAgent::compute_reason() const {
+  if (selected_pair() && selected_pair()->state() == PairState::kDead) return Reason::kPathDied;
   if (has_direct_path()) return is_bypassing() ? Reason::kRelayBetter : Reason::kOk;
   if (!selected_) return Reason::kNoPath;
   if (std::ranges::any_of(pairs_, drops_data)) return Reason::kDropsData;
