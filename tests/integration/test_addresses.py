@@ -198,6 +198,19 @@ def test_doctor_judges_public_address_behind_nat(network):
     assert f"outside reports {address}:21000" in public_check(hub)["text"]
 
 
+def test_hub_behind_one_to_one_nat(network):
+    """As in a cloud, all ports of the public address lead to the hub, but not from its own subnet."""
+    world = network.world("samelan", "portrestricted", "portrestricted")
+    cloud = world.sites[0]
+    cloud.edge.run("nft", "add chain inet lab forwarded { type nat hook prerouting priority dstnat; };"
+                   f"add rule inet lab forwarded iifname wan dnat ip to {cloud.peers[0].address}")
+    hub = network.hub(cloud.peers[0], cloud.external)
+    alice, bob = (network.peer(peer, name, hub) for peer, name in zip(world.peers[2:], ("alice", "bob")))
+    assert public_check(hub)["text"] == f"nodes reach this hub at {cloud.external}:{PORT}"
+    assert_punches(alice, bob)
+    assert_pings(network.peer(cloud.peers[1], "inside", hub), alice.addresses[0])
+
+
 def test_hub_with_relay_off_only_introduces(network):
     world = network.world(*["portrestricted"] * 3)
     world.block(world.sites[0], world.sites[2])
