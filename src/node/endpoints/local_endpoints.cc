@@ -190,7 +190,7 @@ std::optional<Endpoint> LocalEndpoints::wg_client_endpoint() const {
   }
   for (const auto& [kind, endpoint] : candidates()) {  // look for one observed without NAT
     if (kind == path::CandidateKind::kServerReflexive && has_address(endpoint.address))
-      return endpoint;
+      return Endpoint{endpoint.address, port_};  // a hub may see a temporary port
   }
   if (addresses_.empty()) return std::nullopt;
   return Endpoint{addresses_.front(), port_};
