@@ -5,6 +5,7 @@
 
 #include "base/testing/sweep.h"
 #include "sim/nodes/network.h"
+#include "sim/world/flow_policer.h"
 
 namespace ginnel::sim {
 namespace {
@@ -91,6 +92,7 @@ class HubPaths : public ::testing::TestWithParam<int>, Workload {
   World world_{
       {.seed = static_cast<std::uint64_t>(GetParam()), .trace_entries = 0, .hash_payloads = false}};
   Rng rng_ = world_.fork("faults");
+  FlowPolicer policer_;
   SiteBuilder sites_{world_};
   Network network_{world_, *this, GetParam() % 3 == 2 ? 0.0 : 1.0};
   MachineId hub_, alice_, relay_;
@@ -145,6 +147,25 @@ TEST_P(HubPaths, BlockingThePathInUsePausesBriefly) {
   EXPECT_LE(chat(10s), 2000);
   set({kCut, kCut, kNear});
   EXPECT_LE(chat(10s), 3000);
+}
+
+TEST_P(HubPaths, IdleOrRestartedNodeLeavesBlockedFlow) {
+  world_.net()
+      .pair_link(wan(alice_), ends_[kFirstAddress])
+      .set_filter(
+          [this](Instant now, const Packet& packet) { return policer_.admit(now, packet); });
+  set({kNear, kCut, kCut});
+  for (const bool restarts : {false, true}) {
+    world_.run_for(3min);
+    policer_.police_known_flows(0);
+    if (restarts) {
+      world_.crash(alice_);
+      world_.start(alice_);
+    }
+    world_.run_for(70s);
+    ASSERT_TRUE(is_online()) << "restarts " << restarts;
+    EXPECT_LE(chat(3s), 1000);
+  }
 }
 
 TEST_P(HubPaths, HubIsReachedWhileAnyWayWorks) {

@@ -149,7 +149,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
     return hub_.handle_stun(now, path, from, bytes, sources_.for_reply(local));
   }
   uplinks_.handle_stun_response(now, from, bytes);
-  trials_.handle_stun_response(now, bytes);
+  trials_.handle_stun_response(now, from, bytes);
   const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
                        (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
   if (!handled) return;

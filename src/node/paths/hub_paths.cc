@@ -104,8 +104,14 @@ void PathManager::follow_source(Instant now, Session& session, const wireguard::
   if (has_agent(session) || session.route == from) return;
   const bool is_relayed = is_relay_path(from.path);
   // The traffic of a WireGuard client could be hijacked by wrapping its packets in a relay header.
-  if (session.wg_client || session.is_to_hub()) {
+  if (session.wg_client) {
     if (is_relayed) return;
+  } else if (session.is_to_hub()) {
+    // A handshake from the hub ends the dialing, although its own addresses may be blocked.
+    const bool is_registering = is_relayed && !session.is_to_online_hub();
+    const bool may_follow =
+        is_registering && std::ranges::count(relays_of(session), from.path, &path::Relay::path) > 0;
+    if (is_relayed && !may_follow) return;
   } else if (session.id && registered_->is_registered(*session.id)) {
     if (is_relayed || session.is_relayed()) return;
   }

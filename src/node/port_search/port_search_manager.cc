@@ -268,10 +268,11 @@ void PortSearchManager::keep_trial_socket(Instant now, Session& session, const E
 }
 
 void PortSearchManager::add_punched(Instant now, Session& session, const Endpoint& remote) {
-  if (const auto previous = punched_.extract(*session.id))
+  const Id peer = *session.expected_id();
+  if (const auto previous = punched_.extract(peer))
     commands_.emplace_back(ClosePunchedSocket{previous.mapped().remote});
   if (punched_.empty()) next_expiry_ = now + kPunchedExpiryInterval;
-  punched_[*session.id] = {remote, now, now};
+  punched_[peer] = {remote, now, now};
   wake(session);
 }
 
@@ -286,7 +287,7 @@ bool PortSearchManager::is_used_by_another(const Id& peer, const Endpoint& remot
     return entry.first != peer && entry.second.remote == remote;
   };
   const auto has_route = [&](const auto& entry) {
-    return entry.second->id != peer && entry.second->udp_endpoint() == remote;
+    return entry.second->expected_id() != peer && entry.second->udp_endpoint() == remote;
   };
   return std::ranges::any_of(punched_, has_socket) ||
          std::ranges::any_of(sessions_.all(), has_route);

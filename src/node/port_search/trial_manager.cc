@@ -37,6 +37,11 @@ bool has_filler(const path::Trial& trial) {
   return trial.plan().goal != path::TrialPlan::Goal::kReach;
 }
 
+// Without keys, STUN takes the place of a trial's frames.
+bool is_unreachable_hub(const Session& session) {
+  return session.is_to_hub() && !session.has_key_pair && !session.rejection();
+}
+
 bool is_direct_path_down(const Session& session) {
   if (PathManager::has_agent(session)) return session.path.agent->suspects_blocked_flow();
   return session.is_to_hub() && !session.uses_path(kSocket);
@@ -47,9 +52,10 @@ bool is_direct_path_down(const Session& session) {
 // --- starting
 
 void TrialManager::review(Instant now, Session& session) {
+  if (is_unreachable_hub(session) && session.expected_id()) return review_outage(now, session);
   if (!session.id || !session.is_ready()) return;
   if (is_direct_path_down(session)) {
-    review_outage(now, session);
+    if (session.last_data() >= now - 2s) review_outage(now, session);
   } else if (const auto found = histories_.find(session.handle); found != histories_.end()) {
     History& history = found->second;
     if (session.udp_endpoint() && now - history.down_at > kOutageRetryMin) {
@@ -63,18 +69,20 @@ void TrialManager::review(Instant now, Session& session) {
 }
 
 void TrialManager::review_outage(Instant now, Session& session) {
-  if (!may_use_fresh_port() || session.last_data() < now - 2s) return;
+  if (!may_use_fresh_port()) return;
   History& history = histories_[session.handle];
   history.down_at = now;
   if (now < history.retry_at || is_running(history)) return;
+  const bool is_first = history.retry_interval == 0s;
   history.retry_interval = std::clamp(3 * history.retry_interval, kOutageRetryMin, kOutageRetryMax);
   history.retry_at = now + history.retry_interval;
+  if (is_first && is_unreachable_hub(session)) return;  // the handshake needs time
   request(now, session, {.plan = {.is_fresh_port = true}});
 }
 
 // The end that is harder to reach changes its port.
 bool TrialManager::should_invite(const Session& session, const History& history) const {
-  if (session.id->is_hub() != self_.id.is_hub()) return self_.id.is_hub();
+  if (session.expected_id()->is_hub() != self_.id.is_hub()) return self_.id.is_hub();
   if (!PathManager::has_agent(session)) return false;
   return session.path.agent->is_peer_harder_to_reach() != history.swaps_roles;
 }
@@ -119,26 +127,27 @@ TrialManager::Run& TrialManager::begin(Instant now, Session& session, TrialState
 
 bool TrialManager::begin_with_socket(Instant now, Session& session, std::uint32_t id,
                                      const path::TrialPlan& plan) {
-  if (self_.id.is_hub() && !session.id->is_hub()) return false;  // nodes know only its main port
+  const Id peer = *session.expected_id();
+  if (self_.id.is_hub() && !peer.is_hub()) return false;  // nodes know only its main port
   const auto remote = direct_endpoint_of(session);
   if (!may_use_fresh_port() || socket_ || !remote) return false;
   if (remote->address.is_loopback()) return false;
-  if (!sockets_.can_keep(*session.id, *remote)) return false;
+  if (!sockets_.can_keep(peer, *remote)) return false;
   if (!kTrialSocketsPerPeer.try_consume(now, histories_[session.handle].sockets_full_at) ||
       !kTrialSocketsPerNode.try_consume(now, sockets_full_at_))
     return false;
-  socket_ = Socket{session.handle, stun::make_transaction(rng_.array<12>())};
+  socket_ = Socket{session.handle, peer, stun::make_transaction(rng_.array<12>())};
+  if (is_unreachable_hub(session)) socket_->hub_endpoints = HubClient::endpoints_of(session);
   begin(now, session, TrialState::kMapping, id, plan).alternative = {kTrialSocket, *remote};
   return true;
 }
 
 // --- opening the peer's NAT
 
-void TrialManager::map_socket(Instant now, Session& session, Run& run) {
+void TrialManager::map_socket(Instant now, Run& run) {
   if (!std::exchange(socket_->is_open, true)) sockets_.open_trial_socket();
-  if (session.id->is_hub()) return run.trial.start(now);
-  if (now < socket_->next_request) return;
-  socket_->next_request = now + kTrialStunInterval;
+  if (!socket_->hub_endpoints.empty()) return send_stun(now, kTrialSocket, socket_->hub_endpoints);
+  if (socket_->peer.is_hub()) return run.trial.start(now);
   std::optional<Endpoint> server;
   for (const auto& [handle, hub] : sessions_.hubs()) {
     const auto at = hub->is_to_online_hub() ? hub->udp_endpoint() : std::nullopt;
@@ -146,21 +155,41 @@ void TrialManager::map_socket(Instant now, Session& session, Run& run) {
     if (!server || server->address.is_private()) server = at;  // which may be inside our NAT
   }
   if (!server) return run.trial.start(now);
-  std::array<std::byte, stun::kRequestBytes> bytes;
-  stun::write_request({.transaction = socket_->transaction}, bytes);
-  out_.send({.path = kTrialSocket, .to = *server}, bytes);
+  send_stun(now, kTrialSocket, {*server});
 }
 
-void TrialManager::handle_stun_response(Instant now, ConstBytes bytes) {
+void TrialManager::send_stun(Instant now, PathId path, const std::vector<Endpoint>& servers) {
+  if (now < socket_->next_request) return;
+  socket_->next_request = now + kTrialStunInterval;
+  std::array<std::byte, stun::kRequestBytes> bytes;
+  stun::write_request({.transaction = socket_->transaction}, bytes);
+  for (const Endpoint& to : servers) {
+    if (socket_->hub_endpoints.empty() || paths_.consume_probe_budget(now, to.address))
+      out_.send({.path = path, .to = to}, bytes);
+  }
+}
+
+void TrialManager::handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
   Session* const session = socket_ ? find(socket_->session) : nullptr;
   if (!session) return;
   Run& run = *histories_.at(session->handle).run;
   const auto message = stun::Message::parse(bytes);
   const auto mapped = message ? stun::mapped_address(*message, socket_->transaction) : std::nullopt;
-  if (!mapped || run.trial.state() != TrialState::kMapping) return;
+  if (!mapped) return;
+  next_timeout_ = now;
+  if (!socket_->hub_endpoints.empty()) return handle_hub_response(now, run, from);
+  if (run.trial.state() != TrialState::kMapping) return;
   send(now, *session, *run.alternative, run.trial.frame(TrialStep::kAnswer), kTrialPrimerTtl);
   run.trial.offer(now, mapped->port);
-  next_timeout_ = now;
+}
+
+void TrialManager::handle_hub_response(Instant now, Run& run, const Endpoint& from) {
+  if (std::ranges::count(socket_->hub_endpoints, from) == 0) return;
+  if (run.trial.state() != TrialState::kMapping) return run.trial.abort(now);  // both ports work
+  run.alternative->endpoint = from;
+  socket_->hub_endpoints = {from};
+  socket_->transaction = stun::make_transaction(rng_.array<12>());
+  run.trial.check_old_port(now);
 }
 
 void TrialManager::punch(Instant now, Session& session, const path::Trial& trial,
@@ -226,15 +255,19 @@ Session* TrialManager::handle_timeout(Instant now) {
 void TrialManager::advance(Instant now, Session& session, History& history) {
   Run& run = *history.run;
   if (is_running(history) && has_filler(run.trial)) session.path.trial_at = now;
-  if (run.trial.state() == TrialState::kMapping) map_socket(now, session, run);
+  if (run.trial.state() == TrialState::kMapping) map_socket(now, run);
   for (int i = 0; i < kTrialBurstMax; ++i) {
     const auto output = run.trial.poll(now);
     if (!output) return;
     auto route = output->via == path::Trial::Via::kCurrent ? session.route : run.alternative;
     if (!route) continue;
     if (output->via == path::Trial::Via::kDirect) route->path = kSocket;
+    if (output->frame.step == TrialStep::kCheck && socket_ && !socket_->hub_endpoints.empty()) {
+      send_stun(now, kSocket, socket_->hub_endpoints);
+      continue;
+    }
     if (output->frame.step == TrialStep::kFiller) {
-      // A peer can neither redirect filler, nor obtain much more of it than it has obtained data.
+      // A peer cannot move a running train, or obtain much more filler than it has obtained data.
       if (session.route != run.current || history.filler_bytes > 2 * session.tx_total())
         return run.trial.abort(now);
       history.filler_bytes += path::TrialFrame::kFillerBytes;
@@ -263,9 +296,11 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   }
   if (!socket_ || socket_->session != session.handle) return false;
   const wireguard::Route direct{kSocket, run.alternative->endpoint};
-  const bool keeps = result.is_better && sockets_.can_keep(*session.id, direct.endpoint);
+  const bool keeps = result.is_better && session.expected_id() == socket_->peer &&
+                     sockets_.can_keep(socket_->peer, direct.endpoint);
   if (keeps) {
     sockets_.keep_trial_socket(now, session, direct.endpoint);
+    idle_.record_use(now);  // ends the backoff of handshakes
     for (int i = 0; i < kKeptFrames; ++i)
       send(now, session, direct, run.trial.frame(TrialStep::kKept));
     out_.notice(Notice::Level::kInfo, "",
@@ -274,15 +309,6 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   }
   close_socket();
   return keeps && session.route == direct;
-}
-
-bool TrialManager::has_validated(const Session& session) const {
-  const auto found = histories_.find(session.handle);
-  if (found == histories_.end() || !found->second.run) return false;
-  const Run& run = *found->second.run;
-  // Only the sender of the trains has had to check the address.
-  return run.alternative == session.route && run.trial.plan().is_sender &&
-         run.trial.result().trains > 0;
 }
 
 void TrialManager::close_socket() {

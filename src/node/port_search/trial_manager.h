@@ -17,12 +17,10 @@ class TrialManager : Component {
   // Starts a trial if the session needs one. Cheap.
   void review(Instant now, Session& session);
   void handle_frame(Instant now, Session& session, const wireguard::Route& from, ConstBytes body);
-  void handle_stun_response(Instant now, ConstBytes bytes);
+  void handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes);
   // Returns the session that has moved to a fresh port, if any.
   Session* handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return next_timeout_; }
-  // Whether a trial has shown that the peer receives on the session's route.
-  bool has_validated(const Session& session) const;
 
  private:
   struct Run {
@@ -43,7 +41,9 @@ class TrialManager : Component {
   };
   struct Socket {
     wireguard::PeerHandle session;
+    Id peer;
     std::array<std::uint8_t, 16> transaction;
+    std::vector<Endpoint> hub_endpoints;  // to test with STUN, if the hub answers no handshake
     bool is_open = false;
     Instant next_request;
   };
@@ -60,7 +60,9 @@ class TrialManager : Component {
              const path::TrialPlan& plan);
   bool begin_with_socket(Instant now, Session& session, std::uint32_t id,
                          const path::TrialPlan& plan);
-  void map_socket(Instant now, Session& session, Run& run);
+  void map_socket(Instant now, Run& run);
+  void send_stun(Instant now, PathId path, const std::vector<Endpoint>& servers);
+  void handle_hub_response(Instant now, Run& run, const Endpoint& from);
   void punch(Instant now, Session& session, const path::Trial& trial, std::uint16_t port);
   void advance(Instant now, Session& session, History& history);
   bool finish(Instant now, Session& session, History& history);

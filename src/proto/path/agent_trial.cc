@@ -137,6 +137,8 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   explanation_.record(Verdict::kMoreCapacity);
   set_detour(now, route.path == kSocket ? std::nullopt : std::optional(route.path),
              Verdict::kMoreCapacity);
+  // ACKs on the old path would give congestion control a wrong minimum RTT for 10 s.
+  if (active_) measure_if_due(now, *active_, Verdict::kMoreCapacity);
 }
 
 // --- fresh ports

@@ -83,7 +83,7 @@ void Trial::handle_start(Instant now, std::uint32_t cookie) {
 
 void Trial::handle_ready(Instant now, std::uint32_t cookie) {
   if (state_ != State::kStarting || std::exchange(result_.is_answered, true)) return;
-  if (plan_.goal == Goal::kReach) return enter(now, State::kCheckingOldPort);
+  if (plan_.goal == Goal::kReach) return check_old_port(now);
   if (plan_.is_sender) return start_train(now);
   start(now);
   value_ = cookie;

@@ -6,9 +6,9 @@
 // 1. For a fresh port, the initiator opens a socket and has the responder open its NAT toward it.
 // 2. The initiator sends START on the alternative, and echoes the cookie of the responder's READY.
 // 3. A short train rules out most alternatives, including those that share the bottleneck.
-// 4. Control trains on the path in use show whether that is really full. They also use up the burst
-//    allowance of a policer that both paths share.
-// 5. A long train measures the alternative. Its first half only uses up any burst allowance.
+// 4. Control trains on the path in use show whether that is really full. They also empty the token
+//    bucket of a policer that both paths share.
+// 5. A long train measures the alternative. Its first half only empties any token bucket.
 //
 // If the direct path is down, a fresh port only has to work while the old one still does not.
 // Not thread-safe. Never allocates.
@@ -50,6 +50,8 @@ class Trial {
 
   void offer(Instant now, std::uint16_t mapped_port);
   void start(Instant now) { enter(now, State::kStarting); }
+  // Call once the fresh port is known to work.
+  void check_old_port(Instant now) { enter(now, State::kCheckingOldPort); }
   void abort(Instant now) { enter(now, State::kDone); }
   void handle_frame(Instant now, const TrialFrame& frame);
   // Also applies timeouts. A finished trial still answers repeated frames.
