@@ -164,7 +164,7 @@ TEST_F(Keys, ExportRestoresSameNodeWithoutOverwriting) {
   EXPECT_EQ(read("moved/ginnel.toml"), read("alice/ginnel.toml"));
   write("moved/net.secret", kSecret);
   EXPECT_TRUE(load_startup_state(paths("moved"), empty_environment));
-  for (const char* invalid : {"", "{}", "[1]", "{\"kind\":\"ginnel node\",\"v\":2}"})
+  for (const char* invalid : {"", "{}", "[1]", "{\"kind\":\"ginnel node\",\"v\":3}"})
     EXPECT_EQ(restore_node(paths("other"), invalid).error().code, Errc::kKeyUnreadable) << invalid;
 }
 

@@ -243,7 +243,7 @@ TEST_F(Setup, RejectsWorldReadableKey) {
 
 TEST_F(Setup, RejectsCorruptEnrollment) {
   ASSERT_TRUE(init());
-  for (const char* text : {"", "{", "{\"v\":2}", "[]"}) {
+  for (const char* text : {"", "{", "{\"v\":3}", "[]"}) {
     std::ofstream(paths_.state / "enrollment.json", std::ios::binary) << text;
     EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable)
         << text;

@@ -50,9 +50,9 @@ def test_compatible_release(compatible, ginnel, skew_library):
     assert releases.identity(replacement) == facts["hub"]
 
 
-@pytest.fixture
-def release(workdir):
-    return releases.restore(releases.RELEASES_DIR / "0.1.0", Path(workdir, "old"))
+@pytest.fixture(params=["0.1.0", "0.2.0"])
+def release(request, workdir):
+    return releases.restore(releases.RELEASES_DIR / request.param, Path(workdir, "old"))
 
 
 def assert_version_error(node, *arguments, **options):

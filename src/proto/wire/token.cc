@@ -6,7 +6,7 @@
 namespace ginnel::wire {
 namespace {
 
-constexpr std::uint8_t kTokenVersion = 2;
+constexpr std::uint8_t kTokenVersion = 3;
 constexpr std::uint8_t kEphemeralKind = 'E';
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kBinaryBytesMax = kTokenTextBytesMax / 4 * 3;

@@ -1,7 +1,7 @@
 // A join token holds everything a new node needs to reach a hub and enroll. Its text form is
 // "ginnel1-" followed by these bytes in URL-safe Base64:
 //
-//     0  version u8 = 2     1  kind u8               2  network id 32
+//     0  version u8 = 3     1  kind u8               2  network id 32
 //    34  secret 32         66  expiry u64le (s)
 //    74  hub count u8, per hub: session key 32, endpoint count u8, per endpoint text8 "host:port"
 //     …  records blob16      …  checksum 4

@@ -62,7 +62,7 @@ TEST(Token, RejectsNonTokenText) {
 }
 
 TEST(Token, ReportsNewerVersion) {
-  EXPECT_EQ(parse_token("ginnel1-AwAA").error(), TokenError::kVersion);
+  EXPECT_EQ(parse_token("ginnel1-BAAA").error(), TokenError::kVersion);
 }
 
 TEST(Token, ValidChecksumWithInvalidBodyIsMalformed) {

@@ -27,7 +27,7 @@ struct Snapshot {
 class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a record's encoding changes.
-  static constexpr int kSchemaVersion = 2;
+  static constexpr int kSchemaVersion = 3;
   // How long to wait for another process's transaction, such as the read of a backup.
   static constexpr int kBusyTimeoutMs = 5000;
 

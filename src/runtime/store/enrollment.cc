@@ -20,7 +20,7 @@ constexpr std::string_view kJoinSessionKey = "join-session.key";
 // Exists only during key rotation. The certificate determines which key is valid.
 constexpr std::string_view kNextSessionKey = "session-next.key";
 constexpr std::string_view kEnrollmentFile = "enrollment.json";
-constexpr int kEnrollmentVersion = 2;
+constexpr int kEnrollmentVersion = 3;
 
 Error corrupt_file_error(const StateStore& store, std::string_view name) {
   return {Errc::kKeyUnreadable, (store.directory() / name).string() + ": missing or corrupt",
