@@ -34,7 +34,7 @@ std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
   const node::NetworkRules& network = engine.node().access().network();
   return accept_rules(engine.config().routes,
-                      network.denies_all() && !network.in_effect()
+                      network.denies_all()
                           ? remembered_rules(engine.startup_state().store.directory())
                           : network.assigned_routes());
 }

@@ -39,8 +39,17 @@ void NetworkRules::refresh(Instant now) {
       policy_ = policy;
     }
   }
+  was_rolled_back_ = latest_ != in_effect_;
+  // Among the missing records may be the removal of the key that has signed this policy.
+  if (denies_all()) {
+    in_effect_ = nullptr;
+    policy_ = {};
+    rollback_at_.reset();
+  }
   const acl::Rules rules_before = std::exchange(active_, policy_.expanded_rules());
-  if (latest_ != before && !was_rolled_back()) {
+  if (denies_all()) {
+    active_ = acl::Rules(1);
+  } else if ((latest_ != before || in_effect_ != was_in_effect) && !was_rolled_back_) {
     out_.notice(Notice::Level::kInfo, "",
                 "policy updated: " + format_rule_count(active_) +
                     (rollback_at_ ? ", pending confirmation" : ""));
@@ -49,7 +58,6 @@ void NetworkRules::refresh(Instant now) {
         Notice::Level::kInfo, "",
         "policy change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
   }
-  if (denies_all()) active_ = acl::Rules(1);
   out_.forwarding_changed();
 
   const acl::Principal self_before = std::exchange(own_principal_, to_principal(self_));

@@ -12,7 +12,7 @@ class NetworkRules : Component {
                const RecordService& records)
       : Component(context), authority_(authority), records_(records) {}
 
-  // As it was written. Empty if there is none.
+  // As it was written. Empty if there is none, and while denies_all().
   const records::Policy& policy() const { return policy_; }
   // The record that policy() is from, or null.
   const records::RecordPtr& in_effect() const { return in_effect_; }
@@ -25,7 +25,7 @@ class NetworkRules : Component {
   const records::RecordPtr& latest() const { return latest_; }
   // Set while a policy is pending confirmation. A restart rolls it back too.
   std::optional<Instant> rollback_at() const { return rollback_at_; }
-  bool was_rolled_back() const { return latest_ != in_effect_; }
+  bool was_rolled_back() const { return was_rolled_back_; }
 
   // Call when the record set or this node's name or tags have changed, and at rollback_at(). Emits
   // PolicyChanged.
@@ -41,6 +41,7 @@ class NetworkRules : Component {
   acl::Rules active_;
   std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;
+  bool was_rolled_back_ = false;
 };
 
 }  // namespace ginnel::node

@@ -250,6 +250,33 @@ TEST_F(AdministrationTest, NewcomerDeniesTrafficUntilItHasReachedItsTokensCheckp
   EXPECT_TRUE(reaches("admin", "newcomer"));
 }
 
+TEST_F(AdministrationTest, NewcomerUsesNoPartOfAPolicyFromARemovedKey) {
+  const auto selectors = [](const char* text) {
+    return std::vector{*acl::PrincipalSelector::parse(text)};
+  };
+  const records::RecordPtr forged =
+      sign(*identity_.admin_key,
+           records::Policy{.routes = {{selectors("*"), {kAllIpv4}, selectors("hub")}},
+                           .dns = {{{"db", {kSpareAddress}}}}});
+  const std::string token = invite();
+  StoredRecords disk = machines_["hub"]->disk;
+  const records::RecordPtr removal = at("hub").authority().all<records::Removal>().front();
+  ASSERT_EQ(disk.erase(row_name(*removal)), 1u);
+  for (const char* other : {"hub-b", "hub-c", "admin"}) stop(other);
+  restart("hub", disk);
+  ASSERT_EQ(at("hub").replication().publish(now(), forged), records::Insertion::kAdded);
+  wait(10s);
+  ASSERT_TRUE(add("newcomer", token, "hub"));
+  wait(3s);
+
+  ASSERT_EQ(at("newcomer").authority().current<records::Policy>()->hash, forged->hash);
+  const NetworkRules& rules = at("newcomer").access().network();
+  EXPECT_TRUE(rules.denies_all());
+  EXPECT_EQ(rules.policy(), records::Policy());
+  EXPECT_EQ(at("newcomer").dns(), wire::DnsSettings());
+  EXPECT_TRUE(rules.assigned_routes().empty());
+}
+
 TEST_F(AdministrationTest, PeersPassOnARevocationThatNoHubDelivers) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()) && add("mallory", invite()));
   ASSERT_TRUE(reaches("alice", "bob") && reaches("mallory", "bob"));

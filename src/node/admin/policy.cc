@@ -87,6 +87,9 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
 Result<void, Error> Administration::rollback_policy(Instant now, std::string_view id,
                                                     std::chrono::seconds confirm_timeout) {
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
+  if (id.empty() && rules_.denies_all())
+    return Fail(Error{Errc::kUsage, "this node lacks records, so it cannot tell what to undo",
+                      "run `ginnel policy rollback ID`; see `ginnel audit`"});
   // A late call must not undo two changes. A restart ends the trial only on this node.
   if (id.empty() && rules_.was_rolled_back()) {
     const std::uint32_t seconds = rules_.latest()->as<records::PendingPolicy>().rollback_seconds;

@@ -150,7 +150,7 @@ doc::Policy show_policy(const node::Node& node) {
                   .own = rule_rows(rules.local),
                   .warnings = std::move(warnings)};
   // A lost policy must not be exported as one that allows all traffic.
-  if (record || !network.denies_all()) out.toml = config::policy_toml(network.policy());
+  if (!network.denies_all()) out.toml = config::policy_toml(network.policy());
   if (record) {
     out.id = records::short_id(record->hash);
     out.signed_at = rfc3339(records::to_wall(record->time));
