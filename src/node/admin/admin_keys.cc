@@ -47,8 +47,11 @@ Result<void, Error> AdminKeys::appoint(Instant now, const crypto::NetworkSecret&
   if (std::cmp_greater_equal(active, records::kAdminsMax))
     return Fail(
         Error{Errc::kUsage, "a network has at most 16 admin keys", "ginnel admin remove NAME"});
-  const auto record = signer_.sign_as_root(now, root, records::Appointment{admin, name, self_.id},
-                                           authority_.current<records::Appointment>(admin));
+  const auto record = signer_.sign_as_root(
+      now, root,
+      records::Appointment{admin, name, self_.id,
+                           records::parse_certificate(self_.chain)->settings()},
+      authority_.current<records::Appointment>(admin));
   if (!record) return Fail(record.error());
   return {};
 }

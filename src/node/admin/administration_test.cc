@@ -277,6 +277,19 @@ TEST_F(AdministrationTest, NewcomerUsesNoPartOfAPolicyFromARemovedKey) {
   EXPECT_TRUE(rules.assigned_routes().empty());
 }
 
+TEST_F(AdministrationTest, HubCannotChooseAJoinersRangeOrNetworkName) {
+  machines_["hub"]->config.network_name = "com";
+  machines_["hub"]->config.overlay_v4 = *Prefix::parse("10.0.0.0/8");
+  restart("hub");
+  wait(10s);
+  wire::Token token = *wire::parse_token(invite());
+  token.hubs = {{at("hub").self().session_key, {kHubEndpoint.text()}}};
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  const JoinResult joined = join(wire::encode_token(token), identity, "pc").value();
+  EXPECT_EQ(joined.network_name, "home");
+  EXPECT_EQ(joined.overlay_v4, kOverlay);
+}
+
 TEST_F(AdministrationTest, PeersPassOnARevocationThatNoHubDelivers) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()) && add("mallory", invite()));
   ASSERT_TRUE(reaches("alice", "bob") && reaches("mallory", "bob"));

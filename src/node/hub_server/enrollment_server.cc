@@ -119,8 +119,7 @@ void EnrollmentServer::finish(const PendingJoin& join) {
   const ByteVector encoded = records::encode_records(list);
   std::array<std::byte, kFrameBytesMax> frame;
   sessions_.push_long_frame(
-      *session, ConstBytes(frame).first(wire::write_frame(
-                    wire::Joined{config_.overlay_v4, config_.network_name, encoded}, frame)));
+      *session, ConstBytes(frame).first(wire::write_frame(wire::Joined{encoded}, frame)));
 }
 
 void EnrollmentServer::handle_stored(std::uint64_t ticket) {

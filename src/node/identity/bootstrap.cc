@@ -27,15 +27,19 @@ std::optional<ByteVector> certify_directly(const LocalIdentity& own,
                                            const CreateNetworkOptions& options, Wall wall) {
   const auto address =
       find_free_address(own.id(), options.overlay_v4, [](const Address&) { return true; });
-  if (!address || !wire::is_valid_name(options.name)) return std::nullopt;
+  if (!address) return std::nullopt;
   const records::SigningKey root = records::root_key(*own.root_key);
   const records::SigningKey& admin = own.admin_key ? *own.admin_key : root;
   const records::Header header{records::next_version(wall, 0), records::to_seconds(wall)};
 
   records::Certificate out;
-  out.appointment = records::sign_record(
-      root, own.network, header,
-      records::Appointment{crypto::derive_public_key(admin), options.name, own.id()});
+  out.appointment =
+      records::sign_record(root, own.network, header,
+                           records::Appointment{crypto::derive_public_key(admin),
+                                                options.name,
+                                                own.id(),
+                                                {options.network_name, options.overlay_v4}});
+  if (!out.appointment) return std::nullopt;
   out.invitation = records::sign_record(
       admin, own.network, header,
       records::Invitation{.key = crypto::derive_public_key(own.identity), .role = own.role});

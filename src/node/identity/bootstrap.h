@@ -16,6 +16,7 @@ std::optional<Address> find_free_address(const Id& id, const Prefix& range,
 struct CreateNetworkOptions {
   std::string name;  // of the node, and of the admin key
   Prefix overlay_v4;
+  std::string network_name = "home";
 };
 
 // Generates identity and session keys. The chain stays empty until the node enrolls.

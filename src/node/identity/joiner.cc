@@ -176,8 +176,8 @@ void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::
   const ByteVector chain = records::sign_certificate(*certificate, identity_.identity);
   outcome_ = JoinResult{.chain = chain,
                         .self = trust.describe(*certificate, SharedBytes(chain)),
-                        .overlay_v4 = joined.overlay_v4,
-                        .network_name = joined.network_name,
+                        .overlay_v4 = membership->settings().overlay_v4,
+                        .network_name = membership->settings().name,
                         .hubs = hub_entries(peer, trust.authority())};
 }
 

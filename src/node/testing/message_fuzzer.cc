@@ -25,7 +25,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
   const wire::RouteAdvertisement routes{
       {kAllIpv4, Prefix::host(theirs.ipv6())}, rng_.u64(), {{theirs.name, {theirs.ipv6()}}}};
   const Body all[] = {
-      Appointment{key, "mallory", me.id()},
+      Appointment{key, "mallory", me.id(), theirs.settings()},
       KeptRecords{},
       Removal{theirs.invitation->signer, {}, {}},
       Invitation{.key = key, .predecessors = {Id(Role::kPeer, other.id().uuid())}},

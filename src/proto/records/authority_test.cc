@@ -28,7 +28,10 @@ class RecordsTest : public ::testing::Test {
   }
   void appoint(const SigningKey& admin) {
     appointments_[public_key(admin)] =
-        sign(root_, Appointment{public_key(admin), "admin", any_id(Role::kPeer, 9)});
+        sign(root_, Appointment{public_key(admin),
+                                "admin",
+                                any_id(Role::kPeer, 9),
+                                {"home", *Prefix::parse("10.66.0.0/16")}});
   }
   // The invitation is direct if the node is its own hub.
   Membership enroll(const SigningKey& admin, const SigningKey& hub, const SigningKey& node,

@@ -37,11 +37,21 @@ using Checkpoint = std::vector<Watermark>;
 
 // --- Signed by the root key
 
+// Fixed when the network is created.
+struct NetworkSettings {
+  std::string name;
+  Prefix overlay_v4;
+  static auto fields(auto& x) {
+    return std::tie(x.name, x.overlay_v4.address, x.overlay_v4.length);
+  }
+};
+
 struct Appointment {
   Key admin;
   std::string name;
-  Id holder;  // the node that has the key, and therefore receives the history
-  static auto fields(auto& x) { return std::tie(x.admin, x.name, x.holder); }
+  Id holder;                // the node that has the key, and therefore receives the history
+  NetworkSettings network;  // repeated here, so that it is part of every certificate
+  static auto fields(auto& x) { return std::tie(x.admin, x.name, x.holder, x.network); }
 };
 
 // Part of a Removal's list.

@@ -39,6 +39,7 @@ struct Membership {
   static std::optional<Membership> from(std::span<const RecordPtr> list);
   std::vector<RecordPtr> list() const { return {appointment, invitation, lease}; }
 
+  const NetworkSettings& settings() const { return appointment->as<Appointment>().network; }
   const Invitation& terms() const { return invitation->as<Invitation>(); }
   const Lease& grant() const { return lease->as<Lease>(); }
   crypto::NetworkPublic network() const {

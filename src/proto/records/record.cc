@@ -27,7 +27,10 @@ bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_v
 
 // The constraints that the encoding does not express.
 struct LimitCheck {
-  bool operator()(const Appointment& x) const { return wire::is_valid_name(x.name); }
+  bool operator()(const Appointment& x) const {
+    return wire::is_valid_name(x.name) && wire::is_valid_name(x.network.name) &&
+           wire::is_ipv4_range(x.network.overlay_v4);
+  }
   bool operator()(const KeptRecords& x) const { return x.hashes.size() <= kHashesPerRecordMax; }
   bool operator()(const Removal& x) const { return x.kept.size() <= kHashesPerRecordMax; }
   bool operator()(const Tenure& x) const {

@@ -60,20 +60,6 @@ void write_compact_endpoint(Writer& w, const Endpoint& endpoint) {
   w.u8(endpoint.address.is_v4() ? 4 : 6).put(endpoint.address.wire()).u16be(endpoint.port);
 }
 
-std::optional<Prefix> read_ipv4_range(Reader& r) {
-  const auto address = Address::from_wire(r.take(4));
-  const std::uint8_t length = r.u8();
-  if (!address.is_v4() || length > 32) return std::nullopt;
-  const Prefix range{address, static_cast<std::uint8_t>(kMappedBits + length)};
-  if (!is_ipv4_range(range)) return std::nullopt;
-  return range;
-}
-
-void write_ipv4_range(Writer& w, const Prefix& range) {
-  if (!is_ipv4_range(range)) return fail(w);
-  w.put(range.address.wire()).u8(static_cast<std::uint8_t>(range.length - kMappedBits));
-}
-
 bool is_ipv4_range(const Prefix& range) {
   return range.address.is_v4() && range.length >= kMappedBits && range.length <= 128 &&
          Prefix::make(range.address, range.length) == range;

@@ -45,9 +45,7 @@ void write_endpoint(Writer& w, const Endpoint& endpoint);
 std::optional<Endpoint> read_compact_endpoint(Reader& r);
 void write_compact_endpoint(Writer& w, const Endpoint& endpoint);
 
-// An IPv4 range: address 4, length u8 (0..32). Host bits must be zero.
-std::optional<Prefix> read_ipv4_range(Reader& r);
-void write_ipv4_range(Writer& w, const Prefix& range);
+// Host bits must be zero.
 bool is_ipv4_range(const Prefix& range);
 
 // Returns true for a lowercase DNS label: 1 to 63 of [a-z0-9-], not starting or ending with '-'.

@@ -20,17 +20,10 @@ void encode(const Join& join, Writer& w) {
 
 Result<Joined, Drop> parse_joined(ConstBytes body) {
   Reader r(body);
-  const auto range = read_ipv4_range(r);
-  const std::string name(as_string_view(read_text8(r)));
-  if (!range || !is_valid_name(name)) return parse_error(r);
   const ConstBytes records = read_blob16(r);
-  return finish(r, Joined{*range, name, records});
+  return finish(r, Joined{records});
 }
 
-void encode(const Joined& joined, Writer& w) {
-  write_ipv4_range(w, joined.overlay_v4);
-  write_text8(w, joined.network_name);
-  write_blob16(w, joined.records);
-}
+void encode(const Joined& joined, Writer& w) { write_blob16(w, joined.records); }
 
 }  // namespace ginnel::wire

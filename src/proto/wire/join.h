@@ -2,7 +2,7 @@
 // contents of the blobs are defined in proto/records.
 //
 //   JOIN    0  version u8    1  the token's records blob16    …  enrollment blob16
-//   JOINED  0  IPv4 range 4 + 1    5  network name text8    …  records blob16
+//   JOINED  0  records blob16
 #pragma once
 #include "base/address.h"
 #include "crypto/keys.h"
@@ -23,8 +23,6 @@ void encode(const Join& join, Writer& w);
 
 struct Joined {
   static constexpr FrameType kType = FrameType::kJoined;
-  Prefix overlay_v4;
-  std::string network_name;
   ConstBytes records;  // the node's membership, then records about the hubs; borrowed
 };
 Result<Joined, Drop> parse_joined(ConstBytes body);

@@ -20,11 +20,9 @@ TEST(Join, RoundTripsAndRejectsOtherSizesAndVersions) {
 }
 
 TEST(Joined, RoundTrips) {
-  const ByteVector bytes =
-      encoded(Joined{*Prefix::parse("10.66.0.0/16"), "home", bytes_of("records")});
+  const ByteVector bytes = encoded(Joined{bytes_of("records")});
   expect_exact_size(bytes, parse_joined);
   expect_round_trip(bytes, parse_joined);
-  EXPECT_EQ(parse_joined(bytes)->overlay_v4.text(), "10.66.0.0/16");
 }
 
 // External input can exceed a field's limit. Encoding must fail without aborting.

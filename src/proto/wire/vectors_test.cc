@@ -95,7 +95,7 @@ TEST_F(Vectors, Session) {
   hello.chain = {};
   expect_frame("HELLO without a certificate", hello);
   expect_frame("JOIN", Join{bytes_of("records"), bytes_of("enrollment")});
-  expect_frame("JOINED", Joined{*Prefix::parse("10.66.0.0/16"), "home", bytes_of("records")});
+  expect_frame("JOINED", Joined{bytes_of("records")});
   expect_frame("REJECTED", Rejected{FrameType::kJoin, RejectCode::kTokenUsed, "token used"});
   expect_frame("GOODBYE", Goodbye{Goodbye::Reason::kRestart, 1500});
   expect_frame("PING", Ping{1, 2, 3, bytes_of("pad")});

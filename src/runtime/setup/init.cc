@@ -51,7 +51,8 @@ Result<Identity, Error> create_identity(const InitOptions& options, const NodeDi
   enrollment.cidr = options.cidr                   ? *options.cidr
                     : existing.config.network.cidr ? *existing.config.network.cidr
                                                    : pick_free_range(enrollment);
-  auto chain = node::certify_directly(keys, {enrollment.name, enrollment.cidr}, io::wall());
+  auto chain = node::certify_directly(
+      keys, {enrollment.name, enrollment.cidr, enrollment.network_name}, io::wall());
   if (!chain)
     return Fail(Error{Errc::kUsage, "init: the name or the address range is invalid",
                       "ginnel init --help"});

@@ -163,7 +163,8 @@ TEST_F(HostileHubTest, CannotRevoke) {
   for (const auto& target : {hub_, alice_}) {
     const auto hub = connect(evil_, *target);
     hub->send_records(
-        {sign(records::Appointment{crypto::derive_public_key(evil_.identity), "evil", evil_.id()}),
+        {sign(records::Appointment{
+             crypto::derive_public_key(evil_.identity), "evil", evil_.id(), {"home", kOverlay}}),
          sign(records::Revocation{bob}), sign(records::Departure{bob_->identity.chain})});
     run_for(1s);
     EXPECT_TRUE(hub->is_done());

@@ -28,7 +28,9 @@ struct Samples {
         .routes = {{selectors("*"), {Prefix::host(host)}, selectors("alice")}},
         .tests = {{subjects("role=ops"), subjects("db"), {acl::Service::ip(acl::kTcp, 22)}, {}}},
         .dns = {{{"printer", {host}}}, {{"wiki", "alice"}}, {{"corp.example", {{host, 53}}}}}};
-    const RecordPtr appointment = add(root, Appointment{derive_public_key(admin), "hub-a", hub_id});
+    const NetworkSettings settings{"home", *Prefix::parse("10.66.0.0/16")};
+    const RecordPtr appointment =
+        add(root, Appointment{derive_public_key(admin), "hub-a", hub_id, settings});
     const RecordPtr direct = add(admin, Invitation{derive_public_key(hub), Role::kHub});
     add(hub, lease(sign_enrollment(*direct, hub, hub, "hub-a"), 1));
     const RecordPtr invitation =
