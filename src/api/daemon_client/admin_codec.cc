@@ -2,7 +2,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "crypto/base64.h"
 #include "proto/wire/token.h"
 #include "runtime/admin/calls.h"
 #include "runtime/store/signing_key_file.h"
@@ -25,8 +24,8 @@ Nanoseconds admin_duration(std::chrono::seconds duration) {
   return std::clamp<std::chrono::seconds>(duration, -1s, std::chrono::years(100));
 }
 
-struct AdminCallEncoder {
-  using Call = Result<AdminCall, Error>;
+struct AdminCaller {
+  using Call = admin::Response;
 
   Call operator()(const Invitation& x) const {
     return post("/v1/invite", &AdminApi::sign<admin::invite>,
@@ -65,7 +64,7 @@ struct AdminCallEncoder {
   }
 
   Call operator()(const AdminRequest::ShowPolicy&) const {
-    return AdminCall{"/v1/policy", &AdminApi::read<admin::show_policy>, "", "GET"};
+    return send({"/v1/policy", &AdminApi::read<admin::show_policy>, "", "GET"});
   }
 
   Call operator()(const AdminRequest::DiffPolicy& x) const {
@@ -93,33 +92,35 @@ struct AdminCallEncoder {
     const auto file = store::SigningKeyFile::read(x.root_key_file);
     const auto key = file ? file->unlock(x.options.root_passphrase) : Fail(file.error());
     if (!key) return Fail(key.error());
-    credentials.root_key = crypto::to_base64(key->bytes());
     credentials.new_passphrase = x.options.passphrase;
-    return post("/v1/admin/add", &AdminApi::add_key, doc::AddKeyRequest{x.options.name});
+    const auto request = doc::decode_response<doc::RootMessage>(post(
+        "/v1/admin/add", &AdminApi::prepare<admin::add_key>, doc::AddKeyRequest{x.options.name}));
+    if (!request) return Fail(request.error());
+    const auto list =
+        admin::sign_request(*key, *request, {node::RootIntent::Action::kAdd, x.options.name});
+    if (!list) return Fail(list.error());
+    return post("/v1/admin/publish", &AdminApi::publish, *list);
   }
 
   Call post(const char* path, AdminApi::Handler handler, doc::Field request) const {
     auto body = doc::encode_lossless(doc::WithCredentials<doc::Field>{request, credentials});
     if (!body) return Fail(Error{Errc::kUsage, "an argument is not valid UTF-8", ""});
-    return AdminCall{path, handler, *std::move(body)};
+    return send({path, handler, *std::move(body)});
   }
 
+  const AdminTransport& send;
   doc::Credentials credentials;
 };
 
 }  // namespace
 
-Result<AdminCall, Error> to_admin_call(const AdminRequest& request) {
-  AdminCallEncoder encoder{{.passphrase = std::string(request.passphrase)}};
-  return std::visit(encoder, request.action);
-}
-
 void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::AdminApi::Done& done) {
   (api.*call.handler)(nlohmann::json::parse(call.body, nullptr, false), done);
 }
 
-AdminResult to_admin_result(const admin::Response& response) {
-  const auto texts = doc::decode_response<AdminTexts>(response);
+AdminResult run_admin_request(const AdminRequest& request, const AdminTransport& send) {
+  AdminCaller caller{send, {.passphrase = std::string(request.passphrase)}};
+  const auto texts = doc::decode_response<AdminTexts>(std::visit(caller, request.action));
   if (!texts) return Fail(texts.error());
   if (texts->token) return *texts->token;
   return texts->diff.value_or(texts->toml);

@@ -15,9 +15,9 @@ struct AdminCall {
   std::string method = "POST";
 };
 
-// Errors: kUsage (not UTF-8), and those of reading and decrypting the root key.
-Result<AdminCall, Error> to_admin_call(const AdminRequest& request);
+using AdminTransport = std::function<admin::Response(const AdminCall&)>;
+// Errors: those of `send`, kUsage (not UTF-8), and those of reading and using the root key.
+AdminResult run_admin_request(const AdminRequest& request, const AdminTransport& send);
 void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::AdminApi::Done& done);
-AdminResult to_admin_result(const admin::Response& response);
 
 }  // namespace ginnel::api

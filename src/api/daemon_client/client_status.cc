@@ -97,10 +97,9 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
 }
 
 AdminResult DaemonClient::administer(const AdminRequest& request) {
-  const auto call = to_admin_call(request);
-  if (!call) return Fail(call.error());
-  return to_admin_result(
-      rpc_.call_unordered({call->method, call->path, call->body}, kAdminCallTimeout));
+  return run_admin_request(request, [this](const AdminCall& call) {
+    return rpc_.call_unordered({call.method, call.path, call.body}, kAdminCallTimeout);
+  });
 }
 
 // This call may block for a long time, so it is not serialized with other calls.

@@ -53,18 +53,18 @@ bool EmbeddedDriver::with_core(const Work& work) {
 }
 
 AdminResult EmbeddedDriver::administer(const AdminRequest& request) {
-  const auto call = to_admin_call(request);
-  if (!call) return Fail(call.error());
-  const auto promise = std::make_shared<std::promise<AdminResult>>();  // callbacks are copied
-  auto result = promise->get_future();
-  const auto done = [this, promise](const admin::Response& response) {
-    promise->set_value(to_admin_result(response));
-    executor_->notify();
-  };
-  const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
-  if (executor_->call([&] { run_embedded(*admin_, *call, done); }))
-    executor_->wait_until(is_done, kAdminCallTimeout, Executor::Handlers::kHold);
-  return is_done() ? result.get() : Fail(node_closed_error());
+  return run_admin_request(request, [this](const AdminCall& call) -> admin::Response {
+    const auto promise = std::make_shared<std::promise<admin::Response>>();  // callbacks are copied
+    auto result = promise->get_future();
+    const auto done = [this, promise](const admin::Response& response) {
+      promise->set_value(response);
+      executor_->notify();
+    };
+    const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
+    if (executor_->call([&] { run_embedded(*admin_, call, done); }))
+      executor_->wait_until(is_done, kAdminCallTimeout, Executor::Handlers::kHold);
+    return is_done() ? result.get() : Fail(node_closed_error());
+  });
 }
 
 Result<void, Error> EmbeddedDriver::save_metadata() {

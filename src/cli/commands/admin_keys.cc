@@ -2,7 +2,7 @@
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/table.h"
-#include "crypto/base64.h"
+#include "runtime/admin/calls.h"
 #include "runtime/keys.h"
 #include "runtime/store/signing_key_file.h"
 
@@ -31,8 +31,7 @@ Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string&
   return UnlockedKey{*std::move(key), file->comment()};
 }
 
-Result<std::string, Error> call_with_root_key(const Context& context, const Arguments& arguments,
-                                              const char* target, doc::Field request) {
+Result<UnlockedKey, Error> unlock_root_key(const Context& context, const Arguments& arguments) {
   if (const auto daemon = connect(context, arguments); !daemon) return Fail(daemon.error());
   std::string path = arguments.get("--root-key");
   if (path.empty()) {
@@ -41,12 +40,17 @@ Result<std::string, Error> call_with_root_key(const Context& context, const Argu
       return Fail(Error{Errc::kDenied, arguments.command + ": this node does not hold the root key",
                         "pass its file with --root-key FILE"});
   }
-  const auto root = unlock_key(context, path, kRootPassphrase);
-  if (!root) return Fail(root.error());
-  doc::Credentials credentials{.root_key = crypto::to_base64(root->key.bytes())};
-  if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
-    credentials.new_passphrase = given;
-  return AdminClient(context, arguments, std::move(credentials)).post(target, request);
+  return unlock_key(context, path, kRootPassphrase);
+}
+
+// The daemon gets only the signed records. Returns its response.
+Result<std::string, Error> sign_and_publish(const Context& context, const Arguments& arguments,
+                                            const UnlockedKey& root,
+                                            const doc::RootMessage& request,
+                                            const node::RootIntent& intent) {
+  const auto list = admin::sign_request(root.key, request, intent);
+  if (!list) return Fail(list.error());
+  return AdminClient(context, arguments).post("/v1/admin/publish", *list);
 }
 
 std::string admin_key_text(const doc::AdminKey& key) {
@@ -78,9 +82,19 @@ std::string records_table(const std::vector<doc::AuditRecord>& list) {
 }
 
 Outcome run_admin_add(Context& context, const Arguments& arguments) {
-  const char* target = arguments.has("--replace") ? "/v1/admin/rotate" : "/v1/admin/add";
-  const auto added =
-      call_with_root_key(context, arguments, target, doc::AddKeyRequest{arguments.get("--name")});
+  using enum node::RootIntent::Action;
+  const node::RootIntent intent{arguments.has("--replace") ? kRotate : kAdd,
+                                arguments.get("--name")};
+  const auto root = unlock_root_key(context, arguments);
+  if (!root) return Fail(root.error());
+  doc::Credentials credentials;
+  if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
+    credentials.new_passphrase = given;
+  const char* target = intent.action == kRotate ? "/v1/admin/rotate" : "/v1/admin/add";
+  const auto request = doc::decode_response<doc::RootMessage>(
+      AdminClient(context, arguments, credentials).post(target, doc::AddKeyRequest{intent.name}));
+  if (!request) return Fail(request.error());
+  const auto added = sign_and_publish(context, arguments, *root, *request, intent);
   return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
 }
 
@@ -105,8 +119,21 @@ Outcome run_admin_remove(Context& context, const Arguments& arguments) {
                                    .last_good = arguments.all("--last-good"),
                                    .keep = arguments.all("--keep"),
                                    .yes = arguments.has("--yes")};
-  const auto response = call_with_root_key(context, arguments, "/v1/admin/remove", body);
-  const auto removal = print_response<doc::KeyRemoval>(context, arguments, response, removal_text);
+  const auto root = unlock_root_key(context, arguments);
+  if (!root) return Fail(root.error());
+  auto plan = doc::decode_response<doc::KeyRemoval>(
+      AdminClient(context, arguments).post("/v1/admin/remove", body));
+  if (!plan) return Fail(plan.error());
+  const doc::RootMessage request = std::exchange(plan->root, {});
+  plan->done = !request.request.empty();
+  if (plan->done) {
+    const auto removed = doc::decode_response<doc::AdminKey>(sign_and_publish(
+        context, arguments, *root, request, {node::RootIntent::Action::kRemove, body.name}));
+    if (!removed) return Fail(removed.error());
+    plan->key = *removed;
+  }
+  const auto removal =
+      print_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
   if (!removal || removal->done) return to_outcome(removal);
   context.out << std::flush;
   return Fail(Error{Errc::kUsage, "admin remove: nothing was changed",

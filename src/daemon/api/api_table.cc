@@ -102,9 +102,10 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"GET", "/v1/admins", kAdmin, list<admin::list_admins>, kUnlogged},
       {"GET", "/v1/audit", kAdmin, list<admin::list_audit>, kUnlogged},
       {"GET", "/v1/audit/all", kAdmin, list<admin::list_full_audit>, kUnlogged},
-      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::add_key>},
-      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::rotate_key>},
-      {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::remove_key>},
+      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::prepare<admin::add_key>>},
+      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::prepare<admin::rotate_key>>},
+      {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::prepare<admin::remove_key>>},
+      {"POST", "/v1/admin/publish", kAdmin, administer<&AdminApi::publish>},
 
       // A move of the key-value store is logged when it is planned, not for each page.
       {"POST", "/v1/kv/plan", kAdmin, sign<admin::plan_store_move>},

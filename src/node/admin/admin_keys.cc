@@ -4,6 +4,55 @@ namespace ginnel::node {
 
 using records::RecordPtr;
 
+namespace {
+
+bool is_intended(const RootRequest& request, const RootIntent& intent) {
+  const auto& added = request.appointment;
+  if (intent.action == RootIntent::Action::kAdd)
+    return added && !request.removal && (intent.name.empty() || added->name == intent.name);
+
+  const RecordPtr proof = records::parse_record(request.removed_appointment);
+  const auto* removed = proof ? proof->get_if<records::Appointment>() : nullptr;
+  if (!removed || !request.removal || request.removal->admin != removed->admin) return false;
+  if (proof->signer != records::root_key(request.network) ||
+      !proof->has_valid_signature(request.network))
+    return false;
+  if (intent.action == RootIntent::Action::kRotate)
+    return added && added->name == removed->name && added->holder == removed->holder;
+  return !added &&
+         (intent.name == removed->name || intent.name == AdminKeys::fingerprint(removed->admin));
+}
+
+}  // namespace
+
+Result<std::vector<RecordPtr>, Error> sign_as_root(const records::SigningKey& root,
+                                                   const RootRequest& request,
+                                                   const RootIntent& intent, Wall wall) {
+  if (crypto::derive_public_key(root) != records::root_key(request.network))
+    return Fail(Error{Errc::kWrongNetwork, "the root key belongs to another network",
+                      "the first line of the file names its network"});
+  if (!is_intended(request, intent) || is_implausible_version(request.last_version, wall))
+    return Fail(Error{Errc::kDenied, "the node has asked the root key to sign something else",
+                      "it may be compromised; run this on another node"});
+  const records::Header header{records::next_version(wall, request.last_version),
+                               records::to_seconds(wall)};
+  std::vector<RecordPtr> out;
+  const auto sign = [&](records::Body body) {
+    return out.emplace_back(records::sign_record(root, request.network, header, std::move(body)));
+  };
+  if (request.appointment) sign(*request.appointment);
+  // The removal lists each kept record, because peers do not have the chain.
+  if (std::optional<records::Removal> removal = request.removal) {
+    removal->kept.clear();
+    for (std::vector<records::Hash>& hashes :
+         records::split_hashes({request.kept.begin(), request.kept.end()}))
+      removal->kept.push_back(sign(records::KeptRecords{std::move(hashes)})->hash);
+    sign(*std::move(removal));
+  }
+  if (std::ranges::count(out, nullptr) > 0) return Fail(invalid_record_error());
+  return out;
+}
+
 Result<records::Key, Error> AdminKeys::resolve(std::string_view text) const {
   std::vector<records::Key> active, removed;
   for (const auto& [key, admin] : authority_.admins()) {
@@ -30,8 +79,20 @@ std::vector<RecordPtr> AdminKeys::history() const {
   return out;
 }
 
-Result<void, Error> AdminKeys::appoint(Instant now, const crypto::NetworkSecret& root,
-                                       const records::Key& admin, const std::string& name) {
+Result<RootRequest, Error> AdminKeys::new_request() const {
+  if (auto allowed = signer_.check_network("change admin keys"); !allowed)
+    return Fail(allowed.error());
+  RootRequest out{authority_.network()};
+  for (const auto& list :
+       {authority_.all<records::Appointment>(), authority_.all<records::Removal>()}) {
+    for (const RecordPtr& record : list)
+      out.last_version = std::max(out.last_version, record->version);
+  }
+  return out;
+}
+
+Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& admin,
+                                                          const std::string& name) const {
   if (self_.is_ephemeral)
     return Fail(
         Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
@@ -47,13 +108,10 @@ Result<void, Error> AdminKeys::appoint(Instant now, const crypto::NetworkSecret&
   if (std::cmp_greater_equal(active, records::kAdminsMax))
     return Fail(
         Error{Errc::kUsage, "a network has at most 16 admin keys", "ginnel admin remove NAME"});
-  const auto record = signer_.sign_as_root(
-      now, root,
-      records::Appointment{admin, name, self_.id,
-                           records::parse_certificate(self_.chain)->settings()},
-      authority_.current<records::Appointment>(admin));
-  if (!record) return Fail(record.error());
-  return {};
+  auto out = new_request();
+  if (out)
+    out->appointment = {admin, name, self_.id, records::parse_certificate(self_.chain)->settings()};
+  return out;
 }
 
 Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
@@ -99,21 +157,32 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
   return out;
 }
 
-// The removal lists each kept record, because peers do not have the chain.
-Result<void, Error> AdminKeys::remove(Instant now, const crypto::NetworkSecret& root,
-                                      const RemovalPlan& plan) {
+Result<RootRequest, Error> AdminKeys::request_removal(const RemovalPlan& plan,
+                                                      std::optional<RootRequest> request) const {
+  auto out = request ? *std::move(request) : new_request();
+  if (!out) return out;
+  const RecordPtr appointment = authority_.admins().at(plan.admin).appointment;
+  if (!appointment)
+    return Fail(Error{Errc::kUnknownPeer, "this node lacks the key's appointment", "ginnel hubs"});
   std::set<records::Hash> kept;
   for (const RecordPtr& record : plan.kept) kept.insert(record->hash);
-  records::Removal removal{plan.admin, {}, authority_.checkpoint_after_removal(plan.admin, kept)};
-  for (std::vector<records::Hash>& hashes : records::split_hashes(kept)) {
-    const auto part = signer_.sign_as_root(now, root, records::KeptRecords{std::move(hashes)});
-    if (!part) return Fail(part.error());
-    removal.kept.push_back((*part)->hash);
+  out->removal = {plan.admin, {}, authority_.checkpoint_after_removal(plan.admin, kept)};
+  out->kept.assign(kept.begin(), kept.end());
+  out->removed_appointment = appointment->bytes;
+  return out;
+}
+
+Result<void, Error> AdminKeys::publish(Instant now, std::span<const RecordPtr> list) {
+  const auto is_genuine = [&](const RecordPtr& record) {
+    return record->signer_type() == records::SignerType::kRoot &&
+           record->signer == records::root_key(authority_.network()) &&
+           record->has_valid_signature(authority_.network());
+  };
+  if (list.empty() || !std::ranges::all_of(list, is_genuine))
+    return Fail(Error{Errc::kUsage, "these are not records of this network's root key", ""});
+  for (const RecordPtr& record : list) {
+    if (const auto done = signer_.publish(now, record); !done) return Fail(done.error());
   }
-  const auto record =
-      signer_.sign_as_root(now, root, std::move(removal),
-                           records::Authority::newest(authority_.all<records::Removal>()));
-  if (!record) return Fail(record.error());
   return {};
 }
 

@@ -1,4 +1,5 @@
-// What the root key does: appointing and removing admin keys.
+// What the root key does: appointing and removing admin keys. A node never has that key. It
+// prepares a RootRequest, and publishes the records that the holder of the key has signed for it.
 #pragma once
 #include "node/admin/admin_signer.h"
 
@@ -17,6 +18,33 @@ struct RemovalPlan {
   std::vector<records::RecordPtr> voided;
 };
 
+// The holder of the root key must not trust the node that has prepared this.
+struct RootRequest {
+  crypto::NetworkPublic network;
+  std::uint64_t last_version = 0;  // of the root key's records
+  std::optional<records::Appointment> appointment{};
+  std::optional<records::Removal> removal{};  // without its `kept`
+  std::vector<records::Hash> kept{};
+  ByteVector removed_appointment{};  // proves the name of the key that is removed
+  static auto fields(auto& x) {
+    return std::tie(x.network, x.last_version, x.appointment, x.removal, x.kept,
+                    x.removed_appointment);
+  }
+};
+
+// What the holder of the root key has asked for.
+struct RootIntent {
+  enum class Action : std::uint8_t { kAdd, kRotate, kRemove };
+  Action action{};
+  std::string
+      name{};  // empty accepts any for a new key; a removed one may have its fingerprint here
+};
+
+// Errors: kWrongNetwork, kDenied (the request goes beyond `intent`), kUsage (a field is invalid).
+Result<std::vector<records::RecordPtr>, Error> sign_as_root(const records::SigningKey& root,
+                                                            const RootRequest& request,
+                                                            const RootIntent& intent, Wall wall);
+
 class AdminKeys : Component {
  public:
   AdminKeys(const NodeContext& context, const records::Authority& authority,
@@ -32,19 +60,24 @@ class AdminKeys : Component {
   // The administrative records that this node holds, including void ones, by version.
   std::vector<records::RecordPtr> history() const;
 
-  // Appoints a key that this node holds. Fails like AdminSigner::sign_as_root(), or with kUsage
-  // (too many keys, or an ephemeral node).
-  Result<void, Error> appoint(Instant now, const crypto::NetworkSecret& root,
-                              const records::Key& admin, const std::string& name);
+  // For a key that this node holds. Errors: kSharedSecret, kUsage (too many keys, or a node that is
+  // ephemeral or has an end date).
+  Result<RootRequest, Error> request_appointment(const records::Key& admin,
+                                                 const std::string& name) const;
   // Changes nothing. A later removal of the same key corrects an earlier one. Errors: kUnknownPeer,
   // kUsage (no such record), kDenied (this node has no history), kHubUnreachable (`keep_all` only).
   Result<RemovalPlan, Error> plan_removal(std::string_view admin,
                                           const RemovalOptions& options) const;
-  // Works even if the thief has revoked every hub. Fails like AdminSigner::sign_as_root().
-  Result<void, Error> remove(Instant now, const crypto::NetworkSecret& root,
-                             const RemovalPlan& plan);
+  // Adds the removal to `request`, if there is one. Errors: kSharedSecret, kUnknownPeer.
+  Result<RootRequest, Error> request_removal(const RemovalPlan& plan,
+                                             std::optional<RootRequest> request = {}) const;
+  // Works even if the thief has revoked every hub. Errors: kUsage (not signed by the root key),
+  // and those of AdminSigner::publish().
+  Result<void, Error> publish(Instant now, std::span<const records::RecordPtr> list);
 
  private:
+  Result<RootRequest, Error> new_request() const;
+
   const records::Authority& authority_;
   const RecordService& records_;
   AdminSigner& signer_;

@@ -8,14 +8,16 @@ namespace {
 // Following a thief's version any further would leave none for later changes.
 constexpr Nanoseconds kVersionLeadMax = 100 * 365 * 24h;
 
-Error shared_secret_error(const std::string& action) {
-  return {Errc::kSharedSecret,
-          "cannot " + action + ": a shared-secret network has no tokens and no administrators",
-          "a node joins with the secret file and `ginnel init`, and has its own [[allow]] rules; "
-          "to remove one, distribute a new secret from `ginnel key new`"};
+}  // namespace
+
+bool is_implausible_version(std::uint64_t version, Wall wall) {
+  return version > records::next_version(wall, 0) + kVersionLeadMax / 1us;
 }
 
-}  // namespace
+Error invalid_record_error() {
+  return {Errc::kUsage, "a name is invalid, or a list is too long",
+          "names have 1 to 63 characters from a-z, 0-9 and -"};
+}
 
 // The chain of the key from `init` begins with the first hub's invitation.
 void AdminSigner::start(const PersistentState& stored) {
@@ -42,11 +44,20 @@ std::string AdminSigner::holders_hint() const {
          "create an admin key here with `ginnel admin add --root-key FILE`";
 }
 
+Result<void, Error> AdminSigner::check_network(const std::string& action) const {
+  if (!own_.uses_shared_secret()) return {};
+  return Fail(
+      Error{Errc::kSharedSecret,
+            "cannot " + action + ": a shared-secret network has no tokens and no administrators",
+            "a node joins with the secret file and `ginnel init`, and has its own [[allow]] rules; "
+            "to remove one, distribute a new secret from `ginnel key new`"});
+}
+
 Result<void, Error> AdminSigner::check(const std::string& action) const {
   const auto deny = [&](const char* reason) {
     return Fail(Error{Errc::kDenied, "cannot " + action + ": " + reason, holders_hint()});
   };
-  if (own_.uses_shared_secret()) return Fail(shared_secret_error(action));
+  if (auto allowed = check_network(action); !allowed) return allowed;
   if (!own_.admin_key) return deny("this node has no admin key");
   // A peer's own copy can be old, and nobody else would learn of the change.
   if (!config_.hub && !records_.is_synced_with_a_hub())
@@ -61,7 +72,7 @@ Result<void, Error> AdminSigner::check(const std::string& action) const {
 
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,
                                                     const records::RecordPtr& replaced) {
-  if (replaced && replaced->version > records::next_version(wall(now), 0) + kVersionLeadMax / 1us) {
+  if (replaced && is_implausible_version(replaced->version, wall(now))) {
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
                           " has a version that no honest admin key would sign",
@@ -83,25 +94,9 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
   return record;
 }
 
-Result<records::RecordPtr, Error> AdminSigner::sign_as_root(Instant now,
-                                                            const crypto::NetworkSecret& root,
-                                                            records::Body body,
-                                                            const records::RecordPtr& replaced) {
-  if (own_.uses_shared_secret()) return Fail(shared_secret_error("change admin keys"));
-  if (crypto::derive_public_key(root) != own_.network)
-    return Fail(Error{Errc::kWrongNetwork, "the root key belongs to another network",
-                      "the first line of the file names its network"});
-  const records::Header header{records::next_version(wall(now), replaced ? replaced->version : 0),
-                               records::to_seconds(wall(now))};
-  return publish(
-      now, records::sign_record(records::root_key(root), own_.network, header, std::move(body)));
-}
-
 Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
                                                        const records::RecordPtr& record) {
-  if (!record)
-    return Fail(Error{Errc::kUsage, "a name is invalid, or a list is too long",
-                      "names have 1 to 63 characters from a-z, 0-9 and -"});
+  if (!record) return Fail(invalid_record_error());
   records_.publish(now, record);
   if (!authority_.set().find(record->hash))
     return Fail(Error{Errc::kDenied, "this key has reached its limit of records",

@@ -4,6 +4,10 @@
 
 namespace ginnel::node {
 
+// Whether `version` is so far ahead that no honest key would sign it.
+bool is_implausible_version(std::uint64_t version, Wall wall);
+Error invalid_record_error();
+
 class AdminSigner : Component {
  public:
   AdminSigner(const NodeContext& context, LocalIdentity& own, const records::Authority& authority,
@@ -25,18 +29,17 @@ class AdminSigner : Component {
   // `action` completes "cannot ...". Errors: kSharedSecret, kDenied (no admin key, or one that was
   // removed or belongs to another node), kHubUnreachable (not synced with a hub; may be retried).
   Result<void, Error> check(const std::string& action) const;
+  // Only checks that the network can be administered at all.
+  Result<void, Error> check_network(const std::string& action) const;
   // Requires check(). The record supersedes `replaced`, which may be null, and takes effect here at
   // once. Errors: kUsage (a field is invalid), kDenied (see the text).
   Result<records::RecordPtr, Error> sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced = nullptr);
-  // The same for the root key. Errors: also kSharedSecret and kWrongNetwork.
-  Result<records::RecordPtr, Error> sign_as_root(Instant now, const crypto::NetworkSecret& root,
-                                                 records::Body body,
-                                                 const records::RecordPtr& replaced = nullptr);
+  // The same for a record that is signed already.
+  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
 
  private:
   std::string holders_hint() const;
-  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
 
   Service<ChangeObserver> observer_;
   LocalIdentity& own_;

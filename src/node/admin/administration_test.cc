@@ -14,6 +14,32 @@ TEST_F(AdministrationTest, HubsCannotAdminister) {
   }
 }
 
+TEST_F(AdministrationTest, RootKeySignsOnlyWhatItsHolderAskedFor) {
+  using enum RootIntent::Action;
+  const AdminKeys& keys = at("hub-b").admin_keys();
+  const auto is_signed = [&](const RootRequest& request, const RootIntent& intent) {
+    return sign_as_root(records::root_key(*identity_.root_key), request, intent, wall())
+        .has_value();
+  };
+  const RemovalPlan plan = keys.plan_removal("admin", {}).value();
+  const RootRequest appointment = keys.request_appointment({}, "admin").value(),
+                    removal = keys.request_removal(plan).value(),
+                    both = keys.request_removal(plan, appointment).value();
+  EXPECT_TRUE(is_signed(appointment, {kAdd}) && is_signed(removal, {kRemove, "admin"}));
+  EXPECT_FALSE(is_signed(appointment, {kAdd, "other"}));
+  EXPECT_FALSE(is_signed(removal, {kRemove, "hub"}));
+  for (const RootIntent::Action action : {kAdd, kRotate, kRemove})
+    EXPECT_FALSE(is_signed(both, {action, "admin"})) << "the removed key is another node's";
+
+  RootRequest irreversible = removal, renamed = removal;
+  irreversible.last_version = UINT64_MAX - 1;
+  EXPECT_FALSE(is_signed(irreversible, {kRemove, "admin"}));
+  auto false_name = at("admin").admin_signer().appointment()->as<records::Appointment>();
+  false_name.name = "hub";
+  renamed.removed_appointment = sign(machines_["hub-b"]->identity.identity, false_name)->bytes;
+  EXPECT_FALSE(is_signed(renamed, {kRemove, "hub"}));
+}
+
 TEST_F(AdministrationTest, RevocationTakesEffectWithinOneSecond) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()));
   ASSERT_TRUE(reaches("alice", "bob"));

@@ -124,7 +124,7 @@ TEST_F(OwnersTest, OffboardingCoversWhatHappensBehindAPartition) {
 TEST_F(OwnersTest, NoAdminKeyOrItsTokenOutlastsAnOffboardingOrEndDate) {
   ASSERT_TRUE(add("pc", invite({.tenure = {"ann", in(1h)}})));
   wait(3s);
-  EXPECT_FALSE(at("pc").admin_keys().appoint(now(), *identity_.root_key, {}, "pc"));
+  EXPECT_FALSE(at("pc").admin_keys().request_appointment({}, "pc"));
   ASSERT_TRUE(change("pc", {.end = 0}));
   wait(1s);
   appoint("pc");

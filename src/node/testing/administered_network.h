@@ -37,16 +37,11 @@ class AdministeredNetwork : public NodeTest {
   }
 
   void appoint(const std::string& name) {
-    auto& key = machines_.at(name)->identity.admin_key = records::SigningKey::generate(rng_);
-    at(name).admin_signer().set_key(key->clone());
-    EXPECT_TRUE(at(name).admin_keys().appoint(now(), *identity_.root_key,
-                                              crypto::derive_public_key(*key), name));
+    make_admin(*machines_.at(name), name);
     wait(3s);
   }
   void remove_admin(const std::string& on, const std::string& key, const RemovalOptions& options) {
-    const auto plan = at(on).admin_keys().plan_removal(key, options);
-    ASSERT_TRUE(plan) << plan.error().text;
-    EXPECT_TRUE(at(on).admin_keys().remove(now(), *identity_.root_key, *plan));
+    NodeTest::remove_admin(at(on), key, options);
   }
 
   // Only signs the records.

@@ -179,11 +179,26 @@ std::pair<Config, LocalIdentity> NodeTest::enroll(const std::string& name, Role 
   return {std::move(config), std::move(identity)};
 }
 
-void NodeTest::make_admin(TestNode& holder) {
+void NodeTest::make_admin(TestNode& holder, const std::string& key_name) {
   const auto& key = holder.identity.admin_key.emplace(records::SigningKey::generate(rng_));
   holder.node->admin_signer().set_key(key.clone());
-  ASSERT_TRUE(holder.node->admin_keys().appoint(
-      wire_.now(), *identity_.root_key, crypto::derive_public_key(key), holder.node->self().name));
+  AdminKeys& keys = holder.node->admin_keys();
+  const auto request = keys.request_appointment(
+      crypto::derive_public_key(key), key_name.empty() ? holder.node->self().name : key_name);
+  ASSERT_TRUE(request) << request.error().text;
+  const auto list = sign_as_root(records::root_key(*identity_.root_key), *request,
+                                 {RootIntent::Action::kAdd}, wall());
+  ASSERT_TRUE(keys.publish(wire_.now(), list.value()));
+}
+
+void NodeTest::remove_admin(Node& on, const std::string& key, const RemovalOptions& options) {
+  AdminKeys& keys = on.admin_keys();
+  const auto plan = keys.plan_removal(key, options);
+  ASSERT_TRUE(plan) << plan.error().text;
+  const auto list =
+      sign_as_root(records::root_key(*identity_.root_key), keys.request_removal(*plan).value(),
+                   {RootIntent::Action::kRemove, key}, wall());
+  ASSERT_TRUE(keys.publish(wire_.now(), list.value()));
 }
 
 std::shared_ptr<Impostor> NodeTest::start_impostor(const LocalIdentity& identity,

@@ -121,7 +121,8 @@ class NodeTest : public ::testing::Test {
   // Joins the network; returns the configuration and identity for a new node.
   std::pair<Config, LocalIdentity> enroll(const std::string& name, Role role = Role::kPeer);
   // Appoints a new admin key that `holder` has.
-  void make_admin(TestNode& holder);
+  void make_admin(TestNode& holder, const std::string& key_name = "");
+  void remove_admin(Node& on, const std::string& key, const RemovalOptions& options);
   // Connects an Impostor at `at` to `target`.
   std::shared_ptr<Impostor> start_impostor(const LocalIdentity& identity, const TestNode& target,
                                            const Endpoint& at);

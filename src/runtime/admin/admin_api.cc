@@ -11,7 +11,7 @@ namespace {
 constexpr Nanoseconds kRetryInterval = 50ms;
 constexpr Nanoseconds kRetryTimeout = 5s;
 // A thief may have revoked the hubs, which then have to be contacted again.
-constexpr Nanoseconds kRemovalDeliveryTimeout = 30s;
+constexpr Nanoseconds kRootDeliveryTimeout = 30s;
 constexpr Nanoseconds kInspectTimeout = 8s;
 constexpr Nanoseconds kTransferTimeout = 25s;
 
@@ -22,22 +22,17 @@ AdminApi::AdminApi(runtime::Engine& engine)
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
       })) {}
 
-void AdminApi::add_key(const json& body, const Done& done) {
+void AdminApi::publish(const json& body, const Done& done) {
   const Step await_history = [this]() -> Response {
-    if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return std::string();
+    if (node_.is_hub() || !has_key() || node_.replication().is_synced_with_a_hub())
+      return std::string();
     return Fail(Error{Errc::kHubUnreachable,
-                      "the key is saved here, but no hub has sent the network's history yet",
+                      "the change is saved here, but no hub has sent the network's history yet",
                       "ginnel hubs"});
   };
-  start({{make_step(admin::add_key, engine_, body), await_history}, done});
-}
-
-void AdminApi::rotate_key(const json& body, const Done& done) {
-  start({{make_step(admin::rotate_key, engine_, body)}, done});
-}
-
-void AdminApi::remove_key(const json& body, const Done& done) {
-  start({{make_step(admin::remove_key, node_, body)}, done, kRemovalDeliveryTimeout});
+  start({{make_step(publish_root_records, engine_, body), await_history},
+         done,
+         kRootDeliveryTimeout});
 }
 
 void AdminApi::run(const doc::Credentials& credentials, Step step, Done done) {

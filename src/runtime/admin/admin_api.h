@@ -64,9 +64,13 @@ class AdminApi {
     if (!credentials) return done(Fail(credentials.error()));
     run(*credentials, make_step(kCall, node_, body), done);
   }
-  void add_key(const json& body, const Done& done);
-  void rotate_key(const json& body, const Done& done);
-  void remove_key(const json& body, const Done& done);
+  // Runs a function of calls.h that prepares a request for the root key.
+  template <auto kCall>
+  void prepare(const json& body, const Done& done) {
+    start({{make_step(kCall, engine_, body)}, done});
+  }
+  // Publishes what the root key has signed.
+  void publish(const json& body, const Done& done);
   // Sends one operation of a move to a key-value store.
   void transfer(const json& body, const Done& done);
 

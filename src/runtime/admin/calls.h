@@ -36,13 +36,21 @@ Result<doc::PolicyChange, Error> confirm_policy(node::Node& node,
 Result<doc::PolicyChange, Error> rollback_policy(node::Node& node,
                                                  const doc::PolicyIdRequest& request);
 
-// --- Calls that sign with the request's `root_key` (key_commands.cc)
-Result<doc::AdminKey, Error> add_key(runtime::Engine& engine,
-                                     const doc::WithCredentials<doc::AddKeyRequest>& call);
-Result<doc::AdminKey, Error> rotate_key(runtime::Engine& engine,
-                                        const doc::Credentials& credentials);
-Result<doc::KeyRemoval, Error> remove_key(node::Node& node,
-                                          const doc::WithCredentials<doc::RemoveKeyRequest>& call);
+// --- Admin keys (key_commands.cc). The first three change nothing: the caller signs their request
+// with sign_request(), and passes the result to publish_root_records().
+Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
+                                        const doc::WithCredentials<doc::AddKeyRequest>& call);
+Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
+                                           const doc::Credentials& credentials);
+Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
+                                          const doc::RemoveKeyRequest& request);
+// Runs in the caller's process. Fails like node::sign_as_root(), or with kVersion.
+Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
+                                             const doc::RootMessage& message,
+                                             const node::RootIntent& intent);
+// Returns the key that was appointed, or else the one that was removed.
+Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
+                                                  const doc::RootMessage& message);
 // Returns nullopt if there is no file. Fails like SigningKeyFile::read().
 Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine);
 // Returns this node's admin key if it can sign.

@@ -1,10 +1,11 @@
-// The calls that sign with the root key. The caller sends that key, so access to the local API
-// alone does not give access to it.
+// The calls that change admin keys. The root key stays with the caller, so neither access to the
+// local API nor a compromised daemon gives access to it.
 //
 // A new admin key is first written to a file of its own. It replaces admin.key once its appointment
 // is stored, so a crash leaves the node with whichever key its records say that it has.
 #include "crypto/base64.h"
 #include "io/clock.h"
+#include "proto/records/codec.h"
 #include "runtime/admin/calls.h"
 #include "runtime/setup/node_directory.h"
 
@@ -15,20 +16,17 @@ using store::SigningKeyFile;
 
 constexpr std::string_view kNextAdminKeyFile = "admin-next.key";
 
-Result<crypto::NetworkSecret, Error> root_key_of(const node::Node& node,
-                                                 const doc::Credentials& credentials) {
-  ByteVector bytes = crypto::from_base64(credentials.root_key).value_or(ByteVector());
-  auto key = crypto::NetworkSecret::from(bytes);
-  crypto::wipe(bytes);
-  if (!key) return Fail(local_api::malformed_request_error());
-  if (crypto::derive_public_key(*key) == node.authority().network()) return *std::move(key);
-  return Fail(Error{Errc::kWrongNetwork, "the root key belongs to another network",
-                    "the first line of the file names its network"});
+ByteVector decode_base64(const std::string& text) {
+  return crypto::from_base64(text).value_or(ByteVector());
 }
 
-Result<doc::AdminKey, Error> appoint_new_key(runtime::Engine& engine,
-                                             const crypto::NetworkSecret& root,
-                                             const std::string& name, std::string_view passphrase) {
+Result<doc::RootMessage, Error> to_message(const Result<node::RootRequest, Error>& request) {
+  if (!request) return Fail(request.error());
+  return doc::RootMessage{.request = crypto::to_base64(records::encode(*request))};
+}
+
+Result<node::RootRequest, Error> prepare_new_key(runtime::Engine& engine, const std::string& name,
+                                                 std::string_view passphrase) {
   const store::StateStore& store = engine.startup_state().store;
   if (store.is_discarding())
     return Fail(
@@ -37,12 +35,13 @@ Result<doc::AdminKey, Error> appoint_new_key(runtime::Engine& engine,
   auto rng = runtime::kernel_rng();
   if (!rng) return Fail(rng.error());
   const auto secret = records::SigningKey::generate(*rng);
-  const records::Key key = crypto::derive_public_key(secret);
-  auto done = SigningKeyFile::write(store.directory() / kNextAdminKeyFile, secret, passphrase);
-  if (done) done = engine.node().admin_keys().appoint(io::now(), root, key, name);
-  if (done) return admin_key_row(engine.node(), key);
-  (void)store.erase(kNextAdminKeyFile);
-  return Fail(done.error());
+  auto request =
+      engine.node().admin_keys().request_appointment(crypto::derive_public_key(secret), name);
+  if (!request) return request;
+  if (auto saved = SigningKeyFile::write(store.directory() / kNextAdminKeyFile, secret, passphrase);
+      !saved)
+    return Fail(saved.error());
+  return request;
 }
 
 bool knows_all_records(node::Node& node, const std::string& admin) {
@@ -92,12 +91,10 @@ std::optional<SigningKeyFile> active_admin_key(runtime::Engine& engine) {
   return *std::move(file);
 }
 
-Result<doc::AdminKey, Error> add_key(runtime::Engine& engine,
-                                     const doc::WithCredentials<doc::AddKeyRequest>& call) {
+Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
+                                        const doc::WithCredentials<doc::AddKeyRequest>& call) {
   const auto& [request, credentials] = call;
   node::Node& node = engine.node();
-  const auto root = root_key_of(node, credentials);
-  if (!root) return Fail(root.error());
   if (active_admin_key(engine))
     return Fail(
         Error{Errc::kExists, "this node already has an admin key",
@@ -108,14 +105,12 @@ Result<doc::AdminKey, Error> add_key(runtime::Engine& engine,
       other && node.authority().is_admin(*other))
     return Fail(Error{Errc::kNameTaken, "another admin key is named " + name,
                       "choose another name with --name"});
-  return appoint_new_key(engine, *root, name, credentials.new_passphrase.value_or(""));
+  return to_message(prepare_new_key(engine, name, credentials.new_passphrase.value_or("")));
 }
 
-Result<doc::AdminKey, Error> rotate_key(runtime::Engine& engine,
-                                        const doc::Credentials& credentials) {
+Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
+                                           const doc::Credentials& credentials) {
   node::Node& node = engine.node();
-  const auto root = root_key_of(node, credentials);
-  if (!root) return Fail(root.error());
   const auto old = active_admin_key(engine);
   if (!old)
     return Fail(
@@ -143,18 +138,14 @@ Result<doc::AdminKey, Error> rotate_key(runtime::Engine& engine,
 
   const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
   if (const auto key = old->unlock(passphrase); !key) return Fail(key.error());
-  auto out = appoint_new_key(engine, *root, name, credentials.new_passphrase.value_or(passphrase));
-  if (!out) return out;
-  if (auto done = node.admin_keys().remove(io::now(), *root, *plan); !done)
-    return Fail(done.error());
-  return out;
+  const auto request =
+      prepare_new_key(engine, name, credentials.new_passphrase.value_or(passphrase));
+  return to_message(request ? node.admin_keys().request_removal(*plan, *request) : request);
 }
 
-Result<doc::KeyRemoval, Error> remove_key(node::Node& node,
-                                          const doc::WithCredentials<doc::RemoveKeyRequest>& call) {
-  const auto& [request, credentials] = call;
-  const auto root = root_key_of(node, credentials);
-  if (!root) return Fail(root.error());
+Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
+                                          const doc::RemoveKeyRequest& request) {
+  node::Node& node = engine.node();
   const auto plan = node.admin_keys().plan_removal(
       request.name,
       {.keep_all = request.keep_all, .last_good = request.last_good, .keep = request.keep});
@@ -173,13 +164,42 @@ Result<doc::KeyRemoval, Error> remove_key(node::Node& node,
   for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall())) {
     if (voided.contains(entry.record)) out.voided.push_back(audit_row(entry));
   }
-  out.done = request.yes || (out.voided.empty() && out.synced);
-  if (out.done) {
-    if (auto done = node.admin_keys().remove(io::now(), *root, *plan); !done)
-      return Fail(done.error());
-  }
   out.key = admin_key_row(node, plan->admin);
+  const bool is_confirmed = request.yes || (out.voided.empty() && out.synced);
+  if (!is_confirmed) return out;
+  const auto message = to_message(node.admin_keys().request_removal(*plan));
+  if (!message) return Fail(message.error());
+  out.root = *message;
   return out;
+}
+
+Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
+                                             const doc::RootMessage& message,
+                                             const node::RootIntent& intent) {
+  const auto request = records::decode<node::RootRequest>(decode_base64(message.request));
+  if (!request)
+    return Fail(Error{Errc::kVersion, "malformed request from the daemon", "ginnel version"});
+  const auto list = node::sign_as_root(root, *request, intent, io::wall());
+  if (!list) return Fail(list.error());
+  return doc::RootMessage{.records = crypto::to_base64(records::encode_records(*list))};
+}
+
+Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
+                                                  const doc::RootMessage& message) {
+  const std::vector<records::RecordPtr> list =
+      records::parse_records(decode_base64(message.records));
+  const auto* appointed = list.empty() ? nullptr : list.front()->get_if<records::Appointment>();
+  const auto* removal = list.empty() ? nullptr : list.back()->get_if<records::Removal>();
+  if (!appointed && !removal) return Fail(local_api::malformed_request_error());
+  if (appointed) {
+    const auto next =
+        SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
+    if (!next || next->public_key() != appointed->admin)
+      return Fail(Error{Errc::kConflict, "another `admin add` has intervened", "ginnel admin ls"});
+  }
+  if (auto done = engine.node().admin_keys().publish(io::now(), list); !done)
+    return Fail(done.error());
+  return admin_key_row(engine.node(), appointed ? appointed->admin : removal->admin);
 }
 
 }  // namespace ginnel::admin

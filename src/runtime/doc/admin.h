@@ -10,9 +10,8 @@ namespace ginnel::doc {
 // Fields of any request that signs records.
 struct Credentials {
   std::string passphrase;  // of the admin key
-  std::string root_key;    // base64
   std::optional<std::string> new_passphrase;
-  GINNEL_FIELDS(omit_empty(passphrase), omit_empty(root_key), omit_null(new_passphrase))
+  GINNEL_FIELDS(omit_empty(passphrase), omit_null(new_passphrase))
 };
 
 template <class Request>
@@ -233,6 +232,13 @@ struct AdminKey {
   GINNEL_FIELDS(name, fingerprint, or_null(node), state)
 };
 
+// An encoded node::RootRequest, or the record list that was signed for it, in base64.
+struct RootMessage {
+  std::string request;
+  std::string records;
+  GINNEL_FIELDS(omit_empty(request), omit_empty(records))
+};
+
 struct AdminKeys {
   std::vector<AdminKey> admins;
   GINNEL_FIELDS(admins)
@@ -280,9 +286,10 @@ struct KeyRemoval {
   std::vector<AuditRecord> voided;
   std::vector<std::string> lose_access;
   bool synced = false;
-  bool done = false;  // false for a preview
+  bool done = false;  // set by the CLI
   AdminKey key;
-  GINNEL_FIELDS(kept, voided, lose_access, synced, done, flatten(key))
+  RootMessage root;  // empty for a preview
+  GINNEL_FIELDS(kept, voided, lose_access, synced, done, flatten(key), flatten(root))
 };
 
 // ---- hubs and the key-value store ----

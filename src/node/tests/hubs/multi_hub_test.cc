@@ -424,9 +424,7 @@ TEST_F(MultiHubTest, RemovingAdminKeyCancelsItsTokens) {
   start_three();
   const std::string token = invite(b_);
   run_for(200ms);
-  AdminKeys& keys = hub_->node->admin_keys();
-  ASSERT_TRUE(
-      keys.remove(wire_.now(), *identity_.root_key, keys.plan_removal("hub-b", {}).value()));
+  remove_admin(*hub_->node, "hub-b", {});
   run_for(200ms);
   EXPECT_EQ(rejection_at(hub_, token, "mallory"), RejectCode::kTokenCancelled);
   EXPECT_EQ(rejection_at(c_, token, "mallory"), RejectCode::kTokenCancelled);
