@@ -282,14 +282,8 @@ std::string HeldKeys::text() const {
 
 HeldKeys held_keys(const store::StatePaths& paths) {
   std::error_code ignored;
-  HeldKeys out{std::filesystem::exists(paths.state / store::kRootKeyFile, ignored),
-               std::filesystem::exists(paths.state / store::kAdminKeyFile, ignored)};
-  const auto file = store::SigningKeyFile::read(paths.state / store::kAdminKeyFile);
-  if (!file) return out;
-  const auto store = store::StateStore::open(paths.state);
-  if (const auto own = require_identity(paths); own && store)
-    out.admin = !read_authority(*store, *own).current<records::Removal>(file->public_key());
-  return out;
+  return {std::filesystem::exists(paths.state / store::kRootKeyFile, ignored),
+          std::filesystem::exists(paths.state / store::kAdminKeyFile, ignored)};
 }
 
 Result<void, Error> move_root_key(const store::StatePaths& paths, const std::filesystem::path& to) {

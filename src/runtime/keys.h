@@ -40,7 +40,7 @@ records::Authority read_authority(const store::StateStore& store, const store::I
 // The keys in a state directory that have authority over the network.
 struct HeldKeys {
   bool root = false;
-  bool admin = false;  // one that was not removed
+  bool admin = false;  // even a removed one counts, since a thief can withhold its removal
 
   // Such as "the root key and an admin key"; empty if there is none.
   std::string text() const;

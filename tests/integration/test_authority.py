@@ -204,6 +204,21 @@ def test_doctor_warns_until_the_keys_are_moved(hub):
     wait_for("the warning clears", lambda: not warns_of_keys(hub))
 
 
+def test_removed_key_is_deleted(hub):
+    key, root = Path(hub.dir, "state", "admin.key"), ("--root-key", hub.dir + ".root")
+    hub.run("admin", "move-root", root[1])
+    laptop = start_peer(hub.program, hub.workdir, "laptop", hub.run("invite"))
+    laptop.run("admin", "add", *root)
+    copy = shutil.copy(key, hub.workdir)
+    laptop.run("admin", "remove", "hub-a", "--keep-all", *root)
+    wait_for("the hub deletes its key", lambda: not list(key.parent.glob("admin*")))
+    hub.stop()
+    shutil.copy(copy, key)  # as if from a backup
+    assert warns_of_keys(hub)
+    hub.up()
+    assert not key.exists() and not warns_of_keys(hub)
+
+
 def test_hub_token_gives_no_hub_a_secret(net):
     token = net.admin.run("invite", "--hub").strip()
     secret = base64.urlsafe_b64decode(token.removeprefix("ginnel1-") + "==")[34:66]

@@ -291,7 +291,8 @@ std::vector<Command> admin_key_commands() {
        .run = run_admin_remove,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
-                "there are any. Run it again to correct a mistake."},
+                "there are any. Run it again to correct a mistake. The node that holds the key "
+                "deletes it."},
       {.name = "admin ls",
        .summary = "List the admin keys",
        .examples = {"ginnel admin ls"},

@@ -170,6 +170,8 @@ struct HubNamesChanged {};
 
 // A hub has stored every administrative record that this node has published.
 struct RecordsDelivered {};
+// The root key has removed an admin key, which may be this node's.
+struct AdminKeyRemoved {};
 // Our own name, overlay addresses or session key have changed: see Node::self().
 struct SelfChanged {};
 // A session key rotation completed or failed.
@@ -208,7 +210,8 @@ using EventVariant =
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
-                 ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered, KvCompleted>;
+                 ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
+                 AdminKeyRemoved, KvCompleted>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -90,6 +90,7 @@ void RecordService::commit(const Id& source) {
     // This can change a link's scope, and bring back records that this node has rejected or
     // dropped.
     if (record->signer_type() == records::SignerType::kRoot) replicator_.sync_all();
+    if (record->get_if<records::Removal>()) emit(AdminKeyRemoved{});
     if (type == kAdded && config_.hub) log(*record);
     if (type == kAdded && source == self_.id && record->get_if<records::Lease>()) {
       unannounced_.push_back(record);

@@ -20,7 +20,9 @@ constexpr Nanoseconds kTransferTimeout = 25s;
 AdminApi::AdminApi(runtime::Engine& engine)
     : engine_(engine), node_(engine.node()), alarm_(engine.loop().add_alarm([this] {
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
-      })) {}
+      })) {
+  update_key_files(engine_);
+}
 
 void AdminApi::publish(const json& body, const Done& done) {
   const Step await_history = [this]() -> Response {
@@ -65,6 +67,7 @@ void AdminApi::transfer(const json& body, const Done& done) {
 
 void AdminApi::handle(const node::Event& event) {
   if (std::holds_alternative<node::RecordsDelivered>(event)) engine_.loop().set(alarm_, io::now());
+  if (std::holds_alternative<node::AdminKeyRemoved>(event)) update_key_files(engine_);
   const auto* completed = std::get_if<node::KvCompleted>(&event);
   if (!completed || !transfers_.contains(completed->call)) return;
   const Done done = transfers_.extract(completed->call).mapped();
@@ -104,7 +107,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
     job.awaits_delivery = records.pending_ticket() != ticket;
     if (!job.awaits_delivery) continue;
     if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
-    (void)read_admin_key(engine_);  // installs a new key
+    update_key_files(engine_);
   }
   if (io::now() - job.since < job.delivery_timeout) return std::nullopt;
   return Response(Fail(Error{

@@ -51,6 +51,8 @@ Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
 // Returns the key that was appointed, or else the one that was removed.
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message);
+// Erases a key that was removed, and installs one that was appointed.
+void update_key_files(runtime::Engine& engine);
 // Returns nullopt if there is no file. Fails like SigningKeyFile::read().
 Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine);
 // Returns this node's admin key if it can sign.

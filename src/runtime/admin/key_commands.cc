@@ -44,6 +44,13 @@ Result<node::RootRequest, Error> prepare_new_key(runtime::Engine& engine, const 
   return request;
 }
 
+// The new key, once it is appointed.
+std::optional<SigningKeyFile> read_appointed_key(runtime::Engine& engine) {
+  auto next = SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
+  if (!next || !engine.node().authority().is_admin(next->public_key())) return std::nullopt;
+  return *std::move(next);
+}
+
 bool knows_all_records(node::Node& node, const std::string& admin) {
   return node.admin_keys().plan_removal(admin, {.keep_all = true}).has_value();
 }
@@ -64,17 +71,26 @@ records::Authority authority_after(const node::Node& node, const node::RemovalPl
 
 }  // namespace
 
+// A failure is retried at the next start or command. Until then, `doctor` reports the file.
+void update_key_files(runtime::Engine& engine) {
+  const store::StateStore& store = engine.startup_state().store;
+  if (store.is_discarding()) return;
+  const bool has_next = read_appointed_key(engine).has_value();
+  if (has_next && engine.disk_error()) return;  // the rotation is not stored yet
+  const auto path = store.directory() / store::kAdminKeyFile;
+  const auto file = SigningKeyFile::read(path);
+  if (file && engine.node().authority().current<records::Removal>(file->public_key()))
+    (void)store.erase(store::kAdminKeyFile);
+  if (has_next) io::rename_file(store.directory() / kNextAdminKeyFile, path);
+}
+
 Result<std::optional<SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine) {
   const store::StateStore& store = engine.startup_state().store;
   if (store.is_discarding()) return std::optional<SigningKeyFile>();
+  update_key_files(engine);
+  if (auto next = read_appointed_key(engine)) return next;
   const auto path = store.directory() / store::kAdminKeyFile;
-  const auto next_path = store.directory() / kNextAdminKeyFile;
   std::error_code error;
-  if (auto next = SigningKeyFile::read(next_path);
-      next && engine.node().authority().is_admin(next->public_key())) {
-    if (!engine.disk_error()) io::rename_file(next_path, path);
-    return std::optional(*std::move(next));
-  }
   if (!std::filesystem::exists(path, error) && !error) return std::optional<SigningKeyFile>();
   auto file = SigningKeyFile::read(path);
   if (!file) return Fail(file.error());
