@@ -377,6 +377,25 @@ def test_stolen_admin_key(net):
     wait_for("an earlier token works", lambda: allows(carol, "alice"))
 
 
+def test_removal_lists_what_needs_attention(net):
+    admin = net.admin
+    join(admin, "db")
+    wait_for("the enrollment", lambda: entry(admin, "db"))
+    admin.run("invite")
+    token_id = last_good = history(admin, "--admin", "admin")[-1]
+    admin.run("revoke", "--retire", "db")
+    admin.run("kv", "move", "hub-b")
+    net.hub_a.run("admin", "add", "--name", "rescue", *net.root)
+    start_peer(admin.program, net.hub_a.workdir + "/other", "db", net.hub_a.run("invite"))
+
+    report = net.hub_a.run("admin", "remove", "admin", "--last-good", last_good, "--yes", *net.root)
+    for text in (f"--cancel ID`: {token_id}\n", "by its Id: db\n", "ginnel kv move"):
+        assert text in report
+    assert "hub recover" not in report
+    net.hub_a.run("kv", "move")
+    net.hub_a.run("kv", "put", "a", "1")
+
+
 def test_thief_replaces_every_hub(net):
     alice, thief = net.start("alice"), net.admin
     last_good = history(thief, "--admin", "admin")[-1]

@@ -98,6 +98,21 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
   return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
 }
 
+std::string follow_up_text(const doc::KeyRemoval& removal) {
+  std::string out = names_line(
+      removal.open_tokens,
+      "a stolen hub could hide the removal from nodes that join with these older tokens; replace "
+      "them, using `ginnel invite --cancel ID`");
+  out += names_line(removal.name_conflicts,
+                    "these names were taken meanwhile; find both nodes with `ginnel nodes`, and "
+                    "revoke or rename one by its Id");
+  if (removal.store_stopped)
+    out += "the key-value store may be stopped; restart it with `ginnel kv move`\n";
+  if (removal.recovery_voided)
+    out += "the key has restarted the election; if there is no Master, run `ginnel hub recover`\n";
+  return out;
+}
+
 std::string removal_text(const doc::KeyRemoval& removal) {
   const bool is_done = removal.done;
   std::string out = is_done ? "removed " + admin_key_text(removal.key) + "\n" : "";
@@ -106,8 +121,9 @@ std::string removal_text(const doc::KeyRemoval& removal) {
            records_table(removal.voided);
   if (!removal.synced)
     out += "this node was not in sync with a hub; any record that it lacks is not kept\n";
-  return out + names_line(removal.lose_access,
-                          is_done ? "these nodes lost access" : "these nodes would lose access");
+  out += names_line(removal.lose_access,
+                    is_done ? "these nodes lost access" : "these nodes would lose access");
+  return out + follow_up_text(removal);
 }
 
 Outcome run_admin_remove(Context& context, const Arguments& arguments) {

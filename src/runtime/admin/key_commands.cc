@@ -69,6 +69,27 @@ records::Authority authority_after(const node::Node& node, const node::RemovalPl
   return out;
 }
 
+// Finds what the removal leaves for the operator to do.
+void add_follow_ups(const node::Node& node, const records::Authority& after, doc::KeyRemoval& out) {
+  const records::Registry registry(after, node.self().identity_key);
+  for (const records::RecordPtr& record : after.all<records::Invitation>()) {
+    if (registry.state_of(*record, io::wall()) == records::InvitationState::kOpen)
+      out.open_tokens.push_back(records::short_id(record->hash));
+  }
+  std::map<std::string, int> holders;
+  for (const records::Member& member : registry.members()) {
+    if (member.verdict != records::Verdict::kValid || member.membership.terms().is_ephemeral)
+      continue;
+    if (++holders[member.name] == 2) out.name_conflicts.push_back(member.name);
+  }
+  // A move stops the old generation permanently, even if its records are void.
+  const auto location = after.store_location();
+  out.store_stopped =
+      location != node.authority().store_location() || (location && location->successor);
+  out.recovery_voided =
+      after.all<records::Recovery>().size() < node.authority().all<records::Recovery>().size();
+}
+
 }  // namespace
 
 // A failure is retried at the next start or command. Until then, `doctor` reports the file.
@@ -181,6 +202,7 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
     if (voided.contains(entry.record)) out.voided.push_back(audit_row(entry));
   }
   out.key = admin_key_row(node, plan->admin);
+  add_follow_ups(node, after, out);
   const bool is_confirmed = request.yes || (out.voided.empty() && out.synced);
   if (!is_confirmed) return out;
   const auto message = to_message(node.admin_keys().request_removal(*plan));

@@ -285,11 +285,16 @@ struct KeyRemoval {
   std::size_t kept = 0;
   std::vector<AuditRecord> voided;
   std::vector<std::string> lose_access;
+  std::vector<std::string> open_tokens;     // their nodes do not wait for the removal
+  std::vector<std::string> name_conflicts;  // names that several members then have
+  bool store_stopped = false;
+  bool recovery_voided = false;
   bool synced = false;
   bool done = false;  // set by the CLI
   AdminKey key;
   RootMessage root;  // empty for a preview
-  GINNEL_FIELDS(kept, voided, lose_access, synced, done, flatten(key), flatten(root))
+  GINNEL_FIELDS(kept, voided, lose_access, open_tokens, name_conflicts, store_stopped,
+                recovery_voided, synced, done, flatten(key), flatten(root))
 };
 
 // ---- hubs and the key-value store ----
