@@ -257,6 +257,22 @@ def test_enrollment_and_renewal_with_all_keys_offline(net, skew_library):
     wait_for("bob reaches alice", lambda: reaches(bob, "alice"))
 
 
+def test_admin_and_root_key_work_after_120_days_offline(net, skew_library):
+    spare = net.start("spare")
+    join(net.admin, "fired")
+    wait_for("the enrollment", lambda: entry(net.admin, "fired"))
+    nodes = (net.hub_a, net.admin, spare)
+    for node in (*nodes, net.hub_b):
+        node.stop()
+        node.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(120 * DAY)}
+    for node in nodes:
+        node.up()
+    net.admin.run("revoke", "fired")
+    wait_for("an ordinary node stays out", lambda: spare.health("E_CERTIFICATE"))
+    spare.run("admin", "add", *net.root)
+    spare.run("revoke", "admin")
+
+
 def test_stolen_hub_with_a_spent_token(net):
     net.admin.run("policy", "apply", "-", "--confirm", input=RULES)
     first, second = (net.admin.run("invite", "--tag", "role=ops") for _ in range(2))

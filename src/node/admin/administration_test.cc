@@ -65,6 +65,25 @@ TEST_F(AdministrationTest, NetworkRunsForYearsWithoutAnAdmin) {
   EXPECT_FALSE(add("carol", token, "hub-b"));
 }
 
+TEST_F(AdministrationTest, OnlyAnAdminsNodeRenewsAnExpiredLease) {
+  ASSERT_TRUE(add("pc", invite()) && add("mallory", invite()));
+  wait(2s);
+  for (const char* name : {"admin", "pc", "mallory"}) stop(name);
+  for (int i = 0; i < 3; ++i) {
+    skip_ahead(40 * 24h);
+    wait(70s);
+  }
+  for (const char* name : {"admin", "pc", "mallory"}) restart(name);
+  wait(5s);
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  EXPECT_LT(at("pc").self().not_after, wall());
+
+  for (const char* name : {"pc", "mallory"}) appoint(name);
+  wait(25s);
+  EXPECT_TRUE(at("pc").admin().revoke(now(), "admin"));
+  EXPECT_LT(at("mallory").self().not_after, wall());
+}
+
 TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
   const std::string token = invite();
   ASSERT_TRUE(add("alice", token, "hub-b") && add("bob", invite(), "hub-b"));

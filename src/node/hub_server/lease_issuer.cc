@@ -299,8 +299,10 @@ void LeaseIssuer::renew(Instant now, Session& session, const Membership& present
   });
   const bool is_readmitted =
       confirmation && wall(now) < records::to_wall(confirmation->time) + presented.lifetime();
+  // There may be no other admin to readmit it.
+  const bool is_admin = authority_.admin_key_of(presented.id()) != nullptr;
   if (std::ranges::none_of(leases, [&](const Membership& lease) {
-        return is_readmitted || wall(now) < lease.not_after();
+        return is_readmitted || is_admin || wall(now) < lease.not_after();
       }))
     return;
 

@@ -82,6 +82,7 @@ class RecordService : Component {
 
   // The records that make a hub one, in dependency order.
   std::vector<records::RecordPtr> proof_of_hub(const Id& hub) const;
+  bool is_admin_node() const { return authority_.admin_key_of(self_.id) != nullptr; }
   void send_proof(Instant now, Session& session);
   void handle_proof(Instant now, Session& session, ConstBytes body);
   // `list` must fit kFrameRecordsBytes.

@@ -150,7 +150,10 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
   if (is_revoked) deregistration_.handle_revoked(session);
   // The other node may not know a new hub, or that an admin key was removed.
   const bool is_unconfirmed = rejected->code == RejectCode::kUnconfirmed;
-  if ((is_revoked || is_unconfirmed) &&
+  // A hub renews an admin's expired lease, but may not know of the appointment.
+  const bool is_renewable =
+      rejected->code == RejectCode::kCertificateExpired && records_.is_admin_node();
+  if ((is_revoked || is_unconfirmed || is_renewable) &&
       (session.id || session.is_to_hub() || session.has_genuine_certificate))
     records_.send_proof(now, session);
   if (session.is_to_hub() && !session.is_to_online_hub()) {
