@@ -246,6 +246,11 @@ bool has_identity(const store::StatePaths& paths) {
   return std::filesystem::exists(paths.state / "enrollment.json", ignored);
 }
 
+Error existing_node_error(const store::StatePaths& paths) {
+  return {Errc::kExists, paths.state.string() + " already contains a node",
+          "choose another directory with --dir"};
+}
+
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
   const auto own = require_identity(paths);
   if (!own) return Fail(own.error());
@@ -368,10 +373,7 @@ Result<kv::Entries, Error> read_exported_store(std::string_view text) {
 }
 
 Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::string_view text) {
-  if (has_identity(paths)) {
-    return Fail(Error{Errc::kExists, paths.state.string() + " already contains a node",
-                      "choose another directory with --dir"});
-  }
+  if (has_identity(paths)) return Fail(existing_node_error(paths));
   // A database without an identity may be another node's, so it must not be merged.
   auto document = decode_export(text);
   if (!document) return Fail(document.error());

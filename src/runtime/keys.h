@@ -33,6 +33,7 @@ struct KeyInfo {
 // Errors: kNotJoined, kKeyUnreadable, kKeyFileMode, kPermission.
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths);
 bool has_identity(const store::StatePaths& paths);
+Error existing_node_error(const store::StatePaths& paths);
 
 // Reads the stored record set, skipping whatever is unreadable.
 records::Authority read_authority(const store::StateStore& store, const store::Identity& own);

@@ -35,11 +35,19 @@ struct InitOptions {
   std::optional<Endpoint> listen;
   std::string public_address;  // comma-separated "HOST:PORT" list; optional
   std::optional<Prefix> cidr;
+  // If set, this node is a peer that keeps the network's keys, and the file is created for the
+  // first hub, which has `hub_name` and `public_address`.
+  std::filesystem::path first_hub_file{};
+  std::string hub_name{};
 };
 // Creates an identity and, if missing, ginnel.toml. Leaves an existing node unchanged. If
 // network.secret_file is set, the node joins that secret's network. Errors: kUsage, kPermission,
-// kFile, kKeyUnreadable, kKeyFileMode, kSecretWeak, kConfig*.
+// kExists, kFile, kKeyUnreadable, kKeyFileMode, kSecretWeak, kConfig*.
 Result<NodeSummary, Error> init_node(const InitOptions& options);
+// Whether `text` is from InitOptions::first_hub_file, as opposed to a backup.
+bool is_first_hub_file(std::string_view text);
+// Creates the hub of such a file. Fails like init_node().
+Result<NodeSummary, Error> init_first_hub(const store::StatePaths& paths, std::string_view text);
 
 struct JoinOptions {
   store::StatePaths paths;

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.daemon import Daemon, add_hub, copy_state, join, online_hubs, root_key, start_hub, start_peer
+from support.daemon import Daemon, add_hub, copy_state, disable_tun, join, online_hubs, root_key, start_hub, start_peer
 from support.polling import TIMEOUT, wait_for
 from support.ports import free_port
 
@@ -217,6 +217,34 @@ def test_removed_key_is_deleted(hub):
     assert warns_of_keys(hub)
     hub.up()
     assert not key.exists() and not warns_of_keys(hub)
+
+
+def test_network_created_on_a_laptop(ginnel, workdir):
+    laptop, hub, file = Daemon(ginnel, f"{workdir}/laptop"), Daemon(ginnel, f"{workdir}/hub"), Path(workdir, "hub.node")
+    init = ("init", "--first-hub", file, "--public", f"127.0.0.1:{free_port()}", "--network", "lab", "--cidr", "10.9.0.0/24")
+    laptop.run(*init, "--name", "laptop")
+    assert "E_EXISTS" in laptop.call(*init).stderr and file.stat().st_mode & 0o777 == 0o600
+    text = file.read_text()
+    file.write_text(text[:30] + text[30:60].swapcase() + text[60:])
+    assert "damaged" in hub.call("init", "--from", file).stderr
+    file.write_text(text)
+    hub.run("init", "--from", file)
+    for key in ("root.key", "admin.key"):
+        secret = base64.b64decode(Path(laptop.dir, "state", key).read_text().split()[-1])
+        assert secret not in base64.b64decode(text.removeprefix("ginnel-first-hub-"))
+    assert not warns_of_keys(hub)
+
+    for node in (hub, laptop):
+        disable_tun(node)
+        node.up()
+    alice = start_peer(ginnel, workdir, "alice", laptop.run("invite"))
+    wait_for("a Master", lambda: master_name(alice) == "hub" and reaches(alice, "laptop"))
+    assert alice.status()["network"] == "lab" and alice.status()["self"]["addresses"][0].startswith("10.9.0.")
+    alice.run("kv", "put", "a", "1")
+    assert "fork" not in laptop.run("audit")
+    laptop.run("admin", "add", "--replace")
+    laptop.run("revoke", "alice")
+    assert "E_DENIED" in hub.call("invite").stderr
 
 
 def test_hub_token_gives_no_hub_a_secret(net):

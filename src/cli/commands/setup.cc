@@ -90,10 +90,23 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
   return 0;
 }
 
+Outcome init_first_hub(Context& context, const Arguments& arguments, Bytes file) {
+  const auto created =
+      runtime::init_first_hub(state_paths(context, arguments), as_string_view(file));
+  crypto::wipe(file);
+  if (!created) return Fail(created.error());
+  print_note(context, arguments,
+             "delete every copy of " + arguments.get("--from") +
+                 ": it contains this hub's private keys, and must not be used again");
+  return print_summary(context, arguments, *created, "Initialized node", "up");
+}
+
 Outcome restore(Context& context, const Arguments& arguments) {
   const io::ReadOptions options{.bytes_max = runtime::kExportBytesMax, .secret = true};
   auto bytes = io::read_file(arguments.get("--from"), options);
   if (!bytes) return Fail(bytes.error());
+  if (runtime::is_first_hub_file(as_string_view(*bytes)))
+    return init_first_hub(context, arguments, *bytes);
   const auto created =
       runtime::restore_node(state_paths(context, arguments), as_string_view(*bytes));
   if (created)
@@ -111,7 +124,8 @@ Outcome run_init(Context& context, const Arguments& arguments) {
   const auto network = name_flag(arguments, "--network", "init");
   const auto listen = listen_flag(arguments, "init");
   const auto public_address = public_flag(arguments, "init");
-  for (const auto* text : {&name, &network, &public_address})
+  const auto hub_name = name_flag(arguments, "--hub-name", "init");
+  for (const auto* text : {&name, &network, &hub_name, &public_address})
     if (!*text) return Fail(text->error());
   if (!listen) return Fail(listen.error());
   runtime::InitOptions options{state_paths(context, arguments),
@@ -120,7 +134,13 @@ Outcome run_init(Context& context, const Arguments& arguments) {
                                *name,
                                *listen,
                                *public_address,
-                               std::nullopt};
+                               std::nullopt,
+                               arguments.get("--first-hub"),
+                               hub_name->empty() ? "hub" : *hub_name};
+  if (arguments.has("--first-hub") && (options.first_hub_file.empty() || public_address->empty()))
+    return Fail(usage("init", "--first-hub requires a file, and the hub's address in --public"));
+  if (arguments.has("--hub-name") && !arguments.has("--first-hub"))
+    return Fail(usage("init", "--hub-name requires --first-hub"));
   if (arguments.has("--cidr")) {
     options.cidr = Prefix::parse(arguments.get("--cidr"));
     const auto& cidr = options.cidr;
@@ -129,6 +149,10 @@ Outcome run_init(Context& context, const Arguments& arguments) {
   }
   const auto created = runtime::init_node(options);
   if (!created) return Fail(created.error());
+  if (arguments.has("--first-hub"))
+    print_note(context, arguments,
+               "move " + arguments.get("--first-hub") +
+                   " to the hub, and run `ginnel init --from FILE` and `ginnel up` there");
   if (!name->empty() && *name != created->name) {
     context.err << "ginnel: init: this node already exists and keeps the name " << created->name
                 << "\n";
@@ -442,30 +466,41 @@ std::vector<Command> setup_commands() {
       .flags = {{.name = "--hub", .description = "join as a hub"}, listen, public_address}};
   std::vector<Command> out{
       {.name = "init",
-       .summary = "Create a network with this node as its first hub",
+       .summary = "Create a network and its first hub",
        .examples = {"ginnel init --hub --name hub-a --public 203.0.113.9:7700",
-                    "ginnel init --hub --network home --public 203.0.113.9:7700",
+                    "ginnel init --first-hub hub.node --public 203.0.113.9:7700",
                     "ginnel init --from alice.node"},
-       .groups = {{.title = "Identity",
-                   .flags = {name,
-                             listen,
-                             {.name = "--from",
-                              .value = "FILE",
-                              .description = "restore a node from `ginnel hub backup` output"}}},
-                  {.title = "Network",
-                   .flags = {{.name = "--hub",
-                              .description = "create a network with this node as its first hub"},
-                             {.name = "--network",
-                              .value = "NAME",
-                              .description = "network name",
-                              .default_value = "generated"},
-                             {.name = "--cidr",
-                              .value = "CIDR",
-                              .description = "overlay IPv4 range",
-                              .default_value = "a free 10.X.0.0/16"},
-                             public_address}}},
+       .groups =
+           {{.title = "Identity",
+             .flags = {name,
+                       listen,
+                       {.name = "--from",
+                        .value = "FILE",
+                        .description = "take the node from --first-hub or `ginnel hub backup`"}}},
+            {.title = "Network",
+             .flags =
+                 {{.name = "--hub",
+                   .description = "create a network with this node as its first hub"},
+                  {.name = "--first-hub",
+                   .value = "FILE",
+                   .description =
+                       "keep the network's keys on this peer, and write the first hub to FILE"},
+                  {.name = "--hub-name",
+                   .value = "NAME",
+                   .description = "name of that hub",
+                   .default_value = "hub"},
+                  {.name = "--network",
+                   .value = "NAME",
+                   .description = "network name",
+                   .default_value = "generated"},
+                  {.name = "--cidr",
+                   .value = "CIDR",
+                   .description = "overlay IPv4 range",
+                   .default_value = "a free 10.X.0.0/16"},
+                  public_address}}},
        .exits = {1, 4, 7},
        .run = run_init,
+       .conflicts = {{"--hub", "--first-hub"}},
        .standalone = {"--from"}},
       {.name = "invite",
        .summary = "Create a join token (admin)",

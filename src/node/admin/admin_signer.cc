@@ -19,10 +19,13 @@ Error invalid_record_error() {
           "names have 1 to 63 characters from a-z, 0-9 and -"};
 }
 
-// The chain of the key from `init` begins with the first hub's invitation.
+// The chain of the key from `init` begins with the invitation of its own node.
 void AdminSigner::start(const PersistentState& stored) {
   head_ = records::decode<records::Hash>(stored.admin_head);
-  if (!head_ && self_.provenance.is_direct) head_ = self_.provenance.invitation;
+  const auto certificate = records::parse_certificate(own_.chain);
+  const bool is_founder =
+      certificate && certificate->appointment->as<records::Appointment>().holder == self_.id;
+  if (!head_ && is_founder) head_ = self_.provenance.invitation;
 }
 
 records::RecordPtr AdminSigner::appointment() const {

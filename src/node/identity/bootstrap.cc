@@ -3,6 +3,67 @@
 #include "proto/raft/hard_state.h"
 
 namespace ginnel::node {
+namespace {
+
+// Signs the records of a new network, which all have the same time.
+class Founding {
+ public:
+  Founding(const LocalIdentity& founder, const CreateNetworkOptions& options, Wall wall)
+      : founder_(founder),
+        root_(records::root_key(*founder.root_key)),
+        admin_(founder.admin_key ? *founder.admin_key : root_),
+        header_{records::next_version(wall, 0), records::to_seconds(wall)},
+        admin_header_(header_),
+        range_(options.overlay_v4),
+        appointment_(records::sign_record(
+            root_, founder.network, header_,
+            records::Appointment{crypto::derive_public_key(admin_),
+                                 options.name,
+                                 founder.id(),
+                                 {options.network_name, options.overlay_v4}})) {}
+
+  // Returns the certificate of `node`. Its invitation is direct if `token` is its identity key.
+  std::optional<ByteVector> certify(const LocalIdentity& node, const std::string& name,
+                                    const records::SigningKey& token, const LocalIdentity& issuer) {
+    const auto address =
+        find_free_address(node.id(), range_, [&](const Address& x) { return x != taken_; });
+    if (!appointment_ || !address || !wire::is_valid_name(name)) return std::nullopt;
+    taken_ = *address;
+
+    records::Certificate out;
+    out.appointment = appointment_;
+    out.invitation = records::sign_record(
+        admin_, founder_.network, admin_header_,
+        records::Invitation{.key = crypto::derive_public_key(token),
+                            .role = node.role,
+                            .expiry = token == node.identity ? 0 : header_.time + 1});
+    admin_header_ = {admin_header_.version + 1, header_.time, out.invitation->hash};
+    out.lease = records::sign_record(
+        issuer.identity, founder_.network, header_,
+        records::Lease{
+            .enrollment = records::sign_enrollment(*out.invitation, token, node.identity, name),
+            .ipv4 = *address,
+            .enrolled_at = header_.time,
+            .expiry =
+                records::to_seconds(records::to_wall(header_.time) + records::kLeaseLifetime)});
+    out.session = crypto::derive_public_key(node.session);
+    out.sequence = header_.version;
+    out.name = name;
+    return records::sign_certificate(out, node.identity);
+  }
+
+ private:
+  const LocalIdentity& founder_;
+  const records::SigningKey root_;
+  const records::SigningKey& admin_;
+  const records::Header header_;
+  records::Header admin_header_;  // of the next invitation
+  const Prefix range_;
+  const records::RecordPtr appointment_;
+  Address taken_;
+};
+
+}  // namespace
 
 std::optional<Address> find_free_address(const Id& id, const Prefix& range,
                                          const std::function<bool(const Address&)>& is_free,
@@ -25,35 +86,20 @@ LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng
 
 std::optional<ByteVector> certify_directly(const LocalIdentity& own,
                                            const CreateNetworkOptions& options, Wall wall) {
-  const auto address =
-      find_free_address(own.id(), options.overlay_v4, [](const Address&) { return true; });
-  if (!address) return std::nullopt;
-  const records::SigningKey root = records::root_key(*own.root_key);
-  const records::SigningKey& admin = own.admin_key ? *own.admin_key : root;
-  const records::Header header{records::next_version(wall, 0), records::to_seconds(wall)};
+  return Founding(own, options, wall).certify(own, options.name, own.identity, own);
+}
 
-  records::Certificate out;
-  out.appointment =
-      records::sign_record(root, own.network, header,
-                           records::Appointment{crypto::derive_public_key(admin),
-                                                options.name,
-                                                own.id(),
-                                                {options.network_name, options.overlay_v4}});
-  if (!out.appointment) return std::nullopt;
-  out.invitation = records::sign_record(
-      admin, own.network, header,
-      records::Invitation{.key = crypto::derive_public_key(own.identity), .role = own.role});
-  out.lease = records::sign_record(
-      own.identity, own.network, header,
-      records::Lease{.enrollment = records::sign_enrollment(*out.invitation, own.identity,
-                                                            own.identity, options.name),
-                     .ipv4 = *address,
-                     .enrolled_at = header.time,
-                     .expiry = records::to_seconds(wall + records::kLeaseLifetime)});
-  out.session = crypto::derive_public_key(own.session);
-  out.sequence = header.version;
-  out.name = options.name;
-  return records::sign_certificate(out, own.identity);
+std::optional<LocalIdentity> certify_with_hub(LocalIdentity& founder,
+                                              const CreateNetworkOptions& options,
+                                              const std::string& hub_name, Rng& rng, Wall wall) {
+  LocalIdentity hub = make_identity(Role::kHub, founder.network, rng);
+  Founding founding(founder, options, wall);
+  auto hub_chain = founding.certify(hub, hub_name, hub.identity, hub);
+  auto own_chain = founding.certify(founder, options.name, records::SigningKey::generate(rng), hub);
+  if (!hub_chain || !own_chain) return std::nullopt;
+  hub.chain = *std::move(hub_chain);
+  founder.chain = *std::move(own_chain);
+  return hub;
 }
 
 std::optional<LocalIdentity> create_network(const CreateNetworkOptions& options, Rng& rng,

@@ -33,6 +33,12 @@ std::optional<ByteVector> certify_directly(const LocalIdentity& own,
 std::optional<LocalIdentity> create_network(const CreateNetworkOptions& options, Rng& rng,
                                             Wall wall);
 
+// Certifies `founder`, which has both keys, together with a new first hub. Returns that hub's
+// identity, which has neither. Fails like certify_directly().
+std::optional<LocalIdentity> certify_with_hub(LocalIdentity& founder,
+                                              const CreateNetworkOptions& options,
+                                              const std::string& hub_name, Rng& rng, Wall wall);
+
 // Returns the `election` record that makes the first hub the only voter. Call it only when creating
 // the network: a second use can produce two Masters.
 ByteVector bootstrap_election(const LocalIdentity& first_hub);

@@ -27,24 +27,27 @@ std::string listen_literal(const Endpoint& endpoint) {
   return "[\"udp://" + endpoint.text() + "\"]";
 }
 
-Result<void, Error> save_new_network(const store::StateStore& store,
-                                     const node::LocalIdentity& founder, const std::string& name) {
+Result<void, Error> save_network_keys(const store::StateStore& store,
+                                      const node::LocalIdentity& founder, const std::string& name) {
   using store::SigningKeyFile;
   const std::string comment =
       "# The root key of the Ginnel network " + name +
       ".\n# It appoints and removes admin keys, and cannot be replaced. Keep it offline.\n";
   auto saved = SigningKeyFile::write(store.directory() / store::kRootKeyFile,
                                      records::root_key(*founder.root_key), "", comment);
-  if (saved)
-    saved = SigningKeyFile::write(store.directory() / store::kAdminKeyFile, *founder.admin_key);
-  if (saved) saved = kv::set_store_files_aside(store.directory());
+  if (!saved) return saved;
+  return SigningKeyFile::write(store.directory() / store::kAdminKeyFile, *founder.admin_key);
+}
+
+Result<void, Error> save_first_hub(const store::StateStore& store, const node::LocalIdentity& hub) {
+  auto saved = kv::set_store_files_aside(store.directory());
   if (!saved) return saved;
   const kv::StoreAddress first;
   kv::SqliteStorage storage(store.directory(), first);
   if (const kv::Response created = kv::Store(storage, first.generation).execute(kv::Load());
       !created.ok())
     return Fail(Error{Errc::kFile, created.detail, "check the state directory"});
-  return store.put("election", node::bootstrap_election(founder));
+  return store.put("election", node::bootstrap_election(hub));
 }
 
 }  // namespace
@@ -129,9 +132,12 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
     const ByteVector no_loss = node::write_policy_loss(node::PolicyLoss::kNone);
     if (auto put = store->put(node::kPolicyLossRecord, no_loss); !put) return Fail(put.error());
   }
-  if (founder) {
-    if (auto saved = save_new_network(*store, *founder, identity.enrollment.network_name); !saved)
+  if (founder && founder->admin_key) {
+    if (auto saved = save_network_keys(*store, *founder, identity.enrollment.network_name); !saved)
       return Fail(saved.error());
+  }
+  if (founder && founder->role == Role::kHub) {
+    if (auto saved = save_first_hub(*store, *founder); !saved) return Fail(saved.error());
   }
   if (auto saved = store::save_identity(*store, identity); !saved) return Fail(saved.error());
   NodeSummary summary = summarize_identity(identity);

@@ -36,7 +36,8 @@ Result<std::string, Error> with_entries(std::string text, const std::vector<Conf
                                         const store::StatePaths& paths);
 std::string with_hub_section(std::string text, bool hub);
 
-// `founder` is set for the first hub of a new network. Errors: kFile, kPermission.
+// `founder` is set for the first hub of a new network, and for the node that has its keys. Errors:
+// kFile, kPermission.
 Result<NodeSummary, Error> write_node_directory(const store::StatePaths& paths,
                                                 const store::Identity& identity,
                                                 const std::string& config_text,
