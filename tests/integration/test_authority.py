@@ -473,6 +473,18 @@ def test_admin_restored_from_a_backup(net):
     wait_for("both branches stand", lambda: set(entry(net.hub_a, "hub-b")["tags"]) == {"before", "after", "rotated"})
 
 
+def test_admin_resets_a_fencing_token(net):
+    alice = net.start("alice")
+    alice.run("kv", "put", "leader", "alice", "--fence", str(2**63 - 1))
+    assert "E_FENCED" in net.admin.call("kv", "put", "leader", "admin", "--fence", "7").stderr
+    for node in (alice, net.hub_a):
+        assert "E_DENIED" in node.call("kv", "put", "leader", "--reset-fence").stderr
+    net.admin.run("kv", "put", "leader", "--reset-fence", "--fence", "7")
+    assert alice.run("kv", "get", "leader").strip() == "alice"
+    assert "E_FENCED" in alice.call("kv", "put", "leader", "stale", "--fence", "6").stderr
+    alice.run("kv", "put", "leader", "new", "--fence", "7")
+
+
 def test_passphrases(hub):
     def succeeds(command, **variables):
         hub.environment = {f"GINNEL_{name}": value for name, value in variables.items()}

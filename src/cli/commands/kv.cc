@@ -68,6 +68,12 @@ Outcome get_key(Context& context, const Arguments& arguments) {
   return 0;
 }
 
+int print_revision(Context& context, const Arguments& arguments, std::uint64_t revision) {
+  const doc::Object document{{"key", arguments.positional[0]}, {"revision", revision}};
+  return print_either(context, arguments, doc::encode_output(document),
+                      std::to_string(revision) + "\n");
+}
+
 Outcome write_key(Context& context, const Arguments& arguments,
                   const std::optional<std::string>& value) {
   const auto expected = integer_flag(arguments, "--expected-revision", {0, INT64_MAX});
@@ -89,12 +95,28 @@ Outcome write_key(Context& context, const Arguments& arguments,
         }
       });
   if (!revision) return Fail(revision.error());
-  return print_either(context, arguments,
-                      doc::encode_output(doc::Object{{"key", key}, {"revision", *revision}}),
-                      std::to_string(*revision) + "\n");
+  return print_revision(context, arguments, *revision);
+}
+
+Result<std::string, Error> new_request_id(const Context& context, const Arguments& arguments) {
+  return call_store<std::string>(context, arguments, [](Kv kv, Nanoseconds timeout, auto done) {
+    kv.new_request_id(timeout, done);
+  });
+}
+
+Outcome reset_fence(Context& context, const Arguments& arguments) {
+  const auto fence = integer_flag(arguments, "--fence", {1, INT64_MAX});
+  if (!fence) return Fail(fence.error());
+  const auto id = new_request_id(context, arguments);
+  if (!id) return Fail(id.error());
+  const auto revision =
+      lower_fence(context, arguments, static_cast<std::uint64_t>(fence->value_or(0)), *id);
+  if (!revision) return Fail(revision.error());
+  return print_revision(context, arguments, *revision);
 }
 
 Outcome put_key(Context& context, const Arguments& arguments) {
+  if (arguments.has("--reset-fence")) return reset_fence(context, arguments);
   if (arguments.positional[1] != "-") return write_key(context, arguments, arguments.positional[1]);
   const auto value = read_input(context, "-");
   return value ? write_key(context, arguments, *value) : Fail(value.error());
@@ -162,9 +184,7 @@ Outcome list_or_watch(Context& context, const Arguments& arguments) {
 }
 
 Outcome print_request_id(Context& context, const Arguments& arguments) {
-  const auto id = call_store<std::string>(
-      context, arguments,
-      [](Kv kv, Nanoseconds timeout, auto done) { kv.new_request_id(timeout, done); });
+  const auto id = new_request_id(context, arguments);
   if (!id) return Fail(id.error());
   return print_either(context, arguments, doc::encode_output(doc::Object{{"request_id", *id}}),
                       *id + "\n");
@@ -204,11 +224,17 @@ std::vector<Command> kv_commands() {
        .summary = "Set a key and print its revision",
        .examples = {"ginnel kv put config - < app.toml",
                     "ginnel kv put db/leader web-1 --expected-revision 0"},
-       .groups = {write},
+       .groups = {write,
+                  {.title = "Admin",
+                   .flags = {{.name = "--reset-fence",
+                              .description = "instead of writing DATA, lower the key's fencing "
+                                             "token to that of --fence, or to 0"}}}},
        .exits = {1, 3, 4, 6, 10},
        .args_min = 2,
        .args_max = 2,
-       .run = put_key},
+       .run = put_key,
+       .argument_flag = "--reset-fence",
+       .conflicts = {{"--reset-fence", "--expected-revision"}, {"--reset-fence", "--request-id"}}},
       {.name = "kv del",
        .synopsis = "KEY",
        .summary = "Delete a key and print the revision",

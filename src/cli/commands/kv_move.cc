@@ -49,6 +49,11 @@ class StoreTransfer {
   std::size_t keys_ = 0;
 };
 
+kv::Response response_in(const doc::StoreMessage& reply) {
+  return kv::parse_response(bytes_of(reply.data.bytes.value_or("")))
+      .value_or(kv::failure(kv::Status::kUnavailable, "malformed response"));
+}
+
 Error interrupted_transfer_error(Error cause) {
   cause.hint =
       "the store is stopped, and has lost no data; run this command again, or resume the "
@@ -65,8 +70,7 @@ Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operat
     return Fail(
         Error{reply.error().code, side.name + ": " + reply.error().text, reply.error().hint});
   side.hub = reply->hub;
-  return kv::parse_response(bytes_of(reply->data.bytes.value_or("")))
-      .value_or(kv::failure(kv::Status::kUnavailable, "malformed response"));
+  return response_in(*reply);
 }
 
 Result<kv::Response, Error> StoreTransfer::require(Side& side, kv::Operation operation) {
@@ -214,6 +218,21 @@ Outcome run_kv_restore(Context& context, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Result<std::uint64_t, Error> lower_fence(Context& context, const Arguments& arguments,
+                                         std::uint64_t fence, const std::string& request_id) {
+  const kv::Revision since = kv::RequestId::parse(request_id).value_or(kv::RequestId()).since;
+  AdminClient admin(context, arguments);
+  const auto request = doc::decode_response<doc::StoreMessage>(admin.post(
+      "/v1/kv/reset-fence", doc::FenceResetRequest{arguments.positional[0], fence, since}));
+  if (!request) return Fail(request.error());
+  const auto reply =
+      doc::decode_response<doc::StoreMessage>(admin.post("/v1/kv/transfer", *request));
+  if (!reply) return Fail(reply.error());
+  const kv::Response response = response_in(*reply);
+  if (!response.ok()) return Fail(kv::to_error(response));
+  return response.revision;
+}
 
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
                                      AdminClient& admin) {

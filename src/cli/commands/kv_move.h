@@ -1,4 +1,4 @@
-// kv move and kv restore.
+// The admin operations on the store: kv move, kv restore and kv put --reset-fence.
 #pragma once
 #include "cli/admin_call.h"
 
@@ -11,5 +11,10 @@ Command kv_restore_command();
 // retire its first hub with one command. Returns false otherwise.
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
                                      AdminClient& admin);
+
+// Resets the fencing token of the key in `arguments`, unless that was written after `request_id`
+// was created. Returns the revision.
+Result<std::uint64_t, Error> lower_fence(Context& context, const Arguments& arguments,
+                                         std::uint64_t fence, const std::string& request_id);
 
 }  // namespace ginnel::cli

@@ -113,6 +113,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/kv/transfer", kAdmin, administer<&AdminApi::transfer>, kUnlogged},
       {"POST", "/v1/kv/start", kAdmin, sign<admin::start_store>},
       {"POST", "/v1/kv/abort", kAdmin, sign<admin::abort_store_move>},
+      {"POST", "/v1/kv/reset-fence", kAdmin, sign<admin::sign_fence_reset>},
   };
   static_assert(local_api::are_disjoint(kRoutes));
   return kRoutes;

@@ -37,6 +37,10 @@ class AdminSigner : Component {
                                          const records::RecordPtr& replaced = nullptr);
   // The same for a record that is signed already.
   Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
+  // Requires check(). For an approval that is not a record; `input` must have a label of its own.
+  crypto::Signature sign_bytes(ConstBytes input) const {
+    return crypto::sign(*own_.admin_key, input);
+  }
 
  private:
   std::string holders_hint() const;

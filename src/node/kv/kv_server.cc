@@ -1,5 +1,7 @@
 #include "node/kv/kv_server.h"
 
+#include "crypto/sign.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -71,7 +73,13 @@ std::optional<kv::Response> KvServer::check(Instant now, const Id& from,
                                             const kv::Request& request) {
   if (records_.is_incomplete())
     return kv::failure(kv::Status::kUnavailable, "its hub lacks the current access rules");
-  if (kv::is_administrative(request.operation)) return check_transfer(from, request);
+  if (const auto* reset = std::get_if<kv::ResetFence>(&request.operation)) {
+    const records::Appointment* key = authority_.admin_key_of(from);
+    if (!key || !crypto::verify(key->admin, reset->signing_input(), reset->signature))
+      return kv::failure(kv::Status::kDenied, "only an admin key can reset a fencing token");
+  } else if (kv::is_administrative(request.operation)) {
+    return check_transfer(from, request);
+  }
   if (location_ && location_->successor) return kv::failure(kv::Status::kStopped);
   if (request.store != served_) return wrong_location();
   const auto access = std::visit(RequiredAccess(), request.operation);
@@ -84,11 +92,7 @@ std::optional<kv::Response> KvServer::check(Instant now, const Id& from,
 // must also announce the move.
 std::optional<kv::Response> KvServer::check_transfer(const Id& from,
                                                      const kv::Request& request) const {
-  const auto is_held_by_sender = [&](const auto& entry) {
-    const records::Authority::Admin& admin = entry.second;
-    return !admin.removal && admin.appointment->as<records::Appointment>().holder == from;
-  };
-  if (std::ranges::none_of(authority_.admins(), is_held_by_sender))
+  if (!authority_.admin_key_of(from))
     return kv::failure(kv::Status::kDenied, "only a node with an admin key can move the store");
   if (!request.store.is_served_by(self_.id)) return wrong_location();
   if (std::holds_alternative<kv::Inspect>(request.operation)) return std::nullopt;

@@ -145,6 +145,17 @@ TEST_F(SharedKv, AccessRulesCoverEveryOperation) {
   }
 }
 
+TEST_F(SharedKv, ResettingAFencingTokenNeedsTheSignatureOfTheSendersAdminKey) {
+  ASSERT_EQ(error_of("alice", kv::Write{"a", ByteVector(), {}, UINT64_MAX}), std::nullopt);
+  kv::ResetFence reset{"a", 0, store_.execute(kv::Probe()).revision};
+  EXPECT_EQ(error_of("admin", reset), Errc::kDenied);
+  reset.signature = at("admin").admin_signer().sign_bytes(reset.signing_input());
+  EXPECT_EQ(error_of("alice", reset), Errc::kDenied);
+  EXPECT_EQ(error_of("alice", kv::Write{"a", ByteVector(), {}, 1}), Errc::kFenced);
+  EXPECT_EQ(error_of("admin", reset), std::nullopt);
+  EXPECT_EQ(error_of("alice", kv::Write{"a", ByteVector(), {}, 1}), std::nullopt);
+}
+
 TEST_F(SharedKv, AWaitingWatchLosesAccessWithItsRule) {
   const Call& poll = begin("alice", {kv::Changes{"db/", store_.execute(kv::Probe()).revision}});
   run_for(1s);

@@ -175,9 +175,9 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
 
 void MessageFuzzer::kv_request(Impostor& to) {
   const kv::Operation all[] = {
-      kv::Probe(),    kv::Get{"a"},  kv::Scan(), kv::Changes{"", rng_.u64()},
-      kv::Write{"a"}, kv::Inspect(), kv::Stop(), kv::Dump(),
-      kv::Load()};
+      kv::Probe(),    kv::Get{"a"},       kv::Scan(), kv::Changes{"", rng_.u64()},
+      kv::Write{"a"}, kv::Inspect(),      kv::Stop(), kv::Dump(),
+      kv::Load(),     kv::ResetFence{"a"}};
   to.send(wire::ControlType::kKvRequest,
           kv::encode(kv::Request{
               {rng_.u64(), 1}, {.hub = random_identity().id()}, all[rng_.index(std::size(all))]}));

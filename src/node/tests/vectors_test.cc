@@ -182,7 +182,8 @@ TEST(BodyVectors, KeyValueStore) {
                                       kv::Inspect(),
                                       kv::Stop(),
                                       kv::Dump{"a"},
-                                      kv::Load{3, {entry}}};
+                                      kv::Load{3, {entry}},
+                                      kv::ResetFence{"a", 4, 3}};
   for (const kv::Operation& operation : operations)
     expect_bytes("KV_REQUEST, operation " + std::to_string(operation.index()),
                  kv::encode(kv::Request{{1, 2}, {}, operation}));

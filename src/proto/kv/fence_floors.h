@@ -30,6 +30,13 @@ class FenceFloors {
     floors_.insert(std::ranges::lower_bound(floors_, prefix, {}, &Floor::prefix), {prefix, fence});
     if (floors_.size() > kFloorsMax) merge_closest();
   }
+  // Also affects the keys that share a floor with `key`.
+  void lower(const std::string& key, std::uint64_t fence) {
+    const std::string text = prefix_for(key);
+    for (Floor& floor : floors_) {
+      if (text.starts_with(floor.prefix)) floor.fence = std::min(floor.fence, fence);
+    }
+  }
   static auto fields(auto& x) { return std::tie(x.floors_); }
 
  private:

@@ -24,6 +24,7 @@ Result<void, Error> check_key(const std::string& key) {
 struct Validator {
   using Outcome = Result<void, Error>;
   Outcome operator()(const Get& get) const { return check_key(get.key); }
+  Outcome operator()(const ResetFence& reset) const { return check_key(reset.key); }
   Outcome operator()(const Changes& changes) const { return check_length(changes.prefix); }
   Outcome operator()(const Scan& scan) const {
     return check_length(std::ranges::max(scan.prefix, scan.after, {}, std::ranges::size));
@@ -60,6 +61,10 @@ std::optional<RequestId> RequestId::parse(std::string_view text) {
   const auto bytes = from_hex(text.substr(text.find('-') + 1));
   if (bytes) out.nonce = Reader(*bytes).array<sizeof out.nonce>();
   return generation_of(out.since) > 0 && out.text() == text ? std::optional(out) : std::nullopt;
+}
+
+ByteVector ResetFence::signing_input() const {
+  return wire::make_signing_input("ginnel fence reset v1", {records::encode(key, fence, since)});
 }
 
 bool is_administrative(const Operation& operation) {

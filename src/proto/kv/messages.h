@@ -102,7 +102,20 @@ struct Load {
   static auto fields(auto& x) { return std::tie(x.page, x.rows); }
 };
 
-using Operation = std::variant<Probe, Get, Scan, Changes, Write, Inspect, Stop, Dump, Load>;
+// Not part of a move. Lowers a key's fencing token to `fence`. It conflicts with any write to the
+// key after `since`, so neither a late copy nor a replay has an effect.
+struct ResetFence {
+  std::string key;
+  std::uint64_t fence = 0;
+  Revision since = 0;
+  crypto::Signature signature{};  // by the sender's admin key
+
+  ByteVector signing_input() const;
+  static auto fields(auto& x) { return std::tie(x.key, x.fence, x.since, x.signature); }
+};
+
+using Operation =
+    std::variant<Probe, Get, Scan, Changes, Write, Inspect, Stop, Dump, Load, ResetFence>;
 
 bool is_administrative(const Operation& operation);
 bool is_long_poll(const Operation& operation);

@@ -302,6 +302,34 @@ Store::Outcome Store::resolve_full(const Response& full, const Write& write) {
   return seen->found.front().revision == 0 ? full : replay(write, seen->found.front());
 }
 
+// The floor is lowered too, or the old token would return once the key is deleted.
+Store::Outcome Store::attempt(const ResetFence& reset) {
+  const auto seen = read({WriteRows::keys({reset.key})});
+  if (!seen) return Fail(seen.error());
+  const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
+  const Entry& own = rows.data.revision != 0 ? rows.data : rows.tombstone;
+  auto cell = decode_row<Cell>(own);
+  auto floors = decode_row<FenceFloors>(rows.floor);
+  if (!cell || !floors) return corrupt();
+
+  const Revision current = base_ + seen->sequence;
+  const bool lowers_key = cell->fence > reset.fence;
+  const bool lowers_floor = floors->of(reset.key) > reset.fence;
+  if (!lowers_key && !lowers_floor) return Response{Status::kOk, current};
+  const Revision changed = base_ + std::max(own.revision, rows.floor.revision);
+  if (reset.since < changed || reset.since > current) return Response{Status::kConflict, current};
+
+  Storage::Transaction transaction;
+  cell->fence = reset.fence;
+  floors->lower(reset.key, reset.fence);
+  if (lowers_key) transaction.puts.push_back({own.key, records::encode(*cell)});
+  if (lowers_floor) transaction.puts.push_back({rows.floor.key, records::encode(*floors)});
+  const Outcome done = commit(*seen, std::move(transaction));
+  if (done && lowers_key && rows.data.revision != 0)
+    journal_.push_back({reset.key, cell->value, done->revision});
+  return done;
+}
+
 // --- Expiry. After a failure, a later write tries again.
 
 void Store::expire_completions(Snapshot seen) {

@@ -69,6 +69,7 @@ class Store {
   Outcome attempt(const Scan& scan);
   Outcome attempt(const Changes&) { return failure(Status::kGap); }
   Outcome attempt(const Write& write);
+  Outcome attempt(const ResetFence& reset);
   Outcome attempt(const Inspect&);
   Outcome attempt(const Stop&);
   Outcome attempt(const Dump& dump);

@@ -64,6 +64,29 @@ class KvStore : public ::testing::Test {
   ChangeLog log_{200'000};
 };
 
+TEST_F(KvStore, ResetLowersTheTokenOfALiveDeletedOrForgottenKeyOnce) {
+  for (const char* key : {"forgotten", "revived"})
+    ASSERT_TRUE(run(put(key)).ok() && run(erase(key, UINT64_MAX)).ok());
+  churn(3 * kShortRetention);
+  ASSERT_TRUE(run(put("revived")).ok() && run(put("live", UINT64_MAX, 7)).ok());
+  ASSERT_TRUE(run(put("deleted")).ok() && run(erase("deleted", UINT64_MAX)).ok());
+  for (const std::string key : {"live", "deleted", "forgotten", "revived"}) {
+    SCOPED_TRACE(key);
+    ASSERT_EQ(run(put(key, 6)).status, Status::kFenced);
+    const ResetFence reset{key, 5, run(Probe()).revision};
+    ASSERT_TRUE(run(reset).ok() && run(reset).ok());
+    if (key == "live") {
+      EXPECT_EQ(run(Changes{key, reset.since}).entries.at(0).value.size(), 7u);
+      EXPECT_EQ(run(Get{key}).entries.at(0).value.size(), 7u);
+    }
+    EXPECT_EQ(run(put(key, 4)).status, Status::kFenced);
+    EXPECT_TRUE(run(put(key, 6)).ok() && run(erase(key, 6)).ok());
+    churn(3 * kShortRetention);
+    EXPECT_EQ(run(reset).status, Status::kConflict);
+    EXPECT_TRUE(run(put(key, 7)).ok());
+  }
+}
+
 TEST_F(KvStore, RepeatsTheFirstResultOfAWrite) {
   const Write first = put("a");
   const Revision revision = run(first).revision;

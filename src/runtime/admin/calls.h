@@ -23,6 +23,9 @@ Result<doc::StorePlan, Error> plan_store_move(node::Node& node,
 Result<void, Error> abort_store_move(node::Node& node, const doc::StorePlan& request);
 Result<void, Error> stop_store(node::Node& node, const doc::StorePlan& request);
 Result<void, Error> start_store(node::Node& node, const doc::StorePlan& request);
+// Returns the request for AdminApi::transfer().
+Result<doc::StoreMessage, Error> sign_fence_reset(node::Node& node,
+                                                  const doc::FenceResetRequest& request);
 // Fails with kUsage.
 Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change);
 

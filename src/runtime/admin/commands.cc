@@ -336,6 +336,18 @@ Result<void, Error> start_store(node::Node& node, const doc::StorePlan& request)
   return node.admin().start_store(io::now(), *plan);
 }
 
+Result<doc::StoreMessage, Error> sign_fence_reset(node::Node& node,
+                                                  const doc::FenceResetRequest& request) {
+  if (auto allowed = node.admin_signer().check("reset a fencing token"); !allowed)
+    return Fail(allowed.error());
+  kv::ResetFence reset{request.key, request.fence, request.revision};
+  if (auto valid = kv::validate(reset); !valid) return Fail(valid.error());
+  reset.signature = node.admin_signer().sign_bytes(reset.signing_input());
+  const auto location = node.authority().store_location().value_or(records::StoreLocation());
+  const ByteVector bytes = kv::encode(kv::Request{{}, location.current, std::move(reset)});
+  return doc::StoreMessage{.data = {std::string(as_string_view(bytes))}};
+}
+
 Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change) {
   node::TenureOptions out{.owner = change.owner};
   if (!change.end) return out;

@@ -324,6 +324,13 @@ struct StorePlan {
   GINNEL_FIELDS(plan, from, to)
 };
 
+struct FenceResetRequest {
+  std::string key;
+  std::uint64_t fence = 0;
+  std::uint64_t revision = 0;  // of the store; the key must not have changed since
+  GINNEL_FIELDS(key, fence, revision)
+};
+
 // An encoded kv::Request or kv::Response.
 struct StoreMessage {
   std::string hub;
