@@ -28,10 +28,9 @@ bool is_selector(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-bool matches_selector(std::string_view selector, std::string_view name, const NodeTags& tags) {
-  return selector == name || std::ranges::any_of(tags, [&](const auto& tag) {
-           return selector == tag.first + "=" + tag.second;
-         });
+bool has_tag(const NodeTags& tags, std::string_view selector) {
+  return std::ranges::any_of(
+      tags, [&](const auto& tag) { return selector == tag.first + "=" + tag.second; });
 }
 
 std::optional<AdvertisedRoute> AdvertisedRoute::parse(std::string_view text) {
@@ -92,7 +91,7 @@ std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
       return rule.range && scope.contains(*rule.range);
     };
     if (std::ranges::none_of(local, overrides) && std::ranges::none_of(refused, refuses))
-      out.push_back({rule.range, rule.via, refused, rule.needs_approval});
+      out.push_back({rule.range, rule.via, refused});
   }
   return out;
 }

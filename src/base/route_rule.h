@@ -30,7 +30,7 @@ bool is_routable(const Prefix& range);
 using NodeTags = std::vector<std::pair<std::string, std::string>>;
 // A selector is the name of a node, or a tag: "role=router".
 bool is_selector(std::string_view text);
-bool matches_selector(std::string_view selector, std::string_view name, const NodeTags& tags);
+bool has_tag(const NodeTags& tags, std::string_view selector);
 
 struct AdvertisedRoute {
   Prefix range;
@@ -56,7 +56,6 @@ struct AcceptRule {
   std::optional<Prefix> range;        // nullopt matches any subnet
   std::string via;                    // a selector
   std::vector<RouteScope> refused{};  // routes that overlap these are exempt
-  bool needs_approval = false;        // a name in `via` must be one that an admin has signed
 
   static std::optional<AcceptRule> parse(std::string_view text);
   std::string text() const;
@@ -64,9 +63,6 @@ struct AcceptRule {
   // An exit rule matches only default routes, of either family. Other rules match subnets within
   // `range`.
   bool applies_to(const Prefix& advertised) const;
-  bool selects(std::string_view name, bool is_name_approved, const NodeTags& tags) const {
-    return matches_selector(via, is_name_approved || !needs_approval ? name : "", tags);
-  }
   friend bool operator==(const AcceptRule&, const AcceptRule&) = default;
 };
 

@@ -608,11 +608,6 @@ TEST_F(CommandTest, WgExportPreventsConfigInjection) {
   EXPECT_THAT(result.out, HasSubstr("PostUp"));
   EXPECT_EQ(result.out.find("\nPostUp"), std::string::npos) << result.out;
 }
-TEST_F(CommandTest, RevokeVerifiesWgClientRemoval) {
-  respond_with(R"({"v":1,"name":"phone","via":"mallory","peers":[]})");
-  EXPECT_EQ(ginnel({"revoke", "phone"}).out, "revoked phone\n");
-  EXPECT_THAT(request_log(), HasSubstr("GET /v1/peers"));
-}
 TEST_F(CommandTest, FailedWgExportPrintsNoKey) {
   fail_with({Errc::kNameTaken, "WireGuard client bob: name already in use",
              "run `ginnel peers` to see names and addresses in use"});

@@ -179,9 +179,6 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"control.admin_group",
                    "Unix group with full control of the node and use of its admin key, in addition "
                    "to the daemon's user and root."},
-    KeyDescription{"control.wg_admins",
-                   "Nodes, by name or tag, allowed to add (`ginnel wg export --via`) and revoke "
-                   "WireGuard clients on this node."},
     KeyDescription{
         "http.listen",
         "Address of the web UI and /metrics: ADDR:PORT, a port on 127.0.0.1, off, or auto (first "
@@ -204,9 +201,6 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"wireguard.peer.allowed_ips",
                    "Address ranges that belong to the client, such as 10.66.9.1/32."},
     KeyDescription{"wireguard.peer.psk_file", "File containing an optional preshared key."},
-    KeyDescription{
-        "wireguard.peer.reach",
-        "What the client can reach: node (this host only) or network (all nodes and routes)."},
     KeyDescription{"wireguard.peer.tags", "The client's ACL tags, such as role=ops."},
     KeyDescription{"wireguard.peer.keepalive",
                    "Keepalive interval in seconds. 0 disables keepalives."},
@@ -241,7 +235,7 @@ std::string config_help() {
       "first: flags, environment, this file, settings from the network, and the\n"
       "defaults shown below.\n\n";
   for (const config::Key& key : config::keys()) out += key_lines(key);
-  out += "\n[[wireguard.peer]] adds a WireGuard client:\n";
+  out += "\n[[wireguard.peer]] adds a WireGuard client that reaches only this node:\n";
   for (const config::Key& key : config::wireguard_peer_keys()) out += key_lines(key);
   return out + std::string(kAllowHelp);
 }

@@ -502,25 +502,6 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(const wire::WgClient& client) {
-  if (disk_error()) return Fail(*disk_error());
-  auto done = node().wg_registry().add(io::now(), client);
-  if (!done) return done;
-  if (!flush_state()) {
-    // The caller gets no configuration, so the client would only occupy its name.
-    node().wg_registry().withdraw(io::now(), client);
-    return Fail(*disk_error());
-  }
-  publish_names();
-  return {};
-}
-
-bool Daemon::revoke_wg_client(const std::string& name) {
-  const bool done = node().wg_registry().revoke(io::now(), name);
-  if (done) publish_names();
-  return done;
-}
-
 std::vector<Address> Daemon::tun_addresses() const {
   if (!tun_ || tun_error_) return {};
   return tun_->reachable(node().self().addresses);

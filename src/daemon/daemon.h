@@ -87,9 +87,6 @@ class Daemon {
   // Reloads ginnel.toml, leaving the configuration unchanged on failure. Errors: kConfig*, kFile,
   // kPermission.
   Result<config::ReloadPlan, Error> reload();
-  // Like the functions of WgClientRegistry, but also update DNS. Adding fails on a full disk.
-  Result<void, Error> add_wg_client(const wire::WgClient& client);
-  bool revoke_wg_client(const std::string& name);
   const std::optional<Error>& disk_error() const { return engine_.disk_error(); }
   // Leaves the network gracefully and makes run() return.
   void leave();

@@ -6,26 +6,25 @@
 
 namespace ginnel::daemon {
 
+namespace {
+
+// Hubs also know who holds the names of offline nodes, but publish only those of their peers.
 NameTable::Names collect_names(const node::Node& node) {
-  NameTable::Names out{{node.self().name, node.self().addresses}};
-  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) {
-    if (node.is_ambiguous(peer.name) || peer.name == node.self().name) continue;
-    std::vector<Address>& addresses = out[peer.name] = {};
-    for (const std::string& text : peer.addresses) {
-      if (const auto address = Address::parse(text)) addresses.push_back(*address);
-    }
-  }
+  NameTable::Names out;
+  const auto add = [&](const std::string& name) {
+    if (const auto holder = node.holder_of(name)) out[name] = holder->addresses;
+  };
+  add(node.self().name);
+  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) add(peer.name);
   return out;
 }
+
+}  // namespace
 
 NameTable::Sources OverlayDns::sources() const {
   const node::Node& node = engine_.node();
   NameTable::Sources out{collect_names(node), node.dns(), node.local_endpoints().overlay(),
                          underlay_names(engine_)};
-  for (const auto& [name, addresses] : out.members) out.unapproved.insert(name);
-  for (const acl::Principal& member : node.access().principals()) {
-    if (member.is_name_approved) out.unapproved.erase(member.name);
-  }
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);
@@ -133,7 +132,7 @@ bool OverlayDns::may_recurse(const Address& client) const {
 
 bool OverlayDns::is_needed() const {
   if (routes_ && routes_->serves_guests()) return true;
-  return is_exit_node() || !engine_.node().wg_clients().advertised_clients(io::now()).empty();
+  return is_exit_node() || !engine_.node().wg_clients().served_addresses().empty();
 }
 
 void OverlayDns::update(const std::vector<Address>& addresses) {

@@ -9,9 +9,6 @@ namespace ginnel::daemon {
 
 class RouteManager;
 
-// Maps all known nodes and WireGuard clients to their overlay addresses.
-NameTable::Names collect_names(const node::Node& node);
-
 class OverlayDns {
  public:
   // `routes` is null while there is no TUN device.

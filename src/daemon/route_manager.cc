@@ -296,9 +296,7 @@ Firewall RouteManager::desired_firewall() const {
   out.advertised = engine_.config().routes.advertise;
   std::ranges::stable_sort(out.advertised, std::greater(),
                            [](const auto& r) { return r.range.length; });
-  for (const auto& client : node.wg_clients().advertised_clients(io::now())) {
-    for (const Address& address : client.addresses) out.wg_clients.insert(Prefix::host(address));
-  }
+  for (const Prefix& client : node.wg_clients().served_addresses()) out.wg_clients.insert(client);
   const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
   for (const std::string& text : exit.addresses) {
     const auto address = Address::parse(text);
@@ -469,14 +467,12 @@ std::vector<Error> RouteManager::problems() const {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(overlay_overlap_error(address, firewall_.host));
   }
-  for (const wire::WgClient& peer : engine_.node().wg_clients().advertised_clients(io::now())) {
-    const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);
-    if (wg_client && wg_client->via == engine_.node().self().id) continue;
-    out.push_back(
-        {Errc::kNameTaken,
-         "WireGuard client " + peer.name +
-             " can only reach this node: no hub has granted its name and addresses",
-         "if an up-to-date hub is online, revoke the client and export it under another name"});
+  const node::Node& node = engine_.node();
+  for (const auto& [name, client] : node.clients().all()) {
+    if (client.gateway != node.self().id || node.wg_clients().tunnel_of(client)) continue;
+    out.push_back({Errc::kNameTaken,
+                   "WireGuard client " + name + " has no tunnel: its name or key is in use here",
+                   "revoke the client, and export it under another name"});
   }
   if (!exit_node() && uses_exit(engine_)) {
     out.push_back({Errc::kUnreachable,

@@ -14,17 +14,16 @@ ginnel_module(node
 # The commands that sign records.
 ginnel_module(node_admin COLD
   SOURCES admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
-    admin/owners.cc admin/policy.cc admin/store_moves.cc admin/votes.cc
+    admin/owners.cc admin/policy.cc admin/store_moves.cc admin/votes.cc admin/wg_clients.cc
   DEPS ginnel_node_routing)
 
 # Decides where packets go and which are allowed.
 ginnel_module(node_routing
   SOURCES acl/acl_enforcer.cc acl/network_rules.cc forwarding/connector.cc
     forwarding/forwarding_table.cc routes/route_manager.cc routes/route_policy.cc
-    routes/router_monitor.cc routes/wg_client_reservations.cc status/link_map.cc
+    routes/router_monitor.cc status/link_map.cc
     status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
     tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc
   DEPS ginnel_node_hubs ginnel_node_messaging)
 
 # Finds peers and paths to them.
@@ -128,5 +127,5 @@ ginnel_test(node_lifecycle_test SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
-  admin/owners_test.cc admin/policy_test.cc DEPS ${fixtures})
+  admin/owners_test.cc admin/policy_test.cc admin/wg_clients_test.cc DEPS ${fixtures})
 ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ${fixtures})

@@ -56,17 +56,15 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       cluster_(state_.context(), state_.identity, state_.trust),
       discovery_(state_.context(), state_.directory, hub_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
-      wg_registry_(state_.context(), state_.identity, state_.trust, wg_clients_),
       health_(state_.context()),
-      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_, records_,
-              health_),
+      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
-      resolver_(state_.context(), state_.identity, admission_, records_, hub_client_,
-                election_manager_, wg_clients_, routes_),
+      resolver_(state_.context(), state_.identity, state_.trust, access_.network(), admission_,
+                records_, hub_client_, election_manager_, wg_clients_, routes_),
       session_manager_(state_.context(), *this, state_.identity, state_.directory,
                        state_.handshakes, admission_, paths_, transports_, hub_, hub_client_,
                        status_.counters()),
@@ -85,8 +83,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
               leases_, hub_client_, cluster_),
       admin_signer_(state_.context(), state_.identity, authority(), records_),
       admin_keys_(state_.context(), authority(), records_, admin_signer_),
-      admin_(state_.context(), state_.trust, admin_signer_, access_.network(), election_manager_,
-             state_.rng.fork("admin")),
+      admin_(state_.context(), state_.trust, records_, admin_signer_, access_.network(),
+             election_manager_, state_.rng.fork("admin")),
       kv_(std::make_unique<KvService>(state_.context(), state_.identity, authority(), records_,
                                       state_.rng.fork("kv"))) {
   state_.services = {.names = &resolver_,
@@ -112,8 +110,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                             (!state_.config.hub || registry().members().size() <= 1);
   cluster_.await_sync(now, is_only_node);
   discovery_.start(now, stored.subscribers, is_only_node);
-  wg_registry_.start(now, stored.wg_clients, std::exchange(state_.config.wg_clients, {}));
-  routes_.start(now);
+  wg_clients_.start(now, std::exchange(state_.config.wg_clients, {}));
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
   locks_.start();
   records_changed(now);
@@ -383,8 +380,7 @@ void Node::records_changed(Instant now) {
       hub_.advertise(now);
       hub_client_.refresh_hubs(now);
     }
-    if (changes.affects_trust || changes.has<records::Routes, records::ClientGrants>())
-      routes_.refresh(now);
+    if (changes.affects_trust || changes.has<records::Routes>()) routes_.refresh(now);
     election_manager_.handle_records(now, changes.records);
   }
 }
@@ -392,9 +388,9 @@ void Node::records_changed(Instant now) {
 void Node::apply_trust(Instant now) {
   certificate_.handle_trust_changed(now);
   evictor_.handle_trust_changed(now);
+  wg_clients_.refresh(now);
   access_.network().refresh(now);
   kv_->handle_records(now);
-  wg_registry_.reconcile(now);
   revoked_hubs_.handle_trust_changed(now);
   hub_client_.retry_entries(now);
 }

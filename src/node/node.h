@@ -96,10 +96,10 @@ class Node final : ChangeObserver,
   KvService& kv() { return *kv_; }
   const KvService& kv() const { return *kv_; }
   WgClientManager& wg_clients() { return wg_clients_; }
-  WgClientRegistry& wg_registry() { return wg_registry_; }
+  const WgClientManager& wg_clients() const { return wg_clients_; }
   RouteManager& routes() { return routes_; }
   const RouteManager& routes() const { return routes_; }
-  const WgClientList& clients() const { return routes_.wg_clients(); }
+  const WgClientList& clients() const { return wg_clients_.clients(); }
   CertificateManager& certificate() { return certificate_; }
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
@@ -118,10 +118,11 @@ class Node final : ChangeObserver,
   LanDiscovery& lan_discovery() { return lan_discovery_; }
   const PeerRecord& self() const { return state_.self; }
   bool is_hub() const { return state_.config.hub.has_value(); }
-  // Accepts the syntax of base/peer_spec.h. Fails with kUnknownPeer (unknown or ambiguous) or
-  // kDenied (not in Config::allow).
+  // See NameResolver.
   Result<Id, Error> resolve(std::string_view peer) const { return resolver_.resolve(peer); }
-  bool is_ambiguous(std::string_view peer) const { return state_.directory.is_ambiguous(peer); }
+  std::optional<NameHolder> holder_of(std::string_view name) const {
+    return resolver_.holder_of(name);
+  }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
   const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
@@ -298,7 +299,6 @@ class Node final : ChangeObserver,
   GossipCluster cluster_;
   ChannelDiscovery discovery_;
   WgClientManager wg_clients_;
-  WgClientRegistry wg_registry_;
   HealthReports health_;
   RouteManager routes_;
   Connector connector_;

@@ -3,19 +3,44 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "proto/acl/policy.h"
 
 namespace ginnel::node {
+
+// The claims in order of authority: this host's configuration, an admin's record, and the first
+// certificate. A node chooses its name and a hub grants it, so that alone is not enough for a name
+// that the policy relies on.
+std::optional<NameHolder> PeerResolver::holder_of(std::string_view name) const {
+  if (const WgClientConfig* configured = wg_clients_.find_configured(name)) {
+    NameHolder out;
+    for (const Prefix& prefix : configured->allowed) {
+      if (prefix.is_host()) out.addresses.push_back(prefix.address);
+    }
+    return out;
+  }
+  if (const WgClientList::Client* client = clients().find(name))
+    return NameHolder{Id(), client->addresses};
+  if (clients().holder_of_name(name)) return NameHolder();  // it has ended
+
+  const Pins::Entry* pin = trust_.pins().find(trust_.pins().holder_of_name(name).value_or(Id()));
+  if (!pin || !rules_.permits_name(name, trust_.authority().is_name_approved(pin->provenance)))
+    return std::nullopt;
+  return NameHolder{pin->provenance.id, pin->addresses};
+}
 
 bool PeerResolver::is_unresolvable(std::string_view peer) const {
   if (peer == kMasterAlias) return identity_.uses_shared_secret();
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
-  return directory_.is_ambiguous(peer) || wg_clients_.has(peer) || clients().find(spec.name) ||
-         spec.has_foreign_domain();
+  const auto holder = holder_of(spec.name);
+  return (holder && holder->id.is_nil()) || spec.has_foreign_domain();
 }
 
 Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (peer == kMasterAlias) return election_manager_.current_master();
-  const Peer* found = directory_.find_name(peer);
+  const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
+  const auto holder = holder_of(spec.name);
+  const Id id = holder ? holder->id : spec.id.value_or(Id());
+  const Peer* found = spec.address ? directory_.find_address(*spec.address) : directory_.find(id);
   // A new node's first messages wait for the access rules, instead of being denied.
   const bool is_starting = records_.is_new() && records_.is_incomplete();
   if (found && !is_starting && admission_.verify(found->record.id)) {
@@ -24,20 +49,19 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
         Error{Errc::kDenied, std::string(peer) + " is not in this node's network.allow",
               "add " + found->record.id.text() + " to it, then run `ginnel config reload`"});
   }
-  const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const bool by_address = spec.address && std::ranges::count(self_.addresses, *spec.address) > 0;
-  const bool by_name = !spec.name.empty() && spec.name == self_.name;
-  if (by_name || by_address || spec.id == self_.id) return self_.id;
+  if (by_address || id == self_.id) return self_.id;
   const std::string name(peer);
-  if (wg_clients_.has(peer) || clients().find(spec.name)) {
+  if (holder && holder->id.is_nil()) {
     return Fail(Error{Errc::kUnknownPeer,
                       name + " is a WireGuard client: it has no Id and supports only IP traffic",
                       "use the system ping with the address from `ginnel peers`; to change its "
                       "name, revoke it and export it again"});
   }
-  if (directory_.is_ambiguous(peer)) {
-    return Fail(Error{Errc::kUnknownPeer, "multiple peers are named " + name,
-                      "use an Id instead; see `ginnel peers`"});
+  if (const auto claimant = trust_.pins().holder_of_name(spec.name); claimant && !holder) {
+    return Fail(Error{Errc::kDenied,
+                      acl::unapproved_name_text({.id = *claimant, .name = spec.name}),
+                      "ginnel policy show"});
   }
   if (spec.has_foreign_domain()) return Fail(foreign_domain_error(peer, config_.network_name));
   const std::string prefix = spec.id        ? "no peer with Id "

@@ -1,5 +1,7 @@
-// Resolves a name, overlay address, Id or "@master" to a node, and explains failures to the user.
+// Decides who holds each name. Resolves a name, overlay address, Id or "@master" to a node, and
+// explains failures to the user.
 #pragma once
+#include "node/acl/network_rules.h"
 #include "node/hub_client/hub_client.h"
 #include "node/master/election_manager.h"
 #include "node/routes/route_manager.h"
@@ -8,12 +10,14 @@ namespace ginnel::node {
 
 class PeerResolver final : Component, public NameResolver {
  public:
-  PeerResolver(const NodeContext& context, const LocalIdentity& identity,
-               AdmissionPolicy& admission, const RecordService& records,
+  PeerResolver(const NodeContext& context, const LocalIdentity& identity, const TrustStore& trust,
+               const NetworkRules& rules, AdmissionPolicy& admission, const RecordService& records,
                const HubClient& hub_client, const ElectionManager& election_manager,
                const WgClientManager& wg_clients, const RouteManager& routes)
       : Component(context),
         identity_(identity),
+        trust_(trust),
+        rules_(rules),
         admission_(admission),
         records_(records),
         hub_client_(hub_client),
@@ -21,12 +25,18 @@ class PeerResolver final : Component, public NameResolver {
         wg_clients_(wg_clients),
         routes_(routes) {}
 
+  std::optional<NameHolder> holder_of(std::string_view name) const override;
   Result<Id, Error> resolve(std::string_view peer) const override;
   bool is_unresolvable(std::string_view peer) const override;
-  const WgClientList& clients() const override { return routes_.wg_clients(); }
+  const WgClientList& clients() const override { return wg_clients_.clients(); }
+  bool is_reported_online(const WgClientList::Client& client) const override {
+    return routes_.is_reported_online(client);
+  }
 
  private:
   const LocalIdentity& identity_;
+  const TrustStore& trust_;
+  const NetworkRules& rules_;
   AdmissionPolicy& admission_;
   const RecordService& records_;
   const HubClient& hub_client_;

@@ -3,7 +3,6 @@
 #include "base/reader.h"
 #include "node/identity/handshake_history.h"
 #include "node/identity/pins.h"
-#include "node/wg_clients/wg_client_registry.h"
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
@@ -32,7 +31,6 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
       .election = take("election"),
       .master = take("master"),
       .reserved_term = take("reserved-term"),
-      .wg_clients = take("wg-clients"),
       .subscribers = take("subscribers"),
       .policy_loss = take(kPolicyLossRecord),
       .restored = take(kRestoredRecord),
@@ -46,9 +44,9 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
 }
 
 bool withdraws_access(std::string_view name) {
-  if (!name.starts_with(kRecordRowPrefix)) return name == "wg-clients" || name == kPolicyLossRecord;
+  if (!name.starts_with(kRecordRowPrefix)) return name == kPolicyLossRecord;
   name.remove_prefix(kRecordRowPrefix.size());
-  return std::ranges::none_of(std::array{"pending/", "vote/", "hub/", "grants/", "routes/"},
+  return std::ranges::none_of(std::array{"pending/", "vote/", "hub/", "routes/"},
                               [&](const char* kind) { return name.starts_with(kind); });
 }
 
@@ -57,8 +55,7 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     const auto [entry, is_new] = backup.try_emplace(name, value);
     if (is_new) continue;
     ByteVector& restored = entry->second;
-    if (name == "wg-clients" || name == "reserved-term") {
-      // These start with their version.
+    if (name == "reserved-term") {
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
     } else if (name == "admin-head") {
       restored = value;  // the backup would fork the chain
@@ -88,7 +85,6 @@ std::vector<std::string> remove_invalid_records(StoredRecords& rows) {
     out.push_back(name);
   };
   check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
-  check("wg-clients", [](ConstBytes b) { return StoredWgClients::parse(b).has_value(); });
   check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });
   check("election", [](ConstBytes b) { return raft::HardState::read(b).has_value(); });
   check("master", [](ConstBytes b) { return raft::parse_quorum_certificate(b).has_value(); });

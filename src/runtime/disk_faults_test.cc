@@ -311,7 +311,7 @@ TEST_F(DiskFaults, CorruptRecordIsReportedAndWithheld) {
 TEST_F(DiskFaults, LostRevocationsStopHubAndClosePeer) {
   const store::Records intact = records();
   for (const char* name : {"record/revocation/00", "record/lease/00", "record/tagging/00",
-                           "wg-clients", "policy-loss"}) {
+                           "record/client/00", "policy-loss"}) {
     ASSERT_TRUE(database().replace(intact));
     corrupt(name);
     EXPECT_FALSE(load()) << name;
@@ -322,7 +322,7 @@ TEST_F(DiskFaults, LostRevocationsStopHubAndClosePeer) {
 
 TEST_F(DiskFaults, UnparsableRecordWithValidChecksumStopsHub) {
   const store::Records intact = records();
-  for (const char* name : {"record/tagging/00", "wg-clients"}) {
+  for (const char* name : {"record/tagging/00", "record/client/00"}) {
     ASSERT_TRUE(database().replace(intact));
     ASSERT_TRUE(load());
     ASSERT_TRUE(store_->put(name, bytes_of("unparsable")));

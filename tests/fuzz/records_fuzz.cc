@@ -3,6 +3,7 @@
 #include "proto/records/audit.h"
 #include "proto/records/registry.h"
 #include "proto/records/testing/samples.h"
+#include "proto/records/wg_client.h"
 #include "proto/wire/signing.h"
 
 namespace {
@@ -28,7 +29,6 @@ void check_advertisement(ConstBytes bytes) {
   const auto advertisement = wire::parse_route_advertisement(bytes);
   if (!advertisement) return;
   GINNEL_ASSERT(equal(wire::to_bytes(*advertisement), bytes));
-  for (const wire::WgClient& client : advertisement->wg_clients) (void)client.id({}, Id());
 }
 
 // Mutation cannot produce a valid signature, but a thief can.
@@ -52,6 +52,8 @@ void check_records(const Samples& samples, const Id& self, const std::vector<Rec
     (void)authority.tags_of(member.membership);
     (void)authority.has_reached(member.membership.terms().checkpoint);
   }
+  for (const WgClientState& client : wg_clients(authority))
+    GINNEL_ASSERT(wire::is_valid_name(client.name) && client.addresses.front().is_v4());
 
   // A restart must not change what the node believes.
   std::vector<RecordPtr> stored;

@@ -264,8 +264,9 @@ class Lab:
             WireGuardGo(self.sites["phone"].peers[0].ns, self.mesh.workdir, "phone"))
         port = self.db.json("status")["self"]["listen"][0].rpartition(":")[2]
         endpoint = f"{self.sites['db'].external}:{port}"
-        config = self.db.cli("wg", "export", "phone", "--public-key", phone.public,
-                             "--endpoint", endpoint)
+        config = self.hub.cli("wg", "export", "phone", "--via", "db", "--public-key", phone.public,
+                              "--endpoint", endpoint)
+        eventually(lambda: "phone" in self.db.cli("peers"))
         phone.configure(self.db.json("key", "ls")["session"]["public_key"], self.db.addresses, endpoint)
         phone.up(re.search(r"Address = (.*)", config)[1].split(", "), self.db.addresses)
         flush(phone, self.db)

@@ -118,7 +118,7 @@ def test_end_dates_and_offboarding(net):
     token = admin.run("invite", "--owner", "ann", "--uses", "5")
     laptop = net.start("laptop", token)
     laptop.run("admin", "add", *net.root)
-    laptop.run(*export, "tablet")
+    laptop.run(*export, "tablet", "--owner", "ann")
     admin.run(*export, "phone", "--owner", "ann", "--until", "3s")
     wait_for("the phone ends", lambda: entry(admin, "phone").get("state") == "ended")
     admin.run("nodes", "set", "phone", "--until", "never")

@@ -167,13 +167,9 @@ class Scenario:
         shop, hub = self.shop, self.hub
         assert "has no public address" in error_of(shop, "wg", "export", "phone"), "no endpoint behind a NAT"
         export = ("wg", "export", "phone", "--via", hub.name, "--tag", "role=mobile")
-        assert "E_DENIED" in error_of(shop, *export), "exporting via another node requires permission"
-        hub.cli("config", "set", "control.wg_admins", f'["{shop.name}"]')
+        assert "E_DENIED" in error_of(shop, *export), "exporting requires an admin key"
         hub.cli("route", "accept", SHOP)
-        assert "cannot grant the tag" in error_of(shop, *export)
-        config = shop.cli(*export[:-2])
-        eventually(lambda: "phone" in hub.cli("nodes"), "the hub lists the phone")
-        hub.cli("nodes", "set", "phone", "role=mobile")
+        config = hub.cli(*export)
         values = {k: v.split(", ") for k, v in re.findall(r"^(\w+) = (.*)", config, re.M)}
         self.phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
         self.phone.up(values["Address"], values["AllowedIPs"], values["MTU"][0])
@@ -214,7 +210,7 @@ class Scenario:
             "only WireGuard clients may use the resolver"
 
     def acl(self):
-        """The shop's local ACL applies to the phone, which it knows only from the hub's advertisement."""
+        """The shop's local ACL applies to the phone, which it knows only from its record."""
         shop, phone = self.shop, self.phone
         with open(os.path.join(shop.dir, "ginnel.toml"), "a", encoding="ascii") as file:
             for source, to in (("role=mobile", SHOP), (SHOP, OFFICE), (OFFICE, SHOP)):
@@ -229,12 +225,13 @@ class Scenario:
         first = self.routers[0]
         assert "E_DENIED" in error_of(first, "revoke", "phone"), "revoking a client requires permission"
         start = time.monotonic()
-        self.shop.cli("revoke", "phone")
+        self.hub.cli("revoke", "phone")
         eventually(lambda: not first.peer_status(self.phone), "revoked, and no longer listed", start)
         assert not any(can_ping(self.phone.ns, node.addresses[0]) for node in (self.hub, first)), \
             "the revoked phone has no access"
-        first.cli("wg", "export", "tablet", "--endpoint", "vpn.example.org:7700")
-        eventually(lambda: "tablet" in self.hub.cli("nodes"), "a hub lists a peer's WireGuard client")
+        config = self.hub.cli("wg", "export", "tablet", "--via", first.name, "--endpoint", "vpn.example.org:7700")
+        assert OFFICE in config and f"DNS = {first.addresses[0]}" in config, "the gateway supplies its settings"
+        eventually(lambda: "tablet" in first.cli("peers"), "the gateway opens the tunnel")
         self.hub.cli("revoke", "tablet")
         eventually(lambda: "tablet" not in first.cli("peers"), "the gateway applies the revocation")
 

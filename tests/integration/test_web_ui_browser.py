@@ -59,7 +59,7 @@ def generate_activity(mesh):
     mesh.node("db").cli("route", "add", "172.30.0.0/24")
     mesh.node("hub-a").cli("nodes", "set", "db", "role=db")
     mesh.node("laptop").cli("down")
-    mesh.node("alice").cli("wg", "export", "phone", "--endpoint", "203.0.113.10:7700")
+    mesh.node("hub-a").cli("wg", "export", "phone", "--via", "alice", "--endpoint", "203.0.113.10:7700")
 
 
 def test_web_ui_in_a_browser(ginnel, artifact):

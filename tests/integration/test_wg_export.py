@@ -91,10 +91,12 @@ def test_errors(hub, phone):
     assert "tablet" not in hub.run("peers")
 
 
-def test_failed_write_adds_no_client(hub):
-    command = f"export phone --public-key {KEY}"
+def test_failed_write_prints_no_configuration(hub):
     with state_db.locked(hub.dir):
-        assert "locked" in wg(hub, command).stderr
-        assert "phone" not in hub.run("peers")
+        result = wg(hub, "export phone")
+        assert "locked" in result.stderr and "ginnel revoke phone" in result.stderr and not result.stdout
+        assert "locked" in wg(hub, "export tablet").stderr
+        assert "tablet" not in hub.run("peers")
     hub.call("invite")  # retries the write
-    wait_for("the name and the key are still usable", lambda: wg(hub, command).returncode == 0)
+    wait_for("the revocation", lambda: hub.call("revoke", "phone").returncode == 0)
+    wg(hub, "export phone").check_returncode()

@@ -54,19 +54,6 @@ std::string revoked_text(const doc::Revoked& revoked) {
   return out;
 }
 
-// Verifies that `via` has stopped advertising the client, instead of trusting its response.
-Outcome check_wg_client_removed(Context& context, const Arguments& arguments,
-                                const std::string& client, const std::string& via) {
-  const auto list = fetch<doc::Peers>(context, arguments, {"GET", "/v1/peers"});
-  if (!list) return Fail(list.error());
-  for (const doc::Peer& peer : list->peers) {
-    if (peer.name != client) continue;
-    return Fail(Error{Errc::kTimeout, via + " confirmed, but the network still lists this client",
-                      "if `ginnel nodes` still lists it, run: ginnel revoke " + via});
-  }
-  return 0;
-}
-
 std::string offboarded_text(const doc::Offboarded& result) {
   std::string out = "offboarded " + result.owner + "\n" +
                     names_line(result.nodes, "revoked nodes") +
@@ -93,15 +80,7 @@ Outcome offboard_owner(Context& context, const Arguments& arguments) {
 Outcome revoke_peer(Context& context, const Arguments& arguments, AdminClient& admin,
                     const std::string& peer) {
   const auto response = admin.post("/v1/revoke", doc::PeerRequest{peer});
-  const auto revoked = doc::decode_response<doc::Revoked>(response, for_display(context));
-  if (!revoked) return Fail(revoked.error());
-  if (!revoked->via.empty()) {
-    const Outcome removed = retry_while(Errc::kTimeout, std::chrono::seconds(10), [&] {
-      return check_wg_client_removed(context, arguments, peer, revoked->via);
-    });
-    if (!removed) return removed;
-  }
-  return print_either(context, arguments, *response, revoked_text(*revoked));
+  return to_outcome(print_response<doc::Revoked>(context, arguments, response, revoked_text));
 }
 
 std::string retired_text(const doc::Revoked& revoked) {

@@ -71,7 +71,6 @@ void print_exported(Context& context, const Arguments& arguments, doc::WgExport 
     return;
   }
   if (!exported.warning.empty()) context.err << "warning: " << printable(exported.warning) << "\n";
-  if (!exported.note.empty()) context.err << "note: " << printable(exported.note) << "\n";
   const auto code = arguments.has("--qr") ? qr_code(settings, context.color) : std::nullopt;
   if (arguments.has("--qr") && !code)
     context.err << "warning: the configuration is too long for a QR code\n";
@@ -155,10 +154,8 @@ std::vector<Command> wg_commands() {
            "the private key was lost; `ginnel revoke` this client and export it again",
        .notes =
            "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
-           "public address. A remote gateway must list this node in control.wg_admins. With an "
-           "admin key on this node, a client of a hub can have any tags, and access rules can "
-           "select it by name. Otherwise it can have only tags of its gateway. --owner and --until "
-           "need an admin key too; by default, those of this node apply.",
+           "public address, and can read and forge the client's traffic. This node needs an admin "
+           "key or, in a shared-secret network, must be the gateway.",
        .conflicts = {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }

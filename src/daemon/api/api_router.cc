@@ -148,13 +148,6 @@ void ApiRouter::wait(const doc::WaitRequest& request, const Responder& responder
   waits_.wait(request, responder);
 }
 
-void ApiRouter::revoke(const json& body, const Responder& responder) {
-  const admin::AdminApi::Done done = admin::respond_to(responder);
-  const auto request = doc::decode_request<doc::PeerRequest>(body);
-  if (request && wg_clients_.revoke_at_gateway(request->peer, done)) return;
-  daemon_.admin().sign<admin::revoke>(body, done);
-}
-
 void ApiRouter::events(const doc::LinesRequest& request, const Responder& responder) {
   stream_lines(daemon_.event_lines(), request, responder);
 }

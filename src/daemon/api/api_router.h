@@ -72,7 +72,6 @@ class ApiRouter {
   void wait(const doc::WaitRequest& request, const Responder& responder);
   void events(const doc::LinesRequest& request, const Responder& responder);
   void log(const doc::LinesRequest& request, const Responder& responder);
-  void revoke(const json& body, const Responder& responder);
   void relocate_hubs(const doc::HubMovedRequest& request, const Responder& responder);
   void reload(const Responder& responder);
   void leave(const Responder& responder);

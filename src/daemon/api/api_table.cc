@@ -86,7 +86,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/invite", kAdmin, sign<admin::invite>},
       {"POST", "/v1/invite/cancel", kAdmin, sign<admin::cancel_invite>},
       {"POST", "/v1/wg/export", kAdmin, serve<&WgClientApi::add_client>},
-      {"POST", "/v1/revoke", kAdmin, serve<&ApiRouter::revoke>},
+      {"POST", "/v1/revoke", kAdmin, sign<admin::revoke>},
       {"POST", "/v1/retire", kAdmin, sign<admin::retire>},
       {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
 

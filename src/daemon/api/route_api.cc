@@ -167,7 +167,7 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
     const bool is_tag = rule.via.find('=') != std::string::npos;
     const char* note =
         id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name";
-    if (id && node.routes().matches_selector(rule.via, *id) && !node.routes().selects(rule, *id))
+    if (node.pins().holder_of_name(rule.via) && !node.holder_of(rule.via))
       note = "its name is not approved; see `ginnel policy show`";
     out.push_back(
         {rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting", note});

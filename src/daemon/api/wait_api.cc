@@ -143,8 +143,7 @@ Error WaitApi::timeout_error(const Condition& condition) const {
             "run `ginnel doctor`, or set dns.names to \"off\" if you do not need names"};
   }
   const auto id = daemon_.node().resolve(condition.peer);
-  const bool is_wg_client = daemon_.node().is_unresolvable(condition.peer) &&
-                            !daemon_.node().is_ambiguous(condition.peer);
+  const bool is_wg_client = daemon_.node().is_unresolvable(condition.peer);
   if (!id && !is_wg_client) return id.error();
   return {Errc::kTimeout, condition.peer + " was not " + condition.kind + " before the timeout",
           "ginnel why " + condition.peer};

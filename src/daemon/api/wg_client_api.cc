@@ -1,10 +1,7 @@
 #include "daemon/api/wg_client_api.h"
 
-#include <spdlog/spdlog.h>
-
 #include "base/printable.h"
 #include "daemon/daemon.h"
-#include "daemon/wg_export.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/route_keys.h"
@@ -32,41 +29,99 @@ json parse_remote_document(ConstBytes bytes) {
   return is_small ? json::parse(text, nullptr, false) : json();
 }
 
-Error malformed_gateway_reply_error(const std::string& name) {
-  return {Errc::kUnreachable, "the gateway " + name + " sent a malformed response",
-          "run the command on " + name};
+Error export_usage_error(const doc::WgExportRequest& request, const std::string& reason,
+                         std::string hint) {
+  return {Errc::kUsage, "wg export " + request.name + ": " + reason, std::move(hint)};
 }
 
-// An earlier note is kept, because it reports a failure.
-admin::Response with_note(const admin::Response& response, const std::string& note) {
-  auto exported = doc::decode_response<doc::WgExport>(response);
-  if (!exported) return Fail(exported.error());
-  if (exported->note.empty()) exported->note = note;
-  return doc::encode(*exported);
-}
-
-// Other nodes would ignore such a tag.
-Result<void, Error> check_gateway_has_tags(const node::Node& node,
-                                           const node::KnownWgClient& client) {
-  const auto gateway = node.access().find_principal(client.via.text());
-  if (!gateway) return Fail(gateway.error());
-  for (const auto& tag : client.tags) {
-    if (std::ranges::count(gateway->tags, tag) > 0) continue;
-    return Fail(Error{Errc::kDenied,
-                      "the gateway " + gateway->name + " cannot grant the tag " + tag.first + "=" +
-                          tag.second + ", which it does not have",
-                      client.via.is_hub()
-                          ? "omit --tag, and run `ginnel nodes set` on a node with an admin key"
-                          : "tag the gateway first, or use a hub as the gateway"});
+// The overlay plus the routes that this node advertises or uses.
+Result<std::vector<std::string>, Error> exported_ranges(const Daemon& daemon,
+                                                        const doc::WgExportRequest& request) {
+  const node::Node& node = daemon.node();
+  std::vector<Prefix> ranges = node.local_endpoints().overlay();
+  for (const AdvertisedRoute& own : daemon.config().routes.advertise) ranges.push_back(own.range);
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (is_in_use(node, entry)) ranges.push_back(entry.range);
   }
-  return {};
+  const bool has_exit = std::erase_if(ranges, is_exit) > 0;
+  if (request.exit && !has_exit) {
+    return Fail(export_usage_error(request,
+                                   node.self().name + " is not an exit node and does not use one",
+                                   "on " + node.self().name + ": ginnel route add 0.0.0.0/0"));
+  }
+  if (request.exit) ranges = {kAllIpv4, kAllIpv6};
+  std::vector<std::string> out;
+  for (const Prefix& range : ranges) out.push_back(range.text());
+  return out;
 }
 
-std::string unapproved_note(const node::KnownWgClient& client) {
-  return "access rules on other nodes cannot select " + client.name + " by name" +
-         (client.via.is_hub()
-              ? " until an admin runs `ginnel nodes set " + client.name + " KEY=VALUE`"
-              : ", because its gateway is not a hub");
+Result<std::string, Error> exported_endpoint(Daemon& daemon, const doc::WgExportRequest& request) {
+  if (!request.endpoint.empty()) {
+    const auto parsed = config::parse_hub_address(request.endpoint);
+    if (parsed && !parsed->key) return request.endpoint;
+    return Fail(export_usage_error(request,
+                                   "--endpoint " + request.endpoint + " is not a valid HOST:PORT",
+                                   "example: --endpoint vpn.example.org:7700"));
+  }
+  const auto& hub = daemon.config().hub;
+  if (hub && !hub->public_addresses.empty() && !hub->public_addresses.front().endpoint())
+    return config::format_hub_address(hub->public_addresses.front());
+  const auto own = daemon.node().local_endpoints().wg_client_endpoint();
+  if (own && !own->address.is_private() && !own->address.is_loopback()) return own->text();
+  const std::string reason = own ? ", only " + own->address.text() : "";
+  return Fail(
+      export_usage_error(request,
+                         daemon.node().self().name + " has no public address" + reason +
+                             ", and WireGuard clients cannot use hole punching or relays",
+                         "add the client on a public node (--via NODE), or forward UDP port " +
+                             std::to_string(daemon.port()) + " and pass --endpoint HOST:PORT"));
+}
+
+// The DNS server starts with the first client, so its address is a prediction.
+Result<doc::WgExport, Error> gateway_settings(Daemon& daemon, const doc::WgExportRequest& request) {
+  const auto endpoint = exported_endpoint(daemon, request);
+  if (!endpoint) return Fail(endpoint.error());
+  const auto ranges = exported_ranges(daemon, request);
+  if (!ranges) return Fail(ranges.error());
+  doc::WgExport out{
+      .mtu = daemon.status_info().mtu, .allowed_ips = *ranges, .node = {.endpoint = *endpoint}};
+  const std::vector<Address> addresses = daemon.tun_addresses();
+  if (const auto& failure = daemon.overlay_dns().failure()) {
+    out.warning = failure->text;
+  } else if (addresses.empty()) {
+    out.warning = "DNS for WireGuard clients is unavailable: no TUN device";
+  } else {
+    out.dns = {addresses.front().text(), daemon.overlay_dns().names().domain()};
+  }
+  return out;
+}
+
+Result<node::WgClientOptions, Error> parse_client(const node::Node& node,
+                                                  const doc::WgExportRequest& request) {
+  if (!config::is_node_name(request.name)) {
+    return Fail(
+        export_usage_error(request, "the name must be 1 to 63 characters from a-z, 0-9 and -", ""));
+  }
+  const auto tags = config::parse_tags(request.tags);
+  if (!tags)
+    return Fail(export_usage_error(request, "tags must be KEY=VALUE", "example: --tag role=ops"));
+  const auto key = crypto::SessionPublic::from_base64(request.public_key);
+  if (!key) {
+    return Fail(export_usage_error(
+        request, "invalid WireGuard public key: expected 44 base64 characters", "wg pubkey"));
+  }
+  const auto tenure = admin::parse_tenure(request.tenure);
+  if (!tenure) return Fail(tenure.error());
+  const auto gateway = node.resolve(request.via.value_or(node.self().id.text()));
+  if (!gateway) return Fail(gateway.error());
+  return node::WgClientOptions{request.name, *key, *gateway, wire::to_tags(admin::tag_map(*tags)),
+                               *tenure};
+}
+
+std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
+  std::vector<std::string> out;
+  for (const Address& address : addresses) out.push_back(address.text());
+  return out;
 }
 
 }  // namespace
@@ -75,140 +130,52 @@ WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
   daemon_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
 }
 
-// A gateway does not wait for a hub.
-bool WgClientApi::revoke_at_gateway(const std::string& name, const Done& done) {
-  const node::Node& node = daemon_.node();
-  const node::KnownWgClient* client = node.clients().find(name);
-  const bool is_remote = client && client->via != node.self().id;
-  if (client && daemon_.admin().has_key() &&
-      (is_remote || node.is_hub() || node.replication().is_synced_with_a_hub()))
-    return false;
-  if (is_remote) {
-    forward_to(client->via, "revoke", doc::Object{{"name", name}}, done);
-    return true;
-  }
-  if (!daemon_.revoke_wg_client(name)) return false;
-  done(save_removal(name));
-  return true;
-}
-
-WgClientApi::ApiResult WgClientApi::save_removal(const std::string& name) {
-  if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
-  return doc::encode(doc::Object{{"id", Id()}, {"name", name}});
-}
-
-// The owner and end date are validated first, and signed once the gateway has accepted the key as
-// new. If that fails, the caller gets no configuration that could outlast them.
 void WgClientApi::add_client(const ExportCall& call, const local_api::Responder& responder) {
-  const Done done = admin::respond_to(responder);
-  const node::Node& node = daemon_.node();
-  const auto tenure = admin::parse_tenure(call.request.tenure);
-  if (!tenure) return done(Fail(tenure.error()));
-  const auto via = node.resolve(call.request.via.value_or(node.self().id.text()));
-  if (!via) return done(Fail(via.error()));
-  const auto key = crypto::SessionPublic::from_base64(call.request.public_key);
-  if (tenure->empty() || !key) return export_client(call, done);
-  const wire::WgClient client{.name = call.request.name, .addresses = {}, .key = *key};
-  const auto ownership = daemon_.node().admin().plan_ownership(
-      io::now(), client.id(node.authority().network(), *via), *tenure);
-  if (!ownership) return done(Fail(ownership.error()));
+  node::Node& node = daemon_.node();
+  const auto client = parse_client(node, call.request);
+  if (!client) return responder.fail(client.error());
+  const OnSettings on_settings = [=, this](const Settings& settings) {
+    if (!settings) return responder.fail(settings.error());
+    sign_client(call.credentials, *client, *settings, admin::respond_to(responder));
+  };
+  if (client->gateway == node.self().id)
+    return on_settings(gateway_settings(daemon_, call.request));
+  const std::uint64_t id = daemon_.next_call_id();
+  pending_.emplace(id, on_settings);
+  node.messages().request(io::now(), id, client->gateway.text(), kWgClientChannel,
+                          bytes_of(doc::encode(call.request)), kWgClientCallTimeout);
+}
 
-  const auto check = [this] {
-    return admin::to_response(daemon_.node().admin_signer().check("set an owner or end date"));
+// Nothing from the gateway's settings is signed, and its key comes from its certificate.
+void WgClientApi::sign_client(const doc::Credentials& credentials,
+                              const node::WgClientOptions& client, const doc::WgExport& settings,
+                              const admin::AdminApi::Done& done) {
+  node::Node& node = daemon_.node();
+  const auto sign = [=, this, &node]() -> admin::Response {
+    if (daemon_.disk_error()) return Fail(*daemon_.disk_error());
+    const node::Peer* peer = node.directory().find(client.gateway);
+    if (!peer && client.gateway != node.self().id)
+      return Fail(Error{Errc::kUnknownPeer, "the gateway is no longer a member", "ginnel peers"});
+    const node::PeerRecord gateway = peer ? peer->record : node.self();
+    const auto added = node.admin().add_wg_client(io::now(), client);
+    if (!added) return Fail(added.error());
+    doc::WgExport out = settings;
+    out.name = client.name;
+    out.public_key = client.key.base64();
+    out.addresses = address_texts(added->addresses);
+    out.node = {.name = gateway.name,
+                .public_key = gateway.session_key.base64(),
+                .endpoint = settings.node.endpoint,
+                .addresses = address_texts(gateway.addresses)};
+    return doc::encode(out);
   };
-  const auto sign = [=, this] {
-    return admin::to_response(daemon_.node().admin().set_ownership(io::now(), *ownership));
-  };
-  const Done on_exported = [=, this](const ApiResult& exported) {
-    if (!exported) return done(exported);
-    daemon_.admin().run(call.credentials, sign, [=](const ApiResult& result) {
-      if (result) return done(exported);
-      done(Fail(Error{
-          result.error().code,
-          client.name + " was added, but may lack its owner and end date: " + result.error().text,
-          "run `ginnel revoke " + client.name + "`, and export it again"}));
-    });
-  };
-  daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
-    if (!checked) return done(checked);
-    export_client(call, on_exported);
+  // Storing or delivering the record can fail after it was signed.
+  const bool existed = node.clients().find(client.name) != nullptr;
+  daemon_.admin().run(credentials, sign, [=, &node](const admin::Response& response) {
+    if (response || existed || !node.clients().find(client.name)) return done(response);
+    done(Fail(Error{response.error().code, response.error().text,
+                    "then run `ginnel revoke " + client.name + "`, and export it again"}));
   });
-}
-
-void WgClientApi::export_client(const ExportCall& call, const Done& done) {
-  const node::Node& node = daemon_.node();
-  const auto via = node.resolve(call.request.via.value_or(node.self().id.text()));
-  if (!via) return done(Fail(via.error()));
-  const auto tags = config::parse_tags(call.request.tags);
-  const auto key = crypto::SessionPublic::from_base64(call.request.public_key);
-  // The gateway reports invalid fields.
-  if (!tags || !key || node.hub().uses_shared_secret()) return export_at(*via, call.request, done);
-  const node::KnownWgClient client{
-      {.name = call.request.name, .addresses = {}, .tags = *tags, .key = *key}, *via};
-  const bool has_key = daemon_.admin().has_key();
-  if (has_key && via->is_hub()) return export_approved(client, call, done);
-  if (auto checked = check_gateway_has_tags(node, client); !checked)
-    return done(Fail(checked.error()));
-  const Done add_note = [=](const ApiResult& exported) {
-    done(with_note(exported, unapproved_note(client)));
-  };
-  const bool signs_tags = has_key && !tags->empty() && *via != node.self().id;
-  if (!signs_tags) return export_at(*via, call.request, add_note);
-  export_approved(client, call, add_note);
-}
-
-// The approval follows the export, which rejects a name or key that is in use. It covers only what
-// the caller has asked for, and nothing from the gateway's response.
-void WgClientApi::export_approved(const node::KnownWgClient& client, const ExportCall& call,
-                                  const Done& done) {
-  const auto check = [=, this] {
-    return admin::to_response(daemon_.node().admin_signer().check("approve " + client.name));
-  };
-  const auto approve = [=, this] {
-    return admin::to_response(daemon_.node().admin().approve_wg_client(io::now(), client));
-  };
-  const Done on_exported = [=, this](const ApiResult& exported) {
-    if (!exported) return done(exported);
-    // The client exists by now, so the caller needs its configuration in any case.
-    daemon_.admin().run(call.credentials, approve, [=](const ApiResult& approved) {
-      if (approved) return done(exported);
-      done(with_note(exported, "approving its name and tags: " + approved.error().text));
-    });
-  };
-  doc::WgExportRequest untagged = call.request;
-  untagged.tags.clear();
-  daemon_.admin().run(call.credentials, check, [=, this](const ApiResult& checked) {
-    if (!checked) return done(checked);
-    export_at(client.via, untagged, on_exported);
-  });
-}
-
-void WgClientApi::export_at(const Id& gateway, const doc::WgExportRequest& request,
-                            const Done& done) {
-  if (gateway == daemon_.node().self().id) return done(export_here(request, gateway));
-  const std::string name = lookup_peer(daemon_.node(), gateway).name;
-  forward_to(gateway, "export", request, [name, done](const ApiResult& reply) {
-    if (reply && !doc::decode<doc::WgExport>(*reply))
-      return done(Fail(malformed_gateway_reply_error(name)));
-    done(reply);
-  });
-}
-
-WgClientApi::ApiResult WgClientApi::export_here(const doc::WgExportRequest& request,
-                                                const Id& creator) {
-  const auto exported = export_wg_client(daemon_, request, creator);
-  if (!exported) return Fail(exported.error());
-  return doc::encode(*exported);
-}
-
-void WgClientApi::forward_to(const Id& node, const char* command, doc::Field request,
-                             const Done& done) {
-  json body = doc::to_tree(request);
-  body["command"] = command;
-  const std::uint64_t call = daemon_.next_call_id();
-  pending_.emplace(call, done);
-  daemon_.node().messages().request(io::now(), call, node.text(), kWgClientChannel,
-                                    bytes_of(dump(body)), kWgClientCallTimeout);
 }
 
 bool WgClientApi::handle(const node::Event& event) {
@@ -222,54 +189,40 @@ bool WgClientApi::handle(const node::Event& event) {
   node::Node& core = daemon_.node();
   while (const auto request = core.receiver().take(io::now(), ready->from, kWgClientChannel,
                                                    node::KcpStreamKind::kRequests)) {
-    const ApiResult response = serve(ready->from, request->data);
-    const std::string reply = response ? *response : local_api::error_document(response.error());
+    const Settings settings = serve(ready->from, request->data);
+    const std::string reply =
+        settings ? doc::encode(*settings) : local_api::error_document(settings.error());
     core.messages().reply(io::now(), *request, {.data = bytes_of(reply)});
   }
   return true;
 }
 
-WgClientApi::ApiResult WgClientApi::read_reply(const node::RequestCompleted& completed) const {
+WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& completed) const {
   const std::string name = lookup_peer(daemon_.node(), completed.peer).name;
-  json reply = completed.reply ? parse_remote_document(*completed.reply) : json();
-  if (!reply.is_object()) {
-    return Fail(Error{Errc::kUnreachable,
-                      name + " is the gateway for this WireGuard client and did not respond",
-                      "run the command on " + name + ", or retry when it is online"});
+  const json reply = completed.reply ? parse_remote_document(*completed.reply) : json();
+  if (reply.is_object()) {
+    const std::string_view text = as_string_view(*completed.reply);
+    if (const auto error = local_api::parse_error_document(text))
+      return Fail(Error{error->code, printable(error->text), printable(error->hint)});
+    const auto settings = doc::decode<doc::WgExport>(text);
+    if (settings && !settings->node.endpoint.empty()) return *settings;
   }
-  const auto error = local_api::parse_error_document(as_string_view(*completed.reply));
-  if (error) return Fail(Error{error->code, printable(error->text), printable(error->hint)});
-  if (reply.contains("error")) return Fail(malformed_gateway_reply_error(name));
-  reply.erase("note");  // it would replace this node's note
-  reply["via"] = name;
-  return dump(reply);
+  return Fail(Error{Errc::kUnreachable, "the gateway " + name + " sent no valid response",
+                    "retry when it is online"});
 }
 
-// Never uses this node's admin key.
-WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
+// Changes nothing, but only admins need to know this node's routes.
+WgClientApi::Settings WgClientApi::serve(const Id& from, ConstBytes request) const {
   const node::Node& node = daemon_.node();
-  const json body = parse_remote_document(request);
-  const std::string command = string_at(body, "command"), name = string_at(body, "name");
-  const std::string requester = lookup_peer(node, from).name;
-  const bool is_admin = std::ranges::any_of(
-      daemon_.config().control.wg_admins,
-      [&](const auto& admin) { return node.routes().matches_selector(admin, from); });
-  if (!is_admin) {
-    return Fail(
-        Error{Errc::kDenied,
-              requester + " is not allowed to manage WireGuard clients on " + node.self().name,
-              "run the command on " + node.self().name + ", or add " + requester +
-                  " to control.wg_admins there"});
+  if (!node.authority().admin_key_of(from) || node.authority().uses_shared_secret()) {
+    return Fail(Error{
+        Errc::kDenied,
+        lookup_peer(node, from).name + " needs an admin key to add a client to " + node.self().name,
+        "see `ginnel admin ls`; in a shared-secret network, run this on the gateway"});
   }
-  if (command == "export") {
-    const auto wanted = doc::decode_request<doc::WgExportRequest>(body);
-    if (!wanted) return Fail(wanted.error());
-    return export_here(*wanted, from);
-  }
-  if (command != "revoke" || !node.clients().find(name) || !daemon_.revoke_wg_client(name))
-    return Fail(local_api::malformed_request_error());
-  spdlog::info("{} revoked WireGuard client {}", requester, name);
-  return save_removal(name);
+  const auto wanted = doc::decode_request<doc::WgExportRequest>(parse_remote_document(request));
+  if (!wanted) return Fail(wanted.error());
+  return gateway_settings(daemon_, *wanted);
 }
 
 }  // namespace ginnel::daemon

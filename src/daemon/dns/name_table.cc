@@ -57,7 +57,7 @@ NameTable::NameTable(std::string_view network, Sources sources)
     names_[name] = std::move(own);
   }
   add_records();
-  add_aliases(sources.unapproved);
+  add_aliases();
   for (const auto& [domain, resolvers] : settings_.split) {
     // The address is for documentation (RFC 5737). Reverse zones have no addresses.
     if (!domain.ends_with(".arpa"))
@@ -84,9 +84,8 @@ void NameTable::add_records() {
   }
 }
 
-void NameTable::add_aliases(const std::set<std::string>& unapproved) {
+void NameTable::add_aliases() {
   for (const auto& [name, target] : settings_.aliases) {
-    if (unapproved.contains(target) && !settings_.records.contains(target)) continue;
     if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
   }
 }

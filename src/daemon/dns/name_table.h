@@ -22,8 +22,6 @@ class NameTable {
     std::vector<Prefix> overlay{};
     // The node needs these to connect, so the settings do not apply to them.
     std::set<std::string> underlay_names{};
-    // Members whose names no admin has signed. Aliases do not lead to them.
-    std::set<std::string> unapproved{};
   };
 
   NameTable(std::string_view network, Sources sources);
@@ -57,7 +55,7 @@ class NameTable {
 
  private:
   void add_records();
-  void add_aliases(const std::set<std::string>& unapproved);
+  void add_aliases();
   std::string full_name(const std::string& name) const;
   std::string key_of(const std::string& name) const;
   std::optional<dns::Response> lookup_reverse(const std::string& name) const;

@@ -33,13 +33,6 @@ TEST(NameTable, ResolvesKnownName) {
   EXPECT_EQ(response.addresses, std::vector{Address::v4(10, 66, 0, 3)});
 }
 
-TEST(NameTable, AliasDoesNotLeadToAnUnapprovedMember) {
-  NameTable::Sources sources = test_sources();
-  EXPECT_FALSE(NameTable("home", sources).addresses("wiki").empty());
-  sources.unapproved = {"bob"};
-  EXPECT_TRUE(NameTable("home", sources).addresses("wiki").empty());
-}
-
 TEST(NameTable, UnknownNameIsNxDomain) {
   EXPECT_EQ(resolve_name("carol.home.ginnel.internal").rcode, dns::Rcode::kNxDomain);
   EXPECT_EQ(resolve_name("www.bob.home.ginnel.internal").rcode, dns::Rcode::kNxDomain);

@@ -12,20 +12,11 @@ namespace {
 constexpr std::size_t kUnreportedMax = 256;
 
 // A WireGuard client's name covers its host addresses, but not the subnets behind it.
-acl::Principal local_client_principal(const WgClientConfig& client) {
+acl::Principal configured_client_principal(const WgClientConfig& client) {
   acl::Principal out{.name = client.name, .tags = client.tags, .uses_our_dns = true};
   for (const Prefix& prefix : client.allowed) {
     if (prefix.is_host()) out.addresses.push_back(prefix.address);
   }
-  return out;
-}
-
-// A gateway can name its clients as it likes, so no rule matches a name that no admin has approved.
-acl::Principal remote_client_principal(const KnownWgClient& client, const acl::Principal& via) {
-  acl::Principal out{.name = client.name, .tags = client.tags, .addresses = client.addresses};
-  if (client.is_approved) return out;
-  out.gateway_addresses = via.addresses;
-  out.name += " via " + via.text();
   return out;
 }
 
@@ -53,18 +44,24 @@ void AclEnforcer::handle_renamed(const std::string& old_name) {
 acl::Principal AclEnforcer::principal_of(const Id& id) const {
   const Peer* peer = directory_.find(id);
   if (!peer && id != self_.id) return {.id = id};
-  return to_principal(id == self_.id ? self_ : peer->record);
+  return network_.principal_of(id == self_.id ? self_ : peer->record);
 }
 
 std::vector<acl::Principal> AclEnforcer::principals() const {
-  std::vector<acl::Principal> out{principal_of(self_.id)};
-  for (const auto& [id, peer] : directory_.peers()) out.push_back(principal_of(id));
+  std::vector<acl::Principal> out{network_.principal_of(self_)};
+  for (const auto& [id, peer] : directory_.peers())
+    out.push_back(network_.principal_of(peer.record));
   for (const auto& [handle, session] : sessions_.wg_clients()) {
-    out.push_back(local_client_principal(*session->wg_client));
+    if (!session->has_mesh_access())
+      out.push_back(configured_client_principal(*session->wg_client));
   }
   for (const auto& [name, client] : names_->clients().all()) {
-    if (client.via != self_.id)
-      out.push_back(remote_client_principal(client, principal_of(client.via)));
+    const auto holder = names_->holder_of(name);
+    out.push_back({.name = name,
+                   .tags = client.tags,
+                   .addresses = client.addresses,
+                   .uses_our_dns = client.gateway == self_.id,
+                   .holds_name = holder && holder->addresses == client.addresses});
   }
   return out;
 }
@@ -72,18 +69,19 @@ std::vector<acl::Principal> AclEnforcer::principals() const {
 Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text) const {
   if (const auto id = names_->resolve(text)) return principal_of(*id);
   const auto address = Address::parse(text);
-  for (const acl::Principal& principal : principals()) {
+  // A node that only claims the name comes last. It is found so that its denials can be explained.
+  std::vector<acl::Principal> all = principals();
+  std::ranges::stable_sort(all, std::greater(), &acl::Principal::holds_name);
+  for (const acl::Principal& principal : all) {
     if (address ? std::ranges::count(principal.addresses, *address) > 0 : principal.name == text)
       return principal;
   }
-  if (const auto* client = names_->clients().find(text))
-    return remote_client_principal(*client, principal_of(client->via));
   if (address) return tables_.host_ranges().principal_at(*address);
   for (const records::Member& member :
        records::Registry(trust_.authority(), self_.identity_key).members()) {
     if (member.verdict == records::Verdict::kValid &&
         (member.name == text || member.id.text() == text))
-      return to_principal(trust_.describe(member.membership));
+      return network_.principal_of(trust_.describe(member.membership));
   }
   return Fail(names_->resolve(text).error());
 }
@@ -184,7 +182,7 @@ bool AclEnforcer::allows_to(Instant now, const Id& member, const Id& destination
   acl::Principal from =
       member.is_nil() ? acl::Principal{.name = "an unverified member"} : principal_of(member);
   if (from.name.empty()) {  // a metadata entry can arrive after its writer has gone offline
-    if (const auto record = trust_.find_enrolled(member)) from = to_principal(*record);
+    if (const auto record = trust_.find_enrolled(member)) from = network_.principal_of(*record);
   }
   const acl::Principal to = destination.is_nil() ? acl::Principal() : principal_of(destination);
   const auto set = rules.denied_by(from, to, service);

@@ -10,13 +10,16 @@ std::string format_rule_count(const acl::Rules& rules) {
 
 }  // namespace
 
-acl::Principal to_principal(const PeerRecord& record) {
+// A node that is offline may have no pin here, and then nobody is known to hold its name.
+acl::Principal NetworkRules::principal_of(const PeerRecord& record) const {
+  const auto holder = names_->holder_of(record.name);
   return {.id = record.id,
           .name = record.name,
           .tags = record.tags,
           .addresses = record.addresses,
           .former_ids = record.former_ids,
-          .is_name_approved = record.is_name_approved};
+          .holds_name = holder ? holder->id == record.id
+                               : permits_name(record.name, record.is_name_approved)};
 }
 
 void NetworkRules::refresh(Instant now) {
@@ -58,9 +61,10 @@ void NetworkRules::refresh(Instant now) {
         Notice::Level::kInfo, "",
         "policy change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
   }
+  reserved_names_ = policy_.names();
   out_.forwarding_changed();
 
-  const acl::Principal self_before = std::exchange(own_principal_, to_principal(self_));
+  const acl::Principal self_before = std::exchange(own_principal_, principal_of(self_));
   assigned_routes_ = policy_.routes_for(own_principal_);
   if (in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))

@@ -4,16 +4,22 @@
 
 namespace ginnel::node {
 
-acl::Principal to_principal(const PeerRecord& record);
-
 class NetworkRules : Component {
  public:
   NetworkRules(const NodeContext& context, const records::Authority& authority,
                const RecordService& records)
-      : Component(context), authority_(authority), records_(records) {}
+      : Component(context),
+        names_(context.services.names),
+        authority_(authority),
+        records_(records) {}
 
   // As it was written. Empty if there is none, and while denies_all().
   const records::Policy& policy() const { return policy_; }
+  // Whether the node's name is approved, or is one that policy() does not rely on.
+  bool permits_name(std::string_view name, bool is_approved) const {
+    return is_approved || !reserved_names_.contains(std::string(name));
+  }
+  acl::Principal principal_of(const PeerRecord& record) const;
   // The record that policy() is from, or null.
   const records::RecordPtr& in_effect() const { return in_effect_; }
   const std::vector<AcceptRule>& assigned_routes() const { return assigned_routes_; }
@@ -32,11 +38,13 @@ class NetworkRules : Component {
   void refresh(Instant now);
 
  private:
+  Service<NameResolver> names_;
   const records::Authority& authority_;
   const RecordService& records_;
   records::RecordPtr latest_;
   records::RecordPtr in_effect_;
   records::Policy policy_;
+  std::set<std::string> reserved_names_;  // of policy_
   acl::Principal own_principal_;
   acl::Rules active_;
   std::vector<AcceptRule> assigned_routes_;

@@ -18,33 +18,12 @@ Result<void, Error> Administration::sign(Instant now, records::Body body,
 
 // --- Lookup
 
-// A gateway must not be able to shield a member by giving a client its name.
-const KnownWgClient* Administration::find_client(std::string_view peer) const {
-  const KnownWgClient* client =
-      names_->clients().find(PeerSpec::parse(peer, config_.network_name).name);
-  return client && !is_name_in_use(client->name, Id()) ? client : nullptr;
-}
-
-std::optional<records::AdvertisedClient> Administration::find_advertised(const Id& id) const {
-  const std::vector<records::AdvertisedClient> clients = registry_.wg_clients();
-  const auto found = std::ranges::find(clients, id, &records::AdvertisedClient::id);
-  return found == clients.end() ? std::nullopt : std::optional(*found);
-}
-
 Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) const {
-  if (const KnownWgClient* client = find_client(peer))
-    return client->id(trust_.network(), client->via);
+  if (const auto client = find_client(peer)) return client->id;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   if (spec.id && registry_.find(*spec.id)) return *spec.id;
   std::vector<records::Member> matches = registry_.find_name(spec.name);
   if (matches.empty()) {
-    // Any gateway can advertise any name, so one that has ended counts only if it is unambiguous.
-    std::vector<records::AdvertisedClient> ended = registry_.wg_clients();
-    std::erase_if(ended, [&](const records::AdvertisedClient& entry) {
-      return (entry.client.name != spec.name && entry.id != spec.id) || entry.is_revoked ||
-             wall(now) < records::end_of(entry.tenure);
-    });
-    if (ended.size() == 1 && !is_name_in_use(spec.name, Id())) return ended.front().id;
     for (const records::RecordPtr& record : authority_.all<records::Revocation>()) {
       const auto& revoked = record->as<records::Revocation>();
       if (!spec.name.empty() && revoked.name == spec.name && !names_->resolve(peer))
@@ -82,6 +61,7 @@ Result<records::Member, Error> Administration::find_member(Instant now,
 }
 
 bool Administration::is_name_in_use(const std::string& name, const Id& except) const {
+  if (const auto holder = names_->holder_of(name); holder && holder->id.is_nil()) return true;
   return trust_.pins().holder_of_name(name).value_or(except) != except ||
          std::ranges::any_of(registry_.find_name(name), [&](const records::Member& member) {
            return member.id != except && member.verdict == Verdict::kValid &&
@@ -177,6 +157,8 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
 
 Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
                                          const RevokeOptions& options) {
+  if (const auto client = find_client(peer); client && !options.is_retirement)
+    return revoke_client(now, *client, options);
   if (auto allowed = signer_.check("revoke " + std::string(peer)); !allowed)
     return Fail(allowed.error());
   auto id = resolve(now, peer);
@@ -203,8 +185,6 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   const records::RecordPtr earlier = authority_.current<records::Revocation>(*id);
   records::Revocation revocation =
       earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
-  if (const auto advertised = find_advertised(*id))
-    revocation = {.id = *id, .name = advertised->client.name, .is_wg_client = true};
   if (const auto member = registry_.find(*id))
     revocation.name = trust_.pins().contains(*id)
                           ? trust_.pins().name_of(*id)
@@ -214,19 +194,7 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
                                     : member->membership.grant().enrollment.name);
   revocation.retires_name = options.retires_name;
   revocation.is_unlisted = options.is_unlisted;
-  // Its WireGuard clients lose access with it, and rules may mention those that a hub serves.
-  std::vector<records::Revocation> all{std::move(revocation)};
-  for (const auto& [name, client] : names_->clients().all()) {
-    if (client.creator == *id && client.via.is_hub() && options.retires_name &&
-        !options.is_retirement)
-      all.push_back({.id = client.id(trust_.network(), client.via),
-                     .name = name,
-                     .retires_name = true,
-                     .is_wg_client = true});
-  }
-  for (const records::Revocation& body : all) {
-    if (auto done = sign(now, body, earlier); !done) return Fail(done.error());
-  }
+  if (auto done = sign(now, std::move(revocation), earlier); !done) return Fail(done.error());
   return id;
 }
 
@@ -274,42 +242,13 @@ Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTa
   return id;
 }
 
-// A gateway can impersonate its clients, so a peer must not gain a tag or a name through one.
-Result<Id, Error> Administration::tag_client(Instant now, const KnownWgClient& client,
-                                             const std::map<std::string, std::string>& set,
-                                             const std::vector<std::string>& del) {
-  const auto gateway = registry_.find(client.via);
-  const NodeTags allowed = gateway ? authority_.tags_of(gateway->membership) : NodeTags();
-  for (const auto& [key, value] : set) {
-    if (client.via.is_hub() || std::ranges::count(allowed, std::pair(key, value)) > 0) continue;
-    return Fail(Error{Errc::kDenied,
-                      "cannot tag " + client.name + ": its gateway lacks " + key + "=" + value,
-                      "tag the gateway first, or use a hub as the gateway"});
-  }
-  const Id id = client.id(trust_.network(), client.via);
-  if (client.via.is_hub() && authority_.assigned_name(id) != client.name) {
-    if (auto done =
-            sign(now, records::Naming{id, client.name}, authority_.current<records::Naming>(id));
-        !done)
-      return Fail(done.error());
-  }
-  return set.empty() && del.empty() ? id : sign_tagging(now, id, client.tags, set, del);
-}
-
-Result<Id, Error> Administration::approve_wg_client(Instant now, const KnownWgClient& client) {
-  if (auto allowed = signer_.check("approve " + client.name); !allowed)
-    return Fail(allowed.error());
-  return tag_client(now, KnownWgClient(client), {client.tags.begin(), client.tags.end()}, {});
-}
-
 Result<Id, Error> Administration::tag(Instant now, std::string_view peer,
                                       const std::map<std::string, std::string>& set,
                                       const std::vector<std::string>& del) {
   if (auto allowed = signer_.check("tag " + std::string(peer)); !allowed)
     return Fail(allowed.error());
-  // Signing rebuilds the list of clients, hence the copy.
-  if (const KnownWgClient* client = find_client(peer))
-    return tag_client(now, KnownWgClient(*client), set, del);
+  if (const auto client = find_client(peer))
+    return sign_tagging(now, client->id, client->tags, set, del);
   const auto member = find_member(now, peer);
   if (!member) return Fail(member.error());
   // A node that has enrolled twice can present either enrollment.
@@ -329,10 +268,7 @@ Result<Id, Error> Administration::rename(Instant now, std::string_view peer,
   if (!wire::is_valid_name(name))
     return Fail(Error{Errc::kUsage, "\"" + name + "\" is not a valid name",
                       "use 1 to 63 characters from a-z, 0-9 and -"});
-  const auto has_name = [&](const auto& entry) { return entry.second->wg_client->name == name; };
-  if (is_name_in_use(name, member->id) || names_->clients().find(name) ||
-      registry_.has_ended_client(name, wall(now)) ||
-      std::ranges::any_of(sessions_.wg_clients(), has_name))
+  if (is_name_in_use(name, member->id))
     return Fail(Error{Errc::kNameTaken, "another node is already named " + name,
                       "choose another name, or rename or revoke that node first"});
   if (auto done = sign(now, records::Naming{member->id, name},

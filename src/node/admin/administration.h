@@ -37,15 +37,25 @@ struct RevokeOptions {
   bool is_retirement = false;
 };
 
+struct WgClientOptions {
+  std::string name;
+  crypto::SessionPublic key;
+  Id gateway;
+  std::vector<wire::Tag> tags{};
+  TenureOptions tenure{};
+};
+
 class Administration : Component {
  public:
-  Administration(const NodeContext& context, const TrustStore& trust, AdminSigner& signer,
-                 const NetworkRules& rules, ElectionManager& election, Rng rng)
+  Administration(const NodeContext& context, const TrustStore& trust, RecordService& records,
+                 AdminSigner& signer, const NetworkRules& rules, ElectionManager& election, Rng rng)
       : Component(context),
         names_(context.services.names),
+        observer_(context.services.observer),
         trust_(trust),
         authority_(trust.authority()),
         registry_(trust.authority(), context.self.identity_key),
+        records_(records),
         signer_(signer),
         rules_(rules),
         election_(election),
@@ -69,15 +79,16 @@ class Administration : Component {
   // Confirms a node whose lease has expired, or for which no hub vouches. It then reconnects
   // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken.
   Result<Id, Error> readmit(Instant now, std::string_view peer);
-  // Errors: kUnknownPeer, kRevoked, kUsage, kDenied (a peer gateway lacks its client's tag).
+  // Errors: kUnknownPeer, kRevoked, kUsage.
   Result<Id, Error> tag(Instant now, std::string_view peer,
                         const std::map<std::string, std::string>& set,
                         const std::vector<std::string>& del);
   // Errors: kUnknownPeer, kRevoked, kUsage, kNameTaken.
   Result<Id, Error> rename(Instant now, std::string_view peer, const std::string& name);
-  // Lets access rules select a client by its name and by `client.tags`. It need not have been
-  // advertised yet. Fails like tag().
-  Result<Id, Error> approve_wg_client(Instant now, const KnownWgClient& client);
+
+  // --- WireGuard clients (wg_clients.cc). In a shared-secret network, a gateway adds and revokes
+  // its own. Errors: kUsage, kNameTaken, kExists and kRevoked (the key), kAddressInUse.
+  Result<records::WgClientState, Error> add_wg_client(Instant now, const WgClientOptions& options);
 
   // --- Owners and end dates (owners.cc)
   // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
@@ -135,8 +146,13 @@ class Administration : Component {
                                   records::Policy::Origin origin,
                                   std::chrono::seconds confirm_timeout);
   Result<std::set<records::Key>, Error> former_admin_keys(const std::string& owner) const;
-  const KnownWgClient* find_client(std::string_view peer) const;
-  std::optional<records::AdvertisedClient> find_advertised(const Id& id) const;
+  std::optional<records::WgClientState> find_client(std::string_view peer) const;
+  Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
+  Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);
+  Result<void, Error> check_new_client(const records::WgClient& client) const;
+  std::optional<Address> allocate_client_address(const Id& id) const;
+  Result<Id, Error> revoke_client(Instant now, const records::WgClientState& client,
+                                  const RevokeOptions& options);
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
@@ -147,17 +163,16 @@ class Administration : Component {
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,
                                  const std::vector<std::string>& del);
-  Result<Id, Error> tag_client(Instant now, const KnownWgClient& client,
-                               const std::map<std::string, std::string>& set,
-                               const std::vector<std::string>& del);
   Result<void, Error> add_predecessor(Instant now, std::string_view peer,
                                       records::Invitation& terms) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;
+  Service<ChangeObserver> observer_;
   const TrustStore& trust_;
   const records::Authority& authority_;
   records::Registry registry_;
+  RecordService& records_;
   AdminSigner& signer_;
   const NetworkRules& rules_;
   ElectionManager& election_;

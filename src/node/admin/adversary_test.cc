@@ -245,8 +245,9 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
         if (std::ranges::any_of(model_, [&](const auto& x) { return id_of(x.first) == other.id; }))
           continue;
         other.tags.clear();
-        ASSERT_TRUE(at(label).access().policy().denied_by(other, to_principal(self),
-                                                          acl::Service::messages("probe")))
+        ASSERT_TRUE(at(label).access().policy().denied_by(
+            other, at(label).access().network().principal_of(self),
+            acl::Service::messages("probe")))
             << label << " " << other.name;
       }
       for (const auto& [other, machine] : machines_) {

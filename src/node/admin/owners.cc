@@ -55,17 +55,10 @@ Result<records::Ownership, Error> Administration::plan_ownership(
     Instant now, std::string_view peer, const TenureOptions& options) const {
   if (auto allowed = signer_.check("tag " + std::string(peer)); !allowed)
     return Fail(allowed.error());
-  const auto advertised = find_advertised(resolve(now, peer).value_or(Id()));
-  if (!advertised || advertised->is_revoked) {
-    const auto member = find_member(now, peer);
-    if (!member) return Fail(member.error());
-    return plan_ownership(now, member->id, options);
-  }
-  // Its gateway stops advertising such a client once it has ended, so nobody could extend it.
-  if (options.end && !advertised->client.is_exported())
-    return Fail(Error{Errc::kUsage, "a WireGuard client from ginnel.toml cannot have an end date",
-                      "add it with `ginnel wg export --public-key KEY --until DATE` instead"});
-  return plan_ownership(now, advertised->id, options);
+  if (const auto client = find_client(peer)) return plan_ownership(now, client->id, options);
+  const auto member = find_member(now, peer);
+  if (!member) return Fail(member.error());
+  return plan_ownership(now, member->id, options);
 }
 
 Result<void, Error> Administration::set_ownership(Instant now, const records::Ownership& change) {
@@ -78,6 +71,8 @@ std::optional<records::Owner> Administration::last_generation_of(const std::stri
   std::vector<records::Owner> found;
   for (const records::RecordPtr& record : authority_.all<records::Invitation>())
     found.push_back(record->as<records::Invitation>().tenure.owner);
+  for (const records::RecordPtr& record : authority_.all<records::WgClient>())
+    found.push_back(record->as<records::WgClient>().tenure.owner);
   for (const records::RecordPtr& record : authority_.all<records::Ownership>())
     found.push_back(record->as<records::Ownership>().applied_to({}).owner);
   std::erase_if(found, [&](const records::Owner& other) { return other.name != owner; });
@@ -122,23 +117,17 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
         registry_.state_of(*token, wall(now)) == records::InvitationState::kOpen)
       bodies.emplace_back(records::Cancellation{token->hash});
   }
-  std::set<Id> nodes;
   for (const records::Member& member : registry_.members()) {
     if (authority_.is_revoked(member.id) ||
         authority_.tenure_of(member.membership.provenance()).owner.name != owner)
       continue;
-    nodes.insert(member.id);
     if (!member.membership.terms().is_ephemeral)
       bodies.emplace_back(records::Revocation{member.id, member.name, true});
   }
-  for (const records::AdvertisedClient& entry : registry_.wg_clients()) {
-    // A peer can advertise any name, and must not get it retired.
-    if (!entry.is_revoked &&
-        (entry.tenure.owner.name == owner || nodes.contains(entry.client.creator)))
-      bodies.emplace_back(records::Revocation{.id = entry.id,
-                                              .name = entry.client.name,
-                                              .retires_name = entry.gateway.is_hub(),
-                                              .is_wg_client = true});
+  for (const records::WgClientState& client : records::wg_clients(authority_)) {
+    if (client.is_revoked || client.tenure.owner.name != owner) continue;
+    bodies.emplace_back(records::Revocation{
+        .id = client.id, .name = client.name, .retires_name = true, .is_wg_client = true});
   }
   for (records::Body& body : bodies) {
     if (auto done = sign(now, std::move(body)); !done) return done;

@@ -21,15 +21,6 @@ class OwnersTest : public AdministeredNetwork {
       }
     }
   }
-  void add_client(const std::string& name, const std::string& creator) {
-    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-    ASSERT_TRUE(at("hub").wg_registry().add(
-        now(), {.name = name,
-                .addresses = at("hub").wg_clients().free_addresses(key).value(),
-                .key = key,
-                .creator = id_of(creator)}));
-    wait(3s);
-  }
   // Counts the gateway's tunnel and another node's route.
   int paths_to(const std::string& client) {
     return at("hub").wg_clients().has(client) + (at("admin").clients().find(client) != nullptr);
@@ -74,10 +65,8 @@ TEST_F(OwnersTest, EndedNodeKeepsItsNameAndReturnsWhenExtended) {
 }
 
 TEST_F(OwnersTest, GatewayAndOtherNodesEachEndAClient) {
-  ASSERT_TRUE(add("laptop", invite({.tenure = {"ann", in(60s)}})));
-  wait(3s);
-  add_client("phone", "hub");
-  add_client("tablet", "laptop");
+  ASSERT_TRUE(add_client("phone"));
+  ASSERT_TRUE(add_client("tablet", "hub", "admin", {"ann", in(60s)}));
   ASSERT_TRUE(change("phone", {"ann", in(100s)}));
   wait(3s);
   isolate({"admin"});
@@ -90,7 +79,7 @@ TEST_F(OwnersTest, GatewayAndOtherNodesEachEndAClient) {
 
   cuts_.clear();
   wait(90s);
-  ASSERT_TRUE(change("phone", {.end = 0}) && change("laptop", {.end = 0}));
+  ASSERT_TRUE(change("phone", {.end = 0}) && change("tablet", {.end = 0}));
   wait(5s);
   EXPECT_EQ(paths_to("phone") + paths_to("tablet"), 4);
   ASSERT_TRUE(admin().offboard(now(), "ann"));
@@ -171,7 +160,7 @@ TEST_F(OwnersTest, ReplacementInheritsAChangeThatItsHubHadMissed) {
 }
 
 TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
-  add_client("phone", "hub");
+  ASSERT_TRUE(add_client("phone"));
   ASSERT_TRUE(change("phone", {"ann", in(5s)}));
   wait(10s);
   ASSERT_EQ(paths_to("phone"), 0);
@@ -180,16 +169,6 @@ TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
   ASSERT_TRUE(admin().offboard(now(), "ann"));
   wait(3s);
   EXPECT_TRUE(add("phone", invite({.name = "phone"})));
-}
-
-TEST_F(OwnersTest, GatewayCannotChangeTheAuditLog) {
-  add_client("phone", "hub");
-  ASSERT_TRUE(change("phone", {"ann"}));
-  const auto before = records::audit_log(at("admin").authority(), wall());
-  ASSERT_TRUE(at("hub").wg_registry().revoke(now(), "phone"));
-  wait(5s);
-  ASSERT_EQ(paths_to("phone"), 0);
-  EXPECT_EQ(records::audit_log(at("admin").authority(), wall()), before);
 }
 
 // After random changes, partitions and restarts, exactly the nodes that a model predicts have

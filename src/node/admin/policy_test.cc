@@ -211,9 +211,12 @@ TEST_F(PolicyTest, RoutesFollowTagsAndSkipTheirRouters) {
   for (const char* name : {"admin", "hub"})
     ASSERT_TRUE(admin().tag(now(), name, {{"role", "ops"}}, {}));
   wait(1s);
-  EXPECT_EQ(rules.assigned_routes(),
-            (std::vector{AcceptRule{.range = kAllIpv4, .via = "hub", .needs_approval = true}}));
+  EXPECT_EQ(rules.assigned_routes(), (std::vector{AcceptRule{.range = kAllIpv4, .via = "hub"}}));
   EXPECT_TRUE(at("hub").access().network().assigned_routes().empty());
+}
+
+auto via(const char* router) {
+  return [=](const AcceptRule& rule) { return rule.via == router; };
 }
 
 TEST(AssignedRoutes, LocalRulePrevailsOverWiderAndNarrowerOnes) {
@@ -222,10 +225,10 @@ TEST(AssignedRoutes, LocalRulePrevailsOverWiderAndNarrowerOnes) {
           {*AcceptRule::parse("10.1.0.0/16 via mine")},
           {*AcceptRule::parse("10.0.0.0/8 via gw"), *AcceptRule::parse("10.1.2.0/24 via gw")}, {})};
   for (const char* range : {"10.1.0.0/16", "10.1.2.0/24"}) {
-    EXPECT_TRUE(policy.accepts(*Prefix::parse(range), "mine", {})) << range;
-    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), "gw", {})) << range;
+    EXPECT_TRUE(policy.accepts(*Prefix::parse(range), via("mine"))) << range;
+    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), via("gw"))) << range;
   }
-  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.0.0.0/8"), "gw", {}));
+  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.0.0.0/8"), via("gw")));
 }
 
 TEST(AssignedRoutes, LocalSettingsPrevail) {
@@ -234,9 +237,9 @@ TEST(AssignedRoutes, LocalSettingsPrevail) {
                                                          *AcceptRule::parse("10.0.0.0/8 via gw")},
                                                         {*RouteScope::parse("10.1.0.0/16")})};
   for (const char* range : {"0.0.0.0/0", "10.0.0.0/8", "10.1.0.0/16", "10.1.2.0/24"})
-    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), "gw", {})) << range;
-  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.2.0.0/16"), "gw", {}));
-  EXPECT_TRUE(policy.accepts(kAllIpv4, "mine", {}));
+    EXPECT_FALSE(policy.accepts(*Prefix::parse(range), via("gw"))) << range;
+  EXPECT_TRUE(policy.accepts(*Prefix::parse("10.2.0.0/16"), via("gw")));
+  EXPECT_TRUE(policy.accepts(kAllIpv4, via("mine")));
 }
 
 }  // namespace

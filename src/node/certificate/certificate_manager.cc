@@ -123,12 +123,11 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
 void CertificateManager::reallocate_address(Instant now) {
   if (next_reallocation_ && now < *next_reallocation_) return;
   next_reallocation_ = now + kReallocationInterval;
-  const std::vector<Prefix> clients =
-      names_->clients().append_addresses(sessions_.wg_client_prefixes());
+  const std::vector<Prefix> clients = sessions_.wg_client_prefixes();
   const auto address =
       find_free_address(self_.id, config_.overlay_v4, [&](const Address& candidate) {
         return !lost_addresses_.contains(candidate) && !trust_.pins().holder_of(candidate) &&
-               !any_covers(clients, Prefix::host(candidate));
+               !names_->clients().holds(candidate) && !any_covers(clients, Prefix::host(candidate));
       });
   if (!address)
     return out_.notice(Notice::Level::kError, "E_ADDRESS_IN_USE",

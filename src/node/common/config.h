@@ -29,7 +29,7 @@ struct HubAddress {
   std::string text{};                        // e.g. "hub.example.net:7700"
 };
 
-// A plain WireGuard client (`[[wireguard.peer]]`). It is never sent Ginnel frames.
+// A plain WireGuard client, from a record or `[[wireguard.peer]]`. It is never sent Ginnel frames.
 struct WgClientConfig {
   std::string name;
   crypto::SessionPublic key;
@@ -37,7 +37,7 @@ struct WgClientConfig {
   std::vector<Prefix> allowed;
   std::optional<std::array<std::byte, 32>> preshared;  // wiped once passed to the device
   std::uint16_t keepalive_seconds = 0;                 // 0 disables keepalives
-  bool has_mesh_access = false;                        // may reach other nodes through this one
+  bool has_mesh_access = false;                        // from a record, so it reaches other nodes
   std::vector<std::pair<std::string, std::string>> tags{};
 };
 

@@ -57,7 +57,6 @@ struct PersistentState {
   ByteVector election{};       // hubs and witnesses
   ByteVector master{};         // quorum certificate of the last Master
   ByteVector reserved_term{};  // hubs: upper bound on etcd's fencing tokens
-  ByteVector wg_clients{};     // WgClientRegistry
   StoredRecords metadata{};    // hubs: swim::metadata::Rows
   ByteVector subscribers{};    // hubs: the Ids that ChannelDiscovery waits for
   ByteVector policy_loss{};    // PolicyLoss

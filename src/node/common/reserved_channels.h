@@ -4,8 +4,8 @@
 
 namespace ginnel::node {
 
-// Request channel for adding or revoking a WireGuard client on another node. It carries the
-// daemon's authority, so applications may not send on it either.
+// Request channel on which an admin's daemon asks a gateway for its clients' settings. Access rules
+// do not apply to it, so applications may not send on it either.
 inline constexpr std::string_view kWgClientChannel = "ginnel.wg";
 // Request channel for Node::endpoints().
 inline constexpr std::string_view kEndpointsChannel = "ginnel.endpoints";

@@ -1,45 +1,44 @@
-// All WireGuard clients in the network, indexed by their unique names and addresses.
+// The WireGuard clients that hold names and addresses in the network.
 #pragma once
 #include <map>
 
-#include "base/instant.h"
-#include "proto/wire/route_advertisement.h"
+#include "proto/records/wg_client.h"
 
 namespace ginnel::node {
 
-struct KnownWgClient : wire::WgClient {
-  Id via;                    // its gateway node
-  bool is_approved = false;  // by an admin, so that rules can select it by name
-  Wall end{};                // when it, its creator or its gateway loses access
-  friend bool operator==(const KnownWgClient&, const KnownWgClient&) = default;
-};
-
 class WgClientList {
  public:
-  // Returns false if the name or an address is taken.
-  bool add(const KnownWgClient& client) {
-    const auto is_taken = [&](const Address& address) { return via_.contains(address); };
-    if (find(client.name) || std::ranges::any_of(client.addresses, is_taken)) return false;
-    for (const Address& address : client.addresses) via_[address] = client.via;
-    return all_.emplace(client.name, client).second;
+  using Client = records::WgClientState;
+
+  // The first client with a name keeps it, and later ones are ignored. The first with an address
+  // keeps that, and later ones have only their other address.
+  void add(Client client, bool has_ended) {
+    if (!names_.emplace(client.name, client.id).second) return;
+    std::erase_if(client.addresses, [&](const Address& address) {
+      return !addresses_.emplace(address, client.id).second;
+    });
+    if (!has_ended) all_.emplace(client.name, client);
   }
-  const KnownWgClient* find(std::string_view name) const {
+
+  // The clients that have access.
+  const std::map<std::string, Client, std::less<>>& all() const { return all_; }
+  const Client* find(std::string_view name) const {
     const auto found = all_.find(name);
     return found == all_.end() ? nullptr : &found->second;
   }
-  std::optional<Id> via(const Address& address) const {
-    const auto found = via_.find(address);
-    return found == via_.end() ? std::nullopt : std::optional(found->second);
+  // These include clients that have ended, because an admin can extend them.
+  std::optional<Id> holder_of_name(std::string_view name) const {
+    const auto found = names_.find(name);
+    return found == names_.end() ? std::nullopt : std::optional(found->second);
   }
-  const std::map<std::string, KnownWgClient, std::less<>>& all() const { return all_; }
-  std::vector<Prefix> append_addresses(std::vector<Prefix> prefixes) const {
-    for (const auto& [address, node] : via_) prefixes.push_back(Prefix::host(address));
-    return prefixes;
-  }
+  bool holds(const Address& address) const { return addresses_.contains(address); }
+
+  friend bool operator==(const WgClientList&, const WgClientList&) = default;
 
  private:
-  std::map<std::string, KnownWgClient, std::less<>> all_;
-  std::map<Address, Id> via_;
+  std::map<std::string, Client, std::less<>> all_;
+  std::map<std::string, Id, std::less<>> names_;
+  std::map<Address, Id> addresses_;
 };
 
 }  // namespace ginnel::node

@@ -146,10 +146,6 @@ const Peer* Directory::find_name(std::string_view name) const {
   return by_name_.count(text.name) == 1 ? find(by_name_.find(text.name)->second) : nullptr;
 }
 
-bool Directory::is_ambiguous(std::string_view name) const {
-  return by_name_.count(PeerSpec::parse(name, network_).name) > 1;
-}
-
 void Directory::index(const PeerRecord& record) {
   by_session_key_.emplace(record.session_key, record.id);
   for (const Address& address : record.addresses) by_address_[address] = record.id;

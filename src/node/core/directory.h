@@ -64,7 +64,6 @@ class Directory {
   const Peer* find_address(const Address& address) const;
   // Accepts the syntax of base/peer_spec.h. Returns null if the name is ambiguous.
   const Peer* find_name(std::string_view name) const;
-  bool is_ambiguous(std::string_view name) const;
   // Returns the peer's epoch and endpoints as listed by `hub`, or empty ones unless the peer signed
   // them. The signature is checked on first use, since most peers are never contacted.
   wire::NetworkInfo network_info(const Peer& peer, const Id& hub) const;

@@ -36,7 +36,6 @@ TEST(Directory, AmbiguousNameDoesNotResolve) {
   directory.set_record(record(3, "bob"));
   directory.set_record(record(4, "bob"));
   EXPECT_EQ(directory.find_name("bob"), nullptr);
-  EXPECT_TRUE(directory.is_ambiguous("bob"));
   directory.remove(Id(Role::kPeer, {4}));
   EXPECT_EQ(directory.find_name("bob")->record.id, Id(Role::kPeer, {3}));
 }

@@ -10,16 +10,26 @@
 
 namespace ginnel::node {
 
+/// The node or WireGuard client that a name stands for.
+struct NameHolder {
+  Id id;  ///< Nil for a WireGuard client.
+  std::vector<Address> addresses;
+};
+
 /// Resolves the names by which users and applications refer to peers.
 class NameResolver {
  public:
+  /// The only function that decides who holds a name: for rules, routes, DNS and resolve().
+  virtual std::optional<NameHolder> holder_of(std::string_view name) const = 0;
   /// Parses `peer` as described in base/peer_spec.h.
-  /// Errors: kUnknownPeer (no match, or an ambiguous name), kDenied (not in Config::allow).
+  /// Errors: kUnknownPeer, kDenied (not in Config::allow, or the name needs an admin's approval).
   virtual Result<Id, Error> resolve(std::string_view peer) const = 0;
   /// Whether resolve() will keep failing for this name, whichever nodes register later.
   virtual bool is_unresolvable(std::string_view peer) const = 0;
-  /// The WireGuard clients that nodes of this network have advertised.
+  /// The network's WireGuard clients. Those from ginnel.toml are not part of it.
   virtual const WgClientList& clients() const = 0;
+  /// Whether the gateway of one of them reports it as online.
+  virtual bool is_reported_online(const WgClientList::Client& client) const = 0;
 
  protected:
   ~NameResolver() = default;

@@ -41,6 +41,7 @@ std::optional<Membership> LeaseIssuer::sign(Instant now, records::Lease lease) {
 
 // A lease has no session key, so the pin keeps the one that it has.
 bool LeaseIssuer::pin(Instant now, const Membership& membership) {
+  if (names_->clients().holds(membership.grant().ipv4)) return false;
   PeerRecord claim = trust_.describe(membership);
   if (const Pins::Entry* pinned = trust_.pins().find(claim.id))
     std::tie(claim.serial, claim.session_key) = std::tie(pinned->serial, pinned->session_key);
@@ -63,11 +64,11 @@ bool LeaseIssuer::has_quota_for(const records::Hash& invitation) const {
                        records::kHubQuota.count - used);
 }
 
-bool LeaseIssuer::is_name_free(Instant now, const std::string& name, const Id& id,
+bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
                                const records::Invitation& terms) const {
   if (const auto holder = trust_.pins().holder_of_name(name))
     return *holder == id || (!terms.predecessors.empty() && *holder == terms.predecessors.back());
-  return !names_->clients().find(name) && !registry_.has_ended_client(name, wall(now)) &&
+  return !names_->clients().holder_of_name(name) &&
          (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
@@ -108,15 +109,12 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
           .u32le();
   const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
   const auto is_free = [&](const Address& address) {
-    return !trust_.pins().holder_of(address) && !any_covers(local_clients, Prefix::host(address));
+    return !trust_.pins().holder_of(address) && !names_->clients().holds(address) &&
+           !any_covers(local_clients, Prefix::host(address));
   };
   const auto leases = authority_.set().select(records::kind_of<records::Lease>());
-  std::set<Address> ended;
-  for (const wire::WgClient& client : registry_.ended_clients(wall(now)))
-    ended.insert(client.addresses.begin(), client.addresses.end());
   const auto is_unused = [&](const Address& address) {
-    return is_free(address) && !names_->clients().via(address) && !ended.contains(address) &&
-           std::ranges::none_of(leases, [&](const records::RecordPtr& record) {
+    return is_free(address) && std::ranges::none_of(leases, [&](const records::RecordPtr& record) {
              const auto& lease = record->as<records::Lease>();
              return lease.ipv4 == address && records::to_wall(lease.expiry) > wall(now);
            });
@@ -130,11 +128,11 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
                                                            const Id& id,
                                                            const records::Invitation& terms) const {
   const std::string name = authority_.assigned_name(id).value_or(enrollment.name);
-  const bool has_suffix = terms.is_ephemeral && (!is_name_free(now, name, id, terms) ||
+  const bool has_suffix = terms.is_ephemeral && (!is_name_free(name, id, terms) ||
                                                  needs_bound_token(now, name, id, terms));
-  if (!is_name_free(now, has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
-    const bool is_in_use = trust_.pins().holder_of_name(name) || names_->clients().find(name) ||
-                           registry_.has_ended_client(name, wall(now));
+  if (!is_name_free(has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
+    const bool is_in_use =
+        trust_.pins().holder_of_name(name) || names_->clients().holder_of_name(name);
     return Fail(Rejection{
         RejectCode::kNameTaken,
         is_in_use ? "the name is already in use"
@@ -153,7 +151,7 @@ Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
     return Fail(
         Rejection{RejectCode::kNotAllowed, name + " has changed since the token was created"});
   const bool may_inherit =
-      former &&
+      former && !names_->clients().holds(former->membership.grant().ipv4) &&
       trust_.pins().holder_of(former->membership.grant().ipv4).value_or(former->id) == former->id;
   const auto address = may_inherit ? former->membership.grant().ipv4 : allocate_address(now, id);
   if (!address)
@@ -275,7 +273,7 @@ bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& pr
   const std::string& name = presented.grant().enrollment.name;
   auto offer = own_lease(presented);
   if (!offer || !presented.grant().has_suffix ||
-      !is_name_free(now, name, presented.id(), presented.terms()) ||
+      !is_name_free(name, presented.id(), presented.terms()) ||
       needs_bound_token(now, name, presented.id(), presented.terms()))
     return false;
   records::Lease lease = offer->grant();

@@ -52,8 +52,7 @@ class LeaseIssuer : Component {
   bool has_quota_for(const records::Hash& invitation) const;
   bool needs_bound_token(Instant now, const std::string& name, const Id& id,
                          const records::Invitation& terms) const;
-  bool is_name_free(Instant now, const std::string& name, const Id& id,
-                    const records::Invitation& terms) const;
+  bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;
   bool may_take_over(Instant now, const records::Enrollment& enrollment,
                      const records::Invitation& terms) const;
   bool keeps_tenure(const Id& id, const std::optional<records::Member>& known,

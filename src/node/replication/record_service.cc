@@ -41,7 +41,8 @@ void RecordService::start(Instant now, const PersistentState& stored) {
 
 records::Insertion RecordService::publish(Instant now, const RecordPtr& record) {
   const records::Insertion result = authority_.insert(record, now);
-  if (records::is_new(result) && record->is_administrative() && !config_.hub)
+  if (records::is_new(result) && record->is_administrative() && !config_.hub &&
+      !own_.uses_shared_secret())
     undelivered_.insert(record->hash);
   commit(self_.id);
   return result;
@@ -112,6 +113,8 @@ void RecordService::log(const records::Record& record) {
     text = (revoked->is_wg_client ? "revoked WireGuard client " : "revoked ") +
            (revoked->name.empty() ? "" : revoked->name + " ") + revoked->id.text() +
            ", signed by " + name_of(record.signer);
+  } else if (const auto* client = record.get_if<records::WgClient>()) {
+    text = "enrolled WireGuard client " + client->name + ", signed by " + name_of(record.signer);
   } else if (const auto* removal = record.get_if<records::Removal>()) {
     text = "removed the admin key " + name_of(removal->admin);
   } else if (const auto* offboarding = record.get_if<records::Offboarding>()) {

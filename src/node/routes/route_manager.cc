@@ -1,6 +1,4 @@
 #include "node/routes/route_manager.h"
-#include "proto/records/codec.h"
-#include "proto/records/registry.h"
 
 namespace ginnel::node {
 namespace {
@@ -15,40 +13,7 @@ const wire::RouteAdvertisement& advertisement_in(const records::RecordPtr& recor
   return record->as<records::Routes>().advertisement;
 }
 
-records::Hash claim_of(const KnownWgClient& client) {
-  return records::hash_of(records::encode(client.via, client.name, client.addresses));
-}
-
-// Names and addresses of revoked nodes. Applications and firewalls may still trust them, so only a
-// hub may assign them to a WireGuard client.
-class RevokedMembers {
- public:
-  explicit RevokedMembers(const records::Authority& authority) {
-    for (const records::RecordPtr& record : authority.all<records::Revocation>()) {
-      const auto member =
-          records::Registry(authority, {}).find(record->as<records::Revocation>().id);
-      if (!member) continue;
-      names_.insert(member->name);
-      addresses_.insert({member->membership.grant().ipv4, member->membership.ipv6()});
-    }
-  }
-  bool conflicts_with(const KnownWgClient& client) const {
-    const auto is_revoked = [&](const Address& address) { return addresses_.contains(address); };
-    return !client.via.is_hub() &&
-           (names_.contains(client.name) || std::ranges::any_of(client.addresses, is_revoked));
-  }
-
- private:
-  std::set<std::string> names_;
-  std::set<Address> addresses_;
-};
-
 }  // namespace
-
-void RouteManager::start(Instant now) {
-  refresh(now);
-  reconcile_clients(now);
-}
 
 void RouteManager::set_policy(Instant now, RoutePolicy policy) {
   if (policy == policy_) return;
@@ -65,10 +30,16 @@ std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const
 
 bool RouteManager::selects(const AcceptRule& rule, const Id& node) const {
   const Peer* peer = directory_.find(node);
-  const auto id = Id::parse(rule.via);
-  return peer &&
-         ((id && peer->record.has_id(*id)) ||
-          rule.selects(peer->record.name, peer->record.is_name_approved, peer->record.tags));
+  if (!peer) return false;
+  if (const auto id = Id::parse(rule.via)) return peer->record.has_id(*id);
+  if (const auto holder = names_->holder_of(rule.via)) return holder->id == node;
+  return has_tag(peer->record.tags, rule.via);
+}
+
+bool RouteManager::is_reported_online(const WgClientList::Client& client) const {
+  const auto found = advertisements_.find(client.gateway);
+  return found != advertisements_.end() &&
+         std::ranges::count(advertisement_in(found->second).online_clients, client.id) > 0;
 }
 
 // --- Lookup
@@ -98,8 +69,7 @@ bool RouteManager::is_allowed_source(const Id& node, const Address& source) cons
 
 void RouteManager::schedule_reconcile(Instant now) {
   if (advertisements_.empty() && ranges_.empty() && entries_.empty() && pending_subnets_.empty() &&
-      wg_clients_.all().empty() && policy_.advertised.empty() && sessions_.wg_clients().empty() &&
-      !client_records_.has_records())
+      policy_.advertised.empty() && !wg_clients_.has_records())
     return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
@@ -111,16 +81,14 @@ void RouteManager::refresh(Instant now) {
   for (const records::RecordPtr& record : authority.all<records::Routes>()) {
     const records::Provenance from =
         records::parse_certificate(record->as<records::Routes>().certificate)->provenance();
-    if (from.id == self_.id) client_records_.recover(advertisement_in(record));
     if (authority.check(from) == records::Verdict::kValid) advertisements_[from.id] = record;
   }
   schedule_reconcile(now);
 }
 
-// A node without routes or WireGuard clients signs nothing.
-void RouteManager::advertise(Instant now, std::vector<wire::WgClient> clients) {
-  const wire::RouteAdvertisement next{policy_.advertised, client_records_.version(),
-                                      std::move(clients)};
+// A node without routes or online WireGuard clients signs nothing.
+void RouteManager::advertise(Instant now) {
+  const wire::RouteAdvertisement next{policy_.advertised, wg_clients_.online_clients(now)};
   const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
   const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
   // The record expires with the certificate in it.
@@ -130,7 +98,7 @@ void RouteManager::advertise(Instant now, std::vector<wire::WgClient> clients) {
 }
 
 void RouteManager::handle_timeout(Instant now) {
-  if (next_client_end_ && *next_client_end_ <= wall(now)) reconcile(now);
+  if (const auto end = wg_clients_.next_end(); end && *end <= wall(now)) reconcile(now);
   if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
   if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
 }
@@ -139,17 +107,15 @@ void RouteManager::handle_timeout(Instant now) {
 
 void RouteManager::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
-  client_records_.reconcile(now);
-  const std::vector<wire::WgClient> own_clients = client_records_.advertised(now);
-  advertise(now, own_clients);
-  const bool clients_changed = reconcile_clients(now);
-  next_reconcile_ = own_clients.empty() ? std::nullopt : std::optional(now + kReconcileInterval);
+  wg_clients_.reconcile(now);
+  advertise(now);
+  next_reconcile_.reset();
+  if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
   const RoutePolicy policy = effective_policy();
   const auto entries_before = std::exchange(entries_, evaluate_routes(policy));
   const auto ranges_before = std::exchange(ranges_, build_ranges(policy));
   const auto pending_before = std::exchange(pending_subnets_, find_pending_subnets(policy));
-  if (!clients_changed && entries_before == entries_ && ranges_before == ranges_ &&
-      pending_before == pending_subnets_)
+  if (entries_before == entries_ && ranges_before == ranges_ && pending_before == pending_subnets_)
     return;
   lengths_.clear();
   for (const auto& [range, routers] : ranges_) lengths_.insert(range.length);
@@ -158,110 +124,8 @@ void RouteManager::reconcile(Instant now) {
   emit(RoutesChanged{});
 }
 
-// A client must be inside the overlay, and must not share a name or address with a node or local
-// client.
-bool RouteManager::is_eligible(const KnownWgClient& client,
-                               const std::vector<Prefix>& overlay) const {
-  const bool is_local = client.via == self_.id;
-  const auto is_free = [&](const Address& address) {
-    return any_covers(overlay, Prefix::host(address)) && !trust_.pins().holder_of(address) &&
-           (is_local || !local_clients_.find_by_address(address));
-  };
-  return !trust_.pins().holder_of_name(client.name) &&
-         (is_local || !local_clients_.has(client.name)) &&
-         std::ranges::all_of(client.addresses, is_free);
-}
-
-// A gateway can impersonate its clients, so they have only its own tags and those from an admin.
-std::vector<KnownWgClient> RouteManager::client_candidates() const {
-  const records::Authority& authority = trust_.authority();
-  const std::vector<Prefix> overlay = local_endpoints_.overlay();
-  std::vector<KnownWgClient> out;
-  for (const auto& [gateway, record] : advertisements_) {
-    if (advertisement_in(record).wg_clients.empty()) continue;
-    const records::Certificate certificate =
-        *records::parse_certificate(record->as<records::Routes>().certificate);
-    if (certificate.terms().is_ephemeral && !trust_.pins().contains(gateway)) continue;
-    const NodeTags gateway_tags = authority.tags_of(certificate);
-    const auto exceeds_gateway = [&](const auto& tag) {
-      return std::ranges::count(gateway_tags, tag) == 0;
-    };
-    for (const wire::WgClient& advertised : advertisement_in(record).wg_clients) {
-      const Id id = advertised.id(trust_.network(), gateway);
-      KnownWgClient client{advertised, gateway, authority.assigned_name(id) == advertised.name};
-      if (is_revoked(client, gateway, authority) || !is_eligible(client, overlay)) continue;
-      client.end =
-          std::min(end_of(client, gateway, trust_), trust_.end_of(certificate.provenance()));
-      std::erase_if(client.tags, exceeds_gateway);
-      client.tags = authority.retag(id, client.tags);
-      if (!gateway.is_hub()) std::erase_if(client.tags, exceeds_gateway);
-      out.push_back(std::move(client));
-    }
-  }
-  return out;
-}
-
-// The first claim to a name or address keeps it. A new node cannot tell which one that was, and
-// does not know the offline members, so it needs a hub's grant. Returns true if the list changed.
-bool RouteManager::reconcile_clients(Instant now) {
-  std::multiset<records::Hash> grants;
-  for (const records::RecordPtr& record : trust_.authority().all<records::ClientGrants>()) {
-    const std::vector<records::Hash>& claims = record->as<records::ClientGrants>().claims;
-    grants.merge(std::set(claims.begin(), claims.end()));
-  }
-  std::vector<KnownWgClient> candidates = client_candidates();
-  std::erase_if(candidates, [&](const KnownWgClient& client) { return client.end <= wall(now); });
-  next_client_end_.reset();
-  for (const KnownWgClient& client : candidates) {
-    if (client.end < next_client_end_.value_or(records::end_of({}))) next_client_end_ = client.end;
-  }
-  std::ranges::stable_sort(candidates, std::greater(), [&](const KnownWgClient& client) {
-    const KnownWgClient* holder = wg_clients_.find(client.name);
-    return std::pair(holder && holder->via == client.via && holder->addresses == client.addresses,
-                     grants.count(claim_of(client)));
-  });
-  const RevokedMembers revoked(trust_.authority());
-  const records::Registry registry(trust_.authority(), self_.identity_key);
-  std::set<std::string> ended_names;
-  if (config_.hub && !candidates.empty()) {
-    for (const wire::WgClient& client : registry.ended_clients(wall(now)))
-      ended_names.insert(client.name);
-  }
-  WgClientList list;
-  for (const KnownWgClient& client : candidates) {
-    // A client that has ended keeps its name.
-    if (!client.is_approved && !grants.contains(claim_of(client)) &&
-        ended_names.contains(client.name))
-      continue;
-    if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
-                    : grants.contains(claim_of(client)))
-      list.add(client);
-  }
-  if (config_.hub) {
-    reservations_.update(now, wg_clients_, list);
-    records::ClientGrants own;
-    for (const auto& [name, client] : list.all()) {
-      if (own.claims.size() < records::ClientGrants::kClaimsMax)
-        own.claims.push_back(claim_of(client));
-    }
-    const records::RecordPtr last = trust_.authority().current<records::ClientGrants>(self_.id);
-    if (last ? last->as<records::ClientGrants>().claims != own.claims : !own.claims.empty())
-      records_.sign(now, self_.id, std::move(own));
-  }
-  std::swap(list, wg_clients_);
-  return list.all() != wg_clients_.all();
-}
-
 RoutePolicy RouteManager::effective_policy() const {
   RoutePolicy out = policy_;
-  for (AcceptRule& rule : out.accept) {  // resolve Ids to current names
-    const auto id = Id::parse(rule.via);
-    if (!id) continue;
-    const Peer* router = directory_.find_successor(*id);
-    if (!router) router = directory_.find(*id);
-    if (router) rule.via = router->record.name;
-    rule.needs_approval = false;
-  }
   for (const Prefix& range : local_endpoints_.overlay())
     out.local.push_back({range, "for the overlay"});
   for (const Prefix& range : out.advertised) out.local.push_back({range, "as its own route"});
@@ -274,13 +138,13 @@ RoutePolicy RouteManager::effective_policy() const {
 std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy) const {
   std::vector<RouteEntry> out;
   for (const auto& [id, record] : advertisements_) {
-    const Peer* peer = admission_->verify(id) ? directory_.find(id) : nullptr;
-    if (!peer || !admission_->is_allowed(id)) continue;
+    if (!admission_->verify(id) || !directory_.find(id) || !admission_->is_allowed(id)) continue;
+    const auto selects_router = [this, router = id](const AcceptRule& rule) {
+      return selects(rule, router);
+    };
     for (const Prefix& range : advertisement_in(record).routes) {
       const LocalRange* conflict = policy.find_conflict(range);
-      out.push_back({range, id,
-                     policy.accepts(range, peer->record.name, peer->record.tags,
-                                    peer->record.is_name_approved),
+      out.push_back({range, id, policy.accepts(range, selects_router),
                      conflict ? std::optional(*conflict) : std::nullopt});
     }
   }
@@ -316,10 +180,10 @@ std::map<Prefix, Routers> RouteManager::build_ranges(const RoutePolicy& policy) 
   for (const LocalRange& local : policy.local) {
     if (any_covers(routed, local.range)) out[local.range] = {};
   }
-  for (const auto& [name, client] : wg_clients_.all()) {
-    if (client.via == self_.id) continue;
+  for (const auto& [name, client] : wg_clients_.clients().all()) {
+    if (client.gateway == self_.id) continue;
     for (const Address& address : client.addresses) {
-      out[Prefix::host(address)] = {{client.via}, client.via};
+      out[Prefix::host(address)] = {{client.gateway}, client.gateway};
     }
   }
   return out;

@@ -5,8 +5,7 @@
 #include "node/replication/record_service.h"
 #include "node/routes/route_policy.h"
 #include "node/routes/router_monitor.h"
-#include "node/routes/wg_client_reservations.h"
-#include "node/wg_clients/wg_client_registry.h"
+#include "node/wg_clients/wg_client_manager.h"
 
 namespace ginnel::node {
 
@@ -29,19 +28,17 @@ struct Routers {
 class RouteManager : Component {
  public:
   RouteManager(const NodeContext& node, const TrustStore& trust,
-               const LocalEndpoints& local_endpoints, const WgClientManager& local_clients,
-               WgClientRegistry& client_records, RecordService& records,
-               const HealthReports& health)
+               const LocalEndpoints& local_endpoints, WgClientManager& wg_clients,
+               RecordService& records, const HealthReports& health)
       : Component(node),
+        names_(node.services.names),
         admission_(node.services.admission),
         registered_(node.services.registered),
         trust_(trust),
         local_endpoints_(local_endpoints),
-        local_clients_(local_clients),
-        client_records_(client_records),
+        wg_clients_(wg_clients),
         records_(records),
         monitor_(node, health) {}
-  void start(Instant now);
 
   // --- Application API
   void set_policy(Instant now, RoutePolicy policy);
@@ -52,12 +49,8 @@ class RouteManager : Component {
   // Like RoutePolicy::find_conflict(), but also covers the overlay, WireGuard clients and
   // advertised routes.
   std::optional<LocalRange> find_conflict(const Prefix& range) const;
-  // Includes local clients once a hub has granted them.
-  const WgClientList& wg_clients() const { return wg_clients_; }
-  // Matches the node's Id, name or ACL tags.
-  bool matches_selector(std::string_view selector, const Id& node) const {
-    return selects({std::nullopt, std::string(selector)}, node);
-  }
+  bool is_reported_online(const WgClientList::Client& client) const;
+  // Matches the node's Id, its ACL tags, or a name that it holds.
   bool selects(const AcceptRule& rule, const Id& node) const;
 
   // --- Longest-prefix lookup. Certified addresses and local WireGuard clients take precedence.
@@ -74,15 +67,13 @@ class RouteManager : Component {
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
     const auto next = earlier(next_reconcile_, next_health_check_);
-    return next_client_end_ ? earlier(next, clock_.to_instant(*next_client_end_)) : next;
+    const auto client_end = wg_clients_.next_end();
+    return client_end ? earlier(next, clock_.to_instant(*client_end)) : next;
   }
 
  private:
   void reconcile(Instant now);
-  bool is_eligible(const KnownWgClient& client, const std::vector<Prefix>& overlay) const;
-  void advertise(Instant now, std::vector<wire::WgClient> clients);
-  std::vector<KnownWgClient> client_candidates() const;
-  bool reconcile_clients(Instant now);
+  void advertise(Instant now);
   RoutePolicy effective_policy() const;
   std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy) const;
   std::set<Prefix> find_pending_subnets(const RoutePolicy& policy) const;
@@ -91,25 +82,22 @@ class RouteManager : Component {
   void check_routers(Instant now);
   const Routers* routers_of(const Address& address) const;
 
+  Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
   Service<RegisteredPeers> registered_;
   const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;
-  const WgClientManager& local_clients_;
-  WgClientRegistry& client_records_;
+  WgClientManager& wg_clients_;
   RecordService& records_;
   std::map<Id, records::RecordPtr> advertisements_;  // of members
   RouterMonitor monitor_;
   RoutePolicy policy_;
-  WgClientList wg_clients_;
-  WgClientReservations reservations_;
   std::vector<RouteEntry> entries_;
   std::set<Prefix> pending_subnets_;
   std::map<Prefix, Routers> ranges_;
   std::set<std::uint8_t, std::greater<>> lengths_;  // prefix lengths in ranges_
   std::optional<Instant> next_reconcile_, next_health_check_;
   Instant reconcile_bucket_;
-  std::optional<Wall> next_client_end_;
 };
 
 }  // namespace ginnel::node

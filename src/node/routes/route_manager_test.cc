@@ -26,14 +26,16 @@ TEST(RouteRules, OnlyUnicastSubnetsAndExitsAreRoutes) {
 TEST(RouteRules, MostSpecificRuleWinsAndExitsAreSeparate) {
   const RoutePolicy policy{.accept = {rule("any via role=router"), rule("192.168.7.0/24 via gw"),
                                       rule("0.0.0.0/0 via exit")}};
-  const NodeTags tags{{"role", "router"}};
-  EXPECT_TRUE(policy.accepts(range("10.1.0.0/16"), "other", tags));
-  EXPECT_FALSE(policy.accepts(range("192.168.7.0/25"), "other", tags));
-  EXPECT_TRUE(policy.accepts(range("192.168.7.0/25"), "gw", {}));
-  EXPECT_FALSE(policy.accepts(range("192.168.0.0/16"), "gw", {}));
-  EXPECT_FALSE(policy.accepts(kAllIpv4, "other", tags));
-  EXPECT_TRUE(policy.accepts(kAllIpv6, "exit", {}));
-  EXPECT_FALSE(policy.accepts(range("10.1.0.0/16"), "exit", {}));
+  const auto selected_by = [](const char* selector) {
+    return [=](const AcceptRule& accept) { return accept.via == selector; };
+  };
+  EXPECT_TRUE(policy.accepts(range("10.1.0.0/16"), selected_by("role=router")));
+  EXPECT_FALSE(policy.accepts(range("192.168.7.0/25"), selected_by("role=router")));
+  EXPECT_TRUE(policy.accepts(range("192.168.7.0/25"), selected_by("gw")));
+  EXPECT_FALSE(policy.accepts(range("192.168.0.0/16"), selected_by("gw")));
+  EXPECT_FALSE(policy.accepts(kAllIpv4, selected_by("role=router")));
+  EXPECT_TRUE(policy.accepts(kAllIpv6, selected_by("exit")));
+  EXPECT_FALSE(policy.accepts(range("10.1.0.0/16"), selected_by("exit")));
 }
 
 class Routing : public NodeTest {
@@ -65,12 +67,7 @@ class Routing : public NodeTest {
   }
   void add_wg_client() {
     const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-    ASSERT_TRUE(gw_->node->wg_clients().add(wire_.now(), {.name = "phone",
-                                                          .key = key,
-                                                          .allowed = {Prefix::host(kClientAddress)},
-                                                          .has_mesh_access = true,
-                                                          .tags = {{"role", "ops"}}}));
-    gw_->node->routes().schedule_reconcile(wire_.now());
+    ASSERT_TRUE(hub_->node->admin().add_wg_client(wire_.now(), {"phone", key, id(*gw_)}));
     run_for(2s);
   }
   std::shared_ptr<Impostor> connect_impostor(const LocalIdentity& identity,
@@ -80,10 +77,8 @@ class Routing : public NodeTest {
     EXPECT_TRUE(wire_.run(5s, [&] { return out->has_streams(); }));
     return out;
   }
-  static records::RecordPtr signed_by(const LocalIdentity& identity, std::uint64_t version,
-                                      std::vector<wire::WgClient> clients = {}) {
-    return forgery::sign(identity, {version},
-                         records::Routes{identity.chain, {.wg_clients = std::move(clients)}});
+  static records::RecordPtr signed_by(const LocalIdentity& identity, std::uint64_t version) {
+    return forgery::sign(identity, {version}, records::Routes{identity.chain, {}});
   }
 
   std::shared_ptr<TestNode> alice_, gw_;
@@ -129,76 +124,6 @@ TEST_F(Routing, FailsOverWithinThreeSecondsWithoutFailback) {
   EXPECT_TRUE(delivers(*alice_, address(*alice_), kPrinter, *other));
 }
 
-TEST_F(Routing, WgClientsCannotClaimExistingNamesOrAddresses) {
-  const LocalIdentity mallory = enroll("mallory").second;
-  const auto attacker = connect_impostor(mallory, *hub_);
-  attacker->send_records({signed_by(mallory, 1)});
-  add_wg_client();
-  attacker->send_records({signed_by(mallory, 2,
-                                    {{"phone", {Address::v4(10, 66, 9, 1)}},
-                                     {"gw", {Address::v4(10, 66, 9, 2)}},
-                                     {"a", {kClientAddress}},
-                                     {"b", {address(*gw_)}},
-                                     {"c", {kPrinter}},
-                                     {"honest", {Address::v4(10, 66, 9, 3)}}})});
-  run_for(2s);
-  set(*gw_, {.advertised = {kOffice}});  // new nodes receive this after Mallory's
-  const auto late = join_and_start("late");
-  run_for(3s);
-  EXPECT_TRUE(hub_->node->clients().find("honest"));
-  for (const auto& node : {hub_, alice_, late}) {
-    const WgClientList& clients = node->node->clients();
-    EXPECT_EQ(clients.via(kClientAddress), id(*gw_));
-    for (const auto& [name, client] : clients.all())
-      EXPECT_TRUE(name == "honest" || client.via == id(*gw_));
-  }
-  EXPECT_EQ(late->node->routes().next_hop(wire_.now(), kClientAddress), id(*gw_));
-}
-
-TEST_F(Routing, WgClientCannotReuseRevokedNodesNameOrAddress) {
-  const LocalIdentity mallory = enroll("mallory").second;
-  const auto attacker = connect_impostor(mallory, *hub_);
-  const std::vector<Address> old = gw_->node->self().addresses;
-  attacker->send_records({signed_by(mallory, 1,
-                                    {{"gw", {kClientAddress}},
-                                     {"a", {old[0]}},
-                                     {"b", {old[1]}},
-                                     {"honest", {Address::v4(10, 66, 9, 3)}}})});
-  run_for(1s);
-  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "gw"));
-  run_for(2s);
-  EXPECT_EQ(hub_->node->clients().all().size(), 1u);
-}
-
-TEST_F(Routing, RemovedWgClientStaysReserved) {
-  add_wg_client();
-  const LocalIdentity mallory = enroll("mallory").second;
-  const auto attacker = connect_impostor(mallory, *hub_);
-  const std::vector<wire::WgClient> claims{{"phone", {Address::v4(10, 66, 9, 1)}},
-                                           {"a", {kClientAddress}}};
-  attacker->send_records({signed_by(mallory, 1, claims)});
-  run_for(1s);
-  gw_->node->wg_clients().remove("phone");
-  run_for(2s);
-  attacker->send_records({signed_by(mallory, 2, claims)});
-  run_for(1s);
-  EXPECT_TRUE(hub_->node->clients().all().empty());
-  add_wg_client();
-  EXPECT_EQ(alice_->node->clients().via(kClientAddress), id(*gw_));
-}
-
-TEST_F(Routing, WgClientCannotExceedGatewayPrivileges) {
-  add_wg_client();
-  const auto matches = [&](const char* selector) {
-    return acl::PrincipalSelector::parse(selector)->matches(
-        alice_->node->access().find_principal("phone").value());
-  };
-  EXPECT_FALSE(matches("phone") || matches("role=ops"));
-  ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "gw", {{"role", "ops"}}, {}));
-  run_for(2s);
-  EXPECT_TRUE(matches("role=ops"));
-}
-
 TEST_F(Routing, TagOverrideRemovesRoute) {
   set(*gw_, {.advertised = {kOffice}});
   set(*alice_, {.accept = {rule("any via role=router")}});
@@ -238,7 +163,7 @@ TEST_F(Routing, RevocationRemovesRoutesAndWgClients) {
   add_wg_client();
   set(*gw_, {.advertised = {kOffice}});
   set(*alice_, {.accept = {rule("any via gw")}});
-  ASSERT_EQ(alice_->node->routes().ranges().size(), 2u);
+  ASSERT_EQ(alice_->node->routes().ranges().size(), 3u);
   ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "gw"));
   run_for(2s);
   EXPECT_TRUE(alice_->node->routes().ranges().empty());
@@ -257,7 +182,7 @@ TEST_F(Routing, HubRestoresOfflineNodesWgClients) {
   run_for(10s);
   gw_->host->down = hub_->host->down = true;
   const auto restarted = start_hub(identity_, 2, PersistentState::from_records(hub_->disk));
-  EXPECT_EQ(restarted->node->clients().via(kClientAddress), id(*gw_));
+  EXPECT_EQ(restarted->node->clients().all().at("phone").gateway, id(*gw_));
 }
 
 }  // namespace

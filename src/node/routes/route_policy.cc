@@ -2,13 +2,13 @@
 
 namespace ginnel::node {
 
-bool RoutePolicy::accepts(const Prefix& route, std::string_view router, const NodeTags& tags,
-                          bool is_name_approved) const {
+bool RoutePolicy::accepts(const Prefix& route,
+                          const std::function<bool(const AcceptRule&)>& selects_router) const {
   std::pair<int, bool> best{0, false};  // prefix length, router matches
   for (const AcceptRule& rule : accept) {
     if (!rule.applies_to(route)) continue;
     const int length = rule.range && !rule.is_for_exit() ? rule.range->length : 0;
-    best = std::max(best, std::pair(length, rule.selects(router, is_name_approved, tags)));
+    best = std::max(best, std::pair(length, selects_router(rule)));
   }
   return best.second;
 }

@@ -1,5 +1,7 @@
 // Decides which advertised routes this node accepts.
 #pragma once
+#include <functional>
+
 #include "base/route_rule.h"
 
 namespace ginnel::node {
@@ -18,8 +20,8 @@ struct RoutePolicy {
 
   // Only the most specific matching rules apply, so a router trusted with 10.0.0.0/8 cannot take
   // over a subnet assigned to another router.
-  bool accepts(const Prefix& route, std::string_view router, const NodeTags& tags,
-               bool is_name_approved = false) const;
+  bool accepts(const Prefix& route,
+               const std::function<bool(const AcceptRule&)>& selects_router) const;
   // Returns the local range that covers `route`, or null. A narrower local range is no conflict; it
   // stays local.
   const LocalRange* find_conflict(const Prefix& route) const;

@@ -134,15 +134,15 @@ bool AdmissionControl::is_foreign_key(const PeerRecord& record, const Session* s
   return !sender || sender->key != record.session_key;
 }
 
-// A hub may unknowingly assign a local WireGuard client's address to a node, which could then
+// A stale or stolen hub may assign a WireGuard client's address to a node, which could then
 // intercept or spoof the client's traffic.
 std::optional<Rejection> AdmissionControl::check_wg_client_conflict(
     const PeerRecord& record) const {
   const std::vector<Prefix> client_prefixes = sessions_.wg_client_prefixes();
   for (const Address& address : record.addresses) {
-    if (std::ranges::count(client_prefixes, Prefix::host(address)) == 0) continue;
-    return Rejection{RejectCode::kAddressTaken,
-                     address.text() + " belongs to a WireGuard client of " + self_.id.text(),
+    const bool is_local = std::ranges::count(client_prefixes, Prefix::host(address)) > 0;
+    if (!is_local && !names_->clients().holds(address)) continue;
+    return Rejection{RejectCode::kAddressTaken, address.text() + " belongs to a WireGuard client",
                      PinConflict{address.text(), true, self_.id, record.id}};
   }
   return std::nullopt;

@@ -16,6 +16,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
                    RecordService& records, LeaseIssuer& leases, Registrar& hub,
                    const HubClient& hub_client)
       : Component(context),
+        names_(context.services.names),
         reclaimer_(context.services.reclaimer),
         trust_(trust),
         nodes_(nodes),
@@ -69,6 +70,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   bool is_foreign_key(const PeerRecord& record, const Session* sender) const;
   std::optional<Rejection> check_wg_client_conflict(const PeerRecord& record) const;
 
+  Service<NameResolver> names_;
   Service<PinReclaimer> reclaimer_;
   TrustStore& trust_;
   Directory& nodes_;

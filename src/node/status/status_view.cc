@@ -208,19 +208,19 @@ StatusSnapshot StatusView::snapshot(Instant now) const {
     if (session->wg_client) out.peers.push_back(local_client_info(now, *session));
   }
   for (const auto& [name, client] : names_->clients().all()) {
-    const Peer* via = directory_.find(client.via);
-    if (via && admission_->is_allowed(client.via))
+    const Peer* via = directory_.find(client.gateway);
+    if (via && admission_->is_allowed(client.gateway))
       out.peers.push_back(remote_client_info(now, client, *via));
   }
   return out;
 }
 
-PeerInfo StatusView::remote_client_info(Instant now, const KnownWgClient& client,
+PeerInfo StatusView::remote_client_info(Instant now, const WgClientList::Client& client,
                                         const Peer& via) const {
   PeerInfo out;
   out.name = client.name;
   out.addresses = to_strings(client.addresses);
-  if (client.is_online) out.state = state_of(now, via, find(client.via));
+  if (names_->is_reported_online(client)) out.state = state_of(now, via, find(client.gateway));
   if (out.state == PeerState::kOnline) out.path.kind = PathKind::kRelayUdp;
   out.path.via = via.record.name;
   return out;

@@ -48,7 +48,8 @@ class StatusView : Component {
   void fill_from_link_report(const Session& session, PathInfo& out) const;
   void fill_traffic(Instant now, const Session& session, PeerInfo& out) const;
   PeerInfo local_client_info(Instant now, const Session& session) const;
-  PeerInfo remote_client_info(Instant now, const KnownWgClient& client, const Peer& via) const;
+  PeerInfo remote_client_info(Instant now, const WgClientList::Client& client,
+                              const Peer& via) const;
   PeerState state_of(Instant now, const Peer& peer, const Session* session) const;
   std::string_view udp_state(Instant now) const;
 

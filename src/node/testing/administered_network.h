@@ -78,6 +78,15 @@ class AdministeredNetwork : public NodeTest {
     if (identity.role == Role::kHub) config.hub = HubConfig{.public_endpoint = endpoint};
     machines_[label] = start(std::move(config), std::move(identity), endpoint, ++epoch_);
   }
+  Result<records::WgClientState, Error> add_client(const std::string& name,
+                                                   const std::string& gateway = "hub",
+                                                   const std::string& by = "admin",
+                                                   const TenureOptions& tenure = {}) {
+    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+    auto added = at(by).admin().add_wg_client(now(), {name, key, id_of(gateway), {}, tenure});
+    wait(3s);
+    return added;
+  }
   void stop(const std::string& name) { machines_.at(name)->host->down = true; }
   // Starts the machine from `backup`, or else from its disk.
   void restart(const std::string& name, std::optional<StoredRecords> backup = std::nullopt) {

@@ -28,6 +28,8 @@ struct FakeServices final : NameResolver,
     if (const Peer* found = directory.find_name(peer)) return found->record.id;
     return Fail(Error{Errc::kUnknownPeer, "no peer named " + std::string(peer), ""});
   }
+  std::optional<NameHolder> holder_of(std::string_view) const override { return {}; }
+  bool is_reported_online(const WgClientList::Client&) const override { return false; }
   bool is_unresolvable(std::string_view) const override { return false; }
   Session* ensure_session(Instant, const Id& id) override { return sessions.find(id); }
   Session* ensure_background_session(Instant, const Id& id) override { return sessions.find(id); }

@@ -22,8 +22,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
   const Certificate theirs = forgery::certificate_of(other);
   const Key key = crypto::derive_public_key(me.identity);
   const Policy deny_all{acl::Rules(1)};
-  const wire::RouteAdvertisement routes{
-      {kAllIpv4, Prefix::host(theirs.ipv6())}, rng_.u64(), {{theirs.name, {theirs.ipv6()}}}};
+  const wire::RouteAdvertisement routes{{kAllIpv4, Prefix::host(theirs.ipv6())}, {other.id()}};
   const Body all[] = {
       Appointment{key, "mallory", me.id(), theirs.settings()},
       KeptRecords{},
@@ -41,10 +40,10 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       StoreLocation{{2, {}, me.id()}},
       Ownership{Id(Role::kPeer, other.id().uuid()), Owner{"mallory"}, 1},
       Offboarding{{"mallory"}},
+      WgClient{theirs.session, me.id(), theirs.name, theirs.grant().ipv4},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
-      ClientGrants{{rng_.array<20>()}},
       Routes{random_identity().chain, routes},
       Departure{other.chain}};
   static_assert(std::extent_v<decltype(all)> == std::variant_size_v<Body>);

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
-#include "node/identity/bootstrap.h"
-#include "proto/wire/identity.h"
 
 namespace ginnel::node {
 namespace {
@@ -12,11 +10,12 @@ namespace {
 // WireGuard's REJECT_AFTER_TIME, after which a silent client has no valid key pair.
 constexpr Nanoseconds kClientOnlineWindow = 180s;
 
-wire::WgClient to_advertised_client(const WgClientConfig& client) {
-  wire::WgClient out{.name = client.name, .tags = client.tags, .key = client.key};
-  for (const Prefix& prefix : client.allowed) {
-    if (prefix.is_host()) out.addresses.push_back(prefix.address);
-  }
+WgClientConfig to_tunnel_config(const WgClientList::Client& client) {
+  WgClientConfig out;
+  out.name = client.name;
+  out.key = client.key;
+  for (const Address& address : client.addresses) out.allowed.push_back(Prefix::host(address));
+  out.has_mesh_access = true;
   return out;
 }
 
@@ -37,10 +36,111 @@ wireguard::PeerConfig make_client_peer_config(WgClientConfig& client) {
 
 }  // namespace
 
+void WgClientManager::start(Instant now, std::vector<WgClientConfig> configured) {
+  for (WgClientConfig& client : configured) {
+    if (const auto added = add(now, std::move(client)); !added) {
+      out_.notice(Notice::Level::kError, std::string(code_name(added.error().code)),
+                  added.error().text);
+    }
+  }
+}
+
+// --- The network's clients
+
+void WgClientManager::refresh(Instant now) {
+  recorded_ = records::wg_clients(trust_.authority());
+  std::erase_if(recorded_, [](const WgClientList::Client& client) { return client.is_revoked; });
+  reconcile(now);
+}
+
+// As between nodes, the first holder of an address keeps it. See AdmissionControl for the reverse.
+bool WgClientManager::is_usable(const Address& address) const {
+  const Session* tunnel = find_by_address(address);
+  if (trust_.pins().holder_of(address) || (tunnel && !tunnel->has_mesh_access())) return false;
+  return !address.is_v4() || config_.overlay_v4.contains(address);
+}
+
+void WgClientManager::reconcile(Instant now) {
+  const Pins& pins = trust_.pins();
+  WgClientList list;
+  next_end_.reset();
+  for (WgClientList::Client client : recorded_) {
+    // Any member of a shared-secret network can sign a client, which therefore must not displace a
+    // node. Nobody else can revoke it, so it must not outlast its gateway either.
+    if (trust_.authority().uses_shared_secret() &&
+        (pins.holder_of_name(client.name) || !pins.contains(client.gateway)))
+      continue;
+    std::erase_if(client.addresses, [&](const Address& address) { return !is_usable(address); });
+    const Wall end = records::end_of(client.tenure);
+    const bool has_ended = end <= wall(now);
+    if (client.tenure.end != 0 && !has_ended) next_end_ = std::min(end, next_end_.value_or(end));
+    list.add(std::move(client), has_ended);
+  }
+  std::swap(list, clients_);
+  update_tunnels(now);
+  if (list == clients_) return;
+  out_.forwarding_changed();
+  emit(RoutesChanged{});
+}
+
+void WgClientManager::update_tunnels(Instant now) {
+  std::vector<Session*> stale;
+  for (const auto& [handle, session] : sessions_.wg_clients()) {
+    if (!session->has_mesh_access()) continue;
+    const WgClientList::Client* client = clients_.find(session->wg_client->name);
+    const bool is_current = client && tunnel_of(*client) == session &&
+                            session->wg_client->allowed == to_tunnel_config(*client).allowed;
+    if (!is_current) stale.push_back(session);
+  }
+  for (const Session* session : stale) {
+    out_.notice(Notice::Level::kInfo, "", "removed WireGuard client " + session->wg_client->name);
+    session_control_->drop_session(session->handle,
+                                   {Errc::kUnreachable, "the peer was revoked", ""});
+  }
+  for (const auto& [name, client] : clients_.all()) {
+    if (client.gateway != self_.id || tunnel_of(client) || is_key_of_node(client.key)) continue;
+    (void)add(now, to_tunnel_config(client));  // the daemon reports a client without a tunnel
+  }
+}
+
+// A stolen admin key could otherwise keep out the node that brings its removal.
+bool WgClientManager::is_key_of_node(const crypto::SessionPublic& key) const {
+  const Pins& pins = trust_.pins();
+  return std::ranges::any_of(pins.addresses(), [&](const auto& pinned) {
+    return pins.find(pinned.second)->session_key == key;
+  });
+}
+
+Session* WgClientManager::tunnel_of(const WgClientList::Client& client) const {
+  const auto handle = client.gateway == self_.id ? device_.find_peer(client.key) : std::nullopt;
+  Session* session = handle ? sessions_.find(*handle) : nullptr;
+  return session && session->has_mesh_access() ? session : nullptr;
+}
+
+std::vector<Prefix> WgClientManager::served_addresses() const {
+  std::vector<Prefix> out;
+  for (const auto& [handle, session] : sessions_.wg_clients()) {
+    if (session->has_mesh_access())
+      std::ranges::copy(session->wg_client->allowed, std::back_inserter(out));
+  }
+  return out;
+}
+
+std::vector<Id> WgClientManager::online_clients(Instant now) const {
+  std::vector<Id> out;
+  for (const auto& [name, client] : clients_.all()) {
+    const Session* tunnel = tunnel_of(client);
+    if (tunnel && is_online(now, *tunnel) && out.size() < wire::kWgClientsMax)
+      out.push_back(client.id);
+  }
+  return out;
+}
+
+// --- Tunnels
+
 Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
-  const std::string& name = client.name;
-  if (name == self_.name || find_name(name) || directory_.find_name(name) ||
-      directory_.is_ambiguous(name)) {
+  const bool is_name_of_node = client.name == self_.name || directory_.find_name(client.name);
+  if (find_name(client.name) || (is_name_of_node && !client.has_mesh_access)) {
     return Fail(add_client_error(Errc::kNameTaken, client, "name already in use"));
   }
   if (client.key == device_.public_key()) {
@@ -49,6 +149,10 @@ Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
   if (device_.find_peer(client.key)) {
     return Fail(add_client_error(Errc::kExists, client, "key already in use"));
   }
+  const auto is_taken = [&](const Address& address) {
+    return std::ranges::count(self_.addresses, address) > 0 || trust_.pins().holder_of(address) ||
+           directory_.find_address(address) || find_by_address(address);
+  };
   for (const Prefix& prefix : client.allowed) {
     const bool host_taken = prefix.is_host() && is_taken(prefix.address);
     if (host_taken || std::ranges::count(sessions_.wg_client_prefixes(), prefix) > 0) {
@@ -56,38 +160,12 @@ Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
                                    "address already in use: " + prefix.text()));
     }
   }
-  return check_mesh_access(client);
-}
-
-Result<void, Error> WgClientManager::check_mesh_access(const WgClientConfig& client) const {
-  if (!client.has_mesh_access) return {};
-  const KnownWgClient* other = names_->clients().find(client.name);
-  if ((other && other->via != self_.id) || trust_.pins().holder_of_name(client.name)) {
-    return Fail(add_client_error(Errc::kNameTaken, client, "name already in use"));
-  }
-  if (!to_advertised_client(client).is_valid()) {
-    return Fail(
-        add_client_error(Errc::kUsage, client,
-                         "it needs one or two addresses, and at most 4 tags of 64 characters"));
-  }
-  if (advertised_clients({}).size() < wire::kWgClientsMax) return {};
-  return Fail(add_client_error(Errc::kUsage, client,
-                               "a node supports at most 64 clients with network access"));
+  return {};
 }
 
 bool WgClientManager::is_online(Instant now, const Session& session) {
   const auto last_received = session.last_activity();
   return last_received && now - *last_received < kClientOnlineWindow;
-}
-
-std::vector<wire::WgClient> WgClientManager::advertised_clients(Instant now) const {
-  std::vector<wire::WgClient> out;
-  for (const auto& [handle, session] : sessions_.wg_clients()) {
-    if (!session->has_mesh_access()) continue;
-    out.emplace_back(to_advertised_client(*session->wg_client)).is_online =
-        is_online(now, *session);
-  }
-  return out;
 }
 
 Result<void, Error> WgClientManager::add(Instant now, WgClientConfig client) {
@@ -120,11 +198,12 @@ void WgClientManager::set_resolved(Instant now, std::string_view name,
   device_.start_handshake(now, session->handle);
 }
 
-void WgClientManager::remove(std::string_view name) {
-  const Session* session = find_name(name);
-  if (session)
-    session_control_->drop_session(session->handle,
-                                   {Errc::kUnreachable, "the peer was revoked", ""});
+const WgClientConfig* WgClientManager::find_configured(std::string_view name) const {
+  for (const auto& [handle, session] : sessions_.wg_clients()) {
+    if (!session->has_mesh_access() && session->wg_client->name == name)
+      return session->wg_client.get();
+  }
+  return nullptr;
 }
 
 Session* WgClientManager::find_name(std::string_view name) const {
@@ -146,25 +225,6 @@ Session* WgClientManager::find_by_address(const Address& address) const {
     }
   }
   return best;
-}
-
-// --- Address allocation for `ginnel wg export`
-
-bool WgClientManager::is_taken(const Address& address) const {
-  return std::ranges::count(self_.addresses, address) > 0 || directory_.find_address(address) ||
-         trust_.pins().holder_of(address) || find_by_address(address) ||
-         names_->clients().via(address).value_or(self_.id) != self_.id;
-}
-
-// Treats the key as an identity key, so that addresses are derived the same way as for nodes.
-Result<std::vector<Address>, Error> WgClientManager::free_addresses(
-    const crypto::SessionPublic& key) const {
-  const auto as_identity = crypto::IdentityPublic::from(key.bytes());
-  const Id id = wire::derive_id(trust_.network(), Role::kPeer, *as_identity);
-  const auto v4 = find_free_address(id, config_.overlay_v4,
-                                    [&](const Address& address) { return !is_taken(address); });
-  if (v4) return std::vector<Address>{*v4, wire::overlay_ipv6(trust_.network(), id)};
-  return Fail(Error{Errc::kAddressInUse, "no free address in " + config_.overlay_v4.text(), ""});
 }
 
 }  // namespace ginnel::node

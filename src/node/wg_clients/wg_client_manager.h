@@ -1,5 +1,5 @@
-// Manages the tunnels of plain WireGuard clients, which have no certificate and
-// exchange only IP packets within their allowed prefixes.
+// Tracks the network's WireGuard clients, and manages the tunnels of those whose gateway is this
+// node. A client has no certificate, and exchanges only IP packets within its allowed prefixes.
 #pragma once
 #include "node/core/component.h"
 #include "node/identity/handshake_history.h"
@@ -11,27 +11,36 @@ class WgClientManager : Component {
   WgClientManager(const NodeContext& context, const TrustStore& trust,
                   const HandshakeHistory& handshakes)
       : Component(context),
-        names_(context.services.names),
         session_control_(context.services.session_control),
         trust_(trust),
         handshakes_(handshakes) {}
+  // `configured` are the [[wireguard.peer]] entries of ginnel.toml, which reach only this node.
+  void start(Instant now, std::vector<WgClientConfig> configured);
+
+  // Call when the record set has changed.
+  void refresh(Instant now);
+  // Rebuilds clients(), and opens or closes tunnels accordingly. Call when pins have changed, and
+  // at next_end(). Emits RoutesChanged.
+  void reconcile(Instant now);
+  const WgClientList& clients() const { return clients_; }
+  bool has_records() const { return !recorded_.empty(); }
+  std::optional<Wall> next_end() const { return next_end_; }
 
   // Fails without side effects with kNameTaken, kExists (duplicate key), kAddressInUse, kUsage
   // (weak or local key) or kInternal (too many peers).
   Result<void, Error> add(Instant now, WgClientConfig client);
   // Applies the addresses of the client's DNS name. An unchanged result does not undo roaming.
   void set_resolved(Instant now, std::string_view name, const std::vector<Endpoint>& endpoints);
-  // Dry run of add(), excluding the device's own checks.
-  Result<void, Error> check(const WgClientConfig& client) const;
-  // Removes the client and closes its session.
-  void remove(std::string_view name);
   bool has(std::string_view name) const { return find_name(name) != nullptr; }
-  // Deterministically picks free overlay addresses for `key`, IPv4 first. Fails with kAddressInUse
-  // if none is left.
-  Result<std::vector<Address>, Error> free_addresses(const crypto::SessionPublic& key) const;
+  // Returns null unless ginnel.toml has a client with this name.
+  const WgClientConfig* find_configured(std::string_view name) const;
 
-  // Returns the clients with mesh access, for the route advertisement.
-  std::vector<wire::WgClient> advertised_clients(Instant now) const;
+  // The tunnel of one of clients(), or null.
+  Session* tunnel_of(const WgClientList::Client& client) const;
+  // The addresses of those of clients() that have a tunnel here.
+  std::vector<Prefix> served_addresses() const;
+  // For the route advertisement.
+  std::vector<Id> online_clients(Instant now) const;
   static bool is_online(Instant now, const Session& session);
 
   Session* find_name(std::string_view name) const;
@@ -39,13 +48,17 @@ class WgClientManager : Component {
   Session* find_by_address(const Address& address) const;
 
  private:
-  bool is_taken(const Address& address) const;
-  Result<void, Error> check_mesh_access(const WgClientConfig& client) const;
+  Result<void, Error> check(const WgClientConfig& client) const;
+  bool is_key_of_node(const crypto::SessionPublic& key) const;
+  bool is_usable(const Address& address) const;
+  void update_tunnels(Instant now);
 
-  Service<NameResolver> names_;
   Service<SessionControl> session_control_;
   const TrustStore& trust_;
   const HandshakeHistory& handshakes_;
+  std::vector<WgClientList::Client> recorded_;  // not revoked, oldest first
+  WgClientList clients_;
+  std::optional<Wall> next_end_;
 };
 
 }  // namespace ginnel::node

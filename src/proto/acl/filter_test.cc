@@ -124,14 +124,6 @@ TEST_F(FilterTest, InternetAccessIncludesTheResolverOfAnExitNode) {
   EXPECT_FALSE(in(lookup));
 }
 
-TEST_F(FilterTest, RangeMustAlsoMatchWgClientGateway) {
-  const Principal client{.name = "phone via them",
-                         .addresses = {Address::v4(10, 66, 5, 1)},
-                         .gateway_addresses = {kPeer}};
-  EXPECT_FALSE(PrincipalSelector::parse("10.66.5.0/24")->matches(client));
-  EXPECT_TRUE(PrincipalSelector::parse("10.66.0.0/16")->matches(client));
-}
-
 // RFC 1858 sections 3 and 4.
 TEST_F(FilterTest, DropsTinyAndOverlappingTcpFragments) {
   set({rule("us", "them", "tcp/22")});

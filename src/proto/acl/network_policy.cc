@@ -152,7 +152,6 @@ Selectors NetworkPolicy::expand(const Selectors& list) const {
       out.push_back(selector);
     }
   }
-  for (PrincipalSelector& selector : out) selector.needs_approval = true;
   return out;
 }
 
@@ -180,7 +179,7 @@ std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
     if (!any_matches(expand(route.nodes), node) || any_matches(routers, node)) continue;
     for (const Prefix& range : route.ranges) {
       for (const PrincipalSelector& router : routers) {
-        const AcceptRule rule{.range = range, .via = router.text, .needs_approval = true};
+        const AcceptRule rule{.range = range, .via = router.text};
         if (std::ranges::count(out, rule) == 0) out.push_back(rule);
       }
     }

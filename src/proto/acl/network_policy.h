@@ -76,15 +76,15 @@ struct NetworkPolicy {
   std::string problem() const;
   // Returns null unless `selector` refers to a group that exists.
   const Group* find_group(const PrincipalSelector& selector) const;
-  // These replace each group by its members. A name in the result matches only if it is approved,
-  // because a token's holder can choose any name, and a hub can grant it.
+  // These replace each group by its members.
   Selectors expand(const Selectors& selectors) const;
   Rules expanded_rules() const;
   // All selectors in rules, groups and routes.
   Selectors selectors() const;
   // The routes that `node` is to use. A router gets none of those that it is to serve.
   std::vector<AcceptRule> routes_for(const Principal& node) const;
-  // The names with which a member gains access, traffic or a DNS alias.
+  // The names with which a member gains access, traffic or a DNS alias. Only an admin can assign
+  // them, because a token's holder can choose any name, and a hub can grant it.
   std::set<std::string> names() const;
   bool relies_on(std::string_view name) const { return names().contains(std::string(name)); }
   friend bool operator==(const NetworkPolicy& a, const NetworkPolicy& b) {

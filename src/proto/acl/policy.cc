@@ -43,7 +43,7 @@ std::string closest_rule(const Rules& rules, const Principal& from, const Princi
 const Principal* find_unapproved(const Rules& rules, const Principal& from, const Principal& to,
                                  const Service& service) {
   Principal source = from, destination = to;
-  source.is_name_approved = destination.is_name_approved = true;
+  source.holds_name = destination.holds_name = true;
   if (find_allowing_rule(rules, source, to, service)) return &from;
   return find_allowing_rule(rules, source, destination, service) ? &to : nullptr;
 }

@@ -86,9 +86,7 @@ bool is_in_range(const Principal& principal, const Prefix& range) {
   const auto is_inside = [&](const Address& address) {
     return address.is_v4() == range.address.is_v4() && range.contains(address);
   };
-  return std::ranges::any_of(principal.addresses, is_inside) &&
-         (principal.gateway_addresses.empty() ||
-          std::ranges::any_of(principal.gateway_addresses, is_inside));
+  return std::ranges::any_of(principal.addresses, is_inside);
 }
 
 }  // namespace
@@ -115,8 +113,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
 bool PrincipalSelector::matches(const Principal& principal) const {
   if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
-  if (kind == Kind::kName)
-    return principal.name == text && (principal.is_name_approved || !needs_approval);
+  if (kind == Kind::kName) return principal.name == text && principal.holds_name;
   if (kind == Kind::kId) {
     return (!principal.id.is_nil() && principal.id == id) ||
            std::ranges::count(principal.former_ids, id) > 0;

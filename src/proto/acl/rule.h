@@ -30,13 +30,10 @@ struct Principal {
   std::string name{};  // empty for subnet and internet hosts
   Tags tags{};
   std::vector<Address> addresses{};
-  bool uses_our_dns = false;  // a WireGuard client of this node
-  // A WireGuard client's gateway chooses its addresses, so a CIDR selector must match the gateway
-  // as well.
-  std::vector<Address> gateway_addresses{};
+  bool uses_our_dns = false;     // a WireGuard client of this node
   bool is_internet = false;      // see HostRanges::is_internet()
   std::vector<Id> former_ids{};  // of the nodes that it replaced
-  bool is_name_approved = true;  // false for a node whose name no admin has signed
+  bool holds_name = true;        // otherwise no selector matches it; see NameResolver::holder_of()
 
   // A sample (RFC 5737) that both "internet" and 0.0.0.0/0 match.
   static Principal internet_host() {
@@ -55,7 +52,6 @@ struct PrincipalSelector {
   std::string text;  // original spelling
   Id id{};
   Prefix range{};
-  bool needs_approval = false;  // of a name; set by NetworkPolicy::expand()
 
   static std::optional<PrincipalSelector> parse(std::string_view spec);
   bool matches(const Principal& principal) const;

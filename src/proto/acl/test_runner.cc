@@ -24,7 +24,7 @@ Principal describe_subject(const NetworkPolicy& policy, const TestSubject& subje
                            const MemberLookup& lookup) {
   Principal out;
   for (const PrincipalSelector& attribute : subject.attributes) {
-    const auto& [kind, text, id, range, needs_approval] = attribute;
+    const auto& [kind, text, id, range] = attribute;
     if (kind == kInternet) return Principal::internet_host();
     if (lookup && kind != kTag && kind != kAny) {
       if (auto member = lookup(text)) return *std::move(member);

@@ -1,6 +1,7 @@
 #include "proto/records/audit.h"
 
 #include "base/rfc3339.h"
+#include "proto/records/wg_client.h"
 
 namespace ginnel::records {
 namespace {
@@ -120,7 +121,6 @@ class AuditReplay {
       : authority_(authority) {
     for (const RecordPtr& record : authority.all<Revocation>())
       first_names_[record->as<Revocation>().id] = record->as<Revocation>().name;
-    // Advertisements are not used, or a gateway could rewrite the history of its clients.
     for (const AuditEvent& event : events) {
       const Naming* naming = event.record ? event.record->get_if<Naming>() : nullptr;
       if (naming && authority.stands(*event.record)) first_names_.emplace(naming->id, naming->name);
@@ -254,6 +254,13 @@ class AuditReplay {
     return "invite " + role + (x.name.empty() ? "" : " " + x.name) +
            (x.predecessors.empty() ? "" : " (replacement)") +
            (x.uses == 1 ? "" : " (" + std::to_string(x.uses) + " uses)");
+  }
+  std::string describe(const WgClient& x) {
+    const Id id = id_of(x, authority_.network());
+    set(id, "name", x.name);
+    set_tags(id, x.tags);
+    set_tenure(id, x.tenure);
+    return "wg export " + x.name + " via " + name_of(x.gateway);
   }
   std::string describe(const Cancellation& x) {
     set(x.invitation, "state", "canceled");

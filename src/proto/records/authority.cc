@@ -147,6 +147,7 @@ bool Authority::verify_signatures(const Membership& membership) const {
 }
 
 Verdict Authority::check_id(const Id& id) const {
+  if (uses_shared_secret_) return Verdict::kValid;  // only WireGuard clients can be revoked
   if (current<Revocation>(id)) return Verdict::kRevoked;
   if (current<Departure>(id)) return Verdict::kLeft;
   return replaced_.contains(id) ? Verdict::kReplaced : Verdict::kValid;

@@ -61,6 +61,7 @@ class Authority {
 
   // --- Records
   const crypto::NetworkPublic& network() const { return network_; }
+  bool uses_shared_secret() const { return uses_shared_secret_; }
   const RecordSet& set() const { return set_; }
   // Which records `node` holds.
   Audience scope_of(const Id& node) const;
@@ -101,10 +102,10 @@ class Authority {
   bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
   // The newest Confirmation of an enrollment, or null.
   RecordPtr confirmation_of(const Hash& enrollment) const;
-  // The name that an admin has given to a node or WireGuard client.
+  // The name that an admin has given to a node.
   std::optional<std::string> assigned_name(const Id& id) const;
   std::string name_of(const Membership& membership) const;
-  // Whether an admin has signed the node's name. The policy selects no other node by name.
+  // Whether an admin has signed the node's name. No other node holds a name that the policy uses.
   bool is_name_approved(const Provenance& from) const {
     return from.is_name_bound || assigned_name(from.id);
   }

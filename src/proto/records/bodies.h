@@ -2,6 +2,7 @@
 #pragma once
 #include <tuple>
 #include <variant>
+#include "crypto/sign.h"
 #include "proto/acl/network_policy.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/route_advertisement.h"
@@ -143,7 +144,7 @@ struct Tagging {
   static auto fields(auto& x) { return std::tie(x.id, x.set, x.removed); }
 };
 
-// Sets the name of a node, and lets the policy select it, or a WireGuard client, by that name.
+// Sets the name of a node, and lets it hold that name even if the policy relies on it.
 struct Naming {
   Id id;
   std::string name;
@@ -214,6 +215,19 @@ struct Offboarding {
   static auto fields(auto& x) { return std::tie(x.owner); }
 };
 
+// A device that runs standard WireGuard, and reaches the network through one node. See wg_client.h.
+struct WgClient {
+  crypto::SessionPublic key{};
+  Id gateway{};
+  std::string name{};
+  Address ipv4{};
+  std::vector<wire::Tag> tags{};
+  Tenure tenure{};
+  static auto fields(auto& x) {
+    return std::tie(x.key, x.gateway, x.name, x.ipv4, x.tags, x.tenure);
+  }
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -264,13 +278,6 @@ struct HubInfo {
   friend bool operator==(const HubInfo&, const HubInfo&) = default;
 };
 
-// The WireGuard clients that were the first to claim their names and addresses at the hub.
-struct ClientGrants {
-  static constexpr std::size_t kClaimsMax = 4096;
-  std::vector<Hash> claims;
-  static auto fields(auto& x) { return std::tie(x.claims); }
-};
-
 // --- Signed by a node. The certificate shows that the signer is a member.
 
 struct Routes {
@@ -289,7 +296,7 @@ struct Departure {
 using Body =
     std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                  Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
-                 Ownership, Offboarding, Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
+                 Ownership, Offboarding, WgClient, Lease, UseCount, HubInfo, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

@@ -20,8 +20,8 @@ namespace {
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
     "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
     "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
-    "recovery",    "store",   "ownership", "offboarding", "lease",        "uses",
-    "hub",         "grants",  "routes",    "departure"};
+    "recovery",    "store",   "ownership", "offboarding", "client",       "lease",
+    "uses",        "hub",     "routes",    "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -50,7 +50,9 @@ struct LimitCheck {
   bool operator()(const Confirmation& x) const {
     return x.enrollments.size() <= kHashesPerRecordMax;
   }
-  bool operator()(const Revocation& x) const { return is_name_or_empty(x.name); }
+  bool operator()(const Revocation& x) const {
+    return is_name_or_empty(x.name) && !(x.is_wg_client && x.id.is_hub());
+  }
   bool operator()(const Tagging& x) const {
     return wire::are_valid_tags(x.set) && x.removed.size() <= wire::kTagsMax;
   }
@@ -71,8 +73,9 @@ struct LimitCheck {
     return std::max(x.endpoints.size(), x.hosts.size()) <= kHubEndpointsMax &&
            std::ranges::all_of(x.hosts, wire::is_host_port);
   }
-  bool operator()(const ClientGrants& x) const {
-    return x.claims.size() <= ClientGrants::kClaimsMax;
+  bool operator()(const WgClient& x) const {
+    return wire::is_valid_name(x.name) && x.ipv4.is_v4() && wire::are_valid_tags(x.tags) &&
+           (*this)(x.tenure);
   }
   bool operator()(const auto&) const { return true; }
 };

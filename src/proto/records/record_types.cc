@@ -1,6 +1,7 @@
 // What differs between the kinds of records: validation, merge rule, audience, quota and retention.
 #include "proto/records/authority.h"
 #include "proto/records/codec.h"
+#include "proto/records/wg_client.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::records {
@@ -27,12 +28,7 @@ const ByteVector& embedded_certificate(const Record& record) {
   return routes ? routes->certificate : record.as<Departure>().certificate;
 }
 
-// A restored gateway must not supersede the newer WireGuard clients that it has yet to recover.
-auto precedence_of(const RecordPtr& record) {
-  const auto* routes = record->get_if<Routes>();
-  return std::tuple(routes ? routes->advertisement.wg_clients_version : 0, record->version,
-                    record->hash);
-}
+auto precedence_of(const RecordPtr& record) { return std::tuple(record->version, record->hash); }
 
 // Whether the record can change what Authority::rebuild() derives.
 bool affects_authority(const RecordSet::Entry& entry) {
@@ -87,9 +83,13 @@ void Authority::retract(const Hash& hash) {
 // --- Validation
 
 bool Authority::stands(const Record& record) const {
-  if (uses_shared_secret_ &&
-      !is_any_of<Appointment, Invitation, Lease, HubInfo, ClientGrants, Routes>(record))
-    return false;
+  if (uses_shared_secret_) {
+    // There are no admins, so a gateway signs for its own clients. See wg_clients().
+    if (const auto* client = record.get_if<WgClient>())
+      return client->gateway == wire::derive_id(network_, client->gateway.role(), record.signer);
+    if (const auto* revocation = record.get_if<Revocation>()) return revocation->is_wg_client;
+    if (!is_any_of<Appointment, Invitation, Lease, HubInfo, Routes>(record)) return false;
+  }
   switch (record.signer_type()) {
     case SignerType::kRoot: {
       // An incomplete list would void records that the root has kept.
@@ -153,6 +153,7 @@ RecordSet::Entry Authority::make_entry(const RecordPtr& record) const {
     if constexpr (requires { body.invitation; }) return body.invitation;
     if constexpr (std::is_same_v<T, Invitation>) return record->hash;
     if constexpr (std::is_same_v<T, Offboarding>) return hash_of(bytes_of(body.owner.name));
+    if constexpr (std::is_same_v<T, WgClient>) return id_of(body, network_);
     if constexpr (std::is_same_v<T, Lease>)
       return wire::derive_id(network_, body.enrollment.role, body.enrollment.identity);
     return record->signer_type() == SignerType::kHub ? Subject(hub_id(record->signer)) : Subject();
@@ -205,7 +206,7 @@ Audience Authority::audience_of(const Record& record) const {
     return everyone_if(!latest || std::tie(latest->version, latest->hash) <=
                                       std::tie(record.version, record.hash));
   }
-  if (is_any_of<Routes, ClientGrants>(record)) return Audience::kViaHubs;
+  if (record.get_if<Routes>()) return Audience::kViaHubs;
   return everyone_if(!is_any_of<Vote, UseCount>(record));
 }
 
@@ -225,7 +226,9 @@ void Authority::update_audiences(std::size_t kind) {
 bool Authority::has_quota(const RecordSet::Entry& entry) const {
   const Record& record = *entry.record;
   // The thief of a removed key may have used up its quota before the kept records arrived.
-  if (record.signer_type() == SignerType::kAdmin && !is_admin(record.signer)) return true;
+  const auto admin = admins_.find(record.signer);
+  if (record.signer_type() == SignerType::kAdmin && admin != admins_.end() && admin->second.removal)
+    return true;
   const RecordSet::Usage used = set_.usage(entry.account);
   const RecordSet::Usage limit = record.is_administrative()                 ? kAdminQuota
                                  : record.signer_type() == SignerType::kHub ? kHubQuota

@@ -1,5 +1,7 @@
 #include "proto/records/registry.h"
 
+#include "proto/records/wg_client.h"
+
 namespace ginnel::records {
 
 std::optional<Member> Registry::find(const Id& id) const {
@@ -43,40 +45,6 @@ std::vector<Member> Registry::find_name(std::string_view name) const {
   return out;
 }
 
-std::vector<AdvertisedClient> Registry::wg_clients() const {
-  std::vector<AdvertisedClient> out;
-  for (const RecordPtr& record : authority_.all<Routes>()) {
-    const Provenance gateway = parse_certificate(record->as<Routes>().certificate)->provenance();
-    for (const wire::WgClient& client : record->as<Routes>().advertisement.wg_clients) {
-      const Id id = client.id(authority_.network(), gateway.id);
-      const auto member = find(client.creator);
-      const Provenance creator = member ? member->membership.provenance() : gateway;
-      Tenure tenure = authority_.tenure_of(id, {authority_.tenure_of(creator).owner});
-      bool is_revoked = authority_.is_revoked(id) || authority_.is_revoked(client.creator) ||
-                        authority_.is_offboarded(tenure.owner);
-      for (const Provenance& node : {creator, gateway}) {
-        tenure.end = std::ranges::min(tenure, authority_.tenure_of(node), {}, end_of).end;
-        is_revoked |= authority_.check(node) > Verdict::kUnconfirmed;
-      }
-      out.push_back({id, gateway.id, client, tenure, is_revoked});
-    }
-  }
-  return out;
-}
-
-std::vector<wire::WgClient> Registry::ended_clients(Wall wall) const {
-  std::vector<wire::WgClient> out;
-  for (const AdvertisedClient& entry : wg_clients()) {
-    if (!entry.is_revoked && end_of(entry.tenure) <= wall) out.push_back(entry.client);
-  }
-  return out;
-}
-
-bool Registry::has_ended_client(std::string_view name, Wall wall) const {
-  return std::ranges::any_of(ended_clients(wall),
-                             [&](const wire::WgClient& client) { return client.name == name; });
-}
-
 std::vector<Membership> Registry::leases_of(const Membership& membership) const {
   const Hash enrollment = hash_of(membership.grant().enrollment);
   std::vector<Membership> out;
@@ -101,6 +69,12 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   for (const RecordPtr& record : authority_.all<Revocation>()) {
     const Revocation& revocation = record->as<Revocation>();
     if (revocation.retires_name && revocation.name == name) return true;
+  }
+  // A client can lose access through its gateway or owner, without a revocation of its own.
+  for (const RecordPtr& record : authority_.all<WgClient>()) {
+    const WgClient& client = record->as<WgClient>();
+    if (client.name == name && !authority_.is_revoked(id_of(client, authority_.network())))
+      return true;
   }
   std::set<Id> candidates;
   for (const RecordPtr& naming : authority_.all<Naming>()) {

@@ -12,16 +12,6 @@ struct Member {
   Wall not_after;  // the latest expiry among equally good leases
 };
 
-// A WireGuard client as its gateway advertises it, whether or not it has access.
-struct AdvertisedClient {
-  Id id;
-  Id gateway;
-  wire::WgClient client;
-  // Its owner defaults to that of its creator. It ends no later than its creator and its gateway.
-  Tenure tenure;
-  bool is_revoked = false;  // itself, or through its owner, creator or gateway
-};
-
 enum class InvitationState : std::uint8_t { kOpen, kUsed, kExpired, kCanceled };
 
 class Registry {
@@ -35,15 +25,12 @@ class Registry {
   std::vector<Member> find_name(std::string_view name) const;
   // Ordered by Id. Includes revoked and expired members.
   std::vector<Member> members() const;
-  std::vector<AdvertisedClient> wg_clients() const;
-  // Clients that an admin can still extend, and that therefore keep their names.
-  std::vector<wire::WgClient> ended_clients(Wall wall) const;
-  bool has_ended_client(std::string_view name, Wall wall) const;
   // Every hub's lease for the same enrollment.
   std::vector<Membership> leases_of(const Membership& membership) const;
   // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.
   std::set<Id> vouchers_of(const Membership& membership) const;
-  // Whether access rules may still mention the name on behalf of a node that has lost access.
+  // Whether access rules may still mention the name on behalf of a node that has lost access,
+  // or of a WireGuard client.
   bool is_retired(std::string_view name, const Id& except = {}) const;
   // Whether a policy that may be in effect relies on the name, so that only an admin can assign it.
   bool is_reserved(std::string_view name, Wall wall) const;

@@ -69,9 +69,9 @@ std::optional<doc::StillOwned> still_owned(const node::Node& node, const Id& rev
     if (member.id == revoked) owner = tenure.owner.name;
     if (member.verdict == records::Verdict::kValid) devices[tenure.owner.name].insert(member.name);
   }
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == revoked) owner = entry.tenure.owner.name;
-    if (!entry.is_revoked) devices[entry.tenure.owner.name].insert(entry.client.name);
+  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
+    if (client.id == revoked) owner = client.tenure.owner.name;
+    if (!client.is_revoked) devices[client.tenure.owner.name].insert(client.name);
   }
   if (owner.empty()) return {};
   const std::set<std::string> tokens = open_tokens(node, owner);
@@ -103,7 +103,7 @@ Result<doc::Revoked, Error> revoke_with(node::Node& node, const std::string& pee
     return other == *id || (member && member->verdict != records::Verdict::kValid);
   };
   for (const auto& [name, client] : clients.all()) {
-    if (is_lost(client.via) || is_lost(client.creator)) out.wg_clients.push_back(name);
+    if (is_lost(client.gateway)) out.wg_clients.push_back(name);
   }
   out.admin_keys = keys_of_former_members(node);
   out.still_owned = still_owned(node, *id);
@@ -172,11 +172,10 @@ doc::NodeAttributes attributes_of(const node::Node& node, const Id& id) {
     out.tenure = tenure_document(authority.tenure_of(member->membership.provenance()));
     return out;
   }
-  // The list of clients is rebuilt later.
-  const node::KnownWgClient* client = node.clients().find(name);
-  out.tags = tag_map(authority.retag(id, client ? client->tags : NodeTags()));
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == id) out.tenure = tenure_document(entry.tenure);
+  for (const records::WgClientState& client : records::wg_clients(authority)) {
+    if (client.id != id) continue;
+    out.tags = tag_map(client.tags);
+    out.tenure = tenure_document(client.tenure);
   }
   return out;
 }
@@ -228,7 +227,7 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
   const std::string& owner = request.owner;
   const auto members = registry.members();
   std::set<Id> clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+  for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
     if (!entry.is_revoked) clients.insert(entry.id);
   }
   std::set<std::string> tokens = open_tokens(node);
@@ -243,8 +242,8 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
     if (const auto token = open_token_of(registry, member.id)) other_tokens.insert(token->id);
   }
   std::set<std::string> lost_clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
-    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
+  for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
+    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.name);
   }
   return doc::Offboarded{.owner = owner,
                          .incomplete = done ? "" : done.error().text + "; " + done.error().hint,

@@ -14,20 +14,35 @@ std::string date_or_empty(std::uint64_t seconds) {
   return seconds == 0 ? "" : rfc3339(records::to_wall(seconds));
 }
 
-doc::NodeRow wg_client_row(node::Node& node, const node::KnownWgClient& client) {
-  const node::Session* tunnel = node.wg_clients().find_name(client.name);
-  const node::Peer* gateway = node.directory().find(client.via);
-  const bool is_online = tunnel ? node::WgClientManager::is_online(io::now(), *tunnel)
-                                : client.is_online && gateway && gateway->is_online();
-  return {.name = client.name,
-          .address = client.addresses.front().text(),
-          .state = is_online ? "online" : "offline",
-          .role = "wg-client",
-          .tags = tag_map(client.tags),
-          .since = date_or_empty(client.created_seconds),
-          .last_seen = is_online ? rfc3339(io::wall()) : "",
-          .enrolled_by = name_of(node, client.via),
-          .creator = client.is_exported() ? name_of(node, client.creator) : ""};
+std::string_view wg_client_state(const node::Node& node, const records::WgClientState& client) {
+  if (client.is_revoked) return "revoked";
+  if (node.clients().holder_of_name(client.name).value_or(client.id) != client.id)
+    return "conflict";
+  if (records::end_of(client.tenure) <= io::wall()) return "ended";
+  if (const node::Session* tunnel = node.wg_clients().tunnel_of(client))
+    return node::WgClientManager::is_online(io::now(), *tunnel) ? "online" : "offline";
+  const node::Peer* gateway = node.directory().find(client.gateway);
+  return gateway && gateway->is_online() && node.routes().is_reported_online(client) ? "online"
+                                                                                     : "offline";
+}
+
+doc::NodeRow wg_client_row(const node::Node& node, const records::WgClientState& client) {
+  const std::string_view state = wg_client_state(node, client);
+  const records::Authority& authority = node.authority();
+  doc::NodeRow out{.id = state == "conflict" ? client.id.text() : "",  // the name leads to another
+                   .name = client.name,
+                   .address = client.addresses.front().text(),
+                   .state = std::string(state),
+                   .role = "wg-client",
+                   .tags = tag_map(client.tags),
+                   .since = date_or_empty(client.record->time),
+                   .last_seen = state == "online" ? rfc3339(io::wall()) : "",
+                   .enrolled_by = name_of(node, client.gateway),
+                   .creator = authority.uses_shared_secret()
+                                  ? ""
+                                  : signer_name(authority, client.record->signer)};
+  out.tenure = tenure_document(client.tenure);
+  return out;
 }
 
 const char* member_state(const records::Member& member, const records::Tenure& tenure,
@@ -56,9 +71,8 @@ std::string name_of(const node::Node& node, const Id& id) {
   if (id == node.self().id) return node.self().name;
   if (const node::Peer* peer = node.directory().find(id)) return peer->record.name;
   if (const auto member = node.registry().find(id)) return member->name;
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == id) return entry.client.name;
-  }
+  if (const RecordPtr client = node.authority().current<records::WgClient>(id))
+    return client->as<records::WgClient>().name;
   const RecordPtr revocation = node.authority().current<records::Revocation>(id);
   const std::string name = revocation ? revocation->as<records::Revocation>().name : "";
   return name.empty() ? id.text() : name;
@@ -127,10 +141,16 @@ Result<doc::Nodes, Error> list_nodes(node::Node& node) {
     if (const auto certificate = records::parse_certificate(peer.record.chain))
       by_id[id] = member_row(node, {id, *certificate, Verdict::kValid, "", peer.record.not_after});
   }
+  for (const records::WgClientState& client : records::wg_clients(node.authority()))
+    by_id[client.id] = wg_client_row(node, client);
   for (const RecordPtr& record : node.authority().all<records::Revocation>()) {
     const auto& revoked = record->as<records::Revocation>();
     if (record != node.authority().current<records::Revocation>(revoked.id)) continue;
     const bool is_listed = by_id.contains(revoked.id);
+    // In a shared-secret network, any member can sign one that has no effect.
+    if (node.authority().uses_shared_secret() &&
+        (!is_listed || by_id[revoked.id].state != "revoked"))
+      continue;
     doc::NodeRow& row = by_id[revoked.id];
     if (!is_listed)
       row = {.id = revoked.is_wg_client ? "" : revoked.id.text(),
@@ -139,27 +159,12 @@ Result<doc::Nodes, Error> list_nodes(node::Node& node) {
              .role = revoked.is_wg_client  ? "wg-client"
                      : revoked.id.is_hub() ? "hub"
                                            : "peer"};
-    if (revoked.is_wg_client) row.tenure = tenure_document(node.authority().tenure_of(revoked.id));
     row.revoked = date_or_empty(record->time);
     row.revoked_by = signer_name(node.authority(), record->signer);
     if (revoked.is_unlisted) by_id.erase(revoked.id);
   }
   std::vector<doc::NodeRow> rows;
   for (auto& [id, row] : by_id) rows.push_back(std::move(row));
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    const node::KnownWgClient* known = node.clients().find(entry.client.name);
-    if (!entry.is_revoked && records::end_of(entry.tenure) <= io::wall()) {
-      rows.push_back(wg_client_row(node, {entry.client, entry.gateway}));
-      rows.back().id = entry.id.text();
-      rows.back().state = "ended";
-      rows.back().tags = tag_map(node.authority().retag(entry.id, entry.client.tags));
-    } else if (known && known->via == entry.gateway && known->key == entry.client.key) {
-      rows.push_back(wg_client_row(node, *known));
-    } else {
-      continue;
-    }
-    rows.back().tenure = tenure_document(entry.tenure);
-  }
   std::ranges::stable_sort(rows, {},
                            [](const doc::NodeRow& row) { return std::tie(row.name, row.since); });
   return doc::Nodes{std::move(rows)};

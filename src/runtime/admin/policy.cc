@@ -26,9 +26,19 @@ std::vector<doc::PolicyRule> rule_rows(const acl::Rules& rules) {
   return out;
 }
 
-// Includes offline nodes, if this node has the history.
+// Whether a principal would hold its name under a policy that relies on that name.
+bool is_name_approved(const node::Node& node, const acl::Principal& principal) {
+  if (principal.id.is_nil()) return true;
+  if (const node::Pins::Entry* pin = node.pins().find(principal.id))
+    return node.authority().is_name_approved(pin->provenance);
+  const auto member = node.registry().find(principal.id);
+  return member && node.authority().is_name_approved(member->membership.provenance());
+}
+
+// Includes offline nodes, if this node has the history. Only approved names count as held.
 std::vector<acl::Principal> known_principals(const node::Node& node) {
   std::vector<acl::Principal> out = node.access().principals();
+  for (acl::Principal& principal : out) principal.holds_name = is_name_approved(node, principal);
   for (const records::Member& member : node.registry().members()) {
     if (member.verdict != records::Verdict::kValid) continue;
     // An ephemeral node that has gone no longer holds its name.
@@ -36,8 +46,8 @@ std::vector<acl::Principal> known_principals(const node::Node& node) {
         {.id = member.id,
          .name = member.name,
          .tags = node.authority().tags_of(member.membership),
-         .is_name_approved = member.membership.terms().is_ephemeral ||
-                             node.authority().is_name_approved(member.membership.provenance())});
+         .holds_name = member.membership.terms().is_ephemeral ||
+                       node.authority().is_name_approved(member.membership.provenance())});
   }
   return out;
 }
@@ -45,7 +55,8 @@ std::vector<acl::Principal> known_principals(const node::Node& node) {
 // Selectors that match no node are usually typos.
 std::vector<std::string> selector_warnings(const node::Node& node,
                                            const acl::Selectors& selectors) {
-  const std::vector<acl::Principal> principals = known_principals(node);
+  std::vector<acl::Principal> principals = known_principals(node);
+  for (acl::Principal& principal : principals) principal.holds_name = true;  // reported separately
   std::set<std::string> out;
   for (const acl::PrincipalSelector& selector : selectors) {
     const auto matches = [&](const acl::Principal& member) { return selector.matches(member); };
@@ -68,14 +79,8 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
   std::set<Id> handled;
   for (const records::Naming& approval : planned) handled.insert(approval.id);
   for (const acl::Principal& member : known_principals(node)) {
-    if (!member.is_name_approved && names.contains(member.name) && handled.insert(member.id).second)
+    if (!member.holds_name && names.contains(member.name) && handled.insert(member.id).second)
       warnings.push_back(acl::unapproved_name_text(member));
-  }
-  for (const auto& [name, client] : node.clients().all()) {
-    if (!client.is_approved && names.contains(name))
-      warnings.push_back(name +
-                         " is a WireGuard client that no admin has approved, so only its gateway "
-                         "matches the name");
   }
   for (const Id& id : node.pins().ephemeral()) {
     const auto& pin = *node.pins().find(id);
@@ -93,14 +98,13 @@ Result<acl::NetworkPolicy, Error> load_tested_policy(const node::Node& node,
                                                      const std::set<std::string>& strict) {
   const auto lookup = [&](const std::string& text) {
     auto found = node.access().find_principal(text);
-    const bool is_unapproved = found && !found->is_name_approved && strict.contains(found->name);
-    if (found) found->is_name_approved = true;
+    if (!found || found->name.empty()) return std::optional<acl::Principal>();
     // find_principal() also takes abbreviations, and the addresses of other hosts.
-    const bool is_member = found && !found->name.empty() &&
-                           (found->name.starts_with(text + " via ") ||
-                            acl::PrincipalSelector::parse(text)->matches(*found));
-    if (is_unapproved) found->is_name_approved = false;
-    return is_member ? std::optional(*found) : std::nullopt;
+    found->holds_name = true;
+    if (!acl::PrincipalSelector::parse(text)->matches(*found))
+      return std::optional<acl::Principal>();
+    found->holds_name = !strict.contains(found->name) || is_name_approved(node, *found);
+    return std::optional(*found);
   };
   return config::load_policy(request.toml.value_or(""), request.file, lookup);
 }

@@ -38,7 +38,6 @@ struct WireguardPeer {
   std::vector<Prefix> allowed_ips;
   std::string psk_file;                 // optional; relative to ginnel.toml
   std::uint16_t keepalive_seconds = 0;  // 0 disables
-  bool reaches_network = false;         // reach = "network"
   NodeTags tags{};
 };
 
@@ -154,7 +153,6 @@ struct Config {
     std::string read_group;
     std::string app_group;
     std::string admin_group;
-    std::vector<std::string> wg_admins;  // nodes that may add and revoke WireGuard clients
   } control;
   struct Http {
     bool enable = true;

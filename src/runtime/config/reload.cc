@@ -38,8 +38,6 @@ constexpr std::array kReloadableKeys = {
                   [](Config& c, const Config& f) { c.ports.forward = f.ports.forward; }},
     ReloadableKey{"proxy.listen",
                   [](Config& c, const Config& f) { c.proxy.listen = f.proxy.listen; }},
-    ReloadableKey{"control.wg_admins",
-                  [](Config& c, const Config& f) { c.control.wg_admins = f.control.wg_admins; }},
     ReloadableKey{"punch.enable",
                   [](Config& c, const Config& f) { c.punch.enable = f.punch.enable; }},
     ReloadableKey{"punch.search",

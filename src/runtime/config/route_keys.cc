@@ -37,14 +37,6 @@ std::optional<std::string> set_refuse(Config& c, const Value& v) {
   return std::nullopt;
 }
 
-std::optional<std::string> set_wg_admins(Config& c, const Value& v) {
-  for (const Value& item : v.items) {
-    if (!is_selector(item.text)) return "must contain node names or tags such as \"role=ops\"";
-    c.control.wg_admins.push_back(item.text);
-  }
-  return std::nullopt;
-}
-
 std::optional<std::string> set_peer_name(Config& c, const Value& v) {
   if (!is_node_name(v.text)) return "must be 1 to 63 characters from a-z, 0-9 and -";
   c.wireguard_peers.back().name = v.text;
@@ -81,12 +73,6 @@ std::optional<std::string> set_peer_allowed(Config& c, const Value& v) {
 std::optional<std::string> set_peer_psk(Config& c, const Value& v) {
   if (v.text.empty()) return "must be a file name";
   c.wireguard_peers.back().psk_file = v.text;
-  return std::nullopt;
-}
-
-std::optional<std::string> set_peer_reach(Config& c, const Value& v) {
-  if (v.text != "node" && v.text != "network") return "must be one of \"node\", \"network\"";
-  c.wireguard_peers.back().reaches_network = v.text == "network";
   return std::nullopt;
 }
 

@@ -417,7 +417,6 @@ constexpr std::array kKeys = {
     Key{"control.app_group", KeyType::kString, "", set_control_group<&Config::Control::app_group>},
     Key{"control.admin_group", KeyType::kString, "",
         set_control_group<&Config::Control::admin_group>},
-    Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
     Key{"http.public", KeyType::kBoolean, "false", set_http_public},
     Key{"http.public_metrics", KeyType::kBoolean, "false", set_http_public_metrics},
@@ -433,7 +432,6 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.allowed_ips", KeyType::kStringList, "", set_peer_allowed},
     Key{"wireguard.peer.psk_file", KeyType::kString, "", set_peer_psk},
     Key{"wireguard.peer.keepalive", KeyType::kInteger, "0", set_peer_keepalive},
-    Key{"wireguard.peer.reach", KeyType::kString, "\"node\"", set_peer_reach},
     Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
 };
 

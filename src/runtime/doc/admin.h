@@ -191,9 +191,8 @@ struct Revoked {
   std::vector<std::string> wg_clients;
   std::vector<std::string> admin_keys;
   std::optional<StillOwned> still_owned;
-  std::string via;  // the remote gateway that has revoked its WireGuard client
   GINNEL_FIELDS(or_null(id), name, name_retired, open_token, unconfirmed, hubs, wg_clients,
-                admin_keys, still_owned, omit_empty(via))
+                admin_keys, still_owned)
 };
 
 struct OffboardRequest {

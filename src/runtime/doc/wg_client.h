@@ -32,11 +32,9 @@ struct WgExport {
   std::vector<std::string> dns;
   std::string warning;
   WgGateway node;
-  std::string via;
-  std::string note;
   std::string config;  // added by the CLI, which has the private key
   GINNEL_FIELDS(name, public_key, addresses, mtu, allowed_ips, or_null(dns), or_null(warning), node,
-                omit_empty(via), omit_empty(note), omit_empty(config))
+                omit_empty(config))
 };
 
 }  // namespace ginnel::doc

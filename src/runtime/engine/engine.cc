@@ -199,7 +199,6 @@ node::Config Engine::core_config() const {
     client.name = peer.name;
     client.key = peer.public_key;
     client.allowed = peer.allowed_ips;
-    client.has_mesh_access = peer.reaches_network;
     client.tags = peer.tags;
     client.keepalive_seconds = peer.keepalive_seconds;
     if (peer.endpoint) client.endpoint = peer.endpoint->endpoint();

@@ -307,20 +307,20 @@ TEST_F(WgClientInteropTest, RejectsConflictingNameKeyOrPrefix) {
   EXPECT_EQ(rejection([](WgClientConfig&) {}), std::nullopt);
 }
 
-TEST_F(WgClientInteropTest, AddressAllocationIsDeterministicAndUnique) {
+TEST_F(WgClientInteropTest, RecordOpensTunnelAndRevocationClosesIt) {
+  const crypto::SessionPublic key = client_config_.key;
+  client_config_.name = "other";
+  client_config_.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
   start();
-  const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-  const auto first = node_->wg_clients().free_addresses(key).value();
-  ASSERT_EQ(first.size(), 2u);
-  EXPECT_TRUE(kClientTestOverlay.contains(first[0]));
-  EXPECT_FALSE(first[1].is_v4());
-  EXPECT_EQ(node_->wg_clients().free_addresses(key).value(), first);
-  WgClientConfig peer = client_config_;
-  peer.name = "tablet";
-  peer.key = key;
-  peer.allowed = {Prefix::host(first[0]), Prefix::host(first[1])};
-  ASSERT_TRUE(node_->wg_clients().add(now_, peer));
-  EXPECT_NE(node_->wg_clients().free_addresses(key).value()[0], first[0]);
+  const auto added = node_->admin().add_wg_client(now_, {"phone", key, node_->self().id}).value();
+  EXPECT_TRUE(kClientTestOverlay.contains(added.addresses.at(0)));
+  client_sends(added.addresses[0]);
+  run(1s);
+  EXPECT_EQ(node_received_, 1);
+  ASSERT_TRUE(node_->admin().revoke(now_, "phone"));
+  client_sends(added.addresses[0]);
+  run(1s);
+  EXPECT_EQ(node_received_, 1);
 }
 
 // The data plane must agree with the control thread.

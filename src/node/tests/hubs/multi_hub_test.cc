@@ -82,15 +82,11 @@ class MultiHubTest : public NodeTest {
 
 class RevocationTest : public MultiHubTest {
  protected:
-  Result<void, Error> add_client(const Hub& gateway, const std::string& name, const Hub& creator,
-                                 NodeTags tags = {}) {
+  bool add_client(const Hub& gateway, const std::string& name) {
     const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-    auto added = gateway->node->wg_registry().add(
-        wire_.now(), {.name = name,
-                      .addresses = gateway->node->wg_clients().free_addresses(key).value(),
-                      .tags = std::move(tags),
-                      .key = key,
-                      .creator = creator->node->self().id});
+    const bool added = hub_->node->admin()
+                           .add_wg_client(wire_.now(), {name, key, gateway->node->self().id})
+                           .has_value();
     run_for(2s);
     return added;
   }
@@ -138,8 +134,8 @@ TEST_F(RevocationTest, RetiresNameOfNodeThatDeregisteredFirst) {
 
 TEST_F(RevocationTest, AnyHubTagsAndRevokesClientsOfOfflineGateway) {
   start_three();
-  ASSERT_TRUE(add_client(hub_, "phone", hub_));
-  ASSERT_TRUE(add_client(hub_, "tablet", hub_));
+  ASSERT_TRUE(add_client(hub_, "phone"));
+  ASSERT_TRUE(add_client(hub_, "tablet"));
   hub_->host->down = true;
   revoke(b_, "phone");
   ASSERT_TRUE(tag(b_, "tablet", "ops"));
@@ -157,61 +153,18 @@ TEST_F(RevocationTest, RestoredGatewayRecoversLaterChanges) {
   run_for(3s);
   for (Hub* gateway : {&hub_, &peer}) {
     const std::string name = (*gateway)->node->self().name;
-    ASSERT_TRUE(add_client(*gateway, name + "-old", *gateway));
+    ASSERT_TRUE(add_client(*gateway, name + "-old"));
     const StoredRecords backup = (*gateway)->disk;
-    ASSERT_TRUE((*gateway)->node->wg_registry().revoke(wire_.now(), name + "-old"));
-    ASSERT_TRUE(add_client(*gateway, name + "-new", *gateway));
+    revoke(hub_, name + "-old");
+    ASSERT_TRUE(add_client(*gateway, name + "-new"));
     restart(*gateway, backup);
     run_for(15s);
     EXPECT_FALSE(serves(*gateway, name + "-old")) << name;
     EXPECT_TRUE(serves(*gateway, name + "-new")) << name;
   }
-  EXPECT_EQ(tag(hub_, "peer-new", "ops").error().code, Errc::kDenied)
-      << "its gateway lacks the tag";
 }
 
-TEST_F(RevocationTest, GatewayIgnoresForgedRecords) {
-  const LocalIdentity mallory = enroll("mallory").second;
-  ASSERT_TRUE(add_client(hub_, "phone", hub_));
-  const auto attacker = start_impostor(mallory, *hub_, next_endpoint());
-  attacker->send_hello(mallory.chain, 7);
-  ASSERT_TRUE(wire_.run(3s, [&] { return attacker->has_streams(); }));
-  const auto genuine = hub_->node->authority().current<records::Routes>(identity_.id());
-  const records::Routes forged{identity_.chain, {.wg_clients_version = UINT64_MAX}};
-  attacker->send_records(
-      {forgery::tamper(*genuine, forged), forgery::sign(mallory, *genuine, forged)});
-  run_for(3s);
-  EXPECT_TRUE(serves(hub_, "phone"));
-}
-
-TEST_F(RevocationTest, ConfiguredClientStaysRevoked) {
-  Hub peer = join_and_start("peer");
-  WgClientConfig& office = peer->config.wg_clients.emplace_back();
-  office.name = "office";
-  office.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-  restart(peer, {});
-  ASSERT_TRUE(peer->node->wg_registry().revoke(wire_.now(), "office"));
-  run_for(1s);
-  restart(peer, peer->disk);
-  EXPECT_FALSE(serves(peer, "office"));
-}
-
-TEST_F(RevocationTest, ClientNeverExceedsOrOutlivesItsCreator) {
-  const auto admin = join_and_start("admin");
-  enroll("laptop");
-  revoke(hub_, "laptop");
-  EXPECT_EQ(add_client(hub_, "laptop", admin).error().code, Errc::kNameTaken);
-  EXPECT_EQ(add_client(hub_, "phone", admin, kOps).error().code, Errc::kDenied);
-  ASSERT_TRUE(tag(hub_, "admin", "ops"));
-  ASSERT_TRUE(add_client(hub_, "phone", admin, kOps));
-  EXPECT_TRUE(serves(hub_, "phone"));
-  revoke(hub_, "admin");
-  EXPECT_FALSE(serves(hub_, "phone"));
-  EXPECT_FALSE(hub_->node->clients().find("phone"));
-  EXPECT_EQ(rejection_at(hub_, invite(hub_), "phone"), RejectCode::kNameTaken);
-}
-
-TEST_F(RevocationTest, UnconfirmedNodeKeepsItsNameAndRegainsItsClientsWhenReadmitted) {
+TEST_F(RevocationTest, UnconfirmedNodeKeepsItsNameUntilReadmitted) {
   start_three();
   LocalIdentity identity = new_identity();
   // The other hubs see the enrollment only after its token has expired.
@@ -223,14 +176,12 @@ TEST_F(RevocationTest, UnconfirmedNodeKeepsItsNameAndRegainsItsClientsWhenReadmi
   config.hub.reset();
   const auto admin = start(config, identity.clone(), next_endpoint(), 5);
   run_for(3s);
-  ASSERT_TRUE(add_client(hub_, "phone", admin));
   revoke(hub_, "hub-b");
   EXPECT_EQ(hub_->node->registry().find(identity.id()).value().verdict,
             records::Verdict::kUnconfirmed);
-  EXPECT_FALSE(serves(hub_, "phone"));
   EXPECT_EQ(rejection_at(hub_, invite(hub_), "admin"), RejectCode::kNameTaken);
   ASSERT_TRUE(hub_->node->admin().readmit(wire_.now(), "admin"));
-  EXPECT_TRUE(wire_.run(120s, [&] { return serves(hub_, "phone"); }));
+  EXPECT_TRUE(wire_.run(120s, [&] { return sees_online(*hub_, "admin"); }));
 }
 
 TEST_F(MultiHubTest, TokenIsRedeemableOnceAtAnyHub) {

@@ -69,6 +69,34 @@ TEST_F(SecretNetwork, MembersConnectWithoutToken) {
 }
 
 // The root key alone is not enough.
+TEST_F(SecretNetwork, OnlyAGatewaySignsForItsWgClients) {
+  const auto alice = start_peer("alice"), mallory = start_peer("mallory");
+  run_for(3s);
+  const Id gateway = alice->identity.id();
+  const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+  const auto phone = alice->node->admin().add_wg_client(wire_.now(), {"phone", key, gateway});
+  ASSERT_TRUE(phone);
+  run_for(3s);
+  EXPECT_EQ(mallory->node->admin().revoke(wire_.now(), "phone").error().code, Errc::kSharedSecret);
+
+  const Address address = Address::v4(10, 66, 9, 9);
+  const auto publish = [&](records::Body body) {
+    return mallory->node->replication().sign(wire_.now(), {}, std::move(body)) != nullptr;
+  };
+  EXPECT_FALSE(publish(records::WgClient{key, gateway, "backdoor", address}));
+  EXPECT_TRUE(publish(records::WgClient{key, mallory->identity.id(), "alice", address}));
+  for (const Id& id : {phone->id, gateway})
+    EXPECT_TRUE(publish(records::Revocation{.id = id, .is_wg_client = true}));
+  run_for(3s);
+  EXPECT_TRUE(alice->node->wg_clients().has("phone"));
+  EXPECT_EQ(hub_->node->holder_of("phone").value().addresses, phone->addresses);
+  EXPECT_EQ(hub_->node->resolve("alice").value(), gateway);
+
+  ASSERT_TRUE(alice->node->admin().revoke(wire_.now(), "phone"));
+  run_for(3s);
+  EXPECT_FALSE(alice->node->wg_clients().has("phone") || hub_->node->holder_of("phone"));
+}
+
 TEST_F(SecretNetwork, HandshakeRequiresPresharedKey) {
   Secret half = make_secret();
   half.key = secret_.key.clone();

@@ -57,13 +57,17 @@ struct Samples {
     add(admin, StoreLocation{{1, {}, hub_id}, StoreAddress{2, {1, 2, 3, 4}}});
     add(admin, Ownership{node_id, Owner{"anna", 1}, kTime + 86400});
     add(admin, Offboarding{{"anna", 0}});
+    add(admin, WgClient{derive_public_key(secret<crypto::SessionSecret>(0x35)),
+                        hub_id,
+                        "phone",
+                        Address::v4(10, 66, 0, 9),
+                        {{"role", "ops"}},
+                        {{"anna", 1}, kTime + 86400}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},
                      {"hub.example.net:7700"}});
-    add(hub, ClientGrants{{Hash{2}}});
-    add(node,
-        Routes{certificate, {{Prefix::host(host)}, 2, {{"phone", {Address::v4(10, 66, 0, 9)}}}}});
+    add(node, Routes{certificate, {{Prefix::host(host)}, {Id(Role::kPeer, {2})}}});
     add(node, Departure{certificate});
   }
 
