@@ -61,7 +61,8 @@ std::vector<acl::Principal> AclEnforcer::principals() const {
                    .tags = client.tags,
                    .addresses = client.addresses,
                    .uses_our_dns = client.gateway == self_.id,
-                   .holds_name = holder && holder->addresses == client.addresses});
+                   .holds_name = holder && holder->addresses == client.addresses,
+                   .owner = client.tenure.owner.name});
   }
   return out;
 }

@@ -18,8 +18,9 @@ acl::Principal NetworkRules::principal_of(const PeerRecord& record) const {
           .tags = record.tags,
           .addresses = record.addresses,
           .former_ids = record.former_ids,
-          .holds_name = holder ? holder->id == record.id
-                               : permits_name(record.name, record.is_name_approved)};
+          .holds_name =
+              holder ? holder->id == record.id : permits_name(record.name, record.is_name_approved),
+          .owner = record.owner};
 }
 
 void NetworkRules::refresh(Instant now) {

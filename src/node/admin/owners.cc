@@ -36,7 +36,7 @@ Result<records::Ownership, Error> Administration::plan_ownership(
   if (id.is_hub() && !options.empty())
     return fail("a hub has no owner or end date, because other nodes depend on it",
                 "remove it with `ginnel revoke --retire` when the time comes");
-  if (!owner.empty() && !records::is_valid_owner(owner))
+  if (!owner.empty() && !wire::is_valid_owner(owner))
     return fail("\"" + owner + "\" is not a valid owner",
                 "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");
   if (end > records::kSecondsMax) return fail("the end date is too far ahead", "--until never");

@@ -87,6 +87,20 @@ TEST_F(OwnersTest, GatewayAndOtherNodesEachEndAClient) {
   EXPECT_EQ(paths_to("phone") + paths_to("tablet"), 0);
 }
 
+TEST_F(OwnersTest, RulesFollowAChangeOfOwner) {
+  ASSERT_TRUE(add("pc", invite({.tenure = {"ann"}})) && add("ann", invite()));
+  ASSERT_TRUE(add_client("phone", "hub", "admin", {"ann"}));
+  ASSERT_TRUE(admin().apply_policy(now(), {.rules = only_from("owner:ann")}, 0s));
+  wait(3s);
+  EXPECT_TRUE(reaches("pc", "admin"));
+  EXPECT_FALSE(reaches("ann", "admin"));
+  EXPECT_EQ(at("pc").access().find_principal("phone").value().owner, "ann");
+  ASSERT_TRUE(change("pc", {"ben"}) && change("ann", {"ann"}));
+  wait(3s);
+  EXPECT_FALSE(reaches("pc", "admin"));
+  EXPECT_TRUE(reaches("ann", "admin"));
+}
+
 TEST_F(OwnersTest, OffboardingCoversWhatHappensBehindAPartition) {
   appoint("hub-c");
   const std::string token = invite({.uses = 9, .tenure = {"ann"}});

@@ -13,6 +13,7 @@ struct PeerRecord {
   crypto::SessionPublic session_key;
   std::vector<Address> addresses;  // overlay addresses, IPv4 first
   NodeTags tags;
+  std::string owner;
   std::uint64_t serial = 0;       // of the certificate; only the node can raise it
   std::uint64_t enrolled_at = 0;  // Unix seconds, by a hub's clock
   Wall not_after;

@@ -73,6 +73,7 @@ PeerRecord TrustStore::describe(const records::Membership& membership) const {
   out.identity_key = membership.grant().enrollment.identity;
   out.addresses = {membership.grant().ipv4, membership.ipv6()};
   out.tags = authority_.tags_of(membership);
+  out.owner = authority_.tenure_of(out.provenance).owner.name;
   out.enrolled_at = membership.grant().enrolled_at;
   out.not_after = membership.not_after();
   out.is_ephemeral = membership.terms().is_ephemeral;

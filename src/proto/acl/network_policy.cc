@@ -89,11 +89,11 @@ std::string route_problem(const NetworkPolicy& policy) {
     }
     for (const PrincipalSelector& node : policy.expand(route.nodes)) {
       if (!node.is_for_members() && node.kind != SelectorKind::kAny)
-        return "a route's nodes must be names, Ids, tags or *, not " + node.text;
+        return "a route's nodes must be names, Ids, tags, owners or *, not " + node.text;
     }
     // With *, any member could take the traffic by advertising the range.
     for (const PrincipalSelector& router : policy.expand(route.via)) {
-      if (!router.is_for_members())
+      if (!router.is_for_members() || router.kind == SelectorKind::kOwner)
         return "a route's via must be names, Ids or tags, not " + router.text;
       count += route.ranges.size();
     }

@@ -14,6 +14,21 @@ TEST(NetworkPolicy, RoundTrips) {
   EXPECT_EQ(parse_network_policy(wire::to_bytes(policy)).value(), policy);
 }
 
+TEST(NetworkPolicy, RulesGroupsAndTestsSelectAnOwner) {
+  EXPECT_FALSE(PrincipalSelector::parse("owner:") || PrincipalSelector::parse("owner:Ann"));
+  const auto subjects = parse_selectors<TestSubject>;
+  const Service ssh = Service::ip(kTcp, 22);
+  NetworkPolicy policy{
+      .rules = {rule("group:staff", "owner:ops", "tcp/22")},
+      .groups = {{"staff", parse_selectors<PrincipalSelector>("owner:ann@example.org")}},
+      .tests = {{subjects("group:staff"), subjects("owner:ops"), {ssh}, {}},
+                {subjects("owner:ann ann"), subjects("owner:ops"), {}, {ssh}}}};
+  EXPECT_EQ(parse_network_policy(wire::to_bytes(policy)).value(), policy);
+  EXPECT_TRUE(run_tests(policy).empty());
+  policy.routes = {{{}, {kAllIpv4}, parse_selectors<PrincipalSelector>("group:staff")}};
+  EXPECT_NE(policy.problem(), "") << "a router cannot be selected by its owner";
+}
+
 TEST(NetworkPolicy, SizeCheckMatchesParser) {
   Rules rules;
   const std::string tag = "k=" + std::string(250, 'v');

@@ -103,6 +103,8 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
   if (spec == "internet") return PrincipalSelector{Kind::kInternet, original};
   if (spec.find('=') != spec.npos) return PrincipalSelector{Kind::kTag, original};
   if (spec.starts_with(kGroupPrefix)) return PrincipalSelector{Kind::kGroup, original};
+  if (spec.starts_with(kOwnerPrefix) && wire::is_valid_owner(spec.substr(kOwnerPrefix.size())))
+    return PrincipalSelector{Kind::kOwner, original};
   if (const auto node = Id::parse(spec)) return PrincipalSelector{Kind::kId, original, *node};
   if (const auto prefix = Prefix::parse(spec))
     return PrincipalSelector{Kind::kRange, original, {}, *prefix};
@@ -113,6 +115,8 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
 bool PrincipalSelector::matches(const Principal& principal) const {
   if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
+  if (kind == Kind::kOwner)
+    return principal.owner == std::string_view(text).substr(kOwnerPrefix.size());
   if (kind == Kind::kName) return principal.name == text && principal.holds_name;
   if (kind == Kind::kId) {
     return (!principal.id.is_nil() && principal.id == id) ||

@@ -15,6 +15,7 @@ namespace ginnel::acl {
 inline constexpr std::size_t kRulesMax = 256;
 inline constexpr std::size_t kSelectorBytesMax = 255;
 inline constexpr std::string_view kGroupPrefix = "group:";
+inline constexpr std::string_view kOwnerPrefix = "owner:";
 
 // IP protocol numbers. In rules, kIcmp also covers ICMPv6.
 inline constexpr std::uint8_t kIcmp = 1;
@@ -34,6 +35,7 @@ struct Principal {
   bool is_internet = false;      // see HostRanges::is_internet()
   std::vector<Id> former_ids{};  // of the nodes that it replaced
   bool holds_name = true;        // otherwise no selector matches it; see NameResolver::holder_of()
+  std::string owner{};           // empty for nobody
 
   // A sample (RFC 5737) that both "internet" and 0.0.0.0/0 match.
   static Principal internet_host() {
@@ -44,10 +46,11 @@ struct Principal {
   friend bool operator==(const Principal&, const Principal&) = default;
 };
 
-// An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24", "internet" or
-// "group:staff". A group matches nothing until NetworkPolicy::expand() has replaced it.
+// An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24", "internet",
+// "owner:ann" or "group:staff". A group matches nothing until NetworkPolicy::expand() has replaced
+// it.
 struct PrincipalSelector {
-  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet, kGroup };
+  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet, kGroup, kOwner };
   Kind kind = Kind::kAny;
   std::string text;  // original spelling
   Id id{};
@@ -56,7 +59,7 @@ struct PrincipalSelector {
   static std::optional<PrincipalSelector> parse(std::string_view spec);
   bool matches(const Principal& principal) const;
   bool is_for_members() const {
-    return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId;
+    return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId || kind == Kind::kOwner;
   }
   friend bool operator==(const PrincipalSelector& a, const PrincipalSelector& b) {
     return a.text == b.text;

@@ -26,11 +26,12 @@ Principal describe_subject(const NetworkPolicy& policy, const TestSubject& subje
   for (const PrincipalSelector& attribute : subject.attributes) {
     const auto& [kind, text, id, range] = attribute;
     if (kind == kInternet) return Principal::internet_host();
-    if (lookup && kind != kTag && kind != kAny) {
+    if (lookup && kind != kTag && kind != kOwner && kind != kAny) {
       if (auto member = lookup(text)) return *std::move(member);
     }
     if (kind == kName) out.name = text;
     if (kind == kId) out.id = id;
+    if (kind == kOwner) out.owner = text.substr(kOwnerPrefix.size());
     if (kind == kRange) out.addresses.push_back(range.address);
     if (kind == kTag)
       out.tags.emplace_back(text.substr(0, text.find('=')), text.substr(text.find('=') + 1));
@@ -85,7 +86,7 @@ std::optional<TestSubject> TestSubject::parse(std::string_view spec) {
     out.attributes.push_back(*attribute);
     begin += word.size() + 1;
   }
-  for (const auto unique : {kName, kId}) {
+  for (const auto unique : {kName, kId, kOwner}) {
     if (std::ranges::count(out.attributes, unique, &PrincipalSelector::kind) > 1)
       return std::nullopt;
   }

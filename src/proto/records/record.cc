@@ -34,10 +34,10 @@ struct LimitCheck {
   bool operator()(const KeptRecords& x) const { return x.hashes.size() <= kHashesPerRecordMax; }
   bool operator()(const Removal& x) const { return x.kept.size() <= kHashesPerRecordMax; }
   bool operator()(const Tenure& x) const {
-    return (x.owner == Owner() || is_valid_owner(x.owner.name)) && x.end <= kSecondsMax;
+    return (x.owner == Owner() || wire::is_valid_owner(x.owner.name)) && x.end <= kSecondsMax;
   }
   bool operator()(const Ownership& x) const { return !x.id.is_hub() && (*this)(x.applied_to({})); }
-  bool operator()(const Offboarding& x) const { return is_valid_owner(x.owner.name); }
+  bool operator()(const Offboarding& x) const { return wire::is_valid_owner(x.owner.name); }
   bool operator()(const Invitation& x) const {
     const bool is_permanent_peer = x.role == Role::kPeer && !x.is_ephemeral;
     return x.uses > 0 && is_name_or_empty(x.name) && wire::are_valid_tags(x.tags) &&
@@ -91,11 +91,6 @@ ByteVector enrollment_signing_input(const Enrollment& x) {
 }
 
 }  // namespace
-
-bool is_valid_owner(std::string_view name) {
-  return !name.empty() && name.size() <= wire::kNameBytesMax && name.find_first_of(".-_+@") != 0 &&
-         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+@") == name.npos;
-}
 
 std::uint64_t next_version(Wall wall, std::uint64_t last) {
   return std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(wall.ns, 0) / 1000), last + 1);

@@ -26,10 +26,6 @@ inline Wall end_of(const Tenure& tenure) {
   return to_wall(tenure.end == 0 ? kSecondsMax : tenure.end);
 }
 
-// 1 to 63 characters from a-z, 0-9 and ".-_+@", starting with a letter or digit. Uppercase is
-// excluded so that an offboarding cannot miss another spelling.
-bool is_valid_owner(std::string_view name);
-
 // A hybrid logical clock: the Unix time in microseconds, or `last` + 1 if that is greater.
 std::uint64_t next_version(Wall wall, std::uint64_t last);
 

@@ -70,6 +70,11 @@ bool is_valid_name(std::string_view text) {
          text.back() != '-' && std::ranges::all_of(text, is_label_char);
 }
 
+bool is_valid_owner(std::string_view name) {
+  return !name.empty() && name.size() <= kNameBytesMax && name.find_first_of(".-_+@") != 0 &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+@") == name.npos;
+}
+
 bool is_host_port(std::string_view text) {
   return !text.empty() && text.size() <= kHostPortBytesMax &&
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });

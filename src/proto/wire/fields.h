@@ -50,6 +50,9 @@ bool is_ipv4_range(const Prefix& range);
 
 // Returns true for a lowercase DNS label: 1 to 63 of [a-z0-9-], not starting or ending with '-'.
 bool is_valid_name(std::string_view text);
+// 1 to 63 characters from a-z, 0-9 and ".-_+@", starting with a letter or digit. Uppercase is
+// excluded so that an offboarding or a rule cannot miss another spelling.
+bool is_valid_owner(std::string_view name);
 // Checks only that `text` is 1 to 255 printable, non-space ASCII characters.
 bool is_host_port(std::string_view text);
 

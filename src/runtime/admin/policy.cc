@@ -42,12 +42,12 @@ std::vector<acl::Principal> known_principals(const node::Node& node) {
   for (const records::Member& member : node.registry().members()) {
     if (member.verdict != records::Verdict::kValid) continue;
     // An ephemeral node that has gone no longer holds its name.
-    out.push_back(
-        {.id = member.id,
-         .name = member.name,
-         .tags = node.authority().tags_of(member.membership),
-         .holds_name = member.membership.terms().is_ephemeral ||
-                       node.authority().is_name_approved(member.membership.provenance())});
+    out.push_back({.id = member.id,
+                   .name = member.name,
+                   .tags = node.authority().tags_of(member.membership),
+                   .holds_name = member.membership.terms().is_ephemeral ||
+                                 node.authority().is_name_approved(member.membership.provenance()),
+                   .owner = node.authority().tenure_of(member.membership.provenance()).owner.name});
   }
   return out;
 }

@@ -26,9 +26,9 @@ std::vector<acl::Group> read_groups(const Field& groups, std::vector<Problem>& p
     problems.push_back({groups.at, Errc::kConfigValue, "expected [groups]", ""});
   std::vector<acl::Group> out;
   for (const Field& group : groups.value.fields) {
-    out.push_back(
-        {group.key, read_terms<acl::PrincipalSelector>(
-                        group, "KEY=VALUE, a name, an Id or an address range", problems)});
+    out.push_back({group.key, read_terms<acl::PrincipalSelector>(
+                                  group, "KEY=VALUE, a name, an Id, owner:NAME or an address range",
+                                  problems)});
   }
   return out;
 }
@@ -43,7 +43,7 @@ acl::RouteAssignment read_route(const Value& route, std::vector<Problem>& proble
 
 acl::AccessTest read_test(const Value& test, std::vector<Problem>& problems) {
   constexpr std::string_view kSubject =
-      "group:NAME, an address, internet, or a node's name and tags separated by spaces";
+      "group:NAME, an address, internet, or a node's name, owner and tags separated by spaces";
   check_keys(test, "[[test]]", {"from", "to", "allow", "deny"}, problems);
   const auto services = [&](std::string_view key) {
     const Field* field = test.find(key);

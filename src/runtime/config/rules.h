@@ -9,7 +9,7 @@ namespace ginnel::config {
 inline constexpr std::string_view kServiceSyntax =
     "tcp/PORT, udp/PORT, icmp, ip/NUMBER, channel/NAME, files, kv/KEY, metadata/KEY or lock/NAME";
 inline constexpr std::string_view kSelectorSyntax =
-    "KEY=VALUE, a name, an Id, group:NAME or an address range";
+    "KEY=VALUE, a name, an Id, owner:NAME, group:NAME or an address range";
 
 // All of these append to `problems`.
 
