@@ -391,6 +391,8 @@ void Daemon::handle(const node::Event& event) {
       }
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
+    } else if (std::holds_alternative<node::HubNamesChanged>(event)) {
+      names_changed();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();

@@ -23,8 +23,12 @@ NameTable::Names collect_names(const node::Node& node) {
 
 NameTable::Sources OverlayDns::sources() const {
   const node::Node& node = engine_.node();
+  const auto hubs = runtime::standing_addresses(
+      runtime::hub_sources(engine_.config(), engine_.startup_state().identity.enrollment),
+      node.authority());
+  const auto proxy = engine_.proxy();
   NameTable::Sources out{collect_names(node), node.dns(), node.local_endpoints().overlay(),
-                         underlay_names(engine_)};
+                         underlay_names(hubs, proxy ? proxy->host_port : "")};
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);

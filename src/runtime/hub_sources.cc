@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/host_port.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::runtime {
@@ -32,6 +33,26 @@ std::vector<HubSource> hub_sources(const config::Config& config,
     out.push_back({hub.session, hub.name, hub.endpoints});
   }
   return out;
+}
+
+std::vector<HubSource> standing_addresses(std::vector<HubSource> hubs,
+                                          const records::Authority& authority) {
+  const auto host_of = [](const std::string& address) {
+    const auto parsed = HostPort::parse(address);
+    return parsed ? parsed->host : address;
+  };
+  std::set<std::string> advertised;
+  for (const records::RecordPtr& record : authority.all<records::HubInfo>()) {
+    for (const std::string& address : record->as<records::HubInfo>().hosts)
+      advertised.insert(host_of(address));
+  }
+  for (HubSource& hub : hubs) {
+    if (!hub.key) continue;
+    std::erase_if(hub.addresses, [&](const std::string& address) {
+      return !advertised.contains(host_of(address));
+    });
+  }
+  return hubs;
 }
 
 std::optional<std::vector<std::string>> hubs_after_join(

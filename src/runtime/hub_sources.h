@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/records/authority.h"
 #include "runtime/config/config.h"
 #include "runtime/store/enrollment.h"
 
@@ -17,6 +18,11 @@ struct HubSource {
 
 std::vector<HubSource> hub_sources(const config::Config& config,
                                    const store::Enrollment& enrollment);
+
+// Joining copies each hub's addresses from its own record, together with a key. This keeps those
+// that a hub in good standing still advertises, and the operator's entries without a key.
+std::vector<HubSource> standing_addresses(std::vector<HubSource> hubs,
+                                          const records::Authority& authority);
 
 // Returns the new value of network.hubs after a join: the addresses in `joined`, then the entries
 // for other hubs. Returns nullopt if it already has those addresses or uses DNS names.

@@ -4,6 +4,7 @@
 
 #include "base/rng.h"
 #include "crypto/dh.h"
+#include "proto/records/testing/samples.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -19,6 +20,19 @@ class HubsAfterJoin : public testing::Test {
       {.session = key_, .name = "hub-a", .endpoints = {"198.51.100.4:7700"}}};
   const std::string current_ = key_.base64() + "@198.51.100.4:7700";
 };
+
+TEST(HubSources, NameCopiedFromAHubEndsWithItsRevocation) {
+  const records::testing::Samples samples;
+  records::Authority authority(samples.network, samples.node_id);
+  for (const records::RecordPtr& record : samples.all) authority.insert(record);
+  const std::vector<std::string> name{"hub.example.net:7700"};
+  const std::vector<HubSource> hubs{{crypto::SessionPublic(), "hub-a", name}, {{}, "", name}};
+  EXPECT_EQ(standing_addresses(hubs, authority)[0].addresses, name);
+  authority.insert(records::sign_record(samples.admin, samples.network, {},
+                                        records::Revocation{samples.hub_id}));
+  EXPECT_TRUE(standing_addresses(hubs, authority)[0].addresses.empty());
+  EXPECT_EQ(standing_addresses(hubs, authority)[1].addresses, name) << "the operator's entry";
+}
 
 TEST_F(HubsAfterJoin, UpdatesMovedHubAndPreservesOthers) {
   const auto other = new_key();
