@@ -1,6 +1,6 @@
 // A thief with a hub, a token or an admin key signs, replays and withholds records at random, while
 // an honest admin works amid partitions, restarts and restores. After the documented recovery,
-// access must equal that of a model which knows only the honest operations.
+// access, names, DNS and routes must equal those of a model which knows only the honest operations.
 //
 // GINNEL_ADVERSARY_SEEDS sets the number of runs.
 #include "base/testing/sweep.h"
@@ -10,6 +10,9 @@ namespace ginnel::node {
 namespace {
 
 enum class Loot { kHub, kHubAndSpentTokens, kToken, kAdminKey };
+
+const Prefix kAssignedSubnet = *Prefix::parse("192.168.7.0/24");
+constexpr std::array kVacantNames = {"vacant-0", "vacant-1", "vacant-2"};
 
 struct ModelNode {
   std::string name;
@@ -33,11 +36,30 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   std::string new_name(const char* prefix) { return prefix + std::to_string(++names_); }
 
   // No honest node ever has a name that begins with "vacant".
-  static acl::Rules rules_for(const std::string& role) {
-    acl::Rules out = only_from("role=" + role);
-    for (const char* name : {"deputy", "vacant-0", "vacant-1", "vacant-2"})
-      out.push_back(only_from(name).front());
+  static records::Policy policy_for(const std::string& role) {
+    records::Policy out{.rules = only_from("role=" + role),
+                        .dns = {.aliases = {{role, "deputy"}, {"wiki", "vacant-1"}}}};
+    acl::RouteAssignment route{out.rules[0].to, {kAssignedSubnet}, {}};
+    for (const char* name : {"deputy", "vacant-0", "vacant-1", "vacant-2"}) {
+      out.rules.push_back(only_from(name).front());
+      route.via.push_back(out.rules.back().from.front());
+    }
+    out.routes = {route};
     return out;
+  }
+
+  // The deputy and the thief's machines offer the subnet. Like the daemon, each machine accepts the
+  // routes that its policy assigns.
+  void update_routes() {
+    for (const auto& [label, machine] : machines_) {
+      at(label).routes().set_policy(
+          now(),
+          {.advertised = is_router(label) ? std::vector{kAssignedSubnet} : std::vector<Prefix>(),
+           .accept = at(label).access().network().assigned_routes()});
+    }
+  }
+  bool is_router(const std::string& label) const {
+    return label == "deputy" || label == stolen_hub_ || !model_.contains(label);
   }
 
   void set_up_network() {
@@ -45,9 +67,10 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     ASSERT_TRUE(add("deputy", spent_[0]) && add("hub-d", spent_[1]));
     appoint("deputy");
     for (const auto& [name, machine] : machines_) model_[name] = {name, *at(name).self().ipv4()};
-    ASSERT_TRUE(admin().apply_policy(now(), {.rules = rules_for(allowed_role_)}, 0s));
+    ASSERT_TRUE(admin().apply_policy(now(), policy_for(allowed_role_), 0s));
     for (int i = 0; i < 3; ++i) enroll_honestly("deputy");
     for (int i = 0; i < 6; ++i) administer("deputy");
+    clients_["phone"] = add_client("phone", "admin", "deputy").value().addresses;
     open_token_ =
         invite({.uses = 100, .tags = {{"role", "red"}}, .is_ephemeral = random_.chance(0.5)});
     wait(3s);
@@ -70,7 +93,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     Administration& commands = at(by).admin();
     const std::string label = any_node(), id = id_of(label).text(), role = any_role();
     ModelNode& node = model_[label];
-    switch (random_.below(6)) {
+    switch (random_.below(7)) {
       case 0: return enroll_honestly(by);
       case 1:
         if (commands.tag(now(), id, {{"role", role}}, {})) node.tags["role"] = role;
@@ -85,8 +108,12 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
       case 4:
         if (label.starts_with("node-") && commands.revoke(now(), id)) node.is_member = false;
         return;
+      case 5:
+        if (const auto client = add_client(new_name("client-"), "admin", by))
+          clients_[client->name] = client->addresses;
+        return;
       default:
-        if (commands.apply_policy(now(), {.rules = rules_for(role)}, 0s)) allowed_role_ = role;
+        if (commands.apply_policy(now(), policy_for(role), 0s)) allowed_role_ = role;
     }
   }
 
@@ -111,7 +138,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   records::Body hostile_decision() {
     const std::string victim = any_node();
     const records::Provenance from = at(victim).self().provenance;
-    switch (random_.below(9)) {
+    switch (random_.below(11)) {
       case 0: return records::Tagging{from.id, {{"role", any_role()}, {"stolen", "yes"}}};
       case 1:
         return records::Naming{from.id,
@@ -122,6 +149,14 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
       case 5: return records::Policy{random_.chance(0.5) ? acl::Rules() : only_from("stolen=yes")};
       case 6: return records::PendingPolicy{{}, acl::kRollbackSecondsMax};
       case 7: return records::Removal{from.admin, {}, {}};
+      case 8:
+        return records::WgClient{at(victim).self().session_key, id_of(any_hub()), hostile_name(),
+                                 hostile_address()};
+      case 9: {
+        records::Policy policy = policy_for("stolen");
+        policy.routes[0].via = only_from("stolen=yes")[0].from;
+        return policy;
+      }
       default: return records::Departure{to_vector(at(victim).self().chain)};
     }
   }
@@ -165,11 +200,13 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   }
 
   Address hostile_address() {
+    if (random_.chance(0.2)) return pick(clients_).second.front();
     return random_.chance(0.5) ? model_[any_node()].ipv4
                                : Address::v4(10, 66, 250, static_cast<std::uint8_t>(++names_));
   }
   std::string hostile_name() {
-    if (random_.chance(0.5)) return "vacant-" + std::to_string(random_.below(3));
+    if (random_.chance(0.5)) return pick(kVacantNames);
+    if (random_.chance(0.2)) return pick(clients_).first;
     return random_.chance(0.5) ? model_[any_node()].name : new_name("intruder-");
   }
 
@@ -231,10 +268,25 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
 
   // --- Recovery and checks
 
+  void expect_no_hostile_name(Node& node) {
+    for (const char* name : kVacantNames) ASSERT_FALSE(node.holder_of(name)) << name;
+    if (const auto holder = node.holder_of("deputy")) {
+      ASSERT_EQ(holder->id, id_of("deputy"));
+    }
+    for (const auto& [name, client] : node.clients().all()) {
+      ASSERT_TRUE(clients_.contains(name)) << name;
+      ASSERT_EQ(node.holder_of(name).value().addresses.back(), clients_[name].back());
+    }
+    ASSERT_FALSE(node.dns().aliases.contains("stolen"));
+    for (const RouteEntry& route : node.routes().entries())
+      ASSERT_TRUE(!route.is_accepted || route.router == id_of("deputy"));
+  }
+
   // Holds throughout, unless the thief has an admin key.
   void expect_no_hostile_decision() {
     for (const auto& [label, node] : model_) {
       if (label == stolen_hub_) continue;
+      ASSERT_NO_FATAL_FAILURE(expect_no_hostile_name(at(label))) << label;
       const PeerRecord& self = at(label).self();
       ASSERT_EQ(self.ipv4(), node.ipv4) << label;
       ASSERT_EQ(self.enrolled_name, label);
@@ -278,12 +330,35 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
       if (machines_[label]->host->down) restart(label);
     }
     wait(3min);
+    update_routes();
+    wait(5s);
+  }
+
+  void expect_model_names(const std::string& label) {
+    Node& node = at(label);
+    expect_no_hostile_name(node);
+    for (const auto& [other, expected] : model_) {
+      const auto holder = node.holder_of(expected.name);
+      ASSERT_EQ(holder ? holder->id : Id(), expected.is_member ? id_of(other) : Id()) << other;
+    }
+    for (const auto& [name, addresses] : clients_) {
+      ASSERT_EQ(node.holder_of(name).value_or(NameHolder()).addresses, addresses) << name;
+      ASSERT_TRUE(label == "admin" ? node.wg_clients().has(name)
+                                   : node.routes().next_hop(now(), addresses[0]) == id_of("admin"));
+    }
+    ASSERT_EQ(node.dns(), policy_for(allowed_role_).dns);
+    ASSERT_EQ(node.routes().has_route(kAssignedSubnet.address),
+              !is_router(label) && model_["deputy"].name == "deputy");
   }
 
   void expect_model() {
     const auto is_member = [&](const std::string& label) {
       return model_.contains(label) && model_[label].is_member;
     };
+    for (const auto& [label, node] : model_) {
+      if (!node.is_member) continue;
+      ASSERT_NO_FATAL_FAILURE(expect_model_names(label)) << label;
+    }
     std::map<std::pair<std::string, std::string>, std::uint64_t> calls;
     for (const auto& [from, machine] : machines_) {
       for (const auto& [to, node] : model_) {
@@ -325,7 +400,8 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   Rng random_ = Rng::from_seed(static_cast<std::uint64_t>(GetParam()));
 
  private:
-  std::map<std::string, ModelNode> model_;  // by machine
+  std::map<std::string, ModelNode> model_;               // by machine
+  std::map<std::string, std::vector<Address>> clients_;  // their gateway is the admin
   std::string allowed_role_ = "red";
   std::map<std::string, StoredRecords> backups_;
   int names_ = 0;
@@ -336,7 +412,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   std::map<records::Hash, records::RecordPtr> seen_;
 };
 
-TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
+TEST_P(Adversary, NetworkEqualsTheModelAfterRecovery) {
   ASSERT_NO_FATAL_FAILURE(set_up_network());
   if (loot_ == Loot::kHubAndSpentTokens) take_vacant_name();
   for (int step = 0; step < 20; ++step) {
@@ -349,6 +425,7 @@ TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
     } else {
       attack_with_hub();
     }
+    update_routes();
     wait(1ms * static_cast<int>(random_.below(4000)));
     if (loot_ != Loot::kAdminKey) {
       ASSERT_NO_FATAL_FAILURE(expect_no_hostile_decision());
