@@ -187,6 +187,7 @@ void Joiner::handle_rejected(Attempt& attempt, const wire::Rejected& rejected) {
   attempt.busy = rejected.code == RejectCode::kBusy;
   if (attempt.busy) {
     attempt.established = false;
+    next_hub_at_ = {};  // immediately
     last_rejection_ = {rejected.code, std::string(rejected.text), {}};
     return;
   }
