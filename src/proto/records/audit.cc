@@ -248,6 +248,7 @@ class AuditReplay {
   std::string describe(const Invitation& x) {
     set_tags(entry_.id, x.tags);
     set_tenure(entry_.id, x.tenure);
+    if (x.ipv4) set(entry_.id, "address", x.ipv4->text());
     set(entry_.id, "token expiry", date_value(x.expiry));
     values_[entry_.id]["state"] = "issued";
     const std::string role = x.role == Role::kHub ? "hub" : x.is_ephemeral ? "ephemeral" : "peer";

@@ -130,10 +130,8 @@ std::optional<Membership> Authority::membership_of(const RecordPtr& lease) const
 
 std::set<Hash> Authority::enrollments_of(const Hash& invitation) const {
   std::set<Hash> out;
-  for (const RecordPtr& lease : set_.select(kind_of<Lease>())) {
-    const Enrollment& enrollment = lease->as<Lease>().enrollment;
-    if (enrollment.invitation == invitation) out.insert(hash_of(enrollment));
-  }
+  for (const RecordPtr& lease : set_.leases_under(invitation))
+    out.insert(hash_of(lease->as<Lease>().enrollment));
   return out;
 }
 

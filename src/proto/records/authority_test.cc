@@ -100,7 +100,12 @@ class RecordsTest : public ::testing::Test {
 
   auto view(const Authority& authority) const {
     std::vector<std::tuple<Verdict, std::string, NodeTags, Tenure>> nodes;
-    for (const Membership& member : members_)
+    for (const Membership& member : members_) {
+      // Peers keep nothing else about such a node.
+      if (authority.tombstones().contains(member.id())) {
+        nodes.push_back({authority.check(member.provenance()), "", {}, {}});
+        continue;
+      }
       nodes.emplace_back(authority.check(member.provenance()), authority.name_of(member),
                          authority.tags_of(member), authority.tenure_of(member.provenance()));
     return std::tuple(nodes, authority.set().digest(Audience::kEveryone));

@@ -97,7 +97,8 @@ struct Invitation {
   bool is_ephemeral = false;
   std::uint32_t uses = 1;
   std::uint64_t expiry = 0;
-  std::string name{};  // empty allows any
+  std::string name{};             // empty allows any
+  std::optional<Address> ipv4{};  // if set, no lease can assign another
   std::vector<wire::Tag> tags{};
   std::vector<Id> predecessors{};  // oldest first; the last one is the node to replace
   Tenure tenure{};                 // of its nodes
@@ -107,8 +108,8 @@ struct Invitation {
     return is_ephemeral ? kEphemeralLeaseLifetime : kLeaseLifetime;
   }
   static auto fields(auto& x) {
-    return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.tags, x.predecessors,
-                    x.tenure, x.checkpoint);
+    return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.ipv4, x.tags,
+                    x.predecessors, x.tenure, x.checkpoint);
   }
 };
 

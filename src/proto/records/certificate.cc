@@ -32,6 +32,8 @@ std::optional<Membership> Membership::from(std::span<const RecordPtr> list) {
   if (!appointed || appointed->admin != list[1]->signer || !leased ||
       !conforms_to(leased->enrollment, *list[1]))
     return std::nullopt;
+  if (const auto& fixed = list[1]->as<Invitation>().ipv4; fixed && fixed != leased->ipv4)
+    return std::nullopt;
   return Membership{list[0], list[1], list[2]};
 }
 

@@ -3,6 +3,16 @@
 #include "crypto/hash.h"
 
 namespace ginnel::records {
+namespace {
+
+// The secondary indexes follow the kinds in RecordSet::index_.
+enum SecondaryIndex : std::size_t {
+  kByInvitation = std::variant_size_v<Body>,
+  kByName,
+  kByAddress
+};
+
+}  // namespace
 
 Subject::Subject(const Id& id) {
   Writer(bytes).u8(static_cast<std::uint8_t>(id.role())).array(id.uuid());
@@ -10,9 +20,23 @@ Subject::Subject(const Id& id) {
 Subject::Subject(const Key& key) { Writer(bytes).put(key.bytes()); }
 Subject::Subject(const Hash& hash) { Writer(bytes).array(hash); }
 
+std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
+  const Record& record = *entry.record;
+  std::vector<IndexKey> out{{record.body.index(), entry.subject, record.hash}};
+  if (const auto* lease = record.get_if<Lease>()) {
+    out.emplace_back(kByInvitation, lease->enrollment.invitation, record.hash);
+    out.emplace_back(kByName, hash_of(bytes_of(lease->enrollment.name)), record.hash);
+    out.emplace_back(kByAddress, hash_of(lease->ipv4.wire()), record.hash);
+  }
+  if (const auto* terms = record.get_if<Invitation>(); terms && terms->ipv4)
+    out.emplace_back(kByAddress, hash_of(terms->ipv4->wire()), record.hash);
+  return out;
+}
+
 void RecordSet::add(Entry entry) {
   const RecordPtr record = entry.record;
-  index_.emplace(IndexKey{record->body.index(), entry.subject, record->hash}, record);
+  for (const IndexKey& key : index_keys(entry)) index_.emplace(key, record);
+  ++additions_;
   Usage& usage = usage_[entry.account];
   ++usage.count;
   usage.bytes += record->bytes.size();
@@ -25,7 +49,7 @@ void RecordSet::erase(Hash hash) {
   const auto node = entries_.extract(hash);
   if (!node) return;
   const Entry& entry = node.mapped();
-  index_.erase({entry.record->body.index(), entry.subject, hash});
+  for (const IndexKey& key : index_keys(entry)) index_.erase(key);
   Usage& usage = usage_[entry.account];
   usage.bytes -= entry.record->bytes.size();
   if (--usage.count == 0) usage_.erase(entry.account);
@@ -69,6 +93,18 @@ std::vector<RecordPtr> RecordSet::select(std::size_t kind, const Subject& subjec
     out.push_back(it->second);
   }
   return out;
+}
+
+std::vector<RecordPtr> RecordSet::leases_under(const Hash& invitation) const {
+  return select(kByInvitation, invitation);
+}
+
+std::vector<RecordPtr> RecordSet::leases_enrolled_as(std::string_view name) const {
+  return select(kByName, hash_of(bytes_of(name)));
+}
+
+std::vector<RecordPtr> RecordSet::assignments_of(const Address& address) const {
+  return select(kByAddress, hash_of(address.wire()));
 }
 
 RecordSet::Usage RecordSet::usage(const Subject& account) const {

@@ -58,7 +58,14 @@ class RecordSet {
   // Both include void records, and are ordered by subject and then by hash.
   std::vector<RecordPtr> select(std::size_t kind) const;
   std::vector<RecordPtr> select(std::size_t kind, const Subject& subject) const;
+  // These include void records too.
+  std::vector<RecordPtr> leases_under(const Hash& invitation) const;
+  std::vector<RecordPtr> leases_enrolled_as(std::string_view name) const;
+  // The leases and invitations that assign an address.
+  std::vector<RecordPtr> assignments_of(const Address& address) const;
   Usage usage(const Subject& account) const;
+  // Counts the calls to add().
+  std::uint64_t additions() const { return additions_; }
 
   // The records for `scope`, with those that others depend on first.
   std::vector<Hash> inventory(Audience scope) const;
@@ -68,11 +75,13 @@ class RecordSet {
  private:
   using IndexKey = std::tuple<std::size_t, Subject, Hash>;
 
+  static std::vector<IndexKey> index_keys(const Entry& entry);
   void invalidate_digests(Audience changed);
 
   std::map<Hash, Entry> entries_;
   std::map<IndexKey, RecordPtr> index_;
   std::map<Subject, Usage> usage_;
+  std::uint64_t additions_ = 0;
   std::vector<Change> changes_;
   mutable std::map<Audience, SetDigest> digests_;
 };

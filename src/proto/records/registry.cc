@@ -80,9 +80,8 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   for (const RecordPtr& naming : authority_.all<Naming>()) {
     if (naming->as<Naming>().name == name) candidates.insert(naming->as<Naming>().id);
   }
-  for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
-    const auto membership =
-        lease->as<Lease>().enrollment.name == name ? authority_.membership_of(lease) : std::nullopt;
+  for (const RecordPtr& lease : authority_.set().leases_enrolled_as(name)) {
+    const auto membership = authority_.membership_of(lease);
     if (membership && !membership->terms().is_ephemeral) candidates.insert(membership->id());
   }
   return std::ranges::any_of(candidates, [&](const Id& id) {
@@ -105,16 +104,13 @@ bool Registry::is_reserved(std::string_view name, Wall wall) const {
 
 // Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
 std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
-  std::size_t out = 0;
-  const Key* last = nullptr;  // the leases of a node are adjacent
-  for (const RecordPtr& record : authority_.set().select(kind_of<Lease>())) {
+  std::set<Key> nodes;
+  for (const RecordPtr& record : authority_.set().leases_under(invitation)) {
     const Lease& lease = record->as<Lease>();
-    if (lease.enrollment.invitation != invitation || (last && *last == lease.enrollment.identity))
-      continue;
     if (hub && (record->signer != *hub || lease.sponsor)) continue;
-    last = &lease.enrollment.identity;
-    ++out;
+    nodes.insert(lease.enrollment.identity);
   }
+  std::size_t out = nodes.size();
   // A count is only a hub's word, so it is ignored where the leases are kept.
   const RecordPtr terms = authority_.current<Invitation>(invitation);
   if (!terms || !terms->as<Invitation>().is_ephemeral) return out;
