@@ -16,12 +16,14 @@ constexpr Nanoseconds kPartitionWindow = 7 * 24h;
 // A node cannot make the hubs sign and replicate leases more often than this.
 constexpr Nanoseconds kLeaseReuse = 1h;
 
-std::optional<Rejection> token_rejection(records::InvitationState state) {
-  using enum records::InvitationState;
-  if (state == kUsed) return Rejection{RejectCode::kTokenUsed, "the token has no uses left"};
-  if (state == kExpired) return Rejection{RejectCode::kTokenExpired, "the token has expired"};
-  if (state == kCanceled) return Rejection{RejectCode::kTokenCancelled, "the token was canceled"};
-  return std::nullopt;
+auto refusal(RejectCode code, std::string text) { return Fail(Rejection{code, std::move(text)}); }
+auto hub_is_full() {
+  return refusal(RejectCode::kInternal, "the hub has reached its limit of nodes");
+}
+
+// Whether a node that has enrolled before can redeem a token with these terms.
+bool suits_known_identity(const records::Invitation& terms, const records::Member& known) {
+  return terms.predecessors.empty() && terms.is_ephemeral == known.membership.terms().is_ephemeral;
 }
 
 }  // namespace
@@ -49,55 +51,262 @@ bool LeaseIssuer::pin(Instant now, const Membership& membership) {
   return trust_.pins().claim(claim).has_value();
 }
 
-// --- Enrollment
-
 // One invitation may use at most half of what the others have left.
 bool LeaseIssuer::has_quota_for(const records::Hash& invitation) const {
   const std::size_t used = authority_.set().usage(self_.identity_key).count;
   if (used < records::kHubQuota.count / 2) return true;
-  const auto is_counted = [&](const records::RecordPtr& lease) {
-    return lease->signer == self_.identity_key &&
-           lease->as<records::Lease>().enrollment.invitation == invitation;
-  };
-  return std::cmp_less(std::ranges::count_if(
-                           authority_.set().select(records::kind_of<records::Lease>()), is_counted),
-                       records::kHubQuota.count - used);
+  const auto own_leases = std::ranges::count(authority_.set().leases_under(invitation),
+                                             self_.identity_key, &records::Record::signer);
+  return std::cmp_less(own_leases, records::kHubQuota.count - used);
 }
+
+// --- Enrollment
+
+Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
+                                                  const records::Enrollment& enrollment) {
+  const records::RecordPtr invitation = authority_.set().get(enrollment.invitation);
+  const Id id = wire::derive_id(own_.network, enrollment.role, enrollment.identity);
+  const JoinRequest request{enrollment, *invitation, invitation->as<records::Invitation>(), id,
+                            registry_.find(id)};
+  if (const auto rejection = check_token(now, request)) return Fail(*rejection);
+
+  switch (classify(request)) {
+    case Join::kRevoked: break;
+    // The reply was lost, so the token must not be charged again.
+    case Join::kRetry: return repeat_lease(now, *request.known);
+    case Join::kAnotherToken: return change_token(now, request);
+    case Join::kStranded: return enroll_again(now, request);
+    case Join::kReplacement: return replace(now, request);
+    case Join::kNewNode: return admit(now, request, std::nullopt);
+  }
+  return refusal(RejectCode::kRevoked, "this node was revoked and must join with a new identity");
+}
+
+LeaseIssuer::Join LeaseIssuer::classify(const JoinRequest& request) const {
+  if (authority_.is_revoked(request.id)) return Join::kRevoked;
+  if (!request.known)
+    return request.terms.predecessors.empty() ? Join::kNewNode : Join::kReplacement;
+  switch (request.known->verdict) {
+    case Verdict::kValid: return request.has_redeemed_token() ? Join::kRetry : Join::kAnotherToken;
+    case Verdict::kUnconfirmed:
+    case Verdict::kAdminRemoved: return Join::kStranded;
+    default: return Join::kRevoked;
+  }
+}
+
+std::optional<Rejection> LeaseIssuer::check_token(Instant now, const JoinRequest& request) const {
+  using enum records::InvitationState;
+  switch (registry_.state_of(request.invitation, wall(now))) {
+    case kOpen: return std::nullopt;
+    case kExpired: return Rejection{RejectCode::kTokenExpired, "the token has expired"};
+    case kCanceled: return Rejection{RejectCode::kTokenCancelled, "the token was canceled"};
+    case kUsed: break;
+  }
+  // A node may repeat its own use, unless a revoked hub is the only witness of it.
+  if (request.has_redeemed_token() && request.known->verdict != Verdict::kUnconfirmed)
+    return std::nullopt;
+  return Rejection{RejectCode::kTokenUsed, "the token has no uses left"};
+}
+
+LeaseIssuer::Admission LeaseIssuer::repeat_lease(Instant now, const records::Member& member) {
+  if (const auto ended = trust_.check_standing(member.membership.provenance(), wall(now)))
+    return Fail(*ended);
+  if (auto extended = extend(now, member.membership)) return *extended;
+  return hub_is_full();
+}
+
+// A member could present either of two enrollments, so it gets another only once its lease has
+// expired.
+LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest& request) {
+  const records::Member& member = *request.known;
+  if (const auto ended = trust_.check_standing(member.membership.provenance(), wall(now)))
+    return Fail(*ended);
+  if (!suits_known_identity(request.terms, member))
+    return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
+  if (!changes_terms(request)) return repeat_lease(now, member);
+  if (member.not_after <= wall(now)) return admit(now, request, member);
+  return refusal(RejectCode::kNotAllowed,
+                 "a token cannot change a member's address, tags, name, owner or end date; use "
+                 "`ginnel nodes set`");
+}
+
+LeaseIssuer::Admission LeaseIssuer::enroll_again(Instant now, const JoinRequest& request) {
+  if (!suits_known_identity(request.terms, *request.known))
+    return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
+  return admit(now, request, request.known);
+}
+
+// The token copies the predecessor's name and tenure, and must not undo a later change of them.
+LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& request) {
+  const std::string name = authority_.assigned_name(request.id).value_or(request.enrollment.name);
+  const auto outdated = [&] {
+    return refusal(RejectCode::kNotAllowed, name + " has changed since the token was created");
+  };
+  const auto former = registry_.find(request.terms.predecessors.back());
+  if (!former || former->name != name) return outdated();
+  if (former->verdict == Verdict::kReplaced) return outdated();
+  const auto ownership = authority_.current<records::Ownership>(former->id);
+  if (ownership && ownership->version > request.invitation.version) return outdated();
+  return admit(now, request, former);
+}
+
+// Signs the first lease of an enrollment. The node inherits the address of `former`, which is its
+// predecessor or its own earlier membership.
+LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
+                                          const std::optional<records::Member>& former) {
+  if (!keeps_tenure(request))
+    return refusal(RejectCode::kNotAllowed,
+                   "this token has another owner or end date, and requires a new identity");
+  if (!has_quota_for(request.invitation.hash)) return hub_is_full();
+  if (may_take_over(now, request)) reclaimer_->reclaim_if_stopped(now, request.enrollment.name);
+  const auto has_suffix = choose_suffix(now, request);
+  if (!has_suffix) return Fail(has_suffix.error());
+  const auto address = choose_address(now, request, former);
+  if (!address) return Fail(address.error());
+
+  records::Lease lease{.enrollment = request.enrollment,
+                       .ipv4 = *address,
+                       .has_suffix = *has_suffix,
+                       .enrolled_at = records::to_seconds(wall(now)),
+                       .expiry = records::to_seconds(wall(now) + request.terms.lease_lifetime())};
+  if (!former) {
+    const Nanoseconds window = reaches_all_hubs() ? kRaceWindow : kPartitionWindow;
+    lease.contestable_until = records::to_seconds(wall(now) + window);
+  }
+  const auto membership = sign(now, lease);
+  if (!membership) return hub_is_full();
+  for (const Id& predecessor : request.terms.predecessors) trust_.pins().release(predecessor);
+  if (pin(now, *membership)) return *membership;
+  records_.retract(membership->lease->hash);
+  return hub_is_full();
+}
+
+// Whether the token specifies something that the member does not have already.
+bool LeaseIssuer::changes_terms(const JoinRequest& request) const {
+  const records::Invitation& terms = request.terms;
+  const Membership& present = request.known->membership;
+  if (!terms.name.empty() && terms.name != request.known->name) return true;
+  if (terms.ipv4 && terms.ipv4 != present.grant().ipv4) return true;
+  if (!terms.tags.empty() && terms.tags != wire::to_tags(authority_.tags_of(present))) return true;
+  return terms.tenure != records::Tenure() &&
+         terms.tenure != authority_.tenure_of(present.provenance());
+}
+
+// Whether a new enrollment would have the token's owner and end, or else the present ones.
+// Ownership records apply to an Id, so they would override the token.
+bool LeaseIssuer::keeps_tenure(const JoinRequest& request) const {
+  if (request.has_redeemed_token()) return true;
+  const records::Tenure& invited = request.terms.tenure;
+  records::Tenure expected = request.known
+                                 ? authority_.tenure_of(request.known->membership.provenance())
+                                 : authority_.tenure_of(request.id);
+  if (!invited.owner.name.empty()) expected.owner = invited.owner;
+  if (invited.end != 0) expected.end = invited.end;
+  return authority_.tenure_of(request.id, invited) == expected;
+}
+
+bool LeaseIssuer::reaches_all_hubs() const {
+  for (const auto& [id, membership] : authority_.hubs()) {
+    if (id == self_.id) continue;
+    const Session* session = find(id);
+    if (!session || !session->is_to_online_hub()) return false;
+  }
+  return true;
+}
+
+void LeaseIssuer::count_use(Instant now, const Membership& membership) {
+  if (!membership.terms().is_ephemeral) return;
+  records::UseCount next{membership.invitation->hash, 1};
+  for (const records::RecordPtr& record : authority_.all<records::UseCount>(next.invitation)) {
+    if (record->signer == self_.identity_key) next.count += record->as<records::UseCount>().count;
+  }
+  records_.sign(now, next.invitation, next);
+}
+
+// --- Names and addresses
 
 bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
                                const records::Invitation& terms) const {
   if (const auto holder = trust_.pins().holder_of_name(name))
     return *holder == id || (!terms.predecessors.empty() && *holder == terms.predecessors.back());
-  return !names_->clients().holder_of_name(name) &&
-         (!terms.name.empty() || !registry_.is_retired(name, id));
+  if (names_->clients().holder_of_name(name)) return false;
+  return !terms.name.empty() || !registry_.is_retired(name, id);
 }
 
 // Only keeps the name free for the intended node. The policy ignores a name that is not approved.
 bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const Id& id,
                                     const records::Invitation& terms) const {
-  return terms.name != name && authority_.assigned_name(id) != name &&
-         trust_.pins().holder_of_name(name) != id && registry_.is_reserved(name, wall(now));
+  if (terms.name == name) return false;
+  if (authority_.assigned_name(id) == name) return false;
+  if (trust_.pins().holder_of_name(name) == id) return false;
+  return registry_.is_reserved(name, wall(now));
+}
+
+std::optional<Rejection> LeaseIssuer::check_name(Instant now, const std::string& name, const Id& id,
+                                                 const records::Invitation& terms) const {
+  if (!is_name_free(name, id, terms)) {
+    const bool is_in_use =
+        trust_.pins().holder_of_name(name) || names_->clients().holder_of_name(name);
+    return Rejection{
+        RejectCode::kNameTaken,
+        is_in_use ? "the name is already in use"
+                  : "the name belonged to a revoked node and needs a token that is bound to it"};
+  }
+  if (!needs_bound_token(now, name, id, terms)) return std::nullopt;
+  return Rejection{
+      RejectCode::kNameTaken,
+      "the policy relies on the name, which needs a token from `ginnel invite --name`"};
+}
+
+// Returns whether the name needs a suffix, which only an ephemeral node accepts.
+Result<bool, Rejection> LeaseIssuer::choose_suffix(Instant now, const JoinRequest& request) const {
+  const std::string name = authority_.assigned_name(request.id).value_or(request.enrollment.name);
+  const auto rejection = check_name(now, name, request.id, request.terms);
+  if (!rejection) return false;
+  if (!request.terms.is_ephemeral) return Fail(*rejection);
+  if (check_name(now, records::with_suffix(name, request.id), request.id, request.terms))
+    return Fail(*rejection);
+  return true;
 }
 
 // Whether the enrollment may have its name as soon as the holder has stopped.
-bool LeaseIssuer::may_take_over(Instant now, const records::Enrollment& enrollment,
-                                const records::Invitation& terms) const {
-  const auto holder = trust_.pins().holder_of_name(enrollment.name);
-  if (!holder || !terms.predecessors.empty()) return false;
-  return terms.name == enrollment.name ||
-         (trust_.pins().find(*holder)->provenance.invitation == enrollment.invitation &&
-          !authority_.assigned_name(*holder) && !registry_.is_reserved(enrollment.name, wall(now)));
+bool LeaseIssuer::may_take_over(Instant now, const JoinRequest& request) const {
+  const std::string& name = request.enrollment.name;
+  const auto holder = trust_.pins().holder_of_name(name);
+  if (!holder || !request.terms.predecessors.empty()) return false;
+  if (request.terms.name == name) return true;
+  // Otherwise only from another node of the same token, and only a name that grants nothing.
+  if (trust_.pins().find(*holder)->provenance.invitation != request.invitation.hash) return false;
+  return !authority_.assigned_name(*holder) && !registry_.is_reserved(name, wall(now));
 }
 
-// Whether a new enrollment would have the token's owner and end, or else the present ones.
-// Ownership records apply to an Id, so they would override the token.
-bool LeaseIssuer::keeps_tenure(const Id& id, const std::optional<records::Member>& known,
-                               const records::Tenure& invited) const {
-  records::Tenure expected =
-      known ? authority_.tenure_of(known->membership.provenance()) : authority_.tenure_of(id);
-  if (!invited.owner.name.empty()) expected.owner = invited.owner;
-  if (invited.end != 0) expected.end = invited.end;
-  return authority_.tenure_of(id, invited) == expected;
+Result<Address, Rejection> LeaseIssuer::choose_address(
+    Instant now, const JoinRequest& request, const std::optional<records::Member>& former) const {
+  const Id heir_of = former ? former->id : request.id;
+  const auto is_available = [&](const Address& address) {
+    if (names_->clients().holds(address)) return false;
+    return trust_.pins().holder_of(address).value_or(heir_of) == heir_of;
+  };
+  if (const auto& fixed = request.terms.ipv4) {
+    if (is_available(*fixed)) return *fixed;
+    return refusal(RejectCode::kAddressTaken,
+                   "the token's address " + fixed->text() + " is already in use");
+  }
+  if (former && is_available(former->membership.grant().ipv4))
+    return former->membership.grant().ipv4;
+  if (const auto address = allocate_address(now, request.id)) return *address;
+  return refusal(RejectCode::kInternal, "no free address in " + config_.overlay_v4.text() +
+                                            "; run `ginnel revoke NAME` to release an unused one");
+}
+
+// Whether an unexpired lease or an open invitation has the address.
+bool LeaseIssuer::is_promised(Instant now, const Address& address) const {
+  return std::ranges::any_of(
+      authority_.set().assignments_of(address), [&](const records::RecordPtr& record) {
+        if (const auto* lease = record->get_if<records::Lease>())
+          return wall(now) < records::to_wall(lease->expiry);
+        return registry_.state_of(*record, wall(now)) == records::InvitationState::kOpen;
+      });
 }
 
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
@@ -112,133 +321,11 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
     return !trust_.pins().holder_of(address) && !names_->clients().holds(address) &&
            !any_covers(local_clients, Prefix::host(address));
   };
-  const auto leases = authority_.set().select(records::kind_of<records::Lease>());
   const auto is_unused = [&](const Address& address) {
-    return is_free(address) && std::ranges::none_of(leases, [&](const records::RecordPtr& record) {
-             const auto& lease = record->as<records::Lease>();
-             return lease.ipv4 == address && records::to_wall(lease.expiry) > wall(now);
-           });
+    return is_free(address) && !is_promised(now, address);
   };
   const auto unused = find_free_address(id, config_.overlay_v4, is_unused, first);
   return unused ? unused : find_free_address(id, config_.overlay_v4, is_free, first);
-}
-
-Result<records::Lease, Rejection> LeaseIssuer::first_lease(Instant now,
-                                                           const records::Enrollment& enrollment,
-                                                           const Id& id,
-                                                           const records::Invitation& terms) const {
-  const std::string name = authority_.assigned_name(id).value_or(enrollment.name);
-  const bool has_suffix = terms.is_ephemeral && (!is_name_free(name, id, terms) ||
-                                                 needs_bound_token(now, name, id, terms));
-  if (!is_name_free(has_suffix ? records::with_suffix(name, id) : name, id, terms)) {
-    const bool is_in_use =
-        trust_.pins().holder_of_name(name) || names_->clients().holder_of_name(name);
-    return Fail(Rejection{
-        RejectCode::kNameTaken,
-        is_in_use ? "the name is already in use"
-                  : "the name belonged to a revoked node and needs a token that is bound to it"});
-  }
-  if (needs_bound_token(now, has_suffix ? records::with_suffix(name, id) : name, id, terms))
-    return Fail(Rejection{RejectCode::kNameTaken,
-                          "the policy relies on the name, which needs a token from `ginnel invite "
-                          "--name`"});
-  const auto former = registry_.find(terms.predecessors.empty() ? id : terms.predecessors.back());
-  const auto ownership = former ? authority_.current<records::Ownership>(former->id) : nullptr;
-  const bool has_new_tenure =
-      ownership && ownership->version > authority_.set().get(enrollment.invitation)->version;
-  if (!terms.predecessors.empty() &&
-      (!former || former->name != name || has_new_tenure || former->verdict == Verdict::kReplaced))
-    return Fail(
-        Rejection{RejectCode::kNotAllowed, name + " has changed since the token was created"});
-  const bool may_inherit =
-      former && !names_->clients().holds(former->membership.grant().ipv4) &&
-      trust_.pins().holder_of(former->membership.grant().ipv4).value_or(former->id) == former->id;
-  const auto address = may_inherit ? former->membership.grant().ipv4 : allocate_address(now, id);
-  if (!address)
-    return Fail(Rejection{RejectCode::kInternal,
-                          "no free address in " + config_.overlay_v4.text() +
-                              "; run `ginnel revoke NAME` to release an unused one"});
-
-  const bool reaches_all_hubs = std::ranges::all_of(authority_.hubs(), [&](const auto& hub) {
-    return hub.first == self_.id || (find(hub.first) && find(hub.first)->is_to_online_hub());
-  });
-  return records::Lease{
-      .enrollment = enrollment,
-      .ipv4 = *address,
-      .has_suffix = has_suffix,
-      .enrolled_at = records::to_seconds(wall(now)),
-      .expiry = records::to_seconds(wall(now) + terms.lease_lifetime()),
-      .contestable_until =
-          former ? 0
-                 : records::to_seconds(wall(now) +
-                                       (reaches_all_hubs ? kRaceWindow : kPartitionWindow))};
-}
-
-Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
-                                                  const records::Enrollment& enrollment) {
-  const records::RecordPtr invitation = authority_.set().get(enrollment.invitation);
-  const auto& terms = invitation->as<records::Invitation>();
-  const Id id = wire::derive_id(own_.network, enrollment.role, enrollment.identity);
-  const auto known = registry_.find(id);
-  const bool is_member = known && known->verdict == Verdict::kValid;
-  const bool is_repeat = known && known->membership.invitation == invitation &&
-                         known->verdict != Verdict::kUnconfirmed;
-  const records::InvitationState state = registry_.state_of(*invitation, wall(now));
-  if (const auto rejection = token_rejection(state);
-      rejection && !(is_repeat && state == records::InvitationState::kUsed))
-    return Fail(*rejection);
-  if (authority_.is_revoked(id) || (known && known->verdict >= Verdict::kInvitationRevoked))
-    return Fail(
-        Rejection{RejectCode::kRevoked, "this node was revoked and must join with a new identity"});
-  if (is_member) {
-    if (const auto ended = trust_.check_standing(known->membership.provenance(), wall(now)))
-      return Fail(*ended);
-  }
-  if (known && !is_repeat &&
-      (!terms.predecessors.empty() || terms.is_ephemeral != known->membership.terms().is_ephemeral))
-    return Fail(Rejection{RejectCode::kNotAllowed, "this token requires a new identity"});
-
-  const Rejection full{RejectCode::kInternal, "the hub has reached its limit of nodes"};
-  // A member could present either of two enrollments, so it gets another only once its lease has
-  // expired.
-  const bool has_other_terms =
-      is_member && !is_repeat &&
-      ((!terms.tags.empty() &&
-        terms.tags != wire::to_tags(authority_.tags_of(known->membership))) ||
-       (terms.tenure != records::Tenure() &&
-        terms.tenure != authority_.tenure_of(known->membership.provenance())) ||
-       (!terms.name.empty() && terms.name != known->name));
-  if (has_other_terms && wall(now) < known->not_after)
-    return Fail(Rejection{
-        RejectCode::kNotAllowed,
-        "a token cannot change a member's tags, name, owner or end date; use `ginnel nodes set`"});
-  if (is_member && !has_other_terms) {
-    if (auto extended = extend(now, known->membership)) return *extended;
-    return Fail(full);
-  }
-  if ((!known || known->membership.invitation != invitation) &&
-      !keeps_tenure(id, known, terms.tenure))
-    return Fail(Rejection{RejectCode::kNotAllowed,
-                          "this token has another owner or end date, and requires a new identity"});
-  if (!has_quota_for(invitation->hash)) return Fail(full);
-  if (may_take_over(now, enrollment, terms)) reclaimer_->reclaim_if_stopped(now, enrollment.name);
-  const auto lease = first_lease(now, enrollment, id, terms);
-  if (!lease) return Fail(lease.error());
-  const auto membership = sign(now, *lease);
-  if (!membership) return Fail(full);
-  for (const Id& former : terms.predecessors) trust_.pins().release(former);
-  if (pin(now, *membership)) return *membership;
-  records_.retract(membership->lease->hash);
-  return Fail(full);
-}
-
-void LeaseIssuer::count_use(Instant now, const Membership& membership) {
-  if (!membership.terms().is_ephemeral) return;
-  records::UseCount next{membership.invitation->hash, 1};
-  for (const records::RecordPtr& record : authority_.all<records::UseCount>(next.invitation)) {
-    if (record->signer == self_.identity_key) next.count += record->as<records::UseCount>().count;
-  }
-  records_.sign(now, next.invitation, next);
 }
 
 // --- Renewal
@@ -250,31 +337,40 @@ Id LeaseIssuer::sponsor_for(const Membership& base) const {
                                                                              : from.issuer;
 }
 
+// Whether a lease is so recent that signing another would gain nothing.
+bool LeaseIssuer::is_fresh(Instant now, const Membership& lease) const {
+  if (check_dates(lease, wall(now))) return false;
+  return wall(now) + lease.lifetime() < records::to_wall(lease.grant().expiry) + kLeaseReuse;
+}
+
 // Renewing does not vouch for a node, or a stolen hub could pass its nodes on to honest ones.
 std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
-  const auto own = own_lease(base);
-  const bool is_own_valid = own && authority_.check(own->provenance()) == Verdict::kValid;
-  const Wall expiry = wall(now) + base.lifetime();
-  if (is_own_valid && assigns_the_same(*own, base) && !check_dates(*own, wall(now)) &&
-      records::to_wall(own->grant().expiry) + kLeaseReuse > expiry)
-    return own;
-  if (!own && (base.id().is_hub() || !has_quota_for(base.invitation->hash))) return base;
   records::Lease lease = base.grant();
-  lease.expiry = records::to_seconds(expiry);
-  lease.sponsor = is_own_valid ? own->grant().sponsor : sponsor_for(base);
-  lease.is_inherited = is_own_valid && own->grant().is_inherited;
-  if (own)
-    std::tie(lease.enrolled_at, lease.contestable_until) =
-        std::tie(own->grant().enrolled_at, own->grant().contestable_until);
+  lease.expiry = records::to_seconds(wall(now) + base.lifetime());
+  lease.sponsor = sponsor_for(base);
+  lease.is_inherited = false;
+
+  const auto own = own_lease(base);
+  if (!own) {
+    // A lease to a hub would keep it in good standing, whatever its sponsor.
+    if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) return base;
+    return sign(now, lease);
+  }
+  // What this hub has seen for itself prevails over the other's word.
+  lease.enrolled_at = own->grant().enrolled_at;
+  lease.contestable_until = own->grant().contestable_until;
+  if (authority_.check(own->provenance()) == Verdict::kValid) {
+    if (assigns_the_same(*own, base) && is_fresh(now, *own)) return own;
+    lease.sponsor = own->grant().sponsor;
+    lease.is_inherited = own->grant().is_inherited;
+  }
   return sign(now, lease);
 }
 
 bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& presented) {
-  const std::string& name = presented.grant().enrollment.name;
   auto offer = own_lease(presented);
-  if (!offer || !presented.grant().has_suffix ||
-      !is_name_free(name, presented.id(), presented.terms()) ||
-      needs_bound_token(now, name, presented.id(), presented.terms()))
+  if (!offer || !presented.grant().has_suffix) return false;
+  if (check_name(now, presented.grant().enrollment.name, presented.id(), presented.terms()))
     return false;
   records::Lease lease = offer->grant();
   if (std::exchange(lease.has_suffix, false)) offer = sign(now, lease);
@@ -282,26 +378,34 @@ bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& pr
   return offer.has_value();
 }
 
+// The leases for the same enrollment that a new one may be based on, the presented one first.
+std::vector<Membership> LeaseIssuer::usable_leases(const Membership& presented) const {
+  std::vector<Membership> out = registry_.leases_of(presented);
+  // Anyone can sign a lease, so the one that was presented counts only if it is valid.
+  if (authority_.check(presented.provenance()) == Verdict::kValid)
+    out.insert(out.begin(), presented);
+  const bool is_confirmed =
+      authority_.confirmation_of(presented.provenance().enrollment) != nullptr;
+  const Verdict worst = is_confirmed ? Verdict::kUnconfirmed : Verdict::kValid;
+  std::erase_if(
+      out, [&](const Membership& lease) { return authority_.check(lease.provenance()) > worst; });
+  return out;
+}
+
+bool LeaseIssuer::is_renewable(Instant now, const Membership& lease) const {
+  if (wall(now) < lease.not_after()) return true;
+  // There may be no other admin to readmit it.
+  if (authority_.admin_key_of(lease.id())) return true;
+  const records::RecordPtr readmission = authority_.confirmation_of(lease.provenance().enrollment);
+  return readmission && wall(now) < records::to_wall(readmission->time) + lease.lifetime();
+}
+
 void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
   if (!is_enabled() || presented.id().is_hub()) return;
   records_.merge(presented.list());
-  std::vector<Membership> leases = registry_.leases_of(presented);
-  const records::RecordPtr confirmation =
-      authority_.confirmation_of(presented.provenance().enrollment);
-  // Anyone can sign a lease, so the one that was presented counts only if it is valid.
-  if (authority_.check(presented.provenance()) == Verdict::kValid)
-    leases.insert(leases.begin(), presented);
-  std::erase_if(leases, [&](const Membership& lease) {
-    return authority_.check(lease.provenance()) >
-           (confirmation ? Verdict::kUnconfirmed : Verdict::kValid);
-  });
-  const bool is_readmitted =
-      confirmation && wall(now) < records::to_wall(confirmation->time) + presented.lifetime();
-  // There may be no other admin to readmit it.
-  const bool is_admin = authority_.admin_key_of(presented.id()) != nullptr;
-  if (std::ranges::none_of(leases, [&](const Membership& lease) {
-        return is_readmitted || is_admin || wall(now) < lease.not_after();
-      }))
+  const std::vector<Membership> leases = usable_leases(presented);
+  if (std::ranges::none_of(leases,
+                           [&](const Membership& lease) { return is_renewable(now, lease); }))
     return;
 
   const auto same = std::ranges::find_if(
@@ -322,14 +426,20 @@ void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
 
 // --- Other hubs' leases
 
+// Whether this hub would have enrolled the node itself, had it been asked now.
 bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const {
-  const records::Record& invitation = *member.membership.invitation;
-  return wall(now) < member.not_after &&
-         registry_.state_of(invitation, wall(now), self_.identity_key) ==
-             records::InvitationState::kOpen &&
-         registry_.uses_of(invitation.hash) <= member.membership.terms().uses &&
-         has_quota_for(invitation.hash) &&
-         (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
+  const Membership& membership = member.membership;
+  if (member.not_after <= wall(now)) return false;
+  const auto state = registry_.state_of(*membership.invitation, wall(now), self_.identity_key);
+  if (state != records::InvitationState::kOpen) return false;
+  if (is_overused(membership)) return false;
+  if (!has_quota_for(membership.invitation->hash)) return false;
+  return !membership.terms().name.empty() || !registry_.is_retired(member.name, member.id);
+}
+
+// This hub cannot tell which nodes of an overused token are genuine.
+bool LeaseIssuer::is_overused(const Membership& membership) const {
+  return registry_.uses_of(membership.invitation->hash) > membership.terms().uses;
 }
 
 // Returns true if another node had to yield.
@@ -338,8 +448,8 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
   const Membership& membership = member.membership;
   const bool should_vouch = !own_lease(membership) && saw_in_time(now, member);
   // The pins of ephemeral nodes come and go with their presence.
-  if (!should_vouch && (member.verdict != Verdict::kValid || membership.terms().is_ephemeral))
-    return false;
+  const bool should_pin = member.verdict == Verdict::kValid && !membership.terms().is_ephemeral;
+  if (!should_vouch && !should_pin) return false;
 
   bool has_displaced = false;
   if (!trust_.pins().contains(member.id)) {
@@ -347,10 +457,9 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
     reclaimer_->reclaim_for(now, claim);
     while (const auto conflict = trust_.pins().find_conflict(claim)) {
       const auto holder = registry_.find(conflict->holder);
-      if (!holder || member.verdict != Verdict::kValid ||
-          !yields_to(now, holder->membership, membership) ||
-          !reassign(now, holder->membership, claim))
-        return has_displaced;
+      if (!holder || member.verdict != Verdict::kValid) return has_displaced;
+      if (!yields_to(now, holder->membership, membership)) return has_displaced;
+      if (!reassign(now, holder->membership, claim)) return has_displaced;
       has_displaced = true;
     }
     if (!pin(now, membership)) return has_displaced;
@@ -370,23 +479,32 @@ void LeaseIssuer::vouch(Instant now, const Membership& membership) {
   if (sign(now, lease)) count_use(now, membership);
 }
 
-bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
-  if (!is_enabled() || !authority_.is_hub(self_.id)) return false;
-  std::vector<records::Member> members;
-  if (changes.affects_trust) members = registry_.members();
-  // A pin that rests on no certificate, but only on a revoked hub's lease, is taken again.
+// The members that other hubs have just leased to.
+std::vector<records::Member> LeaseIssuer::newly_leased(const RecordChanges& changes) const {
+  std::vector<records::Member> out;
+  for (const records::RecordPtr& record : changes.records) {
+    if (!record->get_if<records::Lease>() || record->signer == self_.identity_key) continue;
+    const auto membership = authority_.membership_of(record);
+    if (!membership) continue;
+    if (const auto member = registry_.find(membership->id())) out.push_back(*member);
+  }
+  return out;
+}
+
+// A pin that rests on no certificate, but only on a revoked hub's lease, is taken again.
+void LeaseIssuer::release_unsupported_pins(const std::vector<records::Member>& members) {
   for (const records::Member& member : members) {
     const Pins::Entry* pinned = trust_.pins().find(member.id);
-    if (pinned && pinned->serial == 0 && !authority_.is_hub(pinned->provenance.issuer))
-      trust_.pins().release(member.id);
+    if (!pinned || pinned->serial != 0) continue;
+    if (!authority_.is_hub(pinned->provenance.issuer)) trust_.pins().release(member.id);
   }
-  for (const records::RecordPtr& record : changes.records) {
-    const bool is_foreign = !changes.affects_trust && record->get_if<records::Lease>() &&
-                            record->signer != self_.identity_key;
-    const auto membership = is_foreign ? authority_.membership_of(record) : std::nullopt;
-    if (const auto member = membership ? registry_.find(membership->id()) : std::nullopt)
-      members.push_back(*member);
-  }
+}
+
+bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
+  if (!is_enabled() || !authority_.is_hub(self_.id)) return false;
+  std::vector<records::Member> members =
+      changes.affects_trust ? registry_.members() : newly_leased(changes);
+  if (changes.affects_trust) release_unsupported_pins(members);
   // Where there are no pins yet, the claim with more support wins.
   std::ranges::stable_sort(members, std::greater(), [&](const records::Member& member) {
     return authority_.set().select(records::kind_of<records::Lease>(), member.id).size();
@@ -396,31 +514,38 @@ bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
   return has_displaced;
 }
 
-// A hub's lease to itself marks that it has done this.
-void LeaseIssuer::establish(Instant now) {
-  if (is_established_ || !is_enabled() || !authority_.is_hub(self_.id) ||
-      !records_.is_synced_with_a_hub())
-    return;
-  is_established_ = true;
-  std::set<Id> earlier;
+// A hub's lease to itself marks that it has run establish().
+std::set<Id> LeaseIssuer::established_hubs() const {
+  std::set<Id> out;
   for (const auto& [id, hub] : authority_.hubs()) {
     for (const Membership& lease : registry_.leases_of(hub)) {
-      if (lease.provenance().issuer == id) earlier.insert(id);
+      if (lease.provenance().issuer == id) out.insert(id);
     }
   }
+  return out;
+}
+
+bool LeaseIssuer::may_inherit(const records::Member& member,
+                              const std::set<Id>& earlier_hubs) const {
+  // A lease to a hub would keep it in good standing, whatever its sponsor.
+  if (member.id.is_hub()) return false;
+  if (member.verdict != Verdict::kValid || is_overused(member.membership)) return false;
+  std::set<Id> supporters;
+  for (const Membership& other : registry_.leases_of(member.membership)) {
+    if (!other.grant().sponsor || other.grant().is_inherited)
+      supporters.insert(other.provenance().issuer);
+  }
+  return std::ranges::includes(supporters, earlier_hubs);
+}
+
+void LeaseIssuer::establish(Instant now) {
+  if (is_established_ || !is_enabled()) return;
+  if (!authority_.is_hub(self_.id) || !records_.is_synced_with_a_hub()) return;
+  is_established_ = true;
+  const std::set<Id> earlier = established_hubs();
   if (earlier.contains(self_.id)) return;
   for (const records::Member& member : registry_.members()) {
-    // A lease to a hub would keep it in good standing, whatever its sponsor.
-    if (member.id.is_hub() || member.verdict != Verdict::kValid || own_lease(member.membership))
-      continue;
-    std::set<Id> supporters;
-    for (const Membership& other : registry_.leases_of(member.membership)) {
-      if (!other.grant().sponsor || other.grant().is_inherited)
-        supporters.insert(other.provenance().issuer);
-    }
-    if (!std::ranges::includes(supporters, earlier) ||
-        registry_.uses_of(member.membership.invitation->hash) > member.membership.terms().uses)
-      continue;
+    if (own_lease(member.membership) || !may_inherit(member, earlier)) continue;
     records::Lease lease = member.membership.grant();
     lease.sponsor = sponsor_for(member.membership);
     lease.is_inherited = true;
@@ -439,14 +564,14 @@ void LeaseIssuer::establish(Instant now) {
 // A hub that has ever leased to the holder knew of it, so its rival claim is no accident, whatever
 // date it carries.
 bool LeaseIssuer::yields_to(Instant now, const Membership& holder, const Membership& rival) const {
-  if (holder.id().is_hub() || holder.lease->signer != self_.identity_key ||
-      records::to_wall(holder.grant().contestable_until) < wall(now))
-    return false;
+  if (holder.id().is_hub() || holder.lease->signer != self_.identity_key) return false;
+  if (records::to_wall(holder.grant().contestable_until) < wall(now)) return false;
   const auto is_by_rival_hub = [&](const Membership& lease) {
     return lease.lease->signer == rival.lease->signer;
   };
   const auto rank = [](const Membership& x) {
-    return std::tuple(!x.id().is_hub(), x.terms().name.empty(), x.grant().enrolled_at, x.id());
+    return std::tuple(!x.id().is_hub(), !x.terms().ipv4, x.terms().name.empty(),
+                      x.grant().enrolled_at, x.id());
   };
   return rank(rival) < rank(holder) &&
          std::ranges::none_of(registry_.leases_of(holder), is_by_rival_hub);
@@ -459,7 +584,7 @@ std::optional<Membership> LeaseIssuer::reassign(Instant now, const Membership& l
     if (lease.has_suffix || authority_.assigned_name(loser.id())) return std::nullopt;
     lease.has_suffix = true;
   }
-  if (lease.ipv4 == winner.ipv4())
+  if (lease.ipv4 == winner.ipv4() && !loser.terms().ipv4)
     lease.ipv4 = allocate_address(now, loser.id()).value_or(lease.ipv4);
   if (lease.ipv4 == winner.ipv4() || loser.ipv6() == winner.addresses.back()) return std::nullopt;
   const auto next = sign(now, lease);

@@ -44,26 +44,76 @@ class LeaseIssuer : Component {
   void establish(Instant now);
 
  private:
+  struct JoinRequest {
+    const records::Enrollment& enrollment;
+    const records::Record& invitation;
+    const records::Invitation& terms;
+    Id id;
+    std::optional<records::Member> known;  // if the identity has enrolled before
+
+    bool has_redeemed_token() const {
+      return known && known->membership.invitation->hash == invitation.hash;
+    }
+  };
+  enum class Join : std::uint8_t {
+    kRevoked,
+    kRetry,         // a member, with the token that it enrolled with
+    kAnotherToken,  // a member, with a different token
+    kStranded,      // it has lost access with its hub or with an admin key
+    kReplacement,
+    kNewNode,
+  };
+  using Admission = Result<records::Membership, Rejection>;
+
   std::optional<records::Membership> own_lease(const records::Membership& membership) const;
   std::optional<records::Membership> sign(Instant now, records::Lease lease);
-  std::optional<records::Membership> extend(Instant now, const records::Membership& base);
-  Id sponsor_for(const records::Membership& base) const;
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;
+
+  // --- Enrollment
+  Join classify(const JoinRequest& request) const;
+  std::optional<Rejection> check_token(Instant now, const JoinRequest& request) const;
+  Admission repeat_lease(Instant now, const records::Member& member);
+  Admission change_token(Instant now, const JoinRequest& request);
+  Admission enroll_again(Instant now, const JoinRequest& request);
+  Admission replace(Instant now, const JoinRequest& request);
+  Admission admit(Instant now, const JoinRequest& request,
+                  const std::optional<records::Member>& former);
+  bool changes_terms(const JoinRequest& request) const;
+  bool keeps_tenure(const JoinRequest& request) const;
+  bool reaches_all_hubs() const;
+
+  // --- Names and addresses
+  bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;
   bool needs_bound_token(Instant now, const std::string& name, const Id& id,
                          const records::Invitation& terms) const;
-  bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;
-  bool may_take_over(Instant now, const records::Enrollment& enrollment,
-                     const records::Invitation& terms) const;
-  bool keeps_tenure(const Id& id, const std::optional<records::Member>& known,
-                    const records::Tenure& invited) const;
+  std::optional<Rejection> check_name(Instant now, const std::string& name, const Id& id,
+                                      const records::Invitation& terms) const;
+  Result<bool, Rejection> choose_suffix(Instant now, const JoinRequest& request) const;
+  bool may_take_over(Instant now, const JoinRequest& request) const;
+  Result<Address, Rejection> choose_address(Instant now, const JoinRequest& request,
+                                            const std::optional<records::Member>& former) const;
+  bool is_promised(Instant now, const Address& address) const;
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
-  Result<records::Lease, Rejection> first_lease(Instant now, const records::Enrollment& enrollment,
-                                                const Id& id,
-                                                const records::Invitation& terms) const;
+
+  // --- Renewal
+  Id sponsor_for(const records::Membership& base) const;
+  std::vector<records::Membership> usable_leases(const records::Membership& presented) const;
+  bool is_renewable(Instant now, const records::Membership& lease) const;
+  bool is_fresh(Instant now, const records::Membership& lease) const;
+  std::optional<records::Membership> extend(Instant now, const records::Membership& base);
+
+  // --- Other hubs' leases
   bool saw_in_time(Instant now, const records::Member& member) const;
+  bool is_overused(const records::Membership& membership) const;
   void vouch(Instant now, const records::Membership& membership);
   bool review(Instant now, const records::Member& member);
+  std::vector<records::Member> newly_leased(const RecordChanges& changes) const;
+  void release_unsupported_pins(const std::vector<records::Member>& members);
+  std::set<Id> established_hubs() const;
+  bool may_inherit(const records::Member& member, const std::set<Id>& earlier_hubs) const;
+
+  // --- Conflicts
   bool yields_to(Instant now, const records::Membership& holder,
                  const records::Membership& rival) const;
   std::optional<records::Membership> reassign(Instant now, const records::Membership& loser,
