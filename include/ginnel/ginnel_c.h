@@ -239,9 +239,10 @@ typedef struct ginnel_invitation {
   const char* replace;     /**< A peer whose name, addresses and tags the node takes over. */
   int ephemeral;           /**< Nonzero for nodes that store nothing and vanish when offline. */
   const char* passphrase;  /**< Of this node's admin key. */
+  const char* address;     /**< The overlay IPv4 address that the node gets. Default: any. */
 } ginnel_invitation;
 /** Initializer for a ginnel_invitation that selects all defaults. */
-#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, NULL, 0, NULL}
+#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, NULL, 0, NULL, NULL}
 /** Calls `callback` synchronously with a new token. `invitation` may be NULL. */
 GINNEL_EXPORT int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation,
                                 ginnel_text_fn callback, void* user, ginnel_error* error);

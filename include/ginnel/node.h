@@ -132,6 +132,8 @@ struct Invitation {
   /// A peer whose name, addresses and tags the new node takes over. It is revoked when the token is
   /// used. Excludes all other terms except `ttl`.
   std::string replace = {};
+  /// The overlay IPv4 address that the node gets. Requires a single use. Default: a hub's choice.
+  std::string address = {};
 };
 
 /// Options for Node::add_admin_key().

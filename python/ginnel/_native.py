@@ -23,7 +23,7 @@ class Options(c.Structure):
 class Invitation(c.Structure):
     _fields_ = [("size", S), ("hub", c.c_int), ("uses", c.c_uint32), ("ttl_ms", I64), ("name", c.c_char_p),
                 ("tags", c.POINTER(c.c_char_p)), ("replace", c.c_char_p),
-                ("ephemeral", c.c_int), ("passphrase", c.c_char_p)]
+                ("ephemeral", c.c_int), ("passphrase", c.c_char_p), ("address", c.c_char_p)]
 
 
 class Failed(c.Structure):

@@ -203,7 +203,7 @@ class Node(NodeHandle):
 
     def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
                tags: Mapping[str, str] | None = None, ephemeral: bool = False,
-               replace: str | None = None, passphrase: str | None = None) -> str:
+               replace: str | None = None, address: str | None = None, passphrase: str | None = None) -> str:
         """Returns a token for `join()`, like `ginnel invite`.
 
         This and the other calls that take the `passphrase` of this node's admin key fail with `Code.DENIED` without
@@ -211,11 +211,13 @@ class Node(NodeHandle):
 
         - `ephemeral`: the nodes need no `dir`, get a suffix if their name is taken, and vanish once offline.
         - `replace`: a peer whose name, addresses and tags the new node takes over.
+        - `address`: the overlay IPv4 address of the new node.
         """
         if not 0 < uses < 1 << 32 or ttl <= 0:
             raise ValueError("uses and ttl must be positive")
         terms = _native.Invitation(c.sizeof(_native.Invitation), hub, uses, milliseconds(ttl), c_string(name),
-                                   _to_pair_array(tags), c_string(replace), ephemeral, c_string(passphrase))
+                                   _to_pair_array(tags), c_string(replace), ephemeral, c_string(passphrase),
+                                   c_string(address))
         return self._collect(_native.TextFn, decode, lib.ginnel_invite, terms)[0]
 
     def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:

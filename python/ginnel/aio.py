@@ -277,11 +277,11 @@ class Node:
 
     async def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
                      tags: Mapping[str, str] | None = None, ephemeral: bool = False,
-                     replace: str | None = None, passphrase: str | None = None) -> str:
+                     replace: str | None = None, address: str | None = None, passphrase: str | None = None) -> str:
         """See `ginnel.Node.invite()`."""
         return await in_thread(
             lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags,
-                                      ephemeral=ephemeral, replace=replace, passphrase=passphrase))
+                                      ephemeral=ephemeral, replace=replace, address=address, passphrase=passphrase))
 
     async def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:
         """See `ginnel.Node.cancel_invite()`."""

@@ -1,6 +1,7 @@
 """Hubs, shared data, asyncio and Memberlist through the Python module, and thus through the C API."""
 import asyncio
 import contextlib
+import json
 import logging
 import os
 import pickle
@@ -956,3 +957,13 @@ def test_invite_replacement_through_daemon(api, hub, workdir):
     join(hub, "db")
     with api.Node.attach(hub.dir) as admin, api.Node.join(admin.invite(replace="db"), dir=f"{workdir}/new") as node:
         assert node.name == "db"
+
+
+def test_invitation_fixes_the_address(api, hub, workdir):
+    network = hub.run("ip").split()[0].rsplit(".", 2)[0]
+    assert "not a host address" in hub.call("invite", "--address", f"{network}.7.255").stderr
+    with api.Node.attach(hub.dir) as admin:
+        token = admin.invite(address=f"{network}.7.7")
+    api.Node.join(token, "db", f"{workdir}/db").close()
+    nodes = json.loads(hub.run("nodes", "--json"))["nodes"]
+    assert [node["address"] for node in nodes if node["name"] == "db"] == [f"{network}.7.7"]

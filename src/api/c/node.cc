@@ -64,7 +64,8 @@ std::optional<Invitation> to_invitation(const ginnel_invitation& from) {
                  .name = text_or_empty(from.name),
                  .tags = *tags,
                  .ephemeral = from.ephemeral != 0,
-                 .replace = text_or_empty(from.replace)};
+                 .replace = text_or_empty(from.replace),
+                 .address = text_or_empty(from.address)};
   if (from.uses != 0) out.uses = from.uses;
   if (from.ttl_ms != 0) out.ttl = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.ttl_ms));
   return out;

@@ -34,6 +34,7 @@ struct AdminCaller {
                                    .uses = x.uses,
                                    .tags = x.tags,
                                    .name = x.name,
+                                   .address = x.address,
                                    .ephemeral = x.ephemeral,
                                    .replace = x.replace});
   }

@@ -193,6 +193,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                              .uses = static_cast<std::uint32_t>(uses->value_or(1)),
                              .tags = *tags,
                              .name = arguments.get("--name"),
+                             .address = arguments.get("--address"),
                              .ephemeral = arguments.has("--ephemeral"),
                              .replace = arguments.get("--replace"),
                              .tenure = *tenure};
@@ -518,6 +519,9 @@ std::vector<Command> setup_commands() {
                         .description = "number of nodes that can use it",
                         .default_value = "1"},
                        {.name = "--name", .value = "NAME", .description = "name for the new node"},
+                       {.name = "--address",
+                        .value = "IP",
+                        .description = "overlay IPv4 address for the new node"},
                        {.name = "--ephemeral",
                         .description =
                             "the nodes store nothing, and vanish a minute after going offline"},

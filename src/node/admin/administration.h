@@ -24,10 +24,11 @@ struct InviteOptions {
   std::chrono::seconds ttl = std::chrono::hours(1);
   std::uint32_t uses = 1;
   std::vector<wire::Tag> tags{};
-  std::string name{};         // required node name; empty allows any
-  bool is_ephemeral = false;  // peers only
-  std::string replace{};      // the peer that the new node replaces
-  TenureOptions tenure{};     // peers only; the token expires no later than the end
+  std::string name{};             // required node name; empty allows any
+  std::optional<Address> ipv4{};  // required overlay address
+  bool is_ephemeral = false;      // peers only
+  std::string replace{};          // the peer that the new node replaces
+  TenureOptions tenure{};         // peers only; the token expires no later than the end
 };
 
 struct RevokeOptions {
@@ -165,6 +166,7 @@ class Administration : Component {
                                  const std::vector<std::string>& del);
   Result<void, Error> add_predecessor(Instant now, std::string_view peer,
                                       records::Invitation& terms) const;
+  Result<void, Error> check_address(const InviteOptions& options) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;

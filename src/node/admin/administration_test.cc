@@ -362,6 +362,40 @@ TEST_F(AdministrationTest, LaterOfTwoPartitionedEnrollmentsIsRenamed) {
   EXPECT_TRUE(reaches("first", "second") && reaches("second", "first"));
 }
 
+TEST_F(AdministrationTest, TokenFixesTheAddressAndNoHubCanChangeIt) {
+  const std::string token = invite({.ipv4 = kSpareAddress}), late = invite({.ipv4 = kSpareAddress});
+  EXPECT_FALSE(records::parse_certificate(
+      force_enrollment("hub-b", token, "db", Address::v4(10, 66, 200, 201)).chain));
+  ASSERT_TRUE(add("db", token));
+  EXPECT_EQ(at("db").self().ipv4(), kSpareAddress);
+  wait(2s);
+  EXPECT_FALSE(add("web", late));
+  EXPECT_FALSE(admin().invite(now(), {.uses = 2, .ipv4 = Address::v4(10, 66, 0, 7)}));
+  for (const Address& address :
+       {kSpareAddress, Address::v4(10, 67, 0, 1), Address::v4(10, 66, 1, 255)})
+    EXPECT_FALSE(admin().invite(now(), {.ipv4 = address})) << address.text();
+}
+
+TEST_F(AdministrationTest, JoinerTriesAnotherHubWhileOneIsStarting) {
+  wire::Token token = *wire::parse_token(invite());
+  token.hubs.clear();
+  for (const char* hub : {"hub", "hub-b"})
+    token.hubs.push_back({at(hub).self().session_key, {machines_[hub]->host->endpoint.text()}});
+  restart("hub");
+  const Instant start = now();
+  ASSERT_TRUE(add("db", wire::encode_token(token)));
+  EXPECT_LT(now() - start, 1s);
+}
+
+// The local API retries after this error.
+TEST_F(AdministrationTest, NewHubInvitesAsSoonAsItHasTheRecords) {
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  make_admin(*machines_["hub-d"], "hub-d");
+  EXPECT_EQ(at("hub-d").admin().invite(now(), {}).error().code, Errc::kHubUnreachable);
+  wait(1s);
+  EXPECT_TRUE(add("db", at("hub-d").admin().invite(now(), {}).value(), "hub-d"));
+}
+
 TEST_F(AdministrationTest, RestoredAdminCarriesOnAndBothBranchesCanBeKept) {
   ASSERT_TRUE(add("db", invite()));
   wait(2s);

@@ -65,8 +65,33 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   return {};
 }
 
+Result<void, Error> Administration::check_address(const InviteOptions& options) const {
+  const auto fail = [&](const std::string& reason, const char* hint) {
+    return Fail(Error{Errc::kUsage, "cannot invite: " + reason, hint});
+  };
+  if (!options.ipv4) return {};
+  const Address& address = *options.ipv4;
+  if (options.uses != 1 || !options.replace.empty())
+    return fail("--address requires a single-use token for a new node", "ginnel invite --help");
+  if (!wire::is_assignable(address, config_.overlay_v4))
+    return fail(address.text() + " is not a host address in " + config_.overlay_v4.text(),
+                "choose one in that range that does not end in 0 or 255");
+  if (names_->clients().holds(address))
+    return fail(address.text() + " belongs to a WireGuard client", "choose another address");
+  for (const records::Member& member : registry_.members()) {
+    // Whether an ephemeral node still has its address is for the hub to say.
+    if (member.verdict != records::Verdict::kValid || member.membership.terms().is_ephemeral)
+      continue;
+    if (member.membership.grant().ipv4 == address)
+      return fail(address.text() + " belongs to " + member.name,
+                  "choose another address, or use --replace");
+  }
+  return {};
+}
+
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
   if (auto allowed = signer_.check("invite"); !allowed) return Fail(allowed.error());
+  if (auto checked = check_address(options); !checked) return Fail(checked.error());
   const records::RecordPtr appointment = signer_.appointment();
   if (authority_.set().usage(appointment->as<records::Appointment>().admin).count >=
       kInvitationsMax)
@@ -88,6 +113,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                             .uses = options.uses,
                             .expiry = token.expiry_seconds,
                             .name = options.name,
+                            .ipv4 = options.ipv4,
                             .tags = options.tags,
                             .checkpoint = authority_.checkpoint()};
   std::ranges::sort(terms.tags);

@@ -58,11 +58,16 @@ std::optional<Address> overlay_ipv4_candidate(const Id& id, const Prefix& range,
   w.u32le(n);
   const auto hash = crypto::blake2s_256({bytes_of("ginnel addr v1"), seed});
   const std::uint32_t host = Reader(hash).u32be() >> (kIpv4Bits - host_bits);
-  const auto all_ones = static_cast<std::uint32_t>((std::uint64_t{1} << host_bits) - 1);
-  if (host == 0 || host == all_ones) return std::nullopt;
-  const std::uint32_t value = range.address.v4_value() | host;
-  if ((value & 0xff) == 0 || (value & 0xff) == 0xff) return std::nullopt;
-  return Address::v4(value);
+  const Address address = Address::v4(range.address.v4_value() | host);
+  return is_assignable(address, range) ? std::optional(address) : std::nullopt;
+}
+
+bool is_assignable(const Address& address, const Prefix& range) {
+  if (!is_ipv4_range(range) || !range.contains(address)) return false;
+  const auto all_ones = static_cast<std::uint32_t>((std::uint64_t{1} << (128u - range.length)) - 1);
+  const std::uint32_t host = address.v4_value() & all_ones;
+  const std::uint32_t last_octet = address.v4_value() & 0xff;
+  return host != 0 && host != all_ones && last_octet != 0 && last_octet != 0xff;
 }
 
 }  // namespace ginnel::wire

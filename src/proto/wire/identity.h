@@ -18,8 +18,10 @@ Id derive_id(const crypto::NetworkPublic& network, Role role,
 
 Address overlay_ipv6(const crypto::NetworkPublic& network, const Id& id);
 
-// Returns the n-th candidate address for `id` in `range`. Returns nullopt if that candidate is the
-// network or broadcast address or ends in .0 or .255, or if the range has no host addresses.
+// Returns the n-th candidate address for `id` in `range`, or nullopt if that is not assignable.
 std::optional<Address> overlay_ipv4_candidate(const Id& id, const Prefix& range, std::uint32_t n);
+// Whether it is in the range, is not its network or broadcast address, and does not end in .0 or
+// .255.
+bool is_assignable(const Address& address, const Prefix& range);
 
 }  // namespace ginnel::wire

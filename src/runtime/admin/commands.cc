@@ -186,12 +186,17 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const auto tenure = parse_tenure(request.tenure);
   if (!tenure) return Fail(tenure.error());
   if (request.ttl < 0s) return Fail(Error{Errc::kUsage, "cannot invite: the ttl is negative", ""});
+  const std::optional<Address> address = Address::parse(request.address);
+  if (!address && !request.address.empty())
+    return Fail(Error{Errc::kUsage, "cannot invite: " + request.address + " is not an IP address",
+                      "ginnel invite --help"});
   const node::InviteOptions options{
       .role = request.hub ? Role::kHub : Role::kPeer,
       .ttl = std::chrono::duration_cast<std::chrono::seconds>(request.ttl),
       .uses = request.uses,
       .tags = wire::to_tags(request.tags),
       .name = request.name,
+      .ipv4 = address,
       .is_ephemeral = request.ephemeral,
       .replace = request.replace,
       .tenure = *tenure};

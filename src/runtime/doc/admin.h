@@ -41,11 +41,12 @@ struct InviteRequest {
   std::uint32_t uses = 1;
   std::map<std::string, std::string> tags;
   std::string name;
+  std::string address;
   bool ephemeral = false;
   std::string replace;
   TenureChange tenure;
-  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(ephemeral), omit_empty(replace),
-                flatten(tenure))
+  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(address), omit_empty(ephemeral),
+                omit_empty(replace), flatten(tenure))
 };
 
 struct NewToken {
