@@ -22,6 +22,7 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
   const auto take = [&](const char* name) { return std::move(rows[name]); };
   PersistentState out{
       .admin_head = take("admin-head"),
+      .held_since = take("held-since"),
       .sightings = take("sightings"),
       .pins = take("pins"),
       .peers = take("peers"),

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "proto/records/audit.h"
 #include "proto/records/registry.h"
+#include "proto/records/retention.h"
 #include "proto/records/testing/samples.h"
 #include "proto/records/wg_client.h"
 #include "proto/wire/signing.h"
@@ -64,7 +65,9 @@ void check_records(const Samples& samples, const Id& self, const std::vector<Rec
                 authority.set().digest(Audience::kHistory));
   GINNEL_ASSERT(audit_log(restarted, Wall{}, AuditScope::kWithVoid) ==
                 audit_log(authority, Wall{}, AuditScope::kWithVoid));
-  authority.remove_expired(to_wall(kSecondsMax));
+  Collector collector(authority);
+  for (const Wall wall : {Wall{}, to_wall(kSecondsMax)}) collector.collect(wall);
+  (void)audit_log(authority, Wall{}, AuditScope::kWithVoid);
 }
 
 }  // namespace

@@ -140,20 +140,26 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
         return Fail(Error{Errc::kUsage, id + " does not identify a record of " + std::string(admin),
                           "ginnel audit; if several keys have had that name, use a fingerprint "
                           "from `ginnel admin ls`"});
-      for (RecordPtr record = *std::ranges::find_if(all, matches); record;) {
-        kept.insert(record->hash);
-        record = record->previous && ids == &options.last_good
-                     ? authority_.set().get(*record->previous)
-                     : nullptr;
-      }
+      const records::Hash& hash = (*std::ranges::find_if(all, matches))->hash;
+      kept.insert(hash);
+      if (ids == &options.last_good) kept.merge(records::chain_of(authority_.set(), hash));
     }
   }
+  for (const RecordPtr& record : all) {
+    if (options.keep_all && authority_.stands(*record)) kept.insert(record->hash);
+  }
+
+  // What only a thief's tombstones and summaries have made obsolete is needed again.
+  const records::Authority after = authority_.after_removal(*key, kept);
+  const records::Horizon horizon(after, clock_.wall);
   RemovalPlan out{*key, {}, {}};
   for (const RecordPtr& record : all) {
-    const bool is_kept =
-        kept.contains(record->hash) || (options.keep_all && authority_.stands(*record));
-    (is_kept ? out.kept : out.voided).push_back(record);
+    if (horizon.is_collectible(*record)) continue;
+    (kept.contains(record->hash) ? out.kept : out.voided).push_back(record);
   }
+  if (out.kept.size() > records::kKeptRecordsMax)
+    return Fail(Error{Errc::kUsage, "cannot keep more records than one machine would have signed",
+                      "find the fork with `ginnel audit`, and use --last-good"});
   return out;
 }
 

@@ -12,6 +12,7 @@ struct RemovalOptions {
   std::vector<std::string> keep{};       // these alone
 };
 
+// Omits the records that are only waiting to be collected.
 struct RemovalPlan {
   records::Key admin;
   std::vector<records::RecordPtr> kept;

@@ -7,6 +7,13 @@ namespace {
 
 // Following a thief's version any further would leave none for later changes.
 constexpr Nanoseconds kVersionLeadMax = 100 * 365 * 24h;
+// The rest of an admin key's limits is left for revocations.
+constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3; }
+
+Error limit_error() {
+  return {Errc::kDenied, "this key has reached its limit of records",
+          "ginnel admin add --replace --root-key FILE"};
+}
 
 }  // namespace
 
@@ -81,18 +88,46 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
                           " has a version that no honest admin key would sign",
                       "find its key with `ginnel audit`, and remove that key"});
   }
+  const bool is_invitation = std::holds_alternative<records::Invitation>(body);
+  const std::size_t kept_max =
+      is_invitation ? invitations_part(records::kKeptRecordsMax) : records::kKeptRecordsMax;
+  if (authority_.set().additions() >= next_compaction_ || kept_estimate_ >= kept_max) compact(now);
+  if (kept_estimate_ >= kept_max) return Fail(limit_error());
+  if (is_invitation &&
+      authority_.set().usage(public_key()).count >= invitations_part(records::kAdminQuota.count))
+    return Fail(limit_error());
+  return append(now, std::move(body), replaced ? replaced->version : 0);
+}
+
+// This is part of signing, because the key is unlocked only during a command. If it fails, the next
+// attempt covers the same records.
+void AdminSigner::compact(Instant now) {
+  const records::Key key = public_key();
+  if (head_) {
+    const records::TombstoneIndex trusted = records_.collector().trusted_tombstones(
+        wall(now), records::chain_of(authority_.set(), *head_));
+    for (auto& body : records::plan_tombstones(authority_, key, *head_, trusted, wall(now)))
+      (void)append(now, std::move(body), 0);
+    for (auto& body : records::plan_summary(authority_, key, *head_, trusted, wall(now)))
+      (void)append(now, std::move(body), 0);
+  }
+  kept_estimate_ = records::count_uncollectible(authority_, key, wall(now));
+  next_compaction_ = authority_.set().additions() + records::kCompactionBatch;
+}
+
+Result<records::RecordPtr, Error> AdminSigner::append(Instant now, records::Body body,
+                                                      std::uint64_t after_version) {
   // The head is local, so that this chain never comes to include a thief's records.
   records::RecordPtr previous = head_ ? authority_.set().get(*head_) : nullptr;
-  if (previous && previous->signer != crypto::derive_public_key(*own_.admin_key))
-    previous = nullptr;
+  if (previous && previous->signer != public_key()) previous = nullptr;
   const records::Header header{
-      records::next_version(
-          wall(now), std::max(previous ? previous->version : 0, replaced ? replaced->version : 0)),
+      records::next_version(wall(now), std::max(previous ? previous->version : 0, after_version)),
       records::to_seconds(wall(now)), previous ? head_ : std::nullopt};
   auto record =
       publish(now, records::sign_record(*own_.admin_key, own_.network, header, std::move(body)));
   if (!record) return record;
   head_ = (*record)->hash;
+  ++kept_estimate_;
   out_.store("admin-head", records::encode(*head_));
   return record;
 }
@@ -101,9 +136,7 @@ Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
                                                        const records::RecordPtr& record) {
   if (!record) return Fail(invalid_record_error());
   records_.publish(now, record);
-  if (!authority_.set().find(record->hash))
-    return Fail(Error{Errc::kDenied, "this key has reached its limit of records",
-                      "ginnel admin add --replace --root-key FILE"});
+  if (!authority_.set().find(record->hash)) return Fail(limit_error());
   observer_->records_changed(now);
   return record;
 }

@@ -1,4 +1,5 @@
-// Signs records with this node's admin key, and chains each to the one before it.
+// Signs records with this node's admin key, and chains each to the one before it. Now and then it
+// also signs the tombstones and summaries that let nodes collect the history.
 #pragma once
 #include "node/replication/record_service.h"
 
@@ -44,12 +45,18 @@ class AdminSigner : Component {
 
  private:
   std::string holders_hint() const;
+  records::Key public_key() const { return crypto::derive_public_key(*own_.admin_key); }
+  void compact(Instant now);
+  Result<records::RecordPtr, Error> append(Instant now, records::Body body,
+                                           std::uint64_t after_version);
 
   Service<ChangeObserver> observer_;
   LocalIdentity& own_;
   const records::Authority& authority_;
   RecordService& records_;
   std::optional<records::Hash> head_;
+  std::uint64_t next_compaction_ = records::kCompactionBatch;  // see RecordSet::additions()
+  std::size_t kept_estimate_ = 0;  // the records that a removal of the key would have to list
 };
 
 }  // namespace ginnel::node

@@ -5,8 +5,6 @@ namespace {
 
 // Each hub adds about 70 characters to the token.
 constexpr std::size_t kHubsPerToken = 5;
-// The rest of an admin key's quota is left for revocations.
-constexpr std::size_t kInvitationsMax = records::kAdminQuota.count * 3 / 4;
 
 const char* invitation_problem(const records::Invitation& terms) {
   if (terms.uses == 0) return "a token needs at least one use";
@@ -93,12 +91,6 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   if (auto allowed = signer_.check("invite"); !allowed) return Fail(allowed.error());
   if (auto checked = check_address(options); !checked) return Fail(checked.error());
   const records::RecordPtr appointment = signer_.appointment();
-  if (authority_.set().usage(appointment->as<records::Appointment>().admin).count >=
-      kInvitationsMax)
-    return Fail(Error{Errc::kDenied,
-                      "cannot invite: this admin key has reached its limit of invitations",
-                      "ginnel admin add --replace --root-key FILE"});
-
   const auto ttl = static_cast<std::uint64_t>(std::max(options.ttl, 0s).count());
   wire::Token token{
       options.role,

@@ -48,6 +48,7 @@ struct PersistentState {
 
   std::vector<records::RecordPtr> records{};
   ByteVector admin_head{};  // AdminSigner
+  ByteVector held_since{};  // records::Collector
   ByteVector sightings{};   // hubs only
   ByteVector pins{};
   ByteVector peers{};          // last known peer endpoints

@@ -29,6 +29,7 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
 void RecordService::start(Instant now, const PersistentState& stored) {
   is_new_ = stored.records.empty() && !own_.uses_shared_secret();
   if (!own_.uses_shared_secret()) loss_ = read_policy_loss(stored.policy_loss);
+  collector_.load(stored.held_since);
   next_expiry_ = now + kRecordExpiryInterval;
   const auto certificate = records::parse_certificate(own_.chain);
   if (certificate && self_.id.is_hub()) merge(certificate->list());
@@ -335,7 +336,7 @@ void RecordService::handle_timeout(Instant now) {
   // Needs no timer of its own, since heartbeats are far more frequent.
   if (next_expiry_ <= now) {
     next_expiry_ = now + kRecordExpiryInterval;
-    authority_.remove_expired(wall(now));
+    if (collector_.collect(wall(now))) out_.store("held-since", collector_.write());
     commit(self_.id);
   }
   for (const Id& peer : replicator_.take_ready(now)) {

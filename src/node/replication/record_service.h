@@ -8,6 +8,7 @@
 #include "node/core/component.h"
 #include "node/identity/local_identity.h"
 #include "proto/records/replicator.h"
+#include "proto/records/retention.h"
 
 namespace ginnel::node {
 
@@ -34,7 +35,8 @@ class RecordService : Component {
         admission_(context.services.admission),
         own_(own),
         authority_(authority),
-        replicator_(authority, own.id()) {}
+        replicator_(authority, own.id()),
+        collector_(authority) {}
   void start(Instant now, const PersistentState& stored);
 
   // --- Adding records
@@ -55,6 +57,7 @@ class RecordService : Component {
   const records::SetDigest& digest() const {
     return authority_.set().digest(records::Audience::kEveryone);
   }
+  const records::Collector& collector() const { return collector_; }
   bool is_synced_with_a_hub() const;
   // The same, except that a network's only hub, which may have been restored, relies on a peer.
   bool is_up_to_date() const;
@@ -105,6 +108,7 @@ class RecordService : Component {
   const LocalIdentity& own_;
   records::Authority& authority_;
   records::Replicator replicator_;
+  records::Collector collector_;
   RecordChanges changes_;
   std::optional<std::uint64_t> pending_ticket_;
   std::vector<records::RecordPtr> unannounced_;  // own leases that are not yet stored

@@ -300,6 +300,9 @@ class AuditReplay {
     return "tag " + name_of(x.id) + (x.owner ? " --owner" : "") + (x.end ? " --until" : "");
   }
   std::string describe(const Offboarding& x) { return "revoke --owner " + x.owner.name; }
+  std::string describe(const Tombstones& x) {
+    return "compact the records of " + std::to_string(x.ids.size()) + " former nodes";
+  }
   std::string describe(const Policy& x) {
     std::string out = policy_command(x);
     set_policy(x);

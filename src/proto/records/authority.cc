@@ -5,19 +5,6 @@
 namespace ginnel::records {
 namespace {
 
-Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted, const RecordPtr& policy) {
-  std::map<Key, Watermark> marks;
-  for (const RecordPtr& record : counted) {
-    Watermark& mark = marks[record->signer];
-    mark.version = std::max(mark.version, record->version);
-    ++mark.count;
-  }
-  if (policy) marks[policy->signer].policy_version = policy->version;
-  Checkpoint out;
-  for (const auto& [signer, mark] : marks) out.emplace_back(mark).signer = wire::key_hash(signer);
-  return out;
-}
-
 Tenure apply_ownerships(std::vector<RecordPtr> changes, Tenure tenure) {
   std::ranges::stable_sort(changes, {}, &Record::version);
   for (const RecordPtr& change : changes) tenure = change->as<Ownership>().applied_to(tenure);
@@ -28,8 +15,8 @@ Tenure apply_ownerships(std::vector<RecordPtr> changes, Tenure tenure) {
 
 // --- Derived state
 
+// Requires rebuild_admins().
 void Authority::rebuild() {
-  rebuild_admins();
   confirmations_.clear();
   for (const RecordPtr& record : all<Confirmation>()) {
     for (const Hash& enrollment : record->as<Confirmation>().enrollments) {
@@ -52,7 +39,7 @@ void Authority::rebuild() {
     if (stands(*successor.invitation) && (is_hub(from.issuer) || confirmation_of(from.enrollment)))
       replaced_.insert(former.begin(), former.end());
   }
-  for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind) update_audiences(kind);
+  update_audiences();
 }
 
 void Authority::rebuild_admins() {
@@ -71,6 +58,12 @@ void Authority::rebuild_admins() {
       admin.kept.insert(hashes.begin(), hashes.end());
     }
   }
+  rebuild_tombstones();
+}
+
+void Authority::rebuild_tombstones() {
+  tombstones_ = {};
+  for (const RecordPtr& record : all<Tombstones>()) tombstones_.add(*record);
 }
 
 // The least fixed point, so that hubs cannot vouch for each other in a cycle. A hub's later leases
@@ -148,6 +141,7 @@ Verdict Authority::check_id(const Id& id) const {
   if (uses_shared_secret_) return Verdict::kValid;  // only WireGuard clients can be revoked
   if (current<Revocation>(id)) return Verdict::kRevoked;
   if (current<Departure>(id)) return Verdict::kLeft;
+  if (tombstones_.contains(id)) return Verdict::kRevoked;
   return replaced_.contains(id) ? Verdict::kReplaced : Verdict::kValid;
 }
 
@@ -260,14 +254,44 @@ Owner Authority::current_owner(const std::string& name) const {
   return out;
 }
 
+Authority Authority::after_removal(const Key& admin, const std::set<Hash>& kept) const {
+  Authority out = *this;
+  Admin& removed = out.admins_.at(admin);
+  if (!removed.removal) removed.removal = removed.appointment;  // only its presence matters
+  removed.kept = kept;
+  out.rebuild_tombstones();
+  return out;
+}
+
 // --- Checkpoints
 
-// The records that take access away. Every node keeps all of them, so a count reveals a gap.
+// The records that take access away. Every node keeps each of them, or its version in a tombstone,
+// so a count reveals a gap.
 std::vector<RecordPtr> Authority::counted_records() const {
   std::vector<RecordPtr> out;
-  for (const auto& list : {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(),
-                           all<Naming>(), all<Ownership>(), all<Offboarding>()}) {
+  for (const auto& list :
+       {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(), all<Naming>(),
+        all<Ownership>(), all<Offboarding>(), all<Tombstones>()}) {
     out.insert(out.end(), list.begin(), list.end());
+  }
+  std::erase_if(out, [&](const RecordPtr& record) { return tombstones_.replaces(*record); });
+  return out;
+}
+
+Checkpoint Authority::make_checkpoint(const std::vector<RecordPtr>& counted) const {
+  std::map<Key, Watermark> marks;
+  for (const RecordPtr& record : counted) {
+    Watermark& mark = marks[record->signer];
+    mark.version = std::max(mark.version, record->version);
+    ++mark.count;
+  }
+  if (const RecordPtr policy = current<Policy>())
+    marks[policy->signer].policy_version = policy->version;
+  Checkpoint out;
+  for (auto& [signer, mark] : marks) {
+    mark.signer = wire::key_hash(signer);
+    mark.count += tombstones_.count_replaced(mark);
+    out.push_back(mark);
   }
   return out;
 }
@@ -277,17 +301,14 @@ Checkpoint Authority::checkpoint() const {
   std::erase_if(counted, [&](const RecordPtr& record) {
     return record->signer_type() == SignerType::kAdmin && !is_admin(record->signer);
   });
-  return make_checkpoint(counted, current<Policy>());
+  return make_checkpoint(counted);
 }
 
 Checkpoint Authority::checkpoint_after_removal(const Key& admin, const std::set<Hash>& kept) const {
-  Authority after = *this;
-  Admin& removed = after.admins_.at(admin);
-  removed.removal = removed.appointment;  // only its presence matters
-  removed.kept = kept;
+  const Authority after = after_removal(admin, kept);
   std::vector<RecordPtr> counted = after.counted_records();
   std::erase_if(counted, [&](const RecordPtr& record) { return record->signer != admin; });
-  return make_checkpoint(counted, after.current<Policy>());
+  return after.make_checkpoint(counted);
 }
 
 bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const {
@@ -295,7 +316,7 @@ bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>&
   const auto count = std::ranges::count_if(counted, [&](const RecordPtr& record) {
     return record->version <= mark.version && wire::key_hash(record->signer) == mark.signer;
   });
-  return std::cmp_greater_equal(count, mark.count) &&
+  return std::cmp_greater_equal(count + tombstones_.count_replaced(mark), mark.count) &&
          (policy ? policy->version : 0) >= mark.policy_version;
 }
 

@@ -2,17 +2,19 @@
 // alone, so nodes that hold the same records agree, in whatever order they received them.
 //
 //   authority.cc      admin keys, hubs, memberships and checkpoints
-//   record_types.cc   each kind's validation, merge rule, audience, quota and retention
+//   record_types.cc   each kind's validation, merge rule, audience and quota
 #pragma once
 #include <set>
 #include "proto/records/certificate.h"
 #include "proto/records/record_set.h"
+#include "proto/records/tombstone_index.h"
 
 namespace ginnel::records {
 
 // A Removal can list this many records.
-inline constexpr RecordSet::Usage kAdminQuota{kHashesPerRecordMax * kHashesPerRecordMax,
-                                              std::size_t{64} << 20};
+inline constexpr std::size_t kKeptRecordsMax = kHashesPerRecordMax * kHashesPerRecordMax;
+// Also covers the obsolete records that are yet to be collected.
+inline constexpr RecordSet::Usage kAdminQuota{4 * kKeptRecordsMax, std::size_t{64} << 20};
 inline constexpr RecordSet::Usage kHubQuota{131'072, std::size_t{64} << 20};
 // Shared by the nodes that one hub has leased under one invitation. Each has at most two records.
 inline constexpr RecordSet::Usage kNodesQuota{16'384, std::size_t{16} << 20};
@@ -56,7 +58,8 @@ class Authority {
   void load(std::span<const RecordPtr> stored);
   // Withdraws a record that could not be stored, and so was never sent.
   void retract(const Hash& hash);
-  void remove_expired(Wall wall);
+  // Erases a record on which nothing depends; see Collector.
+  void discard(const Hash& hash) { set_.erase(hash); }
   std::vector<RecordSet::Change> take_changes() { return set_.take_changes(); }
 
   // --- Records
@@ -65,6 +68,7 @@ class Authority {
   const RecordSet& set() const { return set_; }
   // Which records `node` holds.
   Audience scope_of(const Id& node) const;
+  Audience own_scope() const { return scope_of(self_); }
   // Returns false if the signer had no authority, or has lost it.
   bool stands(const Record& record) const;
   // The standing records of a kind, optionally only those about one subject.
@@ -100,6 +104,8 @@ class Authority {
   Verdict check(const Provenance& provenance) const;
   // Whether this Id has been revoked or replaced, or has left.
   bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
+  // Of all standing Tombstones.
+  const TombstoneIndex& tombstones() const { return tombstones_; }
   // The newest Confirmation of an enrollment, or null.
   RecordPtr confirmation_of(const Hash& enrollment) const;
   // The name that an admin has given to a node.
@@ -128,6 +134,10 @@ class Authority {
   // Until the key-value store is first moved, the founding hub's invitation names its location.
   std::optional<StoreLocation> store_location() const;
 
+  // A copy in which only the `kept` records and tombstones of `admin` stand. Its hubs and audiences
+  // are not updated.
+  Authority after_removal(const Key& admin, const std::set<Hash>& kept) const;
+
   // --- Checkpoints
   // For an invitation. Removed admin keys are covered by the checkpoints of their removals.
   Checkpoint checkpoint() const;
@@ -144,8 +154,10 @@ class Authority {
   bool is_vouched_for(const Provenance& provenance) const;
   void rebuild();
   void rebuild_admins();
+  void rebuild_tombstones();
   void rebuild_hubs(const std::vector<Membership>& candidates);
   std::vector<RecordPtr> counted_records() const;
+  Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted) const;
   bool has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const;
 
   // record_types.cc
@@ -156,10 +168,11 @@ class Authority {
   RecordSet::Entry make_entry(const RecordPtr& record) const;
   RecordPtr find_predecessor(const RecordSet::Entry& entry) const;
   RecordPtr current_setting(std::size_t kind) const;
+  bool concerns_everyone(const Invitation& invitation) const;
   Audience audience_of(const Record& record) const;
+  void update_audiences();
   void update_audiences(std::size_t kind);
   bool has_quota(const RecordSet::Entry& entry) const;
-  bool has_expired(const RecordSet::Entry& entry, Wall wall) const;
 
   crypto::NetworkPublic network_;
   Id self_;
@@ -171,6 +184,8 @@ class Authority {
   std::map<Id, Membership> hubs_;
   std::set<Hash> hub_enrollments_;
   std::set<Id> replaced_;
+  // Large, so only a record of the root key causes it to be rebuilt.
+  TombstoneIndex tombstones_;
 };
 
 }  // namespace ginnel::records

@@ -5,6 +5,7 @@
 #include "proto/records/audit.h"
 #include "proto/records/registry.h"
 #include "proto/records/replicator.h"
+#include "proto/records/retention.h"
 #include "proto/records/testing/samples.h"
 
 namespace ginnel::records {
@@ -57,7 +58,7 @@ class RecordsTest : public ::testing::Test {
       const SigningKey& admin = pick(admins);
       const Membership member = pick(members_);
       SigningKey key = new_key();
-      switch (rng_.below(13)) {
+      switch (rng_.below(14)) {
         case 0:
           enroll(admin, pick(hubs), key, Role::kHub);
           hubs.push_back(std::move(key));
@@ -76,6 +77,10 @@ class RecordsTest : public ::testing::Test {
             sign(admin, Ownership{member.id(), any_owner(), rng_.below(3)});
           break;
         case 11: sign(admin, Offboarding{any_owner()}); break;
+        case 12:
+          if (!member.id().is_hub())
+            sign(admin, Tombstones{{member.id()}, {}, {pick(signed_)->version}});
+          break;
         default:
           KeptRecords kept;
           for (const RecordPtr& record : signed_) {
@@ -108,6 +113,7 @@ class RecordsTest : public ::testing::Test {
       }
       nodes.emplace_back(authority.check(member.provenance()), authority.name_of(member),
                          authority.tags_of(member), authority.tenure_of(member.provenance()));
+    }
     return std::tuple(nodes, authority.set().digest(Audience::kEveryone));
   }
 
@@ -166,7 +172,7 @@ TEST_F(RecordsTest, AuditLogBoundsEphemeralJoinsWheneverLeasesAreDiscarded) {
   const Wall later = to_wall(200'000);
   const std::vector<AuditEntry> log = audit_log(authority, later);
   EXPECT_EQ(count(log, "so far: 120"), 1);
-  authority.remove_expired(later);
+  Collector(authority).collect(later);
   EXPECT_EQ(audit_log(authority, later), log);
 }
 
@@ -260,6 +266,45 @@ TEST_F(RecordsTest, CheckpointRevealsEachWithheldRestriction) {
     stale.insert(sign_record(admin, network_, {2000}, Revocation{any_id(Role::kPeer, 3)}));
     EXPECT_FALSE(stale.has_reached(complete.checkpoint())) << withheld->kind_name();
   }
+}
+
+TEST_F(RecordsTest, TombstonesCountInCheckpointsExactlyLikeTheRecordsThatTheyReplace) {
+  const SigningKey admin = new_key();
+  appoint(admin);
+  const auto sign_as = [&](std::uint64_t version, Body body) {
+    return sign_record(admin, network_, {version}, std::move(body));
+  };
+  const Id former = any_id(Role::kPeer, 3);
+  const RecordPtr tagging = sign_as(1, Tagging{peer_, {}, {"a"}}),
+                  revocation = sign_as(2, Revocation{former}),
+                  tombstones = sign_as(3, Tombstones{{former}, {}, {2}});
+  const auto holding = [&](std::vector<RecordPtr> list) {
+    list.push_back(appointments_[public_key(admin)]);
+    Authority out(network_, peer_);
+    out.load(list);
+    return out;
+  };
+  const Checkpoint before = holding({tagging, revocation}).checkpoint(),
+                   after = holding({tagging, revocation, tombstones}).checkpoint();
+  for (const Checkpoint& checkpoint : {before, after}) {
+    EXPECT_TRUE(holding({tagging, tombstones}).has_reached(checkpoint));
+    EXPECT_FALSE(holding({revocation, tombstones}).has_reached(checkpoint));
+  }
+  EXPECT_TRUE(holding({tombstones}).is_revoked(former));
+}
+
+TEST_F(RecordsTest, ReplayedHistoryDoesNotBlockARevocation) {
+  const SigningKey admin = new_key();
+  appoint(admin);
+  Record filler = *sign(admin, Invitation{.expiry = 1});
+  for (std::uint32_t i = 0; i < kAdminQuota.count - 2; ++i) {
+    filler.hash = hash_of(bytes_of(std::to_string(i)));
+    signed_.push_back(std::make_shared<Record>(filler));
+  }
+  Authority authority(network_, hub_);
+  authority.load(signed_);
+  EXPECT_EQ(authority.insert(sign(admin, Invitation{.expiry = 2})), Insertion::kOverQuota);
+  EXPECT_EQ(authority.insert(sign(admin, Revocation{peer_})), Insertion::kAdded);
 }
 
 }  // namespace

@@ -229,6 +229,24 @@ struct WgClient {
   }
 };
 
+// What remains of former peers and WireGuard clients. See retention.h.
+struct Tombstones {
+  static constexpr std::size_t kEntriesMax = 512;  // of each list
+  std::vector<Id> ids{};                           // revoked
+  std::vector<std::string> names{};                // retired
+  // Of the signer's records that this one replaces. Checkpoints go on counting them.
+  std::vector<std::uint64_t> versions{};
+  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.versions); }
+};
+
+// Keeps the signer's chain connected once its obsolete records up to `through` are collected.
+struct Summary {
+  static constexpr std::size_t kAncestorsMax = 2048;  // a longer list takes several records
+  std::uint64_t through = 0;                          // a version
+  std::vector<Hash> ancestors{};                      // those that are not obsolete
+  static auto fields(auto& x) { return std::tie(x.through, x.ancestors); }
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -294,10 +312,10 @@ struct Departure {
 };
 
 // The index is the kind on the wire. A kind comes after those that it depends on.
-using Body =
-    std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
-                 Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
-                 Ownership, Offboarding, WgClient, Lease, UseCount, HubInfo, Routes, Departure>;
+using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                          Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery,
+                          StoreLocation, Ownership, Offboarding, WgClient, Tombstones, Summary,
+                          Lease, UseCount, HubInfo, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

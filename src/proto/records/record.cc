@@ -20,8 +20,8 @@ namespace {
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
     "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
     "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
-    "recovery",    "store",   "ownership", "offboarding", "client",       "lease",
-    "uses",        "hub",     "routes",    "departure"};
+    "recovery",    "store",   "ownership", "offboarding", "client",       "tombstones",
+    "summary",     "lease",   "uses",      "hub",         "routes",       "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -65,6 +65,11 @@ struct LimitCheck {
            std::max(x.current.generation, x.successor.value_or(x.current).generation) <=
                StoreAddress::kGenerationMax;
   }
+  bool operator()(const Tombstones& x) const {
+    return std::max({x.ids.size(), x.names.size(), x.versions.size()}) <= Tombstones::kEntriesMax &&
+           std::ranges::none_of(x.ids, &Id::is_hub);
+  }
+  bool operator()(const Summary& x) const { return x.ancestors.size() <= Summary::kAncestorsMax; }
   bool operator()(const Lease& x) const {
     return x.ipv4.is_v4() &&
            std::max({x.enrolled_at, x.expiry, x.contestable_until}) <= kSecondsMax;

@@ -1,4 +1,4 @@
-// What differs between the kinds of records: validation, merge rule, audience, quota and retention.
+// What differs between the kinds of records: validation, merge rule, audience and quota.
 #include "proto/records/authority.h"
 #include "proto/records/codec.h"
 #include "proto/records/wg_client.h"
@@ -19,10 +19,6 @@ bool is_any_of(const Record& record) {
 // These are large, so peers keep only the current one of each.
 bool is_setting(const Record& record) { return is_any_of<Policy, PendingPolicy>(record); }
 
-bool concerns_everyone(const Invitation& invitation) {
-  return invitation.role == Role::kHub || !invitation.predecessors.empty();
-}
-
 const ByteVector& embedded_certificate(const Record& record) {
   const auto* routes = record.get_if<Routes>();
   return routes ? routes->certificate : record.as<Departure>().certificate;
@@ -34,9 +30,9 @@ auto precedence_of(const RecordPtr& record) { return std::tuple(record->version,
 bool affects_authority(const RecordSet::Entry& entry) {
   const Record& record = *entry.record;
   if (const auto* revocation = record.get_if<Revocation>()) return revocation->id.is_hub();
+  if (const auto* cancellation = record.get_if<Cancellation>()) return cancellation->revokes_nodes;
   return entry.audience == Audience::kEveryone &&
-         is_any_of<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
-                   Lease>(record);
+         is_any_of<Appointment, KeptRecords, Removal, Invitation, Confirmation, Lease>(record);
 }
 
 }  // namespace
@@ -55,7 +51,12 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
 
   if (replaced) set_.erase(replaced->hash);
   set_.add(entry);
+  if (record->signer_type() == SignerType::kRoot) rebuild_admins();
   if (affects_authority(entry)) rebuild();
+  if (record->get_if<Tombstones>()) {
+    tombstones_.add(*record);
+    update_audiences();
+  }
   if (is_setting(*record)) update_audiences(record->body.index());
   return replaced ? Insertion::kReplaced : Insertion::kAdded;
 }
@@ -70,6 +71,7 @@ void Authority::load(std::span<const RecordPtr> stored) {
       superseded.push_back(std::ranges::min(record, other, {}, precedence_of)->hash);
     set_.add(entry);
   }
+  rebuild_admins();
   rebuild();
   set_.take_changes();
   for (const Hash& hash : superseded) set_.erase(hash);
@@ -77,6 +79,7 @@ void Authority::load(std::span<const RecordPtr> stored) {
 
 void Authority::retract(const Hash& hash) {
   set_.erase(hash);
+  rebuild_admins();
   rebuild();
 }
 
@@ -192,6 +195,13 @@ RecordPtr Authority::current_setting(std::size_t kind) const {
   return kind == kind_of<Policy>() ? current<Policy>() : current<PendingPolicy>();
 }
 
+// A successor's lease is what keeps its predecessors out, until they have tombstones.
+bool Authority::concerns_everyone(const Invitation& invitation) const {
+  const auto has_tombstone = [&](const Id& id) { return tombstones_.contains(id); };
+  return invitation.role == Role::kHub ||
+         !std::ranges::all_of(invitation.predecessors, has_tombstone);
+}
+
 Audience Authority::audience_of(const Record& record) const {
   const auto everyone_if = [](bool condition) {
     return condition ? Audience::kEveryone : Audience::kHistory;
@@ -207,7 +217,17 @@ Audience Authority::audience_of(const Record& record) const {
                                       std::tie(record.version, record.hash));
   }
   if (record.get_if<Routes>()) return Audience::kViaHubs;
-  return everyone_if(!is_any_of<Vote, UseCount>(record));
+  if (is_any_of<Vote, Summary, UseCount>(record)) return Audience::kHistory;
+  if (record.get_if<Departure>())
+    return everyone_if(
+        !tombstones_.contains(wire::derive_id(network_, Role::kPeer, record.signer)));
+  if (const auto* client = record.get_if<WgClient>())
+    return everyone_if(!tombstones_.contains(id_of(*client, network_)));
+  return everyone_if(!tombstones_.replaces(record));
+}
+
+void Authority::update_audiences() {
+  for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind) update_audiences(kind);
 }
 
 // Void records stay, because the root may correct a removal, and a revoked hub may be restored.
@@ -234,6 +254,9 @@ bool Authority::has_quota(const RecordSet::Entry& entry) const {
                                  : record.signer_type() == SignerType::kHub ? kHubQuota
                                                                             : kNodesQuota;
   if (used.count >= limit.count || used.bytes + record.bytes.size() > limit.bytes) return false;
+  // A hub that replays collected records must not be able to block a revocation.
+  if (record.is_administrative() && entry.audience == Audience::kHistory)
+    return used.count < limit.count / 8 * 7 && used.bytes < limit.bytes / 8 * 7;
 
   const auto* lease = record.get_if<Lease>();
   if (!lease || entry.audience != Audience::kEveryone ||
@@ -243,35 +266,6 @@ bool Authority::has_quota(const RecordSet::Entry& entry) const {
   const std::uint64_t uses = set_.get(lease->enrollment.invitation)->as<Invitation>().uses;
   return others.contains(hash_of(lease->enrollment)) ||
          others.size() < uses + kExcessEnrollmentsMax;
-}
-
-// --- Retention
-
-bool Authority::has_expired(const RecordSet::Entry& entry, Wall wall) const {
-  const Record& record = *entry.record;
-  if (record.get_if<Routes>()) {
-    const auto certificate = signer_certificate(record);
-    return !certificate || certificate->not_after() <= wall;
-  }
-  if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
-  const auto membership = membership_of(entry.record);
-  if (!membership || membership->not_after() > wall) return false;
-  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
-  if (!membership->terms().is_ephemeral)
-    return to_wall(membership->terms().expiry) <= wall && current<Departure>(entry.subject);
-  return std::ranges::none_of(set_.select(kind_of<Lease>(), entry.subject),
-                              [&](const RecordPtr& other) {
-                                return to_wall(other->time) <= wall + kClockGrace &&
-                                       wall < to_wall(other->time) + kEphemeralLeaseLifetime;
-                              });
-}
-
-void Authority::remove_expired(Wall wall) {
-  std::vector<Hash> expired;
-  for (const auto& [hash, entry] : set_.entries()) {
-    if (has_expired(entry, wall)) expired.push_back(hash);
-  }
-  for (const Hash& hash : expired) set_.erase(hash);
 }
 
 }  // namespace ginnel::records

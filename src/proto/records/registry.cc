@@ -33,8 +33,10 @@ std::vector<Member> Registry::members() const {
   std::vector<Member> out;
   for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
     const auto membership = authority_.membership_of(lease);
-    if (membership && (out.empty() || out.back().id != membership->id()))
-      out.push_back(*find(membership->id()));
+    if (!membership) continue;
+    const Id id = membership->id();
+    if (authority_.tombstones().contains(id)) continue;
+    if (out.empty() || out.back().id != id) out.push_back(*find(id));
   }
   return out;
 }
@@ -66,6 +68,7 @@ std::set<Id> Registry::vouchers_of(const Membership& membership) const {
 }
 
 bool Registry::is_retired(std::string_view name, const Id& except) const {
+  if (authority_.tombstones().retires(name)) return true;
   for (const RecordPtr& record : authority_.all<Revocation>()) {
     const Revocation& revocation = record->as<Revocation>();
     if (revocation.retires_name && revocation.name == name) return true;

@@ -23,7 +23,7 @@ class Registry {
   std::optional<Member> find(const Id& id) const;
   // Several members can have had a name, and several ephemeral ones can still have it.
   std::vector<Member> find_name(std::string_view name) const;
-  // Ordered by Id. Includes revoked and expired members.
+  // Ordered by Id. Includes expired members, and revoked ones until they have tombstones.
   std::vector<Member> members() const;
   // Every hub's lease for the same enrollment.
   std::vector<Membership> leases_of(const Membership& membership) const;

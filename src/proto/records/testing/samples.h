@@ -1,6 +1,7 @@
 // A fixed network with a valid record of every kind, for test vectors and fuzz corpora.
 #pragma once
 #include "crypto/dh.h"
+#include "crypto/sign.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/records/authority.h"
 
@@ -63,6 +64,8 @@ struct Samples {
                         Address::v4(10, 66, 0, 9),
                         {{"role", "ops"}},
                         {{"anna", 1}, kTime + 86400}});
+    add(admin, Tombstones{{Id(Role::kPeer, {2})}, {"eve"}, {kTime * 1'000'000 - 1}});
+    add(admin, Summary{kTime * 1'000'000 + 1, {direct->hash}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},
