@@ -125,6 +125,11 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                       "add --until DATE"});
   if (terms.tenure.end != 0)
     token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
+  // A hub that has just joined learns even its own standing from the others.
+  if (token.hubs.empty() && authority_.hubs().empty())
+    return Fail(Error{Errc::kHubUnreachable,
+                      "cannot invite: no other hub has sent the network's records yet",
+                      "ginnel hubs"});
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
