@@ -10,6 +10,9 @@ namespace {
 using records::RecordPtr;
 using records::Verdict;
 
+// Of the tokens that can no longer be redeemed, only the newest are listed.
+constexpr std::size_t kListedClosedTokensMax = 200;
+
 std::string date_or_empty(std::uint64_t seconds) {
   return seconds == 0 ? "" : rfc3339(records::to_wall(seconds));
 }
@@ -174,12 +177,16 @@ Result<doc::Invites, Error> list_invitations(const node::Node& node) {
   constexpr std::array kStates = {"open", "used", "expired", "cancelled"};  // by InvitationState
   if (auto allowed = check_history(node, "tokens"); !allowed) return Fail(allowed.error());
   std::vector<doc::Invite> rows;
-  for (const RecordPtr& record : node.authority().all<records::Invitation>()) {
+  std::vector<RecordPtr> invitations = node.authority().all<records::Invitation>();
+  std::ranges::stable_sort(invitations, std::greater(), &records::Record::version);
+  std::size_t closed = 0;
+  for (const RecordPtr& record : invitations) {
     const auto& terms = record->as<records::Invitation>();
     if (terms.expiry == 0) continue;  // a direct invitation has no token
+    const records::InvitationState state = node.registry().state_of(*record, io::wall());
+    if (state != records::InvitationState::kOpen && ++closed > kListedClosedTokensMax) continue;
     rows.push_back({.id = records::short_id(record->hash),
-                    .state = kStates.at(
-                        static_cast<std::size_t>(node.registry().state_of(*record, io::wall()))),
+                    .state = kStates.at(static_cast<std::size_t>(state)),
                     .admin = signer_name(node.authority(), record->signer),
                     .role = terms.role == Role::kHub ? "hub" : "peer",
                     .name = terms.name,
