@@ -391,6 +391,8 @@ void Daemon::handle(const node::Event& event) {
       }
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
+    } else if (std::holds_alternative<node::HubNamesChanged>(event)) {
+      names_changed();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
@@ -500,25 +502,6 @@ void Daemon::log(const node::Notice& notice) {
     case node::Notice::Level::kWarning: spdlog::warn("{}{}", notice.text, code); break;
     case node::Notice::Level::kError: spdlog::error("{}{}", notice.text, code); break;
   }
-}
-
-Result<void, Error> Daemon::add_wg_client(const wire::WgClient& client) {
-  if (disk_error()) return Fail(*disk_error());
-  auto done = node().wg_registry().add(io::now(), client);
-  if (!done) return done;
-  if (!flush_state()) {
-    // The caller gets no configuration, so the client would only occupy its name.
-    node().wg_registry().withdraw(io::now(), client);
-    return Fail(*disk_error());
-  }
-  publish_names();
-  return {};
-}
-
-bool Daemon::revoke_wg_client(const std::string& name) {
-  const bool done = node().wg_registry().revoke(io::now(), name);
-  if (done) publish_names();
-  return done;
 }
 
 std::vector<Address> Daemon::tun_addresses() const {

@@ -246,6 +246,11 @@ bool has_identity(const store::StatePaths& paths) {
   return std::filesystem::exists(paths.state / "enrollment.json", ignored);
 }
 
+Error existing_node_error(const store::StatePaths& paths) {
+  return {Errc::kExists, paths.state.string() + " already contains a node",
+          "choose another directory with --dir"};
+}
+
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
   const auto own = require_identity(paths);
   if (!own) return Fail(own.error());
@@ -282,14 +287,8 @@ std::string HeldKeys::text() const {
 
 HeldKeys held_keys(const store::StatePaths& paths) {
   std::error_code ignored;
-  HeldKeys out{std::filesystem::exists(paths.state / store::kRootKeyFile, ignored),
-               std::filesystem::exists(paths.state / store::kAdminKeyFile, ignored)};
-  const auto file = store::SigningKeyFile::read(paths.state / store::kAdminKeyFile);
-  if (!file) return out;
-  const auto store = store::StateStore::open(paths.state);
-  if (const auto own = require_identity(paths); own && store)
-    out.admin = !read_authority(*store, *own).current<records::Removal>(file->public_key());
-  return out;
+  return {std::filesystem::exists(paths.state / store::kRootKeyFile, ignored),
+          std::filesystem::exists(paths.state / store::kAdminKeyFile, ignored)};
 }
 
 Result<void, Error> move_root_key(const store::StatePaths& paths, const std::filesystem::path& to) {
@@ -374,10 +373,7 @@ Result<kv::Entries, Error> read_exported_store(std::string_view text) {
 }
 
 Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::string_view text) {
-  if (has_identity(paths)) {
-    return Fail(Error{Errc::kExists, paths.state.string() + " already contains a node",
-                      "choose another directory with --dir"});
-  }
+  if (has_identity(paths)) return Fail(existing_node_error(paths));
   // A database without an identity may be another node's, so it must not be merged.
   auto document = decode_export(text);
   if (!document) return Fail(document.error());

@@ -33,6 +33,7 @@ struct KeyInfo {
 // Errors: kNotJoined, kKeyUnreadable, kKeyFileMode, kPermission.
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths);
 bool has_identity(const store::StatePaths& paths);
+Error existing_node_error(const store::StatePaths& paths);
 
 // Reads the stored record set, skipping whatever is unreadable.
 records::Authority read_authority(const store::StateStore& store, const store::Identity& own);
@@ -40,7 +41,7 @@ records::Authority read_authority(const store::StateStore& store, const store::I
 // The keys in a state directory that have authority over the network.
 struct HeldKeys {
   bool root = false;
-  bool admin = false;  // one that was not removed
+  bool admin = false;  // even a removed one counts, since a thief can withhold its removal
 
   // Such as "the root key and an admin key"; empty if there is none.
   std::string text() const;

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.daemon import Daemon, add_hub, copy_state, join, online_hubs, root_key, start_hub, start_peer
+from support.daemon import Daemon, add_hub, copy_state, disable_tun, join, online_hubs, root_key, start_hub, start_peer
 from support.polling import TIMEOUT, wait_for
 from support.ports import free_port
 
@@ -118,7 +118,7 @@ def test_end_dates_and_offboarding(net):
     token = admin.run("invite", "--owner", "ann", "--uses", "5")
     laptop = net.start("laptop", token)
     laptop.run("admin", "add", *net.root)
-    laptop.run(*export, "tablet")
+    laptop.run(*export, "tablet", "--owner", "ann")
     admin.run(*export, "phone", "--owner", "ann", "--until", "3s")
     wait_for("the phone ends", lambda: entry(admin, "phone").get("state") == "ended")
     admin.run("nodes", "set", "phone", "--until", "never")
@@ -204,6 +204,49 @@ def test_doctor_warns_until_the_keys_are_moved(hub):
     wait_for("the warning clears", lambda: not warns_of_keys(hub))
 
 
+def test_removed_key_is_deleted(hub):
+    key, root = Path(hub.dir, "state", "admin.key"), ("--root-key", hub.dir + ".root")
+    hub.run("admin", "move-root", root[1])
+    laptop = start_peer(hub.program, hub.workdir, "laptop", hub.run("invite"))
+    laptop.run("admin", "add", *root)
+    copy = shutil.copy(key, hub.workdir)
+    laptop.run("admin", "remove", "hub-a", "--keep-all", *root)
+    wait_for("the hub deletes its key", lambda: not list(key.parent.glob("admin*")))
+    hub.stop()
+    shutil.copy(copy, key)  # as if from a backup
+    assert warns_of_keys(hub)
+    hub.up()
+    assert not key.exists() and not warns_of_keys(hub)
+
+
+def test_network_created_on_a_laptop(ginnel, workdir):
+    laptop, hub, file = Daemon(ginnel, f"{workdir}/laptop"), Daemon(ginnel, f"{workdir}/hub"), Path(workdir, "hub.node")
+    init = ("init", "--first-hub", file, "--public", f"127.0.0.1:{free_port()}", "--network", "lab", "--cidr", "10.9.0.0/24")
+    laptop.run(*init, "--name", "laptop")
+    assert "E_EXISTS" in laptop.call(*init).stderr and file.stat().st_mode & 0o777 == 0o600
+    text = file.read_text()
+    file.write_text(text[:30] + text[30:60].swapcase() + text[60:])
+    assert "damaged" in hub.call("init", "--from", file).stderr
+    file.write_text(text)
+    hub.run("init", "--from", file)
+    for key in ("root.key", "admin.key"):
+        secret = base64.b64decode(Path(laptop.dir, "state", key).read_text().split()[-1])
+        assert secret not in base64.b64decode(text.removeprefix("ginnel-first-hub-"))
+    assert not warns_of_keys(hub)
+
+    for node in (hub, laptop):
+        disable_tun(node)
+        node.up()
+    alice = start_peer(ginnel, workdir, "alice", laptop.run("invite"))
+    wait_for("a Master", lambda: master_name(alice) == "hub" and reaches(alice, "laptop"))
+    assert alice.status()["network"] == "lab" and alice.status()["self"]["addresses"][0].startswith("10.9.0.")
+    alice.run("kv", "put", "a", "1")
+    assert "fork" not in laptop.run("audit")
+    laptop.run("admin", "add", "--replace")
+    laptop.run("revoke", "alice")
+    assert "E_DENIED" in hub.call("invite").stderr
+
+
 def test_hub_token_gives_no_hub_a_secret(net):
     token = net.admin.run("invite", "--hub").strip()
     secret = base64.urlsafe_b64decode(token.removeprefix("ginnel1-") + "==")[34:66]
@@ -240,6 +283,22 @@ def test_enrollment_and_renewal_with_all_keys_offline(net, skew_library):
     bob.run("join", "--token-file", "-", "--name", "bob", "--no-tun", input=token)
     bob.up()
     wait_for("bob reaches alice", lambda: reaches(bob, "alice"))
+
+
+def test_admin_and_root_key_work_after_120_days_offline(net, skew_library):
+    spare = net.start("spare")
+    join(net.admin, "fired")
+    wait_for("the enrollment", lambda: entry(net.admin, "fired"))
+    nodes = (net.hub_a, net.admin, spare)
+    for node in (*nodes, net.hub_b):
+        node.stop()
+        node.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(120 * DAY)}
+    for node in nodes:
+        node.up()
+    net.admin.run("revoke", "fired")
+    wait_for("an ordinary node stays out", lambda: spare.health("E_CERTIFICATE"))
+    spare.run("admin", "add", *net.root)
+    spare.run("revoke", "admin")
 
 
 def test_stolen_hub_with_a_spent_token(net):
@@ -362,6 +421,25 @@ def test_stolen_admin_key(net):
     wait_for("an earlier token works", lambda: allows(carol, "alice"))
 
 
+def test_removal_lists_what_needs_attention(net):
+    admin = net.admin
+    join(admin, "db")
+    wait_for("the enrollment", lambda: entry(admin, "db"))
+    admin.run("invite")
+    token_id = last_good = history(admin, "--admin", "admin")[-1]
+    admin.run("revoke", "--retire", "db")
+    admin.run("kv", "move", "hub-b")
+    net.hub_a.run("admin", "add", "--name", "rescue", *net.root)
+    start_peer(admin.program, net.hub_a.workdir + "/other", "db", net.hub_a.run("invite"))
+
+    report = net.hub_a.run("admin", "remove", "admin", "--last-good", last_good, "--yes", *net.root)
+    for text in (f"--cancel ID`: {token_id}\n", "by its Id: db\n", "ginnel kv move"):
+        assert text in report
+    assert "hub recover" not in report
+    net.hub_a.run("kv", "move")
+    net.hub_a.run("kv", "put", "a", "1")
+
+
 def test_thief_replaces_every_hub(net):
     alice, thief = net.start("alice"), net.admin
     last_good = history(thief, "--admin", "admin")[-1]
@@ -393,6 +471,18 @@ def test_admin_restored_from_a_backup(net):
     admin.run("admin", "add", "--replace", *net.root)
     admin.run("nodes", "set", "hub-b", "rotated=1")
     wait_for("both branches stand", lambda: set(entry(net.hub_a, "hub-b")["tags"]) == {"before", "after", "rotated"})
+
+
+def test_admin_resets_a_fencing_token(net):
+    alice = net.start("alice")
+    alice.run("kv", "put", "leader", "alice", "--fence", str(2**63 - 1))
+    assert "E_FENCED" in net.admin.call("kv", "put", "leader", "admin", "--fence", "7").stderr
+    for node in (alice, net.hub_a):
+        assert "E_DENIED" in node.call("kv", "put", "leader", "--reset-fence").stderr
+    net.admin.run("kv", "put", "leader", "--reset-fence", "--fence", "7")
+    assert alice.run("kv", "get", "leader").strip() == "alice"
+    assert "E_FENCED" in alice.call("kv", "put", "leader", "stale", "--fence", "6").stderr
+    alice.run("kv", "put", "leader", "new", "--fence", "7")
 
 
 def test_passphrases(hub):

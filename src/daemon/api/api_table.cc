@@ -86,7 +86,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/invite", kAdmin, sign<admin::invite>},
       {"POST", "/v1/invite/cancel", kAdmin, sign<admin::cancel_invite>},
       {"POST", "/v1/wg/export", kAdmin, serve<&WgClientApi::add_client>},
-      {"POST", "/v1/revoke", kAdmin, serve<&ApiRouter::revoke>},
+      {"POST", "/v1/revoke", kAdmin, sign<admin::revoke>},
       {"POST", "/v1/retire", kAdmin, sign<admin::retire>},
       {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
 
@@ -102,9 +102,10 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"GET", "/v1/admins", kAdmin, list<admin::list_admins>, kUnlogged},
       {"GET", "/v1/audit", kAdmin, list<admin::list_audit>, kUnlogged},
       {"GET", "/v1/audit/all", kAdmin, list<admin::list_full_audit>, kUnlogged},
-      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::add_key>},
-      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::rotate_key>},
-      {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::remove_key>},
+      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::prepare<admin::add_key>>},
+      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::prepare<admin::rotate_key>>},
+      {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::prepare<admin::remove_key>>},
+      {"POST", "/v1/admin/publish", kAdmin, administer<&AdminApi::publish>},
 
       // A move of the key-value store is logged when it is planned, not for each page.
       {"POST", "/v1/kv/plan", kAdmin, sign<admin::plan_store_move>},
@@ -112,6 +113,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/kv/transfer", kAdmin, administer<&AdminApi::transfer>, kUnlogged},
       {"POST", "/v1/kv/start", kAdmin, sign<admin::start_store>},
       {"POST", "/v1/kv/abort", kAdmin, sign<admin::abort_store_move>},
+      {"POST", "/v1/kv/reset-fence", kAdmin, sign<admin::sign_fence_reset>},
   };
   static_assert(local_api::are_disjoint(kRoutes));
   return kRoutes;

@@ -10,13 +10,17 @@ std::string format_rule_count(const acl::Rules& rules) {
 
 }  // namespace
 
-acl::Principal to_principal(const PeerRecord& record) {
+// A node that is offline may have no pin here, and then nobody is known to hold its name.
+acl::Principal NetworkRules::principal_of(const PeerRecord& record) const {
+  const auto holder = names_->holder_of(record.name);
   return {.id = record.id,
           .name = record.name,
           .tags = record.tags,
           .addresses = record.addresses,
           .former_ids = record.former_ids,
-          .is_name_approved = record.is_name_approved};
+          .holds_name =
+              holder ? holder->id == record.id : permits_name(record.name, record.is_name_approved),
+          .owner = record.owner};
 }
 
 void NetworkRules::refresh(Instant now) {
@@ -39,8 +43,17 @@ void NetworkRules::refresh(Instant now) {
       policy_ = policy;
     }
   }
+  was_rolled_back_ = latest_ != in_effect_;
+  // Among the missing records may be the removal of the key that has signed this policy.
+  if (denies_all()) {
+    in_effect_ = nullptr;
+    policy_ = {};
+    rollback_at_.reset();
+  }
   const acl::Rules rules_before = std::exchange(active_, policy_.expanded_rules());
-  if (latest_ != before && !was_rolled_back()) {
+  if (denies_all()) {
+    active_ = acl::Rules(1);
+  } else if ((latest_ != before || in_effect_ != was_in_effect) && !was_rolled_back_) {
     out_.notice(Notice::Level::kInfo, "",
                 "policy updated: " + format_rule_count(active_) +
                     (rollback_at_ ? ", pending confirmation" : ""));
@@ -49,10 +62,10 @@ void NetworkRules::refresh(Instant now) {
         Notice::Level::kInfo, "",
         "policy change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
   }
-  if (denies_all()) active_ = acl::Rules(1);
+  reserved_names_ = policy_.names();
   out_.forwarding_changed();
 
-  const acl::Principal self_before = std::exchange(own_principal_, to_principal(self_));
+  const acl::Principal self_before = std::exchange(own_principal_, principal_of(self_));
   assigned_routes_ = policy_.routes_for(own_principal_);
   if (in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))

@@ -4,16 +4,22 @@
 
 namespace ginnel::node {
 
-acl::Principal to_principal(const PeerRecord& record);
-
 class NetworkRules : Component {
  public:
   NetworkRules(const NodeContext& context, const records::Authority& authority,
                const RecordService& records)
-      : Component(context), authority_(authority), records_(records) {}
+      : Component(context),
+        names_(context.services.names),
+        authority_(authority),
+        records_(records) {}
 
-  // As it was written. Empty if there is none.
+  // As it was written. Empty if there is none, and while denies_all().
   const records::Policy& policy() const { return policy_; }
+  // Whether the node's name is approved, or is one that policy() does not rely on.
+  bool permits_name(std::string_view name, bool is_approved) const {
+    return is_approved || !reserved_names_.contains(std::string(name));
+  }
+  acl::Principal principal_of(const PeerRecord& record) const;
   // The record that policy() is from, or null.
   const records::RecordPtr& in_effect() const { return in_effect_; }
   const std::vector<AcceptRule>& assigned_routes() const { return assigned_routes_; }
@@ -25,22 +31,25 @@ class NetworkRules : Component {
   const records::RecordPtr& latest() const { return latest_; }
   // Set while a policy is pending confirmation. A restart rolls it back too.
   std::optional<Instant> rollback_at() const { return rollback_at_; }
-  bool was_rolled_back() const { return latest_ != in_effect_; }
+  bool was_rolled_back() const { return was_rolled_back_; }
 
   // Call when the record set or this node's name or tags have changed, and at rollback_at(). Emits
   // PolicyChanged.
   void refresh(Instant now);
 
  private:
+  Service<NameResolver> names_;
   const records::Authority& authority_;
   const RecordService& records_;
   records::RecordPtr latest_;
   records::RecordPtr in_effect_;
   records::Policy policy_;
+  std::set<std::string> reserved_names_;  // of policy_
   acl::Principal own_principal_;
   acl::Rules active_;
   std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;
+  bool was_rolled_back_ = false;
 };
 
 }  // namespace ginnel::node

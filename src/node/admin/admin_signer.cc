@@ -7,20 +7,32 @@ namespace {
 
 // Following a thief's version any further would leave none for later changes.
 constexpr Nanoseconds kVersionLeadMax = 100 * 365 * 24h;
+// The rest of an admin key's limits is left for revocations.
+constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3; }
 
-Error shared_secret_error(const std::string& action) {
-  return {Errc::kSharedSecret,
-          "cannot " + action + ": a shared-secret network has no tokens and no administrators",
-          "a node joins with the secret file and `ginnel init`, and has its own [[allow]] rules; "
-          "to remove one, distribute a new secret from `ginnel key new`"};
+Error limit_error() {
+  return {Errc::kDenied, "this key has reached its limit of records",
+          "ginnel admin add --replace --root-key FILE"};
 }
 
 }  // namespace
 
-// The chain of the key from `init` begins with the first hub's invitation.
+bool is_implausible_version(std::uint64_t version, Wall wall) {
+  return version > records::next_version(wall, 0) + kVersionLeadMax / 1us;
+}
+
+Error invalid_record_error() {
+  return {Errc::kUsage, "a name is invalid, or a list is too long",
+          "names have 1 to 63 characters from a-z, 0-9 and -"};
+}
+
+// The chain of the key from `init` begins with the invitation of its own node.
 void AdminSigner::start(const PersistentState& stored) {
   head_ = records::decode<records::Hash>(stored.admin_head);
-  if (!head_ && self_.provenance.is_direct) head_ = self_.provenance.invitation;
+  const auto certificate = records::parse_certificate(own_.chain);
+  const bool is_founder =
+      certificate && certificate->appointment->as<records::Appointment>().holder == self_.id;
+  if (!head_ && is_founder) head_ = self_.provenance.invitation;
 }
 
 records::RecordPtr AdminSigner::appointment() const {
@@ -42,11 +54,20 @@ std::string AdminSigner::holders_hint() const {
          "create an admin key here with `ginnel admin add --root-key FILE`";
 }
 
+Result<void, Error> AdminSigner::check_network(const std::string& action) const {
+  if (!own_.uses_shared_secret()) return {};
+  return Fail(
+      Error{Errc::kSharedSecret,
+            "cannot " + action + ": a shared-secret network has no tokens and no administrators",
+            "a node joins with the secret file and `ginnel init`, and has its own [[allow]] rules; "
+            "to remove one, distribute a new secret from `ginnel key new`"});
+}
+
 Result<void, Error> AdminSigner::check(const std::string& action) const {
   const auto deny = [&](const char* reason) {
     return Fail(Error{Errc::kDenied, "cannot " + action + ": " + reason, holders_hint()});
   };
-  if (own_.uses_shared_secret()) return Fail(shared_secret_error(action));
+  if (auto allowed = check_network(action); !allowed) return allowed;
   if (!own_.admin_key) return deny("this node has no admin key");
   // A peer's own copy can be old, and nobody else would learn of the change.
   if (!config_.hub && !records_.is_synced_with_a_hub())
@@ -61,51 +82,61 @@ Result<void, Error> AdminSigner::check(const std::string& action) const {
 
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,
                                                     const records::RecordPtr& replaced) {
-  if (replaced && replaced->version > records::next_version(wall(now), 0) + kVersionLeadMax / 1us) {
+  if (replaced && is_implausible_version(replaced->version, wall(now))) {
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
                           " has a version that no honest admin key would sign",
                       "find its key with `ginnel audit`, and remove that key"});
   }
+  const bool is_invitation = std::holds_alternative<records::Invitation>(body);
+  const std::size_t kept_max =
+      is_invitation ? invitations_part(records::kKeptRecordsMax) : records::kKeptRecordsMax;
+  if (authority_.set().additions() >= next_compaction_ || kept_estimate_ >= kept_max) compact(now);
+  if (kept_estimate_ >= kept_max) return Fail(limit_error());
+  if (is_invitation &&
+      authority_.set().usage(public_key()).count >= invitations_part(records::kAdminQuota.count))
+    return Fail(limit_error());
+  return append(now, std::move(body), replaced ? replaced->version : 0);
+}
+
+// This is part of signing, because the key is unlocked only during a command. If it fails, the next
+// attempt covers the same records.
+void AdminSigner::compact(Instant now) {
+  const records::Key key = public_key();
+  if (head_) {
+    const records::TombstoneIndex trusted = records_.collector().trusted_tombstones(
+        wall(now), records::chain_of(authority_.set(), *head_));
+    for (auto& body : records::plan_tombstones(authority_, key, *head_, trusted, wall(now)))
+      (void)append(now, std::move(body), 0);
+    for (auto& body : records::plan_summary(authority_, key, *head_, trusted, wall(now)))
+      (void)append(now, std::move(body), 0);
+  }
+  kept_estimate_ = records::count_uncollectible(authority_, key, wall(now));
+  next_compaction_ = authority_.set().additions() + records::kCompactionBatch;
+}
+
+Result<records::RecordPtr, Error> AdminSigner::append(Instant now, records::Body body,
+                                                      std::uint64_t after_version) {
   // The head is local, so that this chain never comes to include a thief's records.
   records::RecordPtr previous = head_ ? authority_.set().get(*head_) : nullptr;
-  if (previous && previous->signer != crypto::derive_public_key(*own_.admin_key))
-    previous = nullptr;
+  if (previous && previous->signer != public_key()) previous = nullptr;
   const records::Header header{
-      records::next_version(
-          wall(now), std::max(previous ? previous->version : 0, replaced ? replaced->version : 0)),
+      records::next_version(wall(now), std::max(previous ? previous->version : 0, after_version)),
       records::to_seconds(wall(now)), previous ? head_ : std::nullopt};
   auto record =
       publish(now, records::sign_record(*own_.admin_key, own_.network, header, std::move(body)));
   if (!record) return record;
   head_ = (*record)->hash;
+  ++kept_estimate_;
   out_.store("admin-head", records::encode(*head_));
   return record;
 }
 
-Result<records::RecordPtr, Error> AdminSigner::sign_as_root(Instant now,
-                                                            const crypto::NetworkSecret& root,
-                                                            records::Body body,
-                                                            const records::RecordPtr& replaced) {
-  if (own_.uses_shared_secret()) return Fail(shared_secret_error("change admin keys"));
-  if (crypto::derive_public_key(root) != own_.network)
-    return Fail(Error{Errc::kWrongNetwork, "the root key belongs to another network",
-                      "the first line of the file names its network"});
-  const records::Header header{records::next_version(wall(now), replaced ? replaced->version : 0),
-                               records::to_seconds(wall(now))};
-  return publish(
-      now, records::sign_record(records::root_key(root), own_.network, header, std::move(body)));
-}
-
 Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
                                                        const records::RecordPtr& record) {
-  if (!record)
-    return Fail(Error{Errc::kUsage, "a name is invalid, or a list is too long",
-                      "names have 1 to 63 characters from a-z, 0-9 and -"});
+  if (!record) return Fail(invalid_record_error());
   records_.publish(now, record);
-  if (!authority_.set().find(record->hash))
-    return Fail(Error{Errc::kDenied, "this key has reached its limit of records",
-                      "ginnel admin add --replace --root-key FILE"});
+  if (!authority_.set().find(record->hash)) return Fail(limit_error());
   observer_->records_changed(now);
   return record;
 }

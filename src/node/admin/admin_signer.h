@@ -1,8 +1,13 @@
-// Signs records with this node's admin key, and chains each to the one before it.
+// Signs records with this node's admin key, and chains each to the one before it. Now and then it
+// also signs the tombstones and summaries that let nodes collect the history.
 #pragma once
 #include "node/replication/record_service.h"
 
 namespace ginnel::node {
+
+// Whether `version` is so far ahead that no honest key would sign it.
+bool is_implausible_version(std::uint64_t version, Wall wall);
+Error invalid_record_error();
 
 class AdminSigner : Component {
  public:
@@ -25,24 +30,33 @@ class AdminSigner : Component {
   // `action` completes "cannot ...". Errors: kSharedSecret, kDenied (no admin key, or one that was
   // removed or belongs to another node), kHubUnreachable (not synced with a hub; may be retried).
   Result<void, Error> check(const std::string& action) const;
+  // Only checks that the network can be administered at all.
+  Result<void, Error> check_network(const std::string& action) const;
   // Requires check(). The record supersedes `replaced`, which may be null, and takes effect here at
   // once. Errors: kUsage (a field is invalid), kDenied (see the text).
   Result<records::RecordPtr, Error> sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced = nullptr);
-  // The same for the root key. Errors: also kSharedSecret and kWrongNetwork.
-  Result<records::RecordPtr, Error> sign_as_root(Instant now, const crypto::NetworkSecret& root,
-                                                 records::Body body,
-                                                 const records::RecordPtr& replaced = nullptr);
+  // The same for a record that is signed already.
+  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
+  // Requires check(). For an approval that is not a record; `input` must have a label of its own.
+  crypto::Signature sign_bytes(ConstBytes input) const {
+    return crypto::sign(*own_.admin_key, input);
+  }
 
  private:
   std::string holders_hint() const;
-  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
+  records::Key public_key() const { return crypto::derive_public_key(*own_.admin_key); }
+  void compact(Instant now);
+  Result<records::RecordPtr, Error> append(Instant now, records::Body body,
+                                           std::uint64_t after_version);
 
   Service<ChangeObserver> observer_;
   LocalIdentity& own_;
   const records::Authority& authority_;
   RecordService& records_;
   std::optional<records::Hash> head_;
+  std::uint64_t next_compaction_ = records::kCompactionBatch;  // see RecordSet::additions()
+  std::size_t kept_estimate_ = 0;  // the records that a removal of the key would have to list
 };
 
 }  // namespace ginnel::node

@@ -14,6 +14,32 @@ TEST_F(AdministrationTest, HubsCannotAdminister) {
   }
 }
 
+TEST_F(AdministrationTest, RootKeySignsOnlyWhatItsHolderAskedFor) {
+  using enum RootIntent::Action;
+  const AdminKeys& keys = at("hub-b").admin_keys();
+  const auto is_signed = [&](const RootRequest& request, const RootIntent& intent) {
+    return sign_as_root(records::root_key(*identity_.root_key), request, intent, wall())
+        .has_value();
+  };
+  const RemovalPlan plan = keys.plan_removal("admin", {}).value();
+  const RootRequest appointment = keys.request_appointment({}, "admin").value(),
+                    removal = keys.request_removal(plan).value(),
+                    both = keys.request_removal(plan, appointment).value();
+  EXPECT_TRUE(is_signed(appointment, {kAdd}) && is_signed(removal, {kRemove, "admin"}));
+  EXPECT_FALSE(is_signed(appointment, {kAdd, "other"}));
+  EXPECT_FALSE(is_signed(removal, {kRemove, "hub"}));
+  for (const RootIntent::Action action : {kAdd, kRotate, kRemove})
+    EXPECT_FALSE(is_signed(both, {action, "admin"})) << "the removed key is another node's";
+
+  RootRequest irreversible = removal, renamed = removal;
+  irreversible.last_version = UINT64_MAX - 1;
+  EXPECT_FALSE(is_signed(irreversible, {kRemove, "admin"}));
+  auto false_name = at("admin").admin_signer().appointment()->as<records::Appointment>();
+  false_name.name = "hub";
+  renamed.removed_appointment = sign(machines_["hub-b"]->identity.identity, false_name)->bytes;
+  EXPECT_FALSE(is_signed(renamed, {kRemove, "hub"}));
+}
+
 TEST_F(AdministrationTest, RevocationTakesEffectWithinOneSecond) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()));
   ASSERT_TRUE(reaches("alice", "bob"));
@@ -37,6 +63,25 @@ TEST_F(AdministrationTest, NetworkRunsForYearsWithoutAnAdmin) {
   ASSERT_TRUE(add("bob", token, "hub-c"));
   EXPECT_TRUE(reaches("alice", "bob"));
   EXPECT_FALSE(add("carol", token, "hub-b"));
+}
+
+TEST_F(AdministrationTest, OnlyAnAdminsNodeRenewsAnExpiredLease) {
+  ASSERT_TRUE(add("pc", invite()) && add("mallory", invite()));
+  wait(2s);
+  for (const char* name : {"admin", "pc", "mallory"}) stop(name);
+  for (int i = 0; i < 3; ++i) {
+    skip_ahead(40 * 24h);
+    wait(70s);
+  }
+  for (const char* name : {"admin", "pc", "mallory"}) restart(name);
+  wait(5s);
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  EXPECT_LT(at("pc").self().not_after, wall());
+
+  for (const char* name : {"pc", "mallory"}) appoint(name);
+  wait(25s);
+  EXPECT_TRUE(at("pc").admin().revoke(now(), "admin"));
+  EXPECT_LT(at("mallory").self().not_after, wall());
 }
 
 TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
@@ -250,6 +295,46 @@ TEST_F(AdministrationTest, NewcomerDeniesTrafficUntilItHasReachedItsTokensCheckp
   EXPECT_TRUE(reaches("admin", "newcomer"));
 }
 
+TEST_F(AdministrationTest, NewcomerUsesNoPartOfAPolicyFromARemovedKey) {
+  const auto selectors = [](const char* text) {
+    return std::vector{*acl::PrincipalSelector::parse(text)};
+  };
+  const records::RecordPtr forged =
+      sign(*identity_.admin_key,
+           records::Policy{.routes = {{selectors("*"), {kAllIpv4}, selectors("hub")}},
+                           .dns = {{{"db", {kSpareAddress}}}}});
+  const std::string token = invite();
+  StoredRecords disk = machines_["hub"]->disk;
+  const records::RecordPtr removal = at("hub").authority().all<records::Removal>().front();
+  ASSERT_EQ(disk.erase(row_name(*removal)), 1u);
+  for (const char* other : {"hub-b", "hub-c", "admin"}) stop(other);
+  restart("hub", disk);
+  ASSERT_EQ(at("hub").replication().publish(now(), forged), records::Insertion::kAdded);
+  wait(10s);
+  ASSERT_TRUE(add("newcomer", token, "hub"));
+  wait(3s);
+
+  ASSERT_EQ(at("newcomer").authority().current<records::Policy>()->hash, forged->hash);
+  const NetworkRules& rules = at("newcomer").access().network();
+  EXPECT_TRUE(rules.denies_all());
+  EXPECT_EQ(rules.policy(), records::Policy());
+  EXPECT_EQ(at("newcomer").dns(), wire::DnsSettings());
+  EXPECT_TRUE(rules.assigned_routes().empty());
+}
+
+TEST_F(AdministrationTest, HubCannotChooseAJoinersRangeOrNetworkName) {
+  machines_["hub"]->config.network_name = "com";
+  machines_["hub"]->config.overlay_v4 = *Prefix::parse("10.0.0.0/8");
+  restart("hub");
+  wait(10s);
+  wire::Token token = *wire::parse_token(invite());
+  token.hubs = {{at("hub").self().session_key, {kHubEndpoint.text()}}};
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  const JoinResult joined = join(wire::encode_token(token), identity, "pc").value();
+  EXPECT_EQ(joined.network_name, "home");
+  EXPECT_EQ(joined.overlay_v4, kOverlay);
+}
+
 TEST_F(AdministrationTest, PeersPassOnARevocationThatNoHubDelivers) {
   ASSERT_TRUE(add("alice", invite()) && add("bob", invite()) && add("mallory", invite()));
   ASSERT_TRUE(reaches("alice", "bob") && reaches("mallory", "bob"));
@@ -275,6 +360,40 @@ TEST_F(AdministrationTest, LaterOfTwoPartitionedEnrollmentsIsRenamed) {
   EXPECT_EQ(at("first").self().name, "web");
   EXPECT_EQ(at("second").self().name, records::with_suffix("web", id_of("second")));
   EXPECT_TRUE(reaches("first", "second") && reaches("second", "first"));
+}
+
+TEST_F(AdministrationTest, TokenFixesTheAddressAndNoHubCanChangeIt) {
+  const std::string token = invite({.ipv4 = kSpareAddress}), late = invite({.ipv4 = kSpareAddress});
+  EXPECT_FALSE(records::parse_certificate(
+      force_enrollment("hub-b", token, "db", Address::v4(10, 66, 200, 201)).chain));
+  ASSERT_TRUE(add("db", token));
+  EXPECT_EQ(at("db").self().ipv4(), kSpareAddress);
+  wait(2s);
+  EXPECT_FALSE(add("web", late));
+  EXPECT_FALSE(admin().invite(now(), {.uses = 2, .ipv4 = Address::v4(10, 66, 0, 7)}));
+  for (const Address& address :
+       {kSpareAddress, Address::v4(10, 67, 0, 1), Address::v4(10, 66, 1, 255)})
+    EXPECT_FALSE(admin().invite(now(), {.ipv4 = address})) << address.text();
+}
+
+TEST_F(AdministrationTest, JoinerTriesAnotherHubWhileOneIsStarting) {
+  wire::Token token = *wire::parse_token(invite());
+  token.hubs.clear();
+  for (const char* hub : {"hub", "hub-b"})
+    token.hubs.push_back({at(hub).self().session_key, {machines_[hub]->host->endpoint.text()}});
+  restart("hub");
+  const Instant start = now();
+  ASSERT_TRUE(add("db", wire::encode_token(token)));
+  EXPECT_LT(now() - start, 1s);
+}
+
+// The local API retries after this error.
+TEST_F(AdministrationTest, NewHubInvitesAsSoonAsItHasTheRecords) {
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  make_admin(*machines_["hub-d"], "hub-d");
+  EXPECT_EQ(at("hub-d").admin().invite(now(), {}).error().code, Errc::kHubUnreachable);
+  wait(1s);
+  EXPECT_TRUE(add("db", at("hub-d").admin().invite(now(), {}).value(), "hub-d"));
 }
 
 TEST_F(AdministrationTest, RestoredAdminCarriesOnAndBothBranchesCanBeKept) {

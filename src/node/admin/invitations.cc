@@ -5,8 +5,6 @@ namespace {
 
 // Each hub adds about 70 characters to the token.
 constexpr std::size_t kHubsPerToken = 5;
-// The rest of an admin key's quota is left for revocations.
-constexpr std::size_t kInvitationsMax = records::kAdminQuota.count * 3 / 4;
 
 const char* invitation_problem(const records::Invitation& terms) {
   if (terms.uses == 0) return "a token needs at least one use";
@@ -65,15 +63,34 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   return {};
 }
 
+Result<void, Error> Administration::check_address(const InviteOptions& options) const {
+  const auto fail = [&](const std::string& reason, const char* hint) {
+    return Fail(Error{Errc::kUsage, "cannot invite: " + reason, hint});
+  };
+  if (!options.ipv4) return {};
+  const Address& address = *options.ipv4;
+  if (options.uses != 1 || !options.replace.empty())
+    return fail("--address requires a single-use token for a new node", "ginnel invite --help");
+  if (!wire::is_assignable(address, config_.overlay_v4))
+    return fail(address.text() + " is not a host address in " + config_.overlay_v4.text(),
+                "choose one in that range that does not end in 0 or 255");
+  if (names_->clients().holds(address))
+    return fail(address.text() + " belongs to a WireGuard client", "choose another address");
+  for (const records::Member& member : registry_.members()) {
+    // Whether an ephemeral node still has its address is for the hub to say.
+    if (member.verdict != records::Verdict::kValid || member.membership.terms().is_ephemeral)
+      continue;
+    if (member.membership.grant().ipv4 == address)
+      return fail(address.text() + " belongs to " + member.name,
+                  "choose another address, or use --replace");
+  }
+  return {};
+}
+
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
   if (auto allowed = signer_.check("invite"); !allowed) return Fail(allowed.error());
+  if (auto checked = check_address(options); !checked) return Fail(checked.error());
   const records::RecordPtr appointment = signer_.appointment();
-  if (authority_.set().usage(appointment->as<records::Appointment>().admin).count >=
-      kInvitationsMax)
-    return Fail(Error{Errc::kDenied,
-                      "cannot invite: this admin key has reached its limit of invitations",
-                      "ginnel admin add --replace --root-key FILE"});
-
   const auto ttl = static_cast<std::uint64_t>(std::max(options.ttl, 0s).count());
   wire::Token token{
       options.role,
@@ -88,6 +105,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                             .uses = options.uses,
                             .expiry = token.expiry_seconds,
                             .name = options.name,
+                            .ipv4 = options.ipv4,
                             .tags = options.tags,
                             .checkpoint = authority_.checkpoint()};
   std::ranges::sort(terms.tags);
@@ -107,6 +125,11 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                       "add --until DATE"});
   if (terms.tenure.end != 0)
     token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
+  // A hub that has just joined learns even its own standing from the others.
+  if (token.hubs.empty() && authority_.hubs().empty())
+    return Fail(Error{Errc::kHubUnreachable,
+                      "cannot invite: no other hub has sent the network's records yet",
+                      "ginnel hubs"});
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});

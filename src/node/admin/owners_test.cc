@@ -21,15 +21,6 @@ class OwnersTest : public AdministeredNetwork {
       }
     }
   }
-  void add_client(const std::string& name, const std::string& creator) {
-    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-    ASSERT_TRUE(at("hub").wg_registry().add(
-        now(), {.name = name,
-                .addresses = at("hub").wg_clients().free_addresses(key).value(),
-                .key = key,
-                .creator = id_of(creator)}));
-    wait(3s);
-  }
   // Counts the gateway's tunnel and another node's route.
   int paths_to(const std::string& client) {
     return at("hub").wg_clients().has(client) + (at("admin").clients().find(client) != nullptr);
@@ -74,10 +65,8 @@ TEST_F(OwnersTest, EndedNodeKeepsItsNameAndReturnsWhenExtended) {
 }
 
 TEST_F(OwnersTest, GatewayAndOtherNodesEachEndAClient) {
-  ASSERT_TRUE(add("laptop", invite({.tenure = {"ann", in(60s)}})));
-  wait(3s);
-  add_client("phone", "hub");
-  add_client("tablet", "laptop");
+  ASSERT_TRUE(add_client("phone"));
+  ASSERT_TRUE(add_client("tablet", "hub", "admin", {"ann", in(60s)}));
   ASSERT_TRUE(change("phone", {"ann", in(100s)}));
   wait(3s);
   isolate({"admin"});
@@ -90,12 +79,26 @@ TEST_F(OwnersTest, GatewayAndOtherNodesEachEndAClient) {
 
   cuts_.clear();
   wait(90s);
-  ASSERT_TRUE(change("phone", {.end = 0}) && change("laptop", {.end = 0}));
+  ASSERT_TRUE(change("phone", {.end = 0}) && change("tablet", {.end = 0}));
   wait(5s);
   EXPECT_EQ(paths_to("phone") + paths_to("tablet"), 4);
   ASSERT_TRUE(admin().offboard(now(), "ann"));
   wait(3s);
   EXPECT_EQ(paths_to("phone") + paths_to("tablet"), 0);
+}
+
+TEST_F(OwnersTest, RulesFollowAChangeOfOwner) {
+  ASSERT_TRUE(add("pc", invite({.tenure = {"ann"}})) && add("ann", invite()));
+  ASSERT_TRUE(add_client("phone", "hub", "admin", {"ann"}));
+  ASSERT_TRUE(admin().apply_policy(now(), {.rules = only_from("owner:ann")}, 0s));
+  wait(3s);
+  EXPECT_TRUE(reaches("pc", "admin"));
+  EXPECT_FALSE(reaches("ann", "admin"));
+  EXPECT_EQ(at("pc").access().find_principal("phone").value().owner, "ann");
+  ASSERT_TRUE(change("pc", {"ben"}) && change("ann", {"ann"}));
+  wait(3s);
+  EXPECT_FALSE(reaches("pc", "admin"));
+  EXPECT_TRUE(reaches("ann", "admin"));
 }
 
 TEST_F(OwnersTest, OffboardingCoversWhatHappensBehindAPartition) {
@@ -124,7 +127,7 @@ TEST_F(OwnersTest, OffboardingCoversWhatHappensBehindAPartition) {
 TEST_F(OwnersTest, NoAdminKeyOrItsTokenOutlastsAnOffboardingOrEndDate) {
   ASSERT_TRUE(add("pc", invite({.tenure = {"ann", in(1h)}})));
   wait(3s);
-  EXPECT_FALSE(at("pc").admin_keys().appoint(now(), *identity_.root_key, {}, "pc"));
+  EXPECT_FALSE(at("pc").admin_keys().request_appointment({}, "pc"));
   ASSERT_TRUE(change("pc", {.end = 0}));
   wait(1s);
   appoint("pc");
@@ -171,7 +174,7 @@ TEST_F(OwnersTest, ReplacementInheritsAChangeThatItsHubHadMissed) {
 }
 
 TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
-  add_client("phone", "hub");
+  ASSERT_TRUE(add_client("phone"));
   ASSERT_TRUE(change("phone", {"ann", in(5s)}));
   wait(10s);
   ASSERT_EQ(paths_to("phone"), 0);
@@ -180,16 +183,6 @@ TEST_F(OwnersTest, EndedClientKeepsItsNameUntilRevoked) {
   ASSERT_TRUE(admin().offboard(now(), "ann"));
   wait(3s);
   EXPECT_TRUE(add("phone", invite({.name = "phone"})));
-}
-
-TEST_F(OwnersTest, GatewayCannotChangeTheAuditLog) {
-  add_client("phone", "hub");
-  ASSERT_TRUE(change("phone", {"ann"}));
-  const auto before = records::audit_log(at("admin").authority(), wall());
-  ASSERT_TRUE(at("hub").wg_registry().revoke(now(), "phone"));
-  wait(5s);
-  ASSERT_EQ(paths_to("phone"), 0);
-  EXPECT_EQ(records::audit_log(at("admin").authority(), wall()), before);
 }
 
 // After random changes, partitions and restarts, exactly the nodes that a model predicts have

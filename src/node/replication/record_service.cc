@@ -29,6 +29,7 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
 void RecordService::start(Instant now, const PersistentState& stored) {
   is_new_ = stored.records.empty() && !own_.uses_shared_secret();
   if (!own_.uses_shared_secret()) loss_ = read_policy_loss(stored.policy_loss);
+  collector_.load(stored.held_since);
   next_expiry_ = now + kRecordExpiryInterval;
   const auto certificate = records::parse_certificate(own_.chain);
   if (certificate && self_.id.is_hub()) merge(certificate->list());
@@ -41,7 +42,8 @@ void RecordService::start(Instant now, const PersistentState& stored) {
 
 records::Insertion RecordService::publish(Instant now, const RecordPtr& record) {
   const records::Insertion result = authority_.insert(record, now);
-  if (records::is_new(result) && record->is_administrative() && !config_.hub)
+  if (records::is_new(result) && record->is_administrative() && !config_.hub &&
+      !own_.uses_shared_secret())
     undelivered_.insert(record->hash);
   commit(self_.id);
   return result;
@@ -90,6 +92,7 @@ void RecordService::commit(const Id& source) {
     // This can change a link's scope, and bring back records that this node has rejected or
     // dropped.
     if (record->signer_type() == records::SignerType::kRoot) replicator_.sync_all();
+    if (record->get_if<records::Removal>()) emit(AdminKeyRemoved{});
     if (type == kAdded && config_.hub) log(*record);
     if (type == kAdded && source == self_.id && record->get_if<records::Lease>()) {
       unannounced_.push_back(record);
@@ -111,6 +114,8 @@ void RecordService::log(const records::Record& record) {
     text = (revoked->is_wg_client ? "revoked WireGuard client " : "revoked ") +
            (revoked->name.empty() ? "" : revoked->name + " ") + revoked->id.text() +
            ", signed by " + name_of(record.signer);
+  } else if (const auto* client = record.get_if<records::WgClient>()) {
+    text = "enrolled WireGuard client " + client->name + ", signed by " + name_of(record.signer);
   } else if (const auto* removal = record.get_if<records::Removal>()) {
     text = "removed the admin key " + name_of(removal->admin);
   } else if (const auto* offboarding = record.get_if<records::Offboarding>()) {
@@ -331,7 +336,7 @@ void RecordService::handle_timeout(Instant now) {
   // Needs no timer of its own, since heartbeats are far more frequent.
   if (next_expiry_ <= now) {
     next_expiry_ = now + kRecordExpiryInterval;
-    authority_.remove_expired(wall(now));
+    if (collector_.collect(wall(now))) out_.store("held-since", collector_.write());
     commit(self_.id);
   }
   for (const Id& peer : replicator_.take_ready(now)) {

@@ -37,16 +37,11 @@ class AdministeredNetwork : public NodeTest {
   }
 
   void appoint(const std::string& name) {
-    auto& key = machines_.at(name)->identity.admin_key = records::SigningKey::generate(rng_);
-    at(name).admin_signer().set_key(key->clone());
-    EXPECT_TRUE(at(name).admin_keys().appoint(now(), *identity_.root_key,
-                                              crypto::derive_public_key(*key), name));
+    make_admin(*machines_.at(name), name);
     wait(3s);
   }
   void remove_admin(const std::string& on, const std::string& key, const RemovalOptions& options) {
-    const auto plan = at(on).admin_keys().plan_removal(key, options);
-    ASSERT_TRUE(plan) << plan.error().text;
-    EXPECT_TRUE(at(on).admin_keys().remove(now(), *identity_.root_key, *plan));
+    NodeTest::remove_admin(at(on), key, options);
   }
 
   // Only signs the records.
@@ -82,6 +77,15 @@ class AdministeredNetwork : public NodeTest {
     }
     if (identity.role == Role::kHub) config.hub = HubConfig{.public_endpoint = endpoint};
     machines_[label] = start(std::move(config), std::move(identity), endpoint, ++epoch_);
+  }
+  Result<records::WgClientState, Error> add_client(const std::string& name,
+                                                   const std::string& gateway = "hub",
+                                                   const std::string& by = "admin",
+                                                   const TenureOptions& tenure = {}) {
+    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+    auto added = at(by).admin().add_wg_client(now(), {name, key, id_of(gateway), {}, tenure});
+    wait(3s);
+    return added;
   }
   void stop(const std::string& name) { machines_.at(name)->host->down = true; }
   // Starts the machine from `backup`, or else from its disk.

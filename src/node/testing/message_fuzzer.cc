@@ -22,10 +22,9 @@ records::RecordPtr MessageFuzzer::hostile_record() {
   const Certificate theirs = forgery::certificate_of(other);
   const Key key = crypto::derive_public_key(me.identity);
   const Policy deny_all{acl::Rules(1)};
-  const wire::RouteAdvertisement routes{
-      {kAllIpv4, Prefix::host(theirs.ipv6())}, rng_.u64(), {{theirs.name, {theirs.ipv6()}}}};
+  const wire::RouteAdvertisement routes{{kAllIpv4, Prefix::host(theirs.ipv6())}, {other.id()}};
   const Body all[] = {
-      Appointment{key, "mallory", me.id()},
+      Appointment{key, "mallory", me.id(), theirs.settings()},
       KeptRecords{},
       Removal{theirs.invitation->signer, {}, {}},
       Invitation{.key = key, .predecessors = {Id(Role::kPeer, other.id().uuid())}},
@@ -41,10 +40,12 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       StoreLocation{{2, {}, me.id()}},
       Ownership{Id(Role::kPeer, other.id().uuid()), Owner{"mallory"}, 1},
       Offboarding{{"mallory"}},
+      WgClient{theirs.session, me.id(), theirs.name, theirs.grant().ipv4},
+      Tombstones{{Id(Role::kPeer, other.id().uuid())}, {theirs.name}, {rng_.u64()}},
+      Summary{rng_.u64(), {theirs.invitation->hash}},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
-      ClientGrants{{rng_.array<20>()}},
       Routes{random_identity().chain, routes},
       Departure{other.chain}};
   static_assert(std::extent_v<decltype(all)> == std::variant_size_v<Body>);
@@ -175,9 +176,9 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
 
 void MessageFuzzer::kv_request(Impostor& to) {
   const kv::Operation all[] = {
-      kv::Probe(),    kv::Get{"a"},  kv::Scan(), kv::Changes{"", rng_.u64()},
-      kv::Write{"a"}, kv::Inspect(), kv::Stop(), kv::Dump(),
-      kv::Load()};
+      kv::Probe(),    kv::Get{"a"},       kv::Scan(), kv::Changes{"", rng_.u64()},
+      kv::Write{"a"}, kv::Inspect(),      kv::Stop(), kv::Dump(),
+      kv::Load(),     kv::ResetFence{"a"}};
   to.send(wire::ControlType::kKvRequest,
           kv::encode(kv::Request{
               {rng_.u64(), 1}, {.hub = random_identity().id()}, all[rng_.index(std::size(all))]}));

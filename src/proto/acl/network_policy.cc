@@ -89,11 +89,11 @@ std::string route_problem(const NetworkPolicy& policy) {
     }
     for (const PrincipalSelector& node : policy.expand(route.nodes)) {
       if (!node.is_for_members() && node.kind != SelectorKind::kAny)
-        return "a route's nodes must be names, Ids, tags or *, not " + node.text;
+        return "a route's nodes must be names, Ids, tags, owners or *, not " + node.text;
     }
     // With *, any member could take the traffic by advertising the range.
     for (const PrincipalSelector& router : policy.expand(route.via)) {
-      if (!router.is_for_members())
+      if (!router.is_for_members() || router.kind == SelectorKind::kOwner)
         return "a route's via must be names, Ids or tags, not " + router.text;
       count += route.ranges.size();
     }
@@ -152,7 +152,6 @@ Selectors NetworkPolicy::expand(const Selectors& list) const {
       out.push_back(selector);
     }
   }
-  for (PrincipalSelector& selector : out) selector.needs_approval = true;
   return out;
 }
 
@@ -180,7 +179,7 @@ std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
     if (!any_matches(expand(route.nodes), node) || any_matches(routers, node)) continue;
     for (const Prefix& range : route.ranges) {
       for (const PrincipalSelector& router : routers) {
-        const AcceptRule rule{.range = range, .via = router.text, .needs_approval = true};
+        const AcceptRule rule{.range = range, .via = router.text};
         if (std::ranges::count(out, rule) == 0) out.push_back(rule);
       }
     }

@@ -1,6 +1,7 @@
 #include "proto/records/audit.h"
 
 #include "base/rfc3339.h"
+#include "proto/records/wg_client.h"
 
 namespace ginnel::records {
 namespace {
@@ -120,7 +121,6 @@ class AuditReplay {
       : authority_(authority) {
     for (const RecordPtr& record : authority.all<Revocation>())
       first_names_[record->as<Revocation>().id] = record->as<Revocation>().name;
-    // Advertisements are not used, or a gateway could rewrite the history of its clients.
     for (const AuditEvent& event : events) {
       const Naming* naming = event.record ? event.record->get_if<Naming>() : nullptr;
       if (naming && authority.stands(*event.record)) first_names_.emplace(naming->id, naming->name);
@@ -248,12 +248,20 @@ class AuditReplay {
   std::string describe(const Invitation& x) {
     set_tags(entry_.id, x.tags);
     set_tenure(entry_.id, x.tenure);
+    if (x.ipv4) set(entry_.id, "address", x.ipv4->text());
     set(entry_.id, "token expiry", date_value(x.expiry));
     values_[entry_.id]["state"] = "issued";
     const std::string role = x.role == Role::kHub ? "hub" : x.is_ephemeral ? "ephemeral" : "peer";
     return "invite " + role + (x.name.empty() ? "" : " " + x.name) +
            (x.predecessors.empty() ? "" : " (replacement)") +
            (x.uses == 1 ? "" : " (" + std::to_string(x.uses) + " uses)");
+  }
+  std::string describe(const WgClient& x) {
+    const Id id = id_of(x, authority_.network());
+    set(id, "name", x.name);
+    set_tags(id, x.tags);
+    set_tenure(id, x.tenure);
+    return "wg export " + x.name + " via " + name_of(x.gateway);
   }
   std::string describe(const Cancellation& x) {
     set(x.invitation, "state", "canceled");
@@ -292,6 +300,9 @@ class AuditReplay {
     return "tag " + name_of(x.id) + (x.owner ? " --owner" : "") + (x.end ? " --until" : "");
   }
   std::string describe(const Offboarding& x) { return "revoke --owner " + x.owner.name; }
+  std::string describe(const Tombstones& x) {
+    return "compact the records of " + std::to_string(x.ids.size()) + " former nodes";
+  }
   std::string describe(const Policy& x) {
     std::string out = policy_command(x);
     set_policy(x);

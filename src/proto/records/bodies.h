@@ -2,6 +2,7 @@
 #pragma once
 #include <tuple>
 #include <variant>
+#include "crypto/sign.h"
 #include "proto/acl/network_policy.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/route_advertisement.h"
@@ -37,11 +38,21 @@ using Checkpoint = std::vector<Watermark>;
 
 // --- Signed by the root key
 
+// Fixed when the network is created.
+struct NetworkSettings {
+  std::string name;
+  Prefix overlay_v4;
+  static auto fields(auto& x) {
+    return std::tie(x.name, x.overlay_v4.address, x.overlay_v4.length);
+  }
+};
+
 struct Appointment {
   Key admin;
   std::string name;
-  Id holder;  // the node that has the key, and therefore receives the history
-  static auto fields(auto& x) { return std::tie(x.admin, x.name, x.holder); }
+  Id holder;                // the node that has the key, and therefore receives the history
+  NetworkSettings network;  // repeated here, so that it is part of every certificate
+  static auto fields(auto& x) { return std::tie(x.admin, x.name, x.holder, x.network); }
 };
 
 // Part of a Removal's list.
@@ -86,7 +97,8 @@ struct Invitation {
   bool is_ephemeral = false;
   std::uint32_t uses = 1;
   std::uint64_t expiry = 0;
-  std::string name{};  // empty allows any
+  std::string name{};             // empty allows any
+  std::optional<Address> ipv4{};  // if set, no lease can assign another
   std::vector<wire::Tag> tags{};
   std::vector<Id> predecessors{};  // oldest first; the last one is the node to replace
   Tenure tenure{};                 // of its nodes
@@ -96,8 +108,8 @@ struct Invitation {
     return is_ephemeral ? kEphemeralLeaseLifetime : kLeaseLifetime;
   }
   static auto fields(auto& x) {
-    return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.tags, x.predecessors,
-                    x.tenure, x.checkpoint);
+    return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.ipv4, x.tags,
+                    x.predecessors, x.tenure, x.checkpoint);
   }
 };
 
@@ -133,7 +145,7 @@ struct Tagging {
   static auto fields(auto& x) { return std::tie(x.id, x.set, x.removed); }
 };
 
-// Sets the name of a node, and lets the policy select it, or a WireGuard client, by that name.
+// Sets the name of a node, and lets it hold that name even if the policy relies on it.
 struct Naming {
   Id id;
   std::string name;
@@ -204,6 +216,37 @@ struct Offboarding {
   static auto fields(auto& x) { return std::tie(x.owner); }
 };
 
+// A device that runs standard WireGuard, and reaches the network through one node. See wg_client.h.
+struct WgClient {
+  crypto::SessionPublic key{};
+  Id gateway{};
+  std::string name{};
+  Address ipv4{};
+  std::vector<wire::Tag> tags{};
+  Tenure tenure{};
+  static auto fields(auto& x) {
+    return std::tie(x.key, x.gateway, x.name, x.ipv4, x.tags, x.tenure);
+  }
+};
+
+// What remains of former peers and WireGuard clients. See retention.h.
+struct Tombstones {
+  static constexpr std::size_t kEntriesMax = 512;  // of each list
+  std::vector<Id> ids{};                           // revoked
+  std::vector<std::string> names{};                // retired
+  // Of the signer's records that this one replaces. Checkpoints go on counting them.
+  std::vector<std::uint64_t> versions{};
+  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.versions); }
+};
+
+// Keeps the signer's chain connected once its obsolete records up to `through` are collected.
+struct Summary {
+  static constexpr std::size_t kAncestorsMax = 2048;  // a longer list takes several records
+  std::uint64_t through = 0;                          // a version
+  std::vector<Hash> ancestors{};                      // those that are not obsolete
+  static auto fields(auto& x) { return std::tie(x.through, x.ancestors); }
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -254,13 +297,6 @@ struct HubInfo {
   friend bool operator==(const HubInfo&, const HubInfo&) = default;
 };
 
-// The WireGuard clients that were the first to claim their names and addresses at the hub.
-struct ClientGrants {
-  static constexpr std::size_t kClaimsMax = 4096;
-  std::vector<Hash> claims;
-  static auto fields(auto& x) { return std::tie(x.claims); }
-};
-
 // --- Signed by a node. The certificate shows that the signer is a member.
 
 struct Routes {
@@ -276,10 +312,10 @@ struct Departure {
 };
 
 // The index is the kind on the wire. A kind comes after those that it depends on.
-using Body =
-    std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
-                 Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
-                 Ownership, Offboarding, Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
+using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                          Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery,
+                          StoreLocation, Ownership, Offboarding, WgClient, Tombstones, Summary,
+                          Lease, UseCount, HubInfo, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

@@ -20,21 +20,24 @@ namespace {
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
     "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
     "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
-    "recovery",    "store",   "ownership", "offboarding", "lease",        "uses",
-    "hub",         "grants",  "routes",    "departure"};
+    "recovery",    "store",   "ownership", "offboarding", "client",       "tombstones",
+    "summary",     "lease",   "uses",      "hub",         "routes",       "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
 // The constraints that the encoding does not express.
 struct LimitCheck {
-  bool operator()(const Appointment& x) const { return wire::is_valid_name(x.name); }
+  bool operator()(const Appointment& x) const {
+    return wire::is_valid_name(x.name) && wire::is_valid_name(x.network.name) &&
+           wire::is_ipv4_range(x.network.overlay_v4);
+  }
   bool operator()(const KeptRecords& x) const { return x.hashes.size() <= kHashesPerRecordMax; }
   bool operator()(const Removal& x) const { return x.kept.size() <= kHashesPerRecordMax; }
   bool operator()(const Tenure& x) const {
-    return (x.owner == Owner() || is_valid_owner(x.owner.name)) && x.end <= kSecondsMax;
+    return (x.owner == Owner() || wire::is_valid_owner(x.owner.name)) && x.end <= kSecondsMax;
   }
   bool operator()(const Ownership& x) const { return !x.id.is_hub() && (*this)(x.applied_to({})); }
-  bool operator()(const Offboarding& x) const { return is_valid_owner(x.owner.name); }
+  bool operator()(const Offboarding& x) const { return wire::is_valid_owner(x.owner.name); }
   bool operator()(const Invitation& x) const {
     const bool is_permanent_peer = x.role == Role::kPeer && !x.is_ephemeral;
     return x.uses > 0 && is_name_or_empty(x.name) && wire::are_valid_tags(x.tags) &&
@@ -47,7 +50,9 @@ struct LimitCheck {
   bool operator()(const Confirmation& x) const {
     return x.enrollments.size() <= kHashesPerRecordMax;
   }
-  bool operator()(const Revocation& x) const { return is_name_or_empty(x.name); }
+  bool operator()(const Revocation& x) const {
+    return is_name_or_empty(x.name) && !(x.is_wg_client && x.id.is_hub());
+  }
   bool operator()(const Tagging& x) const {
     return wire::are_valid_tags(x.set) && x.removed.size() <= wire::kTagsMax;
   }
@@ -60,6 +65,11 @@ struct LimitCheck {
            std::max(x.current.generation, x.successor.value_or(x.current).generation) <=
                StoreAddress::kGenerationMax;
   }
+  bool operator()(const Tombstones& x) const {
+    return std::max({x.ids.size(), x.names.size(), x.versions.size()}) <= Tombstones::kEntriesMax &&
+           std::ranges::none_of(x.ids, &Id::is_hub);
+  }
+  bool operator()(const Summary& x) const { return x.ancestors.size() <= Summary::kAncestorsMax; }
   bool operator()(const Lease& x) const {
     return x.ipv4.is_v4() &&
            std::max({x.enrolled_at, x.expiry, x.contestable_until}) <= kSecondsMax;
@@ -68,8 +78,9 @@ struct LimitCheck {
     return std::max(x.endpoints.size(), x.hosts.size()) <= kHubEndpointsMax &&
            std::ranges::all_of(x.hosts, wire::is_host_port);
   }
-  bool operator()(const ClientGrants& x) const {
-    return x.claims.size() <= ClientGrants::kClaimsMax;
+  bool operator()(const WgClient& x) const {
+    return wire::is_valid_name(x.name) && x.ipv4.is_v4() && wire::are_valid_tags(x.tags) &&
+           (*this)(x.tenure);
   }
   bool operator()(const auto&) const { return true; }
 };
@@ -85,11 +96,6 @@ ByteVector enrollment_signing_input(const Enrollment& x) {
 }
 
 }  // namespace
-
-bool is_valid_owner(std::string_view name) {
-  return !name.empty() && name.size() <= wire::kNameBytesMax && name.find_first_of(".-_+@") != 0 &&
-         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+@") == name.npos;
-}
 
 std::uint64_t next_version(Wall wall, std::uint64_t last) {
   return std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(wall.ns, 0) / 1000), last + 1);

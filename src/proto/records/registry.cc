@@ -1,5 +1,7 @@
 #include "proto/records/registry.h"
 
+#include "proto/records/wg_client.h"
+
 namespace ginnel::records {
 
 std::optional<Member> Registry::find(const Id& id) const {
@@ -31,8 +33,10 @@ std::vector<Member> Registry::members() const {
   std::vector<Member> out;
   for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
     const auto membership = authority_.membership_of(lease);
-    if (membership && (out.empty() || out.back().id != membership->id()))
-      out.push_back(*find(membership->id()));
+    if (!membership) continue;
+    const Id id = membership->id();
+    if (authority_.tombstones().contains(id)) continue;
+    if (out.empty() || out.back().id != id) out.push_back(*find(id));
   }
   return out;
 }
@@ -41,40 +45,6 @@ std::vector<Member> Registry::find_name(std::string_view name) const {
   std::vector<Member> out = members();
   std::erase_if(out, [&](const Member& member) { return member.name != name; });
   return out;
-}
-
-std::vector<AdvertisedClient> Registry::wg_clients() const {
-  std::vector<AdvertisedClient> out;
-  for (const RecordPtr& record : authority_.all<Routes>()) {
-    const Provenance gateway = parse_certificate(record->as<Routes>().certificate)->provenance();
-    for (const wire::WgClient& client : record->as<Routes>().advertisement.wg_clients) {
-      const Id id = client.id(authority_.network(), gateway.id);
-      const auto member = find(client.creator);
-      const Provenance creator = member ? member->membership.provenance() : gateway;
-      Tenure tenure = authority_.tenure_of(id, {authority_.tenure_of(creator).owner});
-      bool is_revoked = authority_.is_revoked(id) || authority_.is_revoked(client.creator) ||
-                        authority_.is_offboarded(tenure.owner);
-      for (const Provenance& node : {creator, gateway}) {
-        tenure.end = std::ranges::min(tenure, authority_.tenure_of(node), {}, end_of).end;
-        is_revoked |= authority_.check(node) > Verdict::kUnconfirmed;
-      }
-      out.push_back({id, gateway.id, client, tenure, is_revoked});
-    }
-  }
-  return out;
-}
-
-std::vector<wire::WgClient> Registry::ended_clients(Wall wall) const {
-  std::vector<wire::WgClient> out;
-  for (const AdvertisedClient& entry : wg_clients()) {
-    if (!entry.is_revoked && end_of(entry.tenure) <= wall) out.push_back(entry.client);
-  }
-  return out;
-}
-
-bool Registry::has_ended_client(std::string_view name, Wall wall) const {
-  return std::ranges::any_of(ended_clients(wall),
-                             [&](const wire::WgClient& client) { return client.name == name; });
 }
 
 std::vector<Membership> Registry::leases_of(const Membership& membership) const {
@@ -98,17 +68,23 @@ std::set<Id> Registry::vouchers_of(const Membership& membership) const {
 }
 
 bool Registry::is_retired(std::string_view name, const Id& except) const {
+  if (authority_.tombstones().retires(name)) return true;
   for (const RecordPtr& record : authority_.all<Revocation>()) {
     const Revocation& revocation = record->as<Revocation>();
     if (revocation.retires_name && revocation.name == name) return true;
+  }
+  // A client can lose access through its gateway or owner, without a revocation of its own.
+  for (const RecordPtr& record : authority_.all<WgClient>()) {
+    const WgClient& client = record->as<WgClient>();
+    if (client.name == name && !authority_.is_revoked(id_of(client, authority_.network())))
+      return true;
   }
   std::set<Id> candidates;
   for (const RecordPtr& naming : authority_.all<Naming>()) {
     if (naming->as<Naming>().name == name) candidates.insert(naming->as<Naming>().id);
   }
-  for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
-    const auto membership =
-        lease->as<Lease>().enrollment.name == name ? authority_.membership_of(lease) : std::nullopt;
+  for (const RecordPtr& lease : authority_.set().leases_enrolled_as(name)) {
+    const auto membership = authority_.membership_of(lease);
     if (membership && !membership->terms().is_ephemeral) candidates.insert(membership->id());
   }
   return std::ranges::any_of(candidates, [&](const Id& id) {
@@ -131,16 +107,13 @@ bool Registry::is_reserved(std::string_view name, Wall wall) const {
 
 // Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
 std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
-  std::size_t out = 0;
-  const Key* last = nullptr;  // the leases of a node are adjacent
-  for (const RecordPtr& record : authority_.set().select(kind_of<Lease>())) {
+  std::set<Key> nodes;
+  for (const RecordPtr& record : authority_.set().leases_under(invitation)) {
     const Lease& lease = record->as<Lease>();
-    if (lease.enrollment.invitation != invitation || (last && *last == lease.enrollment.identity))
-      continue;
     if (hub && (record->signer != *hub || lease.sponsor)) continue;
-    last = &lease.enrollment.identity;
-    ++out;
+    nodes.insert(lease.enrollment.identity);
   }
+  std::size_t out = nodes.size();
   // A count is only a hub's word, so it is ignored where the leases are kept.
   const RecordPtr terms = authority_.current<Invitation>(invitation);
   if (!terms || !terms->as<Invitation>().is_ephemeral) return out;

@@ -11,7 +11,7 @@ namespace {
 constexpr Nanoseconds kRetryInterval = 50ms;
 constexpr Nanoseconds kRetryTimeout = 5s;
 // A thief may have revoked the hubs, which then have to be contacted again.
-constexpr Nanoseconds kRemovalDeliveryTimeout = 30s;
+constexpr Nanoseconds kRootDeliveryTimeout = 30s;
 constexpr Nanoseconds kInspectTimeout = 8s;
 constexpr Nanoseconds kTransferTimeout = 25s;
 
@@ -20,24 +20,21 @@ constexpr Nanoseconds kTransferTimeout = 25s;
 AdminApi::AdminApi(runtime::Engine& engine)
     : engine_(engine), node_(engine.node()), alarm_(engine.loop().add_alarm([this] {
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
-      })) {}
+      })) {
+  update_key_files(engine_);
+}
 
-void AdminApi::add_key(const json& body, const Done& done) {
+void AdminApi::publish(const json& body, const Done& done) {
   const Step await_history = [this]() -> Response {
-    if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return std::string();
+    if (node_.is_hub() || !has_key() || node_.replication().is_synced_with_a_hub())
+      return std::string();
     return Fail(Error{Errc::kHubUnreachable,
-                      "the key is saved here, but no hub has sent the network's history yet",
+                      "the change is saved here, but no hub has sent the network's history yet",
                       "ginnel hubs"});
   };
-  start({{make_step(admin::add_key, engine_, body), await_history}, done});
-}
-
-void AdminApi::rotate_key(const json& body, const Done& done) {
-  start({{make_step(admin::rotate_key, engine_, body)}, done});
-}
-
-void AdminApi::remove_key(const json& body, const Done& done) {
-  start({{make_step(admin::remove_key, node_, body)}, done, kRemovalDeliveryTimeout});
+  start({{make_step(publish_root_records, engine_, body), await_history},
+         done,
+         kRootDeliveryTimeout});
 }
 
 void AdminApi::run(const doc::Credentials& credentials, Step step, Done done) {
@@ -70,6 +67,7 @@ void AdminApi::transfer(const json& body, const Done& done) {
 
 void AdminApi::handle(const node::Event& event) {
   if (std::holds_alternative<node::RecordsDelivered>(event)) engine_.loop().set(alarm_, io::now());
+  if (std::holds_alternative<node::AdminKeyRemoved>(event)) update_key_files(engine_);
   const auto* completed = std::get_if<node::KvCompleted>(&event);
   if (!completed || !transfers_.contains(completed->call)) return;
   const Done done = transfers_.extract(completed->call).mapped();
@@ -109,7 +107,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
     job.awaits_delivery = records.pending_ticket() != ticket;
     if (!job.awaits_delivery) continue;
     if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
-    (void)read_admin_key(engine_);  // installs a new key
+    update_key_files(engine_);
   }
   if (io::now() - job.since < job.delivery_timeout) return std::nullopt;
   return Response(Fail(Error{

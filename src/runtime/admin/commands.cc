@@ -69,9 +69,9 @@ std::optional<doc::StillOwned> still_owned(const node::Node& node, const Id& rev
     if (member.id == revoked) owner = tenure.owner.name;
     if (member.verdict == records::Verdict::kValid) devices[tenure.owner.name].insert(member.name);
   }
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == revoked) owner = entry.tenure.owner.name;
-    if (!entry.is_revoked) devices[entry.tenure.owner.name].insert(entry.client.name);
+  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
+    if (client.id == revoked) owner = client.tenure.owner.name;
+    if (!client.is_revoked) devices[client.tenure.owner.name].insert(client.name);
   }
   if (owner.empty()) return {};
   const std::set<std::string> tokens = open_tokens(node, owner);
@@ -103,7 +103,7 @@ Result<doc::Revoked, Error> revoke_with(node::Node& node, const std::string& pee
     return other == *id || (member && member->verdict != records::Verdict::kValid);
   };
   for (const auto& [name, client] : clients.all()) {
-    if (is_lost(client.via) || is_lost(client.creator)) out.wg_clients.push_back(name);
+    if (is_lost(client.gateway)) out.wg_clients.push_back(name);
   }
   out.admin_keys = keys_of_former_members(node);
   out.still_owned = still_owned(node, *id);
@@ -172,11 +172,10 @@ doc::NodeAttributes attributes_of(const node::Node& node, const Id& id) {
     out.tenure = tenure_document(authority.tenure_of(member->membership.provenance()));
     return out;
   }
-  // The list of clients is rebuilt later.
-  const node::KnownWgClient* client = node.clients().find(name);
-  out.tags = tag_map(authority.retag(id, client ? client->tags : NodeTags()));
-  for (const records::AdvertisedClient& entry : node.registry().wg_clients()) {
-    if (entry.id == id) out.tenure = tenure_document(entry.tenure);
+  for (const records::WgClientState& client : records::wg_clients(authority)) {
+    if (client.id != id) continue;
+    out.tags = tag_map(client.tags);
+    out.tenure = tenure_document(client.tenure);
   }
   return out;
 }
@@ -187,12 +186,17 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const auto tenure = parse_tenure(request.tenure);
   if (!tenure) return Fail(tenure.error());
   if (request.ttl < 0s) return Fail(Error{Errc::kUsage, "cannot invite: the ttl is negative", ""});
+  const std::optional<Address> address = Address::parse(request.address);
+  if (!address && !request.address.empty())
+    return Fail(Error{Errc::kUsage, "cannot invite: " + request.address + " is not an IP address",
+                      "ginnel invite --help"});
   const node::InviteOptions options{
       .role = request.hub ? Role::kHub : Role::kPeer,
       .ttl = std::chrono::duration_cast<std::chrono::seconds>(request.ttl),
       .uses = request.uses,
       .tags = wire::to_tags(request.tags),
       .name = request.name,
+      .ipv4 = address,
       .is_ephemeral = request.ephemeral,
       .replace = request.replace,
       .tenure = *tenure};
@@ -228,7 +232,7 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
   const std::string& owner = request.owner;
   const auto members = registry.members();
   std::set<Id> clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
+  for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
     if (!entry.is_revoked) clients.insert(entry.id);
   }
   std::set<std::string> tokens = open_tokens(node);
@@ -243,8 +247,8 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
     if (const auto token = open_token_of(registry, member.id)) other_tokens.insert(token->id);
   }
   std::set<std::string> lost_clients;
-  for (const records::AdvertisedClient& entry : registry.wg_clients()) {
-    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.client.name);
+  for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
+    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.name);
   }
   return doc::Offboarded{.owner = owner,
                          .incomplete = done ? "" : done.error().text + "; " + done.error().hint,
@@ -334,6 +338,18 @@ Result<void, Error> start_store(node::Node& node, const doc::StorePlan& request)
   const auto plan = kv::parse_plan(request.plan);
   if (!plan) return Fail(local_api::malformed_request_error());
   return node.admin().start_store(io::now(), *plan);
+}
+
+Result<doc::StoreMessage, Error> sign_fence_reset(node::Node& node,
+                                                  const doc::FenceResetRequest& request) {
+  if (auto allowed = node.admin_signer().check("reset a fencing token"); !allowed)
+    return Fail(allowed.error());
+  kv::ResetFence reset{request.key, request.fence, request.revision};
+  if (auto valid = kv::validate(reset); !valid) return Fail(valid.error());
+  reset.signature = node.admin_signer().sign_bytes(reset.signing_input());
+  const auto location = node.authority().store_location().value_or(records::StoreLocation());
+  const ByteVector bytes = kv::encode(kv::Request{{}, location.current, std::move(reset)});
+  return doc::StoreMessage{.data = {std::string(as_string_view(bytes))}};
 }
 
 Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change) {

@@ -10,9 +10,8 @@ namespace ginnel::doc {
 // Fields of any request that signs records.
 struct Credentials {
   std::string passphrase;  // of the admin key
-  std::string root_key;    // base64
   std::optional<std::string> new_passphrase;
-  GINNEL_FIELDS(omit_empty(passphrase), omit_empty(root_key), omit_null(new_passphrase))
+  GINNEL_FIELDS(omit_empty(passphrase), omit_null(new_passphrase))
 };
 
 template <class Request>
@@ -42,11 +41,12 @@ struct InviteRequest {
   std::uint32_t uses = 1;
   std::map<std::string, std::string> tags;
   std::string name;
+  std::string address;
   bool ephemeral = false;
   std::string replace;
   TenureChange tenure;
-  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(ephemeral), omit_empty(replace),
-                flatten(tenure))
+  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(address), omit_empty(ephemeral),
+                omit_empty(replace), flatten(tenure))
 };
 
 struct NewToken {
@@ -192,9 +192,8 @@ struct Revoked {
   std::vector<std::string> wg_clients;
   std::vector<std::string> admin_keys;
   std::optional<StillOwned> still_owned;
-  std::string via;  // the remote gateway that has revoked its WireGuard client
   GINNEL_FIELDS(or_null(id), name, name_retired, open_token, unconfirmed, hubs, wg_clients,
-                admin_keys, still_owned, omit_empty(via))
+                admin_keys, still_owned)
 };
 
 struct OffboardRequest {
@@ -231,6 +230,13 @@ struct AdminKey {
   std::string node;
   std::string state;
   GINNEL_FIELDS(name, fingerprint, or_null(node), state)
+};
+
+// An encoded node::RootRequest, or the record list that was signed for it, in base64.
+struct RootMessage {
+  std::string request;
+  std::string records;
+  GINNEL_FIELDS(omit_empty(request), omit_empty(records))
 };
 
 struct AdminKeys {
@@ -279,10 +285,16 @@ struct KeyRemoval {
   std::size_t kept = 0;
   std::vector<AuditRecord> voided;
   std::vector<std::string> lose_access;
+  std::vector<std::string> open_tokens;     // their nodes do not wait for the removal
+  std::vector<std::string> name_conflicts;  // names that several members then have
+  bool store_stopped = false;
+  bool recovery_voided = false;
   bool synced = false;
-  bool done = false;  // false for a preview
+  bool done = false;  // set by the CLI
   AdminKey key;
-  GINNEL_FIELDS(kept, voided, lose_access, synced, done, flatten(key))
+  RootMessage root;  // empty for a preview
+  GINNEL_FIELDS(kept, voided, lose_access, open_tokens, name_conflicts, store_stopped,
+                recovery_voided, synced, done, flatten(key), flatten(root))
 };
 
 // ---- hubs and the key-value store ----
@@ -310,6 +322,13 @@ struct StorePlan {
   std::string from;
   std::string to;
   GINNEL_FIELDS(plan, from, to)
+};
+
+struct FenceResetRequest {
+  std::string key;
+  std::uint64_t fence = 0;
+  std::uint64_t revision = 0;  // of the store; the key must not have changed since
+  GINNEL_FIELDS(key, fence, revision)
 };
 
 // An encoded kv::Request or kv::Response.

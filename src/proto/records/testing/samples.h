@@ -1,6 +1,7 @@
 // A fixed network with a valid record of every kind, for test vectors and fuzz corpora.
 #pragma once
 #include "crypto/dh.h"
+#include "crypto/sign.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/records/authority.h"
 
@@ -28,7 +29,9 @@ struct Samples {
         .routes = {{selectors("*"), {Prefix::host(host)}, selectors("alice")}},
         .tests = {{subjects("role=ops"), subjects("db"), {acl::Service::ip(acl::kTcp, 22)}, {}}},
         .dns = {{{"printer", {host}}}, {{"wiki", "alice"}}, {{"corp.example", {{host, 53}}}}}};
-    const RecordPtr appointment = add(root, Appointment{derive_public_key(admin), "hub-a", hub_id});
+    const NetworkSettings settings{"home", *Prefix::parse("10.66.0.0/16")};
+    const RecordPtr appointment =
+        add(root, Appointment{derive_public_key(admin), "hub-a", hub_id, settings});
     const RecordPtr direct = add(admin, Invitation{derive_public_key(hub), Role::kHub});
     add(hub, lease(sign_enrollment(*direct, hub, hub, "hub-a"), 1));
     const RecordPtr invitation =
@@ -55,13 +58,19 @@ struct Samples {
     add(admin, StoreLocation{{1, {}, hub_id}, StoreAddress{2, {1, 2, 3, 4}}});
     add(admin, Ownership{node_id, Owner{"anna", 1}, kTime + 86400});
     add(admin, Offboarding{{"anna", 0}});
+    add(admin, WgClient{derive_public_key(secret<crypto::SessionSecret>(0x35)),
+                        hub_id,
+                        "phone",
+                        Address::v4(10, 66, 0, 9),
+                        {{"role", "ops"}},
+                        {{"anna", 1}, kTime + 86400}});
+    add(admin, Tombstones{{Id(Role::kPeer, {2})}, {"eve"}, {kTime * 1'000'000 - 1}});
+    add(admin, Summary{kTime * 1'000'000 + 1, {direct->hash}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},
                      {"hub.example.net:7700"}});
-    add(hub, ClientGrants{{Hash{2}}});
-    add(node,
-        Routes{certificate, {{Prefix::host(host)}, 2, {{"phone", {Address::v4(10, 66, 0, 9)}}}}});
+    add(node, Routes{certificate, {{Prefix::host(host)}, {Id(Role::kPeer, {2})}}});
     add(node, Departure{certificate});
   }
 
