@@ -37,7 +37,8 @@ Result<std::string, Error> prompt_passphrase(const Context& context, const std::
 AdminClient::AdminClient(const Context& context, const Arguments& arguments,
                          doc::Credentials credentials)
     : context_(context), arguments_(arguments), credentials_(std::move(credentials)) {
-  credentials_.passphrase = passphrase_variable(context, "GINNEL_PASSPHRASE");
+  if (credentials_.passphrase.empty())
+    credentials_.passphrase = passphrase_variable(context, "GINNEL_PASSPHRASE");
 }
 
 Result<std::string, Error> AdminClient::post(const char* target, doc::Field request) {

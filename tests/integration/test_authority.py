@@ -3,8 +3,11 @@ import base64
 import contextlib
 import json
 import shutil
+import select
 import signal
+import socket
 import subprocess
+import threading
 from pathlib import Path
 
 import pytest
@@ -217,6 +220,58 @@ def test_removed_key_is_deleted(hub):
     assert warns_of_keys(hub)
     hub.up()
     assert not key.exists() and not warns_of_keys(hub)
+
+
+@contextlib.contextmanager
+def compromised(node, daemon, *replacements):
+    """Relays the local API of `node` to `daemon`, and replaces bytes in both directions."""
+    path, = Path(node.dir).rglob("*.sock")
+    moved = path.rename(path.with_suffix(".real"))
+    target = moved if daemon is node else next(Path(daemon.dir).rglob("*.sock"))
+
+    def relay(client):
+        with client, socket.socket(socket.AF_UNIX) as server, contextlib.suppress(OSError):
+            server.connect(str(target))
+            while data := (source := select.select([client, server], [], [])[0][0]).recv(1 << 20):
+                for old, new in replacements:
+                    data = data.replace(old.encode(), new.encode())
+                (server if source is client else client).sendall(data)
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                relay(listener.accept()[0])
+
+    with socket.create_server(str(path), family=socket.AF_UNIX) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        yield
+        listener.shutdown(socket.SHUT_RDWR)
+    moved.rename(path)
+
+
+def test_root_key_signs_only_for_the_intended_key(hub):
+    def keys():
+        return [key for key in json.loads(hub.run("admin", "ls", "--json"))["admins"] if key["name"] == name]
+
+    name, root = "key-of-my-laptop", ("--root-key", root_key(hub))  # as long as a fingerprint
+    laptop = start_peer(hub.program, hub.workdir, "laptop", hub.run("invite"))
+    laptop.run("admin", "add", "--name", name, *root)
+    with compromised(laptop, hub):
+        assert "something else" in laptop.call("admin", "add", "--replace", *root).stderr
+    laptop.run("admin", "add", "--replace", *root)
+    laptop.run("invite")
+    wait_for("the rotation", lambda: len(keys()) == 2)
+    new, old = (key["fingerprint"] for key in sorted(keys(), key=lambda key: key["state"]))
+
+    remove = ("admin", "remove", name, "--keep-none", "--yes", *root)
+    earlier_key = [(f'"fingerprint":"{old}"', f'"fingerprint":"{new}"'), ('"removed"', '"active" '), (name, old)]
+    for replacements in (earlier_key, [('"keep_all":false', '"keep_all":true ')]):
+        with compromised(hub, hub, *replacements):
+            assert "something else" in hub.call(*remove).stderr
+    assert new in hub.run(*remove)
+    hub.run("admin", "remove", old, "--keep-all", *root)
+    hub.run("admin", "remove", "hub-a", "--keep-all", *root)
+    assert "already removed" in hub.call("admin", "remove", "hub-a", "--keep-all", *root).stderr
 
 
 def test_network_created_on_a_laptop(ginnel, workdir):

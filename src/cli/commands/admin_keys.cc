@@ -17,6 +17,7 @@ constexpr const char* kNewPassphrase = "GINNEL_NEW_PASSPHRASE";
 struct UnlockedKey {
   records::SigningKey key;
   std::string comment;
+  std::string passphrase;
 };
 
 Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string& path,
@@ -28,7 +29,7 @@ Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string&
     passphrase = prompt_passphrase(context, "Passphrase of " + path);
   auto key = passphrase ? file->unlock(*passphrase) : Fail(passphrase.error());
   if (!key) return Fail(key.error());
-  return UnlockedKey{*std::move(key), file->comment()};
+  return UnlockedKey{*std::move(key), file->comment(), *passphrase};
 }
 
 Result<UnlockedKey, Error> unlock_root_key(const Context& context, const Arguments& arguments) {
@@ -41,6 +42,14 @@ Result<UnlockedKey, Error> unlock_root_key(const Context& context, const Argumen
                         "pass its file with --root-key FILE"});
   }
   return unlock_key(context, path, kRootPassphrase);
+}
+
+Result<UnlockedKey, Error> unlock_admin_key(const Context& context, const Arguments& arguments) {
+  const auto path = state_paths(context, arguments).state / store::kAdminKeyFile;
+  if (std::error_code error; !std::filesystem::exists(path, error) && !error)
+    return Fail(Error{Errc::kDenied, arguments.command + ": this node has no admin key",
+                      "ginnel admin add"});
+  return unlock_key(context, path.string(), "GINNEL_PASSPHRASE");
 }
 
 // The daemon gets only the signed records. Returns its response.
@@ -83,16 +92,23 @@ std::string records_table(const std::vector<doc::AuditRecord>& list) {
 
 Outcome run_admin_add(Context& context, const Arguments& arguments) {
   using enum node::RootIntent::Action;
-  const node::RootIntent intent{arguments.has("--replace") ? kRotate : kAdd,
-                                arguments.get("--name")};
+  const doc::AddKeyRequest body{arguments.get("--name")};
+  node::RootIntent intent{kAdd, body.name};
   const auto root = unlock_root_key(context, arguments);
   if (!root) return Fail(root.error());
   doc::Credentials credentials;
   if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
     credentials.new_passphrase = given;
+  if (arguments.has("--replace")) {
+    // The daemon can write the file, so only the private key proves which key this node holds.
+    const auto old = unlock_admin_key(context, arguments);
+    if (!old) return Fail(old.error());
+    intent = {kRotate, node::AdminKeys::fingerprint(crypto::derive_public_key(old->key))};
+    credentials.passphrase = old->passphrase;
+  }
   const char* target = intent.action == kRotate ? "/v1/admin/rotate" : "/v1/admin/add";
   const auto request = doc::decode_response<doc::RootMessage>(
-      AdminClient(context, arguments, credentials).post(target, doc::AddKeyRequest{intent.name}));
+      AdminClient(context, arguments, credentials).post(target, body));
   if (!request) return Fail(request.error());
   const auto added = sign_and_publish(context, arguments, *root, *request, intent);
   return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
@@ -140,13 +156,19 @@ Outcome run_admin_remove(Context& context, const Arguments& arguments) {
   auto plan = doc::decode_response<doc::KeyRemoval>(
       AdminClient(context, arguments).post("/v1/admin/remove", body));
   if (!plan) return Fail(plan.error());
+  if (plan->key.state == "removed" && body.name != plan->key.fingerprint)
+    return Fail(Error{Errc::kUsage, "admin remove: the key " + body.name + " is already removed",
+                      "to correct that removal, use its fingerprint from `ginnel admin ls`"});
   const doc::RootMessage request = std::exchange(plan->root, {});
   plan->done = !request.request.empty();
   if (plan->done) {
-    const auto removed = doc::decode_response<doc::AdminKey>(sign_and_publish(
-        context, arguments, *root, request, {node::RootIntent::Action::kRemove, body.name}));
+    if (!admin::is_removal_as_shown(request, plan->key, body))
+      return Fail(Error{Errc::kDenied, "the node has asked the root key to sign something else",
+                        "it may be compromised; run this on another node"});
+    const auto removed = sign_and_publish(context, arguments, *root, request,
+                                          {node::RootIntent::Action::kRemove, body.name});
     if (!removed) return Fail(removed.error());
-    plan->key = *removed;
+    plan->key.state = "removed";
   }
   const auto removal =
       print_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
@@ -221,10 +243,8 @@ Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
   std::error_code error;
   // Replacing a symbolic link would leave its target unencrypted.
   const auto target = std::filesystem::canonical(path, error);
-  if (!is_root && error == std::errc::no_such_file_or_directory)
-    return Fail(
-        Error{Errc::kDenied, "admin passphrase: this node has no admin key", "ginnel admin add"});
-  const auto old = unlock_key(context, path, is_root ? kRootPassphrase : "GINNEL_PASSPHRASE");
+  const auto old =
+      is_root ? unlock_key(context, path, kRootPassphrase) : unlock_admin_key(context, arguments);
   if (!old) return Fail(old.error());
   const auto passphrase = arguments.has("--remove") ? std::string() : choose_passphrase(context);
   if (!passphrase) return Fail(passphrase.error());
@@ -307,8 +327,8 @@ std::vector<Command> admin_key_commands() {
        .run = run_admin_remove,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
-                "there are any. Run it again to correct a mistake. The node that holds the key "
-                "deletes it."},
+                "there are any. To correct a mistake, run it again with the fingerprint. The node "
+                "that holds the key deletes it."},
       {.name = "admin ls",
        .summary = "List the admin keys",
        .examples = {"ginnel admin ls"},

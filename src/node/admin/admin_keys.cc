@@ -17,10 +17,15 @@ bool is_intended(const RootRequest& request, const RootIntent& intent) {
   if (proof->signer != records::root_key(request.network) ||
       !proof->has_valid_signature(request.network))
     return false;
+  const std::string fingerprint = AdminKeys::fingerprint(removed->admin);
   if (intent.action == RootIntent::Action::kRotate)
-    return added && added->name == removed->name && added->holder == removed->holder;
-  return !added &&
-         (intent.name == removed->name || intent.name == AdminKeys::fingerprint(removed->admin));
+    return intent.name == fingerprint && added && added->name == removed->name &&
+           added->holder == removed->holder;
+  // A key may have been named after the fingerprint of another.
+  const bool is_fingerprint =
+      intent.name.size() == fingerprint.size() &&
+      intent.name.find_first_not_of("0123456789abcdef") == std::string::npos;
+  return !added && intent.name == (is_fingerprint ? fingerprint : removed->name);
 }
 
 }  // namespace

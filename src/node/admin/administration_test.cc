@@ -38,6 +38,18 @@ TEST_F(AdministrationTest, RootKeySignsOnlyWhatItsHolderAskedFor) {
   false_name.name = "hub";
   renamed.removed_appointment = sign(machines_["hub-b"]->identity.identity, false_name)->bytes;
   EXPECT_FALSE(is_signed(renamed, {kRemove, "hub"}));
+
+  const std::string fingerprint = AdminKeys::fingerprint(plan.admin), other(16, 'a');
+  RootRequest rotation = both;
+  rotation.appointment->holder = id_of("admin");
+  EXPECT_TRUE(is_signed(rotation, {kRotate, fingerprint}));
+  for (const std::string& key : {other, std::string("admin"), std::string()})
+    EXPECT_FALSE(is_signed(rotation, {kRotate, key})) << key;
+
+  make_admin(*machines_["hub-b"], fingerprint);
+  const records::Key decoy = crypto::derive_public_key(*machines_["hub-b"]->identity.admin_key);
+  EXPECT_TRUE(is_signed(removal, {kRemove, fingerprint}));
+  EXPECT_FALSE(is_signed(keys.request_removal({decoy, {}, {}}).value(), {kRemove, fingerprint}));
 }
 
 TEST_F(AdministrationTest, RevocationTakesEffectWithinOneSecond) {

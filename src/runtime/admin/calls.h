@@ -51,6 +51,9 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
 Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
                                              const doc::RootMessage& message,
                                              const node::RootIntent& intent);
+// Whether `message` concerns the key that is shown, and keeps no more than --keep-none allows.
+bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& shown,
+                         const doc::RemoveKeyRequest& body);
 // Returns the key that was appointed, or else the one that was removed.
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message);

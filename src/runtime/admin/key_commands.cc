@@ -222,6 +222,18 @@ Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
   return doc::RootMessage{.records = crypto::to_base64(records::encode_records(*list))};
 }
 
+bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& shown,
+                         const doc::RemoveKeyRequest& body) {
+  const auto request = records::decode<node::RootRequest>(decode_base64(message.request));
+  const auto is_listed = [&](const records::Hash& hash) {
+    return std::ranges::count(body.keep, records::short_id(hash)) > 0;
+  };
+  return request && request->removal &&
+         node::AdminKeys::fingerprint(request->removal->admin) == shown.fingerprint &&
+         (body.keep_all || !body.last_good.empty() ||
+          std::ranges::all_of(request->kept, is_listed));
+}
+
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message) {
   const std::vector<records::RecordPtr> list =
