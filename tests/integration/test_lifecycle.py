@@ -12,10 +12,12 @@ import time
 
 import pytest
 
-from support.daemon import Daemon, join, start_peer
+from support.daemon import Daemon, disable_tun, join, start_peer
 from support.polling import wait_until
+from support.ports import free_port
 
 DAY = 86400
+EXPORT = ("wg", "export", "--endpoint", "vpn.example.org:7700")
 
 
 def nodes(hub, *filters):
@@ -144,6 +146,32 @@ def test_replacement_keeps_addresses_and_permissions(hub):
         is_allowed = wait_until(lambda: new.call("req", "hub-a", "echo", "hi").stdout.strip() == "hi")
         responder.terminate()
     assert is_allowed
+
+
+def test_replacing_a_gateway_warns_about_its_clients(hub):
+    old = start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
+    assert wait_until(lambda: hub.call(*EXPORT, "phone", "--via", "db").returncode == 0)
+    hub.run(*EXPORT, "tablet")
+    invited = hub.call("invite", "--replace", old.status()["self"]["id"])
+    assert "WireGuard client phone" in invited.stderr and "tablet" not in invited.stderr
+    old.shut_down()
+    start_peer(hub.program, hub.workdir, "reinstalled", invited.stdout)
+    assert not hub.call("invite", "--replace", "db").stderr
+    assert wait_until(lambda: hub.call(*EXPORT, "phone", "--via", "db").returncode == 0)
+
+
+def test_open_token_holds_its_address_in_a_full_range(ginnel, workdir):
+    hub, address = Daemon(ginnel, f"{workdir}/hub"), f"127.0.0.1:{free_port()}"
+    hub.run("init", "--hub", "--listen", address, "--public", address, "--cidr", "10.9.0.0/30")
+    disable_tun(hub)
+    hub.up()
+    last, = {"10.9.0.1", "10.9.0.2"} - set(hub.run("ip").split())
+    token = hub.run("invite", "--address", last)
+    assert "reserved for the token" in hub.call("invite", "--address", last).stderr
+    assert "no free address" in hub.call(*EXPORT, "phone").stderr
+    other = Daemon(ginnel, f"{workdir}/other").call("join", "--token-file", "-", "--name", "other", input=hub.run("invite"))
+    assert "no free address" in other.stderr
+    assert last in start_peer(ginnel, workdir, "db", token).run("ip").split()
 
 
 def test_warning_and_readmission(hub, skew_library):

@@ -181,9 +181,9 @@ std::vector<Command> admin_commands() {
        .notes =
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
            "command warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. "
-           "Reusing its name takes `ginnel invite --name NAME`. WireGuard clients that it created "
-           "are revoked too. Revoking a hub leaves the nodes that no other hub vouches for "
-           "unconfirmed. A gateway needs no admin key to revoke its own WireGuard clients.",
+           "Reusing its name takes `ginnel invite --name NAME`. Revoking a gateway also revokes "
+           "its WireGuard clients. Revoking a hub leaves the nodes that no other hub vouches for "
+           "unconfirmed. In a shared-secret network, a gateway revokes its own WireGuard clients.",
        .standalone = {"--owner"}},
   };
   for (Command& command : admin_key_commands()) out.push_back(std::move(command));

@@ -198,8 +198,15 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                              .replace = arguments.get("--replace"),
                              .tenure = *tenure};
   if (*ttl) request.ttl = std::chrono::round<Nanoseconds>(std::chrono::duration<double>(**ttl));
-  return show_as_admin<doc::NewToken>(context, arguments, "/v1/invite", request,
-                                      [](const auto& created) { return created.token + "\n"; });
+  const auto created = print_response<doc::NewToken>(
+      context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
+      [](const auto& shown) { return shown.token + "\n"; });
+  if (!created) return Fail(created.error());
+  for (const std::string& name : created->wg_clients)
+    print_note(context, arguments,
+               "using this token revokes the WireGuard client " + name +
+                   "; afterward, repeat its `ginnel wg export`");
+  return 0;
 }
 
 constexpr std::size_t kTokenFileMax = 64 * 1024;
@@ -527,7 +534,8 @@ std::vector<Command> setup_commands() {
                             "the nodes store nothing, and vanish a minute after going offline"},
                        {.name = "--replace",
                         .value = "NODE",
-                        .description = "the new node takes over NODE's name, addresses and tags"},
+                        .description = "the new node takes over NODE's name, addresses and tags; "
+                                       "NODE's WireGuard clients are revoked"},
                        {.name = "--tag",
                         .value = "K=V",
                         .description = "ACL tag for the new nodes",

@@ -375,7 +375,11 @@ TEST_F(AdministrationTest, LaterOfTwoPartitionedEnrollmentsIsRenamed) {
 }
 
 TEST_F(AdministrationTest, TokenFixesTheAddressAndNoHubCanChangeIt) {
-  const std::string token = invite({.ipv4 = kSpareAddress}), late = invite({.ipv4 = kSpareAddress});
+  make_admin(*machines_["hub-b"], "concurrent");
+  wait(1s);
+  const std::string late = at("hub-b").admin().invite(now(), {.ipv4 = kSpareAddress}).value(),
+                    token = invite({.ipv4 = kSpareAddress});
+  EXPECT_FALSE(admin().invite(now(), {.ipv4 = kSpareAddress})) << "an open token has it";
   EXPECT_FALSE(records::parse_certificate(
       force_enrollment("hub-b", token, "db", Address::v4(10, 66, 200, 201)).chain));
   ASSERT_TRUE(add("db", token));
@@ -386,6 +390,12 @@ TEST_F(AdministrationTest, TokenFixesTheAddressAndNoHubCanChangeIt) {
   for (const Address& address :
        {kSpareAddress, Address::v4(10, 67, 0, 1), Address::v4(10, 66, 1, 255)})
     EXPECT_FALSE(admin().invite(now(), {.ipv4 = address})) << address.text();
+
+  const std::string successor = invite({.replace = "db"});
+  EXPECT_FALSE(records::parse_certificate(
+      force_enrollment("hub-b", successor, "db", Address::v4(10, 66, 200, 201)).chain));
+  ASSERT_TRUE(add("new-db", successor));
+  EXPECT_EQ(at("new-db").self().ipv4(), kSpareAddress);
 }
 
 TEST_F(AdministrationTest, JoinerTriesAnotherHubWhileOneIsStarting) {

@@ -51,6 +51,7 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
     return fail("it is a hub", "restore it from a backup, or retire it and invite a new hub");
   if (former.is_ephemeral) return fail("it is ephemeral", "ginnel invite --ephemeral");
   terms.name = member->name;
+  terms.ipv4 = former.ipv4;
   terms.tags = former.tags;
   terms.tenure = authority_.tenure_of(member->membership.provenance());
   terms.predecessors = former.predecessors;
@@ -78,11 +79,17 @@ Result<void, Error> Administration::check_address(const InviteOptions& options) 
     return fail(address.text() + " belongs to a WireGuard client", "choose another address");
   for (const records::Member& member : registry_.members()) {
     // Whether an ephemeral node still has its address is for the hub to say.
-    if (member.verdict != records::Verdict::kValid || member.membership.terms().is_ephemeral)
+    if (member.verdict > records::Verdict::kUnconfirmed || member.membership.terms().is_ephemeral)
       continue;
     if (member.membership.grant().ipv4 == address)
       return fail(address.text() + " belongs to " + member.name,
                   "choose another address, or use --replace");
+  }
+  for (const records::RecordPtr& record : authority_.set().assignments_of(address)) {
+    if (record->get_if<records::Invitation>() &&
+        registry_.state_of(*record, clock_.wall) == records::InvitationState::kOpen)
+      return fail(address.text() + " is reserved for the token " + records::short_id(record->hash),
+                  "choose another address, or run `ginnel invite --cancel ID`");
   }
   return {};
 }

@@ -70,6 +70,11 @@ std::optional<Address> Administration::allocate_client_address(const Id& id) con
   }
   for (const records::WgClientState& client : records::wg_clients(authority_))
     (client.is_revoked ? former : current).insert(client.addresses.front());
+  for (const records::RecordPtr& record : authority_.all<records::Invitation>()) {
+    const std::optional<Address>& fixed = record->as<records::Invitation>().ipv4;
+    if (fixed && registry_.state_of(*record, clock_.wall) == records::InvitationState::kOpen)
+      current.insert(*fixed);
+  }
   const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
   const auto is_free = [&](const Address& address) {
     return !current.contains(address) && !trust_.pins().holder_of(address) &&

@@ -299,13 +299,12 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
                                             "; run `ginnel revoke NAME` to release an unused one");
 }
 
-// Whether an unexpired lease or an open invitation has the address.
+// Whether an open invitation has the address.
 bool LeaseIssuer::is_promised(Instant now, const Address& address) const {
   return std::ranges::any_of(
       authority_.set().assignments_of(address), [&](const records::RecordPtr& record) {
-        if (const auto* lease = record->get_if<records::Lease>())
-          return wall(now) < records::to_wall(lease->expiry);
-        return registry_.state_of(*record, wall(now)) == records::InvitationState::kOpen;
+        return record->get_if<records::Invitation>() &&
+               registry_.state_of(*record, wall(now)) == records::InvitationState::kOpen;
       });
 }
 
@@ -319,10 +318,15 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
   const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
   const auto is_free = [&](const Address& address) {
     return !trust_.pins().holder_of(address) && !names_->clients().holds(address) &&
-           !any_covers(local_clients, Prefix::host(address));
+           !any_covers(local_clients, Prefix::host(address)) && !is_promised(now, address);
+  };
+  const auto is_live_lease = [&](const records::RecordPtr& record) {
+    const auto* lease = record->get_if<records::Lease>();
+    return lease && wall(now) < records::to_wall(lease->expiry);
   };
   const auto is_unused = [&](const Address& address) {
-    return is_free(address) && !is_promised(now, address);
+    return is_free(address) &&
+           std::ranges::none_of(authority_.set().assignments_of(address), is_live_lease);
   };
   const auto unused = find_free_address(id, config_.overlay_v4, is_unused, first);
   return unused ? unused : find_free_address(id, config_.overlay_v4, is_free, first);

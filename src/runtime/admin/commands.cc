@@ -205,8 +205,15 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const auto parsed = wire::parse_token(*token);
   if (!parsed)
     return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
-  return doc::NewToken{.token = *token,
-                       .expires = rfc3339(records::to_wall(parsed->expiry_seconds))};
+  doc::NewToken out{.token = *token, .expires = rfc3339(records::to_wall(parsed->expiry_seconds))};
+  if (request.replace.empty()) return out;
+  // A client is configured with its gateway's key, so it cannot follow a replacement.
+  const auto replaced = node.admin().resolve(io::now(), request.replace);
+  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
+    if (replaced && client.gateway == *replaced && !client.is_revoked)
+      out.wg_clients.push_back(client.name);
+  }
+  return out;
 }
 
 Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,

@@ -52,7 +52,8 @@ struct InviteRequest {
 struct NewToken {
   std::string token;
   std::string expires;
-  GINNEL_FIELDS(token, expires)
+  std::vector<std::string> wg_clients;  // revoked with the gateway that the token replaces
+  GINNEL_FIELDS(token, expires, omit_empty(wg_clients))
 };
 
 struct CancelInviteRequest {
