@@ -149,14 +149,18 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     if (options.keep_all && authority_.stands(*record)) kept.insert(record->hash);
   }
 
-  // What only a thief's tombstones and summaries have made obsolete is needed again.
+  // What only a thief's tombstones and summaries have made obsolete is needed again. The thief
+  // may have another key.
   const records::Authority after = authority_.after_removal(*key, kept);
-  const records::Horizon horizon(after, clock_.wall);
+  const records::TombstoneIndex trusted =
+      records_.collector().trusted_tombstones(after.all<records::Tombstones>(), clock_.wall, kept);
+  const records::Horizon horizon(after, trusted, after.all<records::Summary>(), clock_.wall);
   RemovalPlan out{*key, {}, {}};
-  for (const RecordPtr& record : all) {
-    if (horizon.is_collectible(*record)) continue;
+  for (const RecordPtr& record : horizon.retained(*key, kept))
     (kept.contains(record->hash) ? out.kept : out.voided).push_back(record);
-  }
+  // A fork stops the summaries, so its branches can be too long to keep whole.
+  if (out.kept.size() > records::kKeptRecordsMax)
+    std::erase_if(out.kept, [&](const RecordPtr& record) { return horizon.is_obsolete(*record); });
   if (out.kept.size() > records::kKeptRecordsMax)
     return Fail(Error{Errc::kUsage, "cannot keep more records than one machine would have signed",
                       "find the fork with `ginnel audit`, and use --last-good"});

@@ -10,9 +10,13 @@ constexpr Nanoseconds kVersionLeadMax = 100 * 365 * 24h;
 // The rest of an admin key's limits is left for revocations.
 constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3; }
 
-Error limit_error() {
+// A key with a fork cannot be rotated.
+constexpr const char* kForkRemedy =
+    "review `ginnel audit`, then run `ginnel admin remove` and `ginnel admin add`";
+
+Error limit_error(bool has_fork) {
   return {Errc::kDenied, "this key has reached its limit of records",
-          "ginnel admin add --replace --root-key FILE"};
+          has_fork ? kForkRemedy : "ginnel admin add --replace --root-key FILE"};
 }
 
 }  // namespace
@@ -92,10 +96,10 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
   const std::size_t kept_max =
       is_invitation ? invitations_part(records::kKeptRecordsMax) : records::kKeptRecordsMax;
   if (authority_.set().additions() >= next_compaction_ || kept_estimate_ >= kept_max) compact(now);
-  if (kept_estimate_ >= kept_max) return Fail(limit_error());
+  if (kept_estimate_ >= kept_max) return Fail(limit_error(has_fork_));
   if (is_invitation &&
       authority_.set().usage(public_key()).count >= invitations_part(records::kAdminQuota.count))
-    return Fail(limit_error());
+    return Fail(limit_error(has_fork_));
   return append(now, std::move(body), replaced ? replaced->version : 0);
 }
 
@@ -103,15 +107,33 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
 // attempt covers the same records.
 void AdminSigner::compact(Instant now) {
   const records::Key key = public_key();
-  if (head_) {
-    const records::TombstoneIndex trusted = records_.collector().trusted_tombstones(
-        wall(now), records::chain_of(authority_.set(), *head_));
-    for (auto& body : records::plan_tombstones(authority_, key, *head_, trusted, wall(now)))
+  const records::Collector& collector = records_.collector();
+  std::set<records::Hash> chain;
+  records::TombstoneIndex trusted;
+  const auto read_chain = [&] {
+    chain = records::chain_of(authority_.set(), head_.value_or(records::Hash()));
+    trusted = collector.trusted_tombstones(authority_.all<records::Tombstones>(), wall(now), chain);
+  };
+  read_chain();
+  if (const std::optional<records::Hash> before = head_) {
+    for (auto& body :
+         records::plan_tombstones(authority_, key, *head_, trusted, collector, wall(now)))
       (void)append(now, std::move(body), 0);
     for (auto& body : records::plan_summary(authority_, key, *head_, trusted, wall(now)))
       (void)append(now, std::move(body), 0);
+    if (head_ != before) read_chain();
   }
-  kept_estimate_ = records::count_uncollectible(authority_, key, wall(now));
+  // Records that others have signed or replayed must not block a revocation.
+  const records::Horizon horizon(authority_, trusted, authority_.all<records::Summary>(),
+                                 wall(now));
+  std::vector<records::RecordPtr> kept = horizon.retained(key, chain);
+  has_fork_ = std::erase_if(kept, [&](const auto& x) { return !chain.contains(x->hash); }) > 0;
+  kept_estimate_ = kept.size();
+  if (has_fork_)
+    out_.notice(Notice::Level::kWarning, "",
+                std::string("the admin key's history is no longer collected, because the key was "
+                            "copied or this node was restored from a backup; ") +
+                    kForkRemedy);
   next_compaction_ = authority_.set().additions() + records::kCompactionBatch;
 }
 
@@ -136,7 +158,7 @@ Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
                                                        const records::RecordPtr& record) {
   if (!record) return Fail(invalid_record_error());
   records_.publish(now, record);
-  if (!authority_.set().find(record->hash)) return Fail(limit_error());
+  if (!authority_.set().find(record->hash)) return Fail(limit_error(has_fork_));
   observer_->records_changed(now);
   return record;
 }

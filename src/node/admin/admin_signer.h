@@ -56,7 +56,8 @@ class AdminSigner : Component {
   RecordService& records_;
   std::optional<records::Hash> head_;
   std::uint64_t next_compaction_ = records::kCompactionBatch;  // see RecordSet::additions()
-  std::size_t kept_estimate_ = 0;  // the records that a removal of the key would have to list
+  std::size_t kept_estimate_ = 0;  // the records of this chain that a removal would have to list
+  bool has_fork_ = false;          // the key has records outside this machine's chain
 };
 
 }  // namespace ginnel::node

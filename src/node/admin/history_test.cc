@@ -2,6 +2,7 @@
 #include <ctime>
 
 #include "node/testing/administered_network.h"
+#include "proto/records/audit.h"
 
 namespace ginnel::node {
 namespace {
@@ -210,6 +211,98 @@ TEST_F(HistoryTest, CompactionDoesNotEndorseAThiefsRevocations) {
   wait(4min);
   EXPECT_TRUE(reaches("alice", "bob"));
   EXPECT_EQ(at("bob").self().tags, (NodeTags{{"a", "1"}}));
+}
+
+TEST_F(HistoryTest, BackdatedLeaseDoesNotHastenATombstone) {
+  stop("hub-b");
+  stop("hub-c");
+  ASSERT_TRUE(add("deputy", invite(), "hub"));
+  appoint("deputy");
+  const LocalIdentity alice = enroll_offline(invite(), "alice");
+  wait(2s);
+  ASSERT_TRUE(at("deputy").admin().revoke(now(), "alice"));
+  records::Lease lease = records::parse_certificate(alice.chain)->grant();
+  lease.expiry = 1;
+  ASSERT_TRUE(at("hub").replication().sign(now(), alice.id(), lease));
+  pass(1h);
+  for (int i = 0; i < 3; ++i) {
+    force_tombstones();
+    ASSERT_FALSE(at("hub").authority().tombstones().contains(alice.id()));
+    pass(40 * 24h);
+  }
+  force_tombstones();
+  EXPECT_TRUE(at("hub").authority().tombstones().contains(alice.id()));
+}
+
+TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
+  stop("hub-b");
+  stop("hub-c");
+  const records::Certificate job =
+      *records::parse_certificate(enroll_offline(invite({.is_ephemeral = true}), "job").chain);
+  const auto is_held = [&] { return at("admin").authority().set().find(job.invitation->hash); };
+  const auto summarize = [&] {
+    const std::size_t before = at("admin").authority().all<records::Summary>().size();
+    force_tombstones();
+    force_tombstones();
+    return at("admin").authority().all<records::Summary>().size() > before;
+  };
+  pass(40 * 24h);
+  ASSERT_TRUE(summarize());
+  for (int i = 0; i < 4; ++i) pass(30 * 24h);
+  ASSERT_FALSE(is_held());
+
+  inject("hub", job.invitation);
+  inject("hub", records::sign_record(machines_["hub-b"]->identity.identity, identity_.network,
+                                     {1, records::kSecondsMax - 1'000'000}, job.grant()));
+  pass(1h);
+  ASSERT_TRUE(is_held());
+  EXPECT_TRUE(summarize());
+  const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
+  EXPECT_TRUE(plan.value().voided.empty());
+  EXPECT_EQ(std::ranges::count(plan->kept, job.invitation->hash, &records::Record::hash), 0);
+
+  ASSERT_TRUE(admin().revoke(now(), id_of("hub-b").text()));
+  for (int i = 0; i < 3; ++i) pass(1h);
+  EXPECT_FALSE(is_held());
+}
+
+TEST_F(HistoryTest, AnotherKeysTombstoneIsAuditedAndDoesNotOutlastARotation) {
+  stop("hub-b");
+  stop("hub-c");
+  ASSERT_TRUE(add("deputy", invite(), "hub"));
+  appoint("deputy");
+  const Id alice = enroll_offline(invite(), "alice").id(),
+           bob = enroll_offline(invite(), "bob").id();
+  pass(40 * 24h);
+  force_tombstones();
+  force_tombstones();
+  ASSERT_FALSE(at("hub").authority().all<records::Summary>().empty());
+  ASSERT_TRUE(admin().revoke(now(), "bob"));
+  wait(2s);
+  inject("hub", sign(*machines_["deputy"]->identity.admin_key, records::Tombstones{{alice, bob}}));
+  wait(2s);
+  EXPECT_EQ(records::audit_log(at("hub").authority(), wall()).back().what,
+            "revoke alice and compact the records of 2 former nodes");
+
+  remove_admin("hub", "admin", {.last_good = {head()}});
+  remove_admin("hub", "deputy", {});
+  EXPECT_EQ(at("hub").registry().find(alice).value().verdict, records::Verdict::kValid);
+}
+
+TEST_F(HistoryTest, OverlongForkBlocksNeitherRevocationsNorTheRemoval) {
+  stop("hub-b");
+  stop("hub-c");
+  ASSERT_TRUE(add("mallory", invite(), "hub"));
+  records::Record filler =
+      *sign(*machines_["admin"]->identity.admin_key, records::Invitation{.expiry = 1});
+  std::vector<RecordPtr> branch;
+  for (std::size_t i = 0; i < records::kKeptRecordsMax; ++i) {
+    filler.hash = records::hash_of(bytes_of(std::to_string(i)));
+    branch.push_back(std::make_shared<records::Record>(filler));
+  }
+  const_cast<records::Authority&>(at("admin").authority()).load(branch);
+  EXPECT_TRUE(admin().revoke(now(), "mallory"));
+  EXPECT_TRUE(at("admin").admin_keys().plan_removal("admin", {.keep_all = true}));
 }
 
 TEST_F(HistoryTest, SuccessorKeepsTheTagChangesOfACollectedPredecessor) {

@@ -336,7 +336,8 @@ void RecordService::handle_timeout(Instant now) {
   // Needs no timer of its own, since heartbeats are far more frequent.
   if (next_expiry_ <= now) {
     next_expiry_ = now + kRecordExpiryInterval;
-    if (collector_.collect(wall(now))) out_.store("held-since", collector_.write());
+    if (collector_.collect(wall(now), authority_.admin_key_of(self_.id) != nullptr))
+      out_.store("held-since", collector_.write());
     commit(self_.id);
   }
   for (const Id& peer : replicator_.take_ready(now)) {

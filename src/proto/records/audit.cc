@@ -222,6 +222,8 @@ class AuditReplay {
     for (const auto& [field, value] : earlier) {
       if (value) set(id, field, value);
     }
+    live_[id] = {x.invitation->hash, authority_.inherited_tenure(x.provenance()).owner};
+    for (const Id& former : terms.predecessors) live_.erase(former);
     entry_.changes = {{"id", {}, id.text()}};
     if (!terms.predecessors.empty()) entry_.changes[0].before = terms.predecessors.back().text();
     return "join " + name_of(id) + " with " + short_id(x.invitation->hash) +
@@ -230,6 +232,7 @@ class AuditReplay {
   std::string describe(const Departure& x) {
     const Id id = parse_certificate(x.certificate)->id();
     set(id, "state", "left");
+    live_.erase(id);
     return "leave " + name_of(id);
   }
   std::string describe(const Appointment& x) {
@@ -261,10 +264,13 @@ class AuditReplay {
     set(id, "name", x.name);
     set_tags(id, x.tags);
     set_tenure(id, x.tenure);
+    if (!entry_.is_void) live_[id] = {entry_.id, x.tenure.owner};
     return "wg export " + x.name + " via " + name_of(x.gateway);
   }
   std::string describe(const Cancellation& x) {
     set(x.invitation, "state", "canceled");
+    if (x.revokes_nodes && !entry_.is_void)
+      std::erase_if(live_, [&](const auto& node) { return node.second.origin == x.invitation; });
     return "cancel " + short_id(x.invitation) + (x.revokes_nodes ? " and its nodes" : "");
   }
   std::string describe(const Confirmation& x) {
@@ -276,6 +282,7 @@ class AuditReplay {
   std::string describe(const Revocation& x) {
     values_[x.id].emplace("state", "member");
     set(x.id, "state", x.is_unlisted ? "removed" : "revoked");
+    if (!entry_.is_void) live_.erase(x.id);
     return "revoke " + name_of(x.id);
   }
   std::string describe(const Tagging& x) {
@@ -296,12 +303,28 @@ class AuditReplay {
   }
   std::string describe(const Ownership& x) {
     if (x.owner) set(x.id, "owner", unless_empty(x.owner->name));
+    if (x.owner && !entry_.is_void && live_.contains(x.id)) live_[x.id].owner = *x.owner;
     if (x.end) set(x.id, "end", date_value(*x.end));
     return "tag " + name_of(x.id) + (x.owner ? " --owner" : "") + (x.end ? " --until" : "");
   }
-  std::string describe(const Offboarding& x) { return "revoke --owner " + x.owner.name; }
+  std::string describe(const Offboarding& x) {
+    std::erase_if(live_, [&](const auto& node) {
+      const Owner& owner = node.second.owner;
+      return !entry_.is_void && !owner.name.empty() && owner.name == x.owner.name &&
+             owner.generation <= x.owner.generation;
+    });
+    return "revoke --owner " + x.owner.name;
+  }
+  // A tombstone revokes its Id, so a thief's must not look like housekeeping.
   std::string describe(const Tombstones& x) {
-    return "compact the records of " + std::to_string(x.ids.size()) + " former nodes";
+    std::string revoked;
+    for (const Id& id : x.ids) {
+      if (!live_.contains(id)) continue;
+      revoked += " " + name_of(id);
+      if (!entry_.is_void) live_.erase(id);
+    }
+    return (revoked.empty() ? "" : "revoke" + revoked + " and ") + "compact the records of " +
+           std::to_string(x.ids.size()) + " former nodes";
   }
   std::string describe(const Policy& x) {
     std::string out = policy_command(x);
@@ -337,7 +360,13 @@ class AuditReplay {
   std::string describe(const Recovery& x) { return "hub recover " + name_of(x.hub); }
   std::string describe(const auto&) { return std::string(entry_.record->kind_name()); }
 
+  struct Admission {
+    Hash origin{};  // the invitation, or a client's record
+    Owner owner{};
+  };
+
   const Authority& authority_;
+  std::map<Id, Admission> live_;  // the nodes and clients that no entry has revoked so far
   std::map<Id, std::string> first_names_;
   std::map<Hash, Id> enrolled_;
   std::map<Subject, std::map<std::string, AuditValue>> values_;

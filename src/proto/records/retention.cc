@@ -17,6 +17,10 @@ Id peer_id(const Authority& authority, const Key& identity) {
   return wire::derive_id(authority.network(), Role::kPeer, identity);
 }
 
+Hash verdict_key(const Id& id, Verdict verdict) {
+  return hash_of(encode(id, static_cast<std::uint32_t>(verdict)));
+}
+
 // The records of `admin` in the set, including void ones.
 std::vector<RecordPtr> records_of(const Authority& authority, const Key& admin) {
   std::vector<RecordPtr> out;
@@ -42,7 +46,7 @@ class TombstonePlanner {
 
   // A tombstone survives the removal of another key, so it must not endorse a thief's revocation.
   // It therefore rests on this chain, on the node's own signature, or on the passing of time.
-  void find_former_nodes(const std::vector<RecordPtr>& chain) {
+  void find_former_nodes(const std::vector<RecordPtr>& chain, const Collector& collector) {
     for (const RecordPtr& record : chain) {
       if (const auto* revocation = record->get_if<Revocation>()) former_.insert(revocation->id);
     }
@@ -51,7 +55,7 @@ class TombstonePlanner {
       if (!authority_.tombstones().contains(id)) add_node(id, "");
     }
     for (const Member& member : Registry(authority_, {}).members()) {
-      if (member.verdict < Verdict::kInvitationRevoked) continue;
+      if (!collector.is_settled(member.id, member.verdict, wall_)) continue;
       if (wall_ < member.not_after + kHistoryRetention) continue;
       const bool retires_name =
           member.verdict == Verdict::kInvitationRevoked || member.verdict == Verdict::kOffboarded;
@@ -181,6 +185,29 @@ bool Horizon::is_collectible(const Record& record) const {
   return is_obsolete(record);
 }
 
+std::vector<RecordPtr> Horizon::retained(const Key& admin, const std::set<Hash>& chain) const {
+  std::vector<RecordPtr> out = records_of(authority_, admin);
+  std::ranges::stable_sort(out, {}, [](const RecordPtr& record) {
+    return std::pair(record->version, record->body.index());
+  });
+  std::uint64_t through = 0;
+  std::set<Hash> listed;
+  for (const RecordPtr& record : out) {
+    const auto* summary = record->get_if<Summary>();
+    if (!summary || !chain.contains(record->hash)) continue;
+    if (std::exchange(through, summary->through) != summary->through) listed.clear();
+    listed.insert(summary->ancestors.begin(), summary->ancestors.end());
+  }
+  std::erase_if(out, [&](const RecordPtr& record) {
+    const auto* terms = record->get_if<Invitation>();
+    const bool is_dropped =
+        through != 0 && record->version <= through && !listed.contains(record->hash);
+    return (is_dropped && terms && terms->is_ephemeral && is_over(record->hash)) ||
+           is_collectible(*record);
+  });
+  return out;
+}
+
 // --- Collection
 
 void Collector::load(ConstBytes stored) {
@@ -196,27 +223,39 @@ ByteVector Collector::write() const {
 }
 
 // The record's own time protects against a clock that is not set yet.
-bool Collector::note_arrivals(Wall wall) {
+bool Collector::note_arrivals(Wall wall, bool has_admin_key) {
   std::map<Hash, std::uint64_t> next;
+  const auto note = [&](const Hash& key, const Record& record) {
+    const auto known = held_since_.find(key);
+    next[key] =
+        known != held_since_.end() ? known->second : std::max(to_seconds(wall), record.time);
+  };
   for (const auto& list : {authority_.all<Tombstones>(), authority_.all<Summary>()}) {
-    for (const RecordPtr& record : list) {
-      const auto known = held_since_.find(record->hash);
-      next[record->hash] =
-          known != held_since_.end() ? known->second : std::max(to_seconds(wall), record->time);
+    for (const RecordPtr& record : list) note(record->hash, *record);
+  }
+  if (has_admin_key) {
+    for (const Member& member : Registry(authority_, {}).members()) {
+      if (member.verdict >= Verdict::kInvitationRevoked)
+        note(verdict_key(member.id, member.verdict), *member.membership.invitation);
     }
   }
   return std::exchange(held_since_, next) != next;
 }
 
-bool Collector::is_settled(const Record& record, Wall wall) const {
-  const auto since = held_since_.find(record.hash);
+bool Collector::is_settled(const Id& id, Verdict verdict, Wall wall) const {
+  return is_settled(verdict_key(id, verdict), wall);
+}
+
+bool Collector::is_settled(const Hash& key, Wall wall) const {
+  const auto since = held_since_.find(key);
   return since != held_since_.end() && to_wall(since->second) + kHistoryRetention <= wall;
 }
 
-TombstoneIndex Collector::trusted_tombstones(Wall wall, const std::set<Hash>& own_chain) const {
+TombstoneIndex Collector::trusted_tombstones(const std::vector<RecordPtr>& standing, Wall wall,
+                                             const std::set<Hash>& own_chain) const {
   TombstoneIndex out;
-  for (const RecordPtr& record : authority_.all<Tombstones>()) {
-    if (is_settled(*record, wall) || own_chain.contains(record->hash)) out.add(*record);
+  for (const RecordPtr& record : standing) {
+    if (is_settled(record->hash, wall) || own_chain.contains(record->hash)) out.add(*record);
   }
   return out;
 }
@@ -230,7 +269,13 @@ bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
   }
   if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
   const auto membership = authority_.membership_of(entry.record);
-  if (!membership || membership->not_after() > wall) return false;
+  if (!membership) return false;
+  // A revoked hub's postdated lease would keep its invitation forever. Other leases stay, because
+  // this node's clock may be behind.
+  if (to_wall(record.time) > wall + kClockGrace && to_wall(membership->terms().expiry) <= wall &&
+      authority_.is_revoked(authority_.hub_id(record.signer)))
+    return true;
+  if (membership->not_after() > wall) return false;
   // A permanent node can be readmitted, and its lease counts as a use of the invitation.
   if (!membership->terms().is_ephemeral)
     return to_wall(membership->terms().expiry) <= wall &&
@@ -242,12 +287,13 @@ bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
                               });
 }
 
-bool Collector::collect(Wall wall) {
+bool Collector::collect(Wall wall, bool has_admin_key) {
   const bool has_history = authority_.own_scope() == Audience::kHistory;
-  const bool has_changed = has_history && note_arrivals(wall);
-  const TombstoneIndex tombstones = trusted_tombstones(wall, {});
+  const bool has_changed = has_history && note_arrivals(wall, has_admin_key);
+  const TombstoneIndex tombstones = trusted_tombstones(authority_.all<Tombstones>(), wall, {});
   std::vector<RecordPtr> summaries = authority_.all<Summary>();
-  std::erase_if(summaries, [&](const RecordPtr& record) { return !is_settled(*record, wall); });
+  std::erase_if(summaries,
+                [&](const RecordPtr& record) { return !is_settled(record->hash, wall); });
   const Horizon horizon(authority_, tombstones, summaries, wall);
   std::vector<Hash> unneeded;
   for (const auto& [hash, entry] : authority_.set().entries()) {
@@ -273,21 +319,14 @@ std::set<Hash> chain_of(const RecordSet& set, const Hash& last) {
   return out;
 }
 
-std::size_t count_uncollectible(const Authority& authority, const Key& admin, Wall wall) {
-  const Horizon horizon(authority, wall);
-  std::vector<RecordPtr> list = records_of(authority, admin);
-  std::erase_if(list, [&](const RecordPtr& record) { return horizon.is_collectible(*record); });
-  return list.size();
-}
-
 std::vector<Tombstones> plan_tombstones(const Authority& authority, const Key& admin,
                                         const Hash& head, const TombstoneIndex& trusted,
-                                        Wall wall) {
+                                        const Collector& collector, Wall wall) {
   const std::set<Hash> ancestors = chain_of(authority.set(), head);
   std::vector<RecordPtr> chain = records_of(authority, admin);
   std::erase_if(chain, [&](const RecordPtr& record) { return !ancestors.contains(record->hash); });
   TombstonePlanner planner(authority, trusted, wall);
-  planner.find_former_nodes(chain);
+  planner.find_former_nodes(chain, collector);
   for (const RecordPtr& record : chain) planner.replace_if_possible(*record);
   return planner.finish();
 }
@@ -298,8 +337,7 @@ std::vector<Summary> plan_summary(const Authority& authority, const Key& admin, 
   const std::set<Hash> ancestors = chain_of(authority.set(), head);
   std::vector<Hash> needed;
   std::size_t gain = 0;
-  for (const RecordPtr& record : records_of(authority, admin)) {
-    if (horizon.is_collectible(*record)) continue;
+  for (const RecordPtr& record : horizon.retained(admin, ancestors)) {
     // The key was copied, or its machine was restored. The removal will need both branches whole.
     if (!ancestors.contains(record->hash)) return {};
     if (horizon.is_obsolete(*record)) {

@@ -17,9 +17,6 @@ inline constexpr std::size_t kCompactionBatch = 128;
 // Which records some tombstones and summaries make unnecessary. Borrows its arguments.
 class Horizon {
  public:
-  // Uses all that stand.
-  Horizon(const Authority& authority, Wall wall)
-      : Horizon(authority, authority.tombstones(), authority.all<Summary>(), wall) {}
   Horizon(const Authority& authority, const TombstoneIndex& tombstones,
           const std::vector<RecordPtr>& summaries, Wall wall);
 
@@ -27,6 +24,10 @@ class Horizon {
   bool is_obsolete(const Record& record) const;
   // Whether it is obsolete, and its signer's chain can do without it.
   bool is_collectible(const Record& record) const;
+  // The records of `admin` that are not collectible, by version. Omits the expired ephemeral
+  // invitations that the last summary in `chain` has dropped, since a hub can replay any of them
+  // with a new lease.
+  std::vector<RecordPtr> retained(const Key& admin, const std::set<Hash>& chain) const;
 
  private:
   bool is_over(const Hash& invitation) const;
@@ -48,28 +49,31 @@ class Collector {
   ByteVector write() const;
 
   // Returns true if the result of write() has changed.
-  bool collect(Wall wall);
-  // Those that cannot turn out to be a thief's: the settled ones, and those in `own_chain`.
-  TombstoneIndex trusted_tombstones(Wall wall, const std::set<Hash>& own_chain) const;
+  bool collect(Wall wall, bool has_admin_key = false);
+  // Those of `standing` that cannot turn out to be a thief's: settled, or in `own_chain`.
+  TombstoneIndex trusted_tombstones(const std::vector<RecordPtr>& standing, Wall wall,
+                                    const std::set<Hash>& own_chain) const;
+  // Whether this node has seen that verdict on `id` for kHistoryRetention. Requires an admin key.
+  bool is_settled(const Id& id, Verdict verdict, Wall wall) const;
 
  private:
-  bool note_arrivals(Wall wall);
-  bool is_settled(const Record& record, Wall wall) const;
+  bool note_arrivals(Wall wall, bool has_admin_key);
+  bool is_settled(const Hash& key, Wall wall) const;
   bool has_expired(const RecordSet::Entry& entry, Wall wall) const;
 
   Authority& authority_;
-  // When this node first held each Tombstones and Summary. A thief can backdate their own times.
+  // When this node first held each Tombstones and Summary, and each verdict on a former node.
+  // A thief can backdate the times in records.
   std::map<Hash, std::uint64_t> held_since_;
 };
 
 // `last` and the records that its machine signed before it, except some that are obsolete.
 std::set<Hash> chain_of(const RecordSet& set, const Hash& last);
-// The records of `admin` that are not collectible.
-std::size_t count_uncollectible(const Authority& authority, const Key& admin, Wall wall);
 
 // What the machine that last signed `head` with `admin` should sign next, if anything.
 std::vector<Tombstones> plan_tombstones(const Authority& authority, const Key& admin,
-                                        const Hash& head, const TombstoneIndex& trusted, Wall wall);
+                                        const Hash& head, const TombstoneIndex& trusted,
+                                        const Collector& collector, Wall wall);
 std::vector<Summary> plan_summary(const Authority& authority, const Key& admin, const Hash& head,
                                   const TombstoneIndex& trusted, Wall wall);
 
