@@ -20,22 +20,28 @@ Subject::Subject(const Id& id) {
 Subject::Subject(const Key& key) { Writer(bytes).put(key.bytes()); }
 Subject::Subject(const Hash& hash) { Writer(bytes).array(hash); }
 
+bool RecordSet::IndexKey::operator<(const IndexKey& other) const {
+  const auto order = std::tie(kind, subject) <=> std::tie(other.kind, other.subject);
+  if (order != 0) return order < 0;
+  return other.record && (!record || record->hash < other.record->hash);
+}
+
 std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
   const Record& record = *entry.record;
-  std::vector<IndexKey> out{{record.body.index(), entry.subject, record.hash}};
+  std::vector<IndexKey> out{{record.body.index(), entry.subject, entry.record}};
   if (const auto* lease = record.get_if<Lease>()) {
-    out.emplace_back(kByInvitation, lease->enrollment.invitation, record.hash);
-    out.emplace_back(kByName, hash_of(bytes_of(lease->enrollment.name)), record.hash);
-    out.emplace_back(kByAddress, hash_of(lease->ipv4.wire()), record.hash);
+    out.push_back({kByInvitation, lease->enrollment.invitation, entry.record});
+    out.push_back({kByName, hash_of(bytes_of(lease->enrollment.name)), entry.record});
+    out.push_back({kByAddress, hash_of(lease->ipv4.wire()), entry.record});
   }
   if (const auto* terms = record.get_if<Invitation>(); terms && terms->ipv4)
-    out.emplace_back(kByAddress, hash_of(terms->ipv4->wire()), record.hash);
+    out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
   return out;
 }
 
 void RecordSet::add(Entry entry) {
   const RecordPtr record = entry.record;
-  for (const IndexKey& key : index_keys(entry)) index_.emplace(key, record);
+  for (const IndexKey& key : index_keys(entry)) index_.insert(key);
   ++additions_;
   Usage& usage = usage_[entry.account];
   ++usage.count;
@@ -80,17 +86,17 @@ RecordPtr RecordSet::get(const Hash& hash) const {
 
 std::vector<RecordPtr> RecordSet::select(std::size_t kind) const {
   std::vector<RecordPtr> out;
-  const auto end = index_.lower_bound({kind + 1, Subject(), Hash()});
-  for (auto it = index_.lower_bound({kind, Subject(), Hash()}); it != end; ++it)
-    out.push_back(it->second);
+  const auto end = index_.lower_bound({kind + 1, Subject(), nullptr});
+  for (auto it = index_.lower_bound({kind, Subject(), nullptr}); it != end; ++it)
+    out.push_back(it->record);
   return out;
 }
 
 std::vector<RecordPtr> RecordSet::select(std::size_t kind, const Subject& subject) const {
   std::vector<RecordPtr> out;
-  for (auto it = index_.lower_bound({kind, subject, Hash()}); it != index_.end(); ++it) {
-    if (std::get<std::size_t>(it->first) != kind || std::get<Subject>(it->first) != subject) break;
-    out.push_back(it->second);
+  for (auto it = index_.lower_bound({kind, subject, nullptr}); it != index_.end(); ++it) {
+    if (it->kind != kind || it->subject != subject) break;
+    out.push_back(it->record);
   }
   return out;
 }

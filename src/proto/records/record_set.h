@@ -3,6 +3,7 @@
 #pragma once
 #include <map>
 #include <ranges>
+#include <set>
 #include "proto/records/record.h"
 
 namespace ginnel::records {
@@ -73,13 +74,19 @@ class RecordSet {
   const SetDigest& digest(Audience scope) const;
 
  private:
-  using IndexKey = std::tuple<std::size_t, Subject, Hash>;
+  // A hub has four for each node, so the hash that orders them is not copied.
+  struct IndexKey {
+    std::size_t kind = 0;
+    Subject subject;
+    RecordPtr record;  // null sorts first
+    bool operator<(const IndexKey& other) const;
+  };
 
   static std::vector<IndexKey> index_keys(const Entry& entry);
   void invalidate_digests(Audience changed);
 
   std::map<Hash, Entry> entries_;
-  std::map<IndexKey, RecordPtr> index_;
+  std::set<IndexKey> index_;
   std::map<Subject, Usage> usage_;
   std::uint64_t additions_ = 0;
   std::vector<Change> changes_;
