@@ -391,6 +391,7 @@ void Daemon::handle(const node::Event& event) {
       }
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
+      if (routes_) routes_->update();  // what bypasses the tunnel depends on the hubs
     } else if (std::holds_alternative<node::HubNamesChanged>(event)) {
       names_changed();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {

@@ -118,6 +118,9 @@ def test_resolver_behind_a_dead_router(lab):
     lab.hub.stop()
     assert_resolves(lab, HUB_NAME, resolver)
     assert_dns_is_blocked(lab, resolver)
+    lab.hub.up()
+    lab.wait_for_state("172.20.0.0/24", "active")
+    assert not query_dns(lab.laptop.ns, resolver, HUB_NAME)
 
 
 def test_local_exceptions_to_an_exit_node(lab):
