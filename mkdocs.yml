@@ -60,6 +60,7 @@ nav:
       - design/authority.md
       - design/identity.md
       - design/hubs.md
+      - design/directory.md
       - design/paths.md
       - design/transport.md
       - design/dataplane.md

@@ -1,7 +1,7 @@
 # The modules that can be used on their own: the install component `cores`.
 set(GINNEL_CORES base crypto proto/acl proto/congestion proto/fec proto/http proto/kcp
   proto/path proto/port_search proto/portmap proto/raft proto/records
-  proto/kv proto/recovery proto/relay
+  proto/kv proto/directory proto/recovery proto/relay
   proto/stun proto/swim proto/tcp_fallback proto/tunnel_arq proto/wire proto/wireguard)
 set(GINNEL_CORES ${GINNEL_CORES} PARENT_SCOPE)
 

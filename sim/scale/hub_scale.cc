@@ -77,7 +77,7 @@ class HubScale {
     world_.crash(hub_);
     return before - live_heap_bytes();
   }
-  double changes() { return network_.node(hub_)->hub().table_position().sequence; }
+  double changes() { return static_cast<double>(network_.node(hub_)->hub().directory().changes()); }
   std::size_t registered() {
     const node::Node* node = network_.node(hub_);
     return node ? node->hub().registered_count() : 0;

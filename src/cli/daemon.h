@@ -43,8 +43,8 @@ local_api::HttpRequest wait_query(const doc::WaitRequest& request);
 // online.
 bool wait_for_first_hub(const Context& context, const Arguments& arguments);
 
-// Runs `attempt` and retries briefly if the peer is unknown, because peer tables take a moment to
-// arrive after `up`.
+// Runs `attempt` and retries briefly if the peer is unknown, because directory entries take a
+// moment to arrive after `up`.
 template <class Operation>
 auto retry_if_unknown_peer(const Context& context, const Arguments& arguments,
                            const Operation& attempt) {

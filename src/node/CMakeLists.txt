@@ -28,12 +28,13 @@ ginnel_module(node_routing
 
 # Finds peers and paths to them.
 ginnel_module(node_hubs
-  SOURCES discovery/channel_discovery.cc discovery/channel_log.cc discovery/subscriber_table.cc
+  SOURCES directory/directory_client.cc directory/entry_cache.cc directory/listings.cc
+    directory/subscriber_table.cc directory/watch_manager.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
     hub_client/hub_address_cache.cc hub_client/hub_certificate_fetcher.cc
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
     hub_client/hub_status.cc hub_client/lan_discovery.cc hub_client/learned_hubs.cc
-    hub_client/link.cc hub_client/peer_cache.cc hub_client/revoked_hub_probe.cc hub_client/table.cc
+    hub_client/link.cc hub_client/peer_cache.cc hub_client/revoked_hub_probe.cc
     hub_server/enrollment_server.cc hub_server/lease_issuer.cc hub_server/peer_table.cc
     hub_server/registrar.cc paths/address_observers.cc paths/describe.cc paths/hub_paths.cc
     paths/mtu.cc paths/path_manager.cc relay/peer_relays.cc relay/relay_server.cc
@@ -67,9 +68,9 @@ ginnel_module(node_core
   SOURCES common/route.cc core/directory.cc core/events.cc identity/bootstrap.cc identity/epoch.cc
     identity/handshake_history.cc identity/joiner.cc identity/pins.cc identity/stored_peers.cc
     identity/trust_store.cc session_state/hello_exchange.cc session_state/hub_link.cc
-    session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
-  DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane ginnel_kcp
-    ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records ginnel_relay ginnel_stun
+    session_state/peer_link.cc session_state/session_table.cc
+  DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane
+    ginnel_directory ginnel_kcp ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records ginnel_relay ginnel_stun
     ginnel_swim ginnel_tcp_fallback ginnel_tunnel_arq ginnel_wire ginnel_wireguard)
 
 if(GINNEL_FUZZ)
@@ -107,8 +108,8 @@ ginnel_test(node_test
     gossip/hostile_gossip_test.cc gossip/local_tags_test.cc gossip/mesh_test.cc
     gossip/metadata_test.cc gossip/ring_test.cc hub_client/hub_address_cache_test.cc
     hub_client/hub_certificate_fetcher_test.cc hub_client/hub_client_test.cc
-    hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc hub_client/peer_table_test.cc
-    hub_client/table_test.cc hub_server/enrollment_server_test.cc identity/epoch_test.cc
+    hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc
+    hub_server/enrollment_server_test.cc identity/epoch_test.cc
     identity/handshake_history_test.cc identity/pins_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/path_manager_test.cc port_search/port_search_manager_test.cc routes/route_manager_test.cc
@@ -119,7 +120,8 @@ ginnel_test(node_test
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc
   DEPS ${fixtures})
 ginnel_test(node_health_test SOURCES health/health_reports_test.cc DEPS ${fixtures})
-ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ${fixtures})
+ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_demand_test.cc
+  directory/subscribers_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})
 # Measures the heap, which would include the memoized results.

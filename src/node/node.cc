@@ -54,7 +54,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       certificate_(state_.context(), state_.identity, state_.self, state_.trust, records_),
       deregistration_(state_.context(), state_.identity, records_),
       cluster_(state_.context(), state_.identity, state_.trust),
-      discovery_(state_.context(), state_.directory, hub_),
+      directory_client_(state_.context(), state_.trust.pins(), state_.directory, hub_, paths_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
       health_(state_.context()),
       routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
@@ -93,7 +93,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .admission = &admission_,
                      .reclaimer = &reaper_,
                      .acl = &access_,
-                     .channels = &discovery_,
+                     .channels = &directory_client_,
+                     .directory = &directory_client_,
                      .shared_acl = &access_,
                      .registered = &hub_,
                      .observer = this};
@@ -109,7 +110,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
                             (!state_.config.hub || registry().members().size() <= 1);
   cluster_.await_sync(now, is_only_node);
-  discovery_.start(now, stored.subscribers, is_only_node);
+  directory_client_.start(now, stored, is_only_node);
   wg_clients_.start(now, std::exchange(state_.config.wg_clients, {}));
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
   locks_.start();
@@ -163,6 +164,7 @@ void Node::leave(Instant now) {
   }
   if (is_hub()) hub_.store_sightings(now);
   peer_cache_.save();
+  directory_client_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
 }
@@ -179,7 +181,7 @@ void Node::set_wall(Instant now, Wall wall) {
   state_.idle.record_use(now);
   certificate_.schedule_renewal(now);
   records_.sync_all();
-  hub_client_.retry_entries(now);
+  directory_client_.retry_listings(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
 }
 
@@ -243,7 +245,7 @@ void Node::set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoi
 }
 
 void Node::handle_resume(Instant now) {
-  discovery_.handle_resume(now);
+  directory_client_.handle_resume(now);
   reprobe_all_paths(now);
 }
 
@@ -292,7 +294,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   const bool is_new = !hello.was_ready || hello.has_restarted;
   const auto channels = messaging_.begin_incarnation(now, session, hello.epoch);
   if (channels == Messaging::ChannelsState::kNew) {
-    hub_.unfollow(*session.id);
+    hub_.directory().reset_watches(*session.id);
     link_repair_.reset_session(now, session);
     kv_->handle_session_reset(now, *session.id);
     health_.handle_session_reset(*session.id);
@@ -305,11 +307,12 @@ void Node::handle_peer_accepted(Instant now, Session& session,
     health_.handle_session_up(session);
   }
   routes_.schedule_reconcile(now);
-  if (is_new) discovery_.handle_session_up(now, session);
+  if (is_new || channels == Messaging::ChannelsState::kNew)
+    directory_client_.handle_session_up(now, session);
   enrollment_.handle_session_up(now, session);
   election_manager_.handle_session_ready(now, session);
   peer_cache_.handle_session_changed(now, session);
-  // No peer table announces this peer, and messages may be waiting for its name.
+  // No hub lists this peer, and messages may be waiting for its name.
   const Peer* peer = state_.directory.find(*session.id);
   if (is_new && !is_hub() && !session.id->is_hub() && peer && !peer->is_online())
     nodes_changed(now);
@@ -349,7 +352,6 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
 // --- ChangeObserver
 
 void Node::nodes_changed(Instant now) {
-  discovery_.schedule_review(now);
   cluster_.handle_nodes_changed(now);
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
@@ -357,7 +359,7 @@ void Node::nodes_changed(Instant now) {
 }
 
 void Node::hubs_changed(Instant now) {
-  discovery_.handle_hubs_changed(now);
+  directory_client_.handle_hubs_changed(now);
   kv_->handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
@@ -366,7 +368,7 @@ void Node::hubs_changed(Instant now) {
 }
 
 void Node::registrations_changed(Instant now) {
-  discovery_.schedule_review(now);
+  directory_client_.read_own_directory(now);
   cluster_.handle_nodes_changed(now);
 }
 
@@ -391,7 +393,9 @@ void Node::apply_trust(Instant now) {
   access_.network().refresh(now);
   kv_->handle_records(now);
   revoked_hubs_.handle_trust_changed(now);
-  hub_client_.retry_entries(now);
+  hub_.refresh_listings(now);
+  cluster_.handle_trust_changed(now);
+  directory_client_.retry_listings(now);
 }
 
 void Node::master_changed(Instant now) {
@@ -412,10 +416,11 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   if (renamed || state_.self.tags != before.tags) access_.network().refresh(now);
   if (renamed) access_.handle_renamed(before.name);
   if (renamed) cluster_.rename(now, state_.rng.fork("gossip"));
-  // Hubs receive the new certificate in a HELLO and distribute it in their peer tables. Notify
+  if (renamed) directory_client_.retry_listings(now);
+  // Hubs receive the new certificate in a HELLO and distribute it in their directories. Notify
   // peers directly if the address or key changed, since they check those on every packet or
-  // handshake. A hub always notifies directly: it has no table entry of its own, so its sessions
-  // would expire with the old certificate.
+  // handshake. A hub always notifies directly: nodes take its certificate only from HELLO, so its
+  // sessions would expire with the old certificate.
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->wg_client || !session->has_key_pair || state_.self.chain == before.chain) continue;
     if (!session->is_to_hub() && !address_changed && !key_changed && !is_hub()) continue;

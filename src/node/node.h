@@ -13,7 +13,7 @@
 #include "node/admin/administration.h"
 #include "node/certificate/certificate_manager.h"
 #include "node/certificate/deregistration.h"
-#include "node/discovery/channel_discovery.h"
+#include "node/directory/directory_client.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
@@ -73,7 +73,8 @@ class Node final : ChangeObserver,
   Pings& pings() { return messaging_.pings(); }
   GossipCluster& cluster() { return cluster_; }
   const GossipCluster& cluster() const { return cluster_; }
-  ChannelDirectory& discovery() { return discovery_; }
+  DirectoryClient& directory_client() { return directory_client_; }
+  const DirectoryClient& directory_client() const { return directory_client_; }
   Registrar& hub() { return hub_; }
   const Registrar& hub() const { return hub_; }
   ElectionManager& election_manager() { return election_manager_; }
@@ -124,6 +125,9 @@ class Node final : ChangeObserver,
     return resolver_.holder_of(name);
   }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
+  // Returns true while an online hub has not answered whether the unknown `peer` exists. Starts the
+  // lookup if necessary.
+  bool is_looking_up(std::string_view peer) const { return resolver_.look_up(peer); }
   const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
@@ -219,6 +223,11 @@ class Node final : ChangeObserver,
   void handle_peer_disconnected(const Id& id) override;
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
+  void member_changed(Instant now, const Id& id, const Id& hub,
+                      const directory::Member* member) override {
+    cluster_.handle_member(now, id, hub, member);
+  }
+  void peer_evicted(const Id& id) override { cluster_.handle_evicted(id); }
   void hubs_changed(Instant now) override;
   void registrations_changed(Instant now) override;
   void cluster_left(Instant now) override { deregistration_.start(now); }
@@ -297,7 +306,7 @@ class Node final : ChangeObserver,
   CertificateManager certificate_;
   Deregistration deregistration_;
   GossipCluster cluster_;
-  ChannelDiscovery discovery_;
+  DirectoryClient directory_client_;
   WgClientManager wg_clients_;
   HealthReports health_;
   RouteManager routes_;

@@ -35,6 +35,20 @@ bool PeerResolver::is_unresolvable(std::string_view peer) const {
   return (holder && holder->id.is_nil()) || spec.has_foreign_domain();
 }
 
+bool PeerResolver::look_up(std::string_view peer) const {
+  if (peer.starts_with('@') || is_unresolvable(peer)) return false;
+  const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
+  if (spec.address) {
+    return !directory_.find_address(*spec.address) &&
+           std::ranges::count(self_.addresses, *spec.address) == 0 &&
+           directory_service_->look_up(directory::address_key(*spec.address));
+  }
+  const Id id = spec.id.value_or(trust_.pins().holder_of_name(spec.name).value_or(Id()));
+  if (id == self_.id || directory_.find(id)) return false;
+  return directory_service_->look_up(spec.id ? directory::id_key(id)
+                                             : directory::name_key(spec.name));
+}
+
 Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (peer == kMasterAlias) return election_manager_.current_master();
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
@@ -51,6 +65,7 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   }
   const bool by_address = spec.address && std::ranges::count(self_.addresses, *spec.address) > 0;
   if (by_address || id == self_.id) return self_.id;
+  look_up(peer);
   const std::string name(peer);
   if (holder && holder->id.is_nil()) {
     return Fail(Error{Errc::kUnknownPeer,

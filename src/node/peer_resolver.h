@@ -15,6 +15,7 @@ class PeerResolver final : Component, public NameResolver {
                const HubClient& hub_client, const ElectionManager& election_manager,
                const WgClientManager& wg_clients, const RouteManager& routes)
       : Component(context),
+        directory_service_(context.services.directory),
         identity_(identity),
         trust_(trust),
         rules_(rules),
@@ -33,7 +34,11 @@ class PeerResolver final : Component, public NameResolver {
     return routes_.is_reported_online(client);
   }
 
+  // Returns true while the hubs are being asked for `peer`, which is unknown.
+  bool look_up(std::string_view peer) const;
+
  private:
+  Service<DirectoryService> directory_service_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
   const NetworkRules& rules_;

@@ -32,12 +32,12 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
       .election = take("election"),
       .master = take("master"),
       .reserved_term = take("reserved-term"),
-      .subscribers = take("subscribers"),
       .policy_loss = take(kPolicyLossRecord),
       .restored = take(kRestoredRecord),
       .election_status = static_cast<RecordStatus>(Reader(rows[kElectionStatusRecord]).u8())};
   for (const auto& [name, value] : rows) {
     if (name.starts_with(swim::metadata::kRowPrefix)) out.metadata.emplace(name, value);
+    if (name.starts_with(kDirectoryRowPrefix)) out.directory.emplace(name, value);
     auto record = name.starts_with(kRecordRowPrefix) ? records::parse_record(value) : nullptr;
     if (record) out.records.push_back(std::move(record));
   }

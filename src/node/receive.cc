@@ -288,7 +288,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kLease: return certificate_.handle_lease(now, session, body);
     case FrameType::kRejected: return hello_.handle_rejected(now, session, body);
     case FrameType::kGoodbye:
-      discovery_.handle_goodbye(now, session, body);
+      directory_client_.handle_goodbye(now, session, body);
       return hello_.handle_goodbye(now, session, body);
     case FrameType::kPing:
       if (const auto ping = state_.out.parsed(wire::parse_ping(body))) {
@@ -423,18 +423,13 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     return drop_unauthorized(now, session, name_of(type));
   }
   switch (type) {
-    case ControlType::kSnapshotBegin:
-    case ControlType::kTableEntries:
-    case ControlType::kSnapshotEnd:
-    case ControlType::kDelta: return hub_client_.handle_table(now, session, type, body);
-    case ControlType::kCertificates: return hub_client_.handle_table_certificates(now, body);
-    case ControlType::kCertificateRequest: return hub_.handle_certificate_request(session, body);
-    case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
+    case ControlType::kDirectory: return directory_client_.handle_update(now, *session.id, body);
+    case ControlType::kWatch:
+      return void(state_.out.parsed(hub_.directory().handle_watch(*session.id, body)));
+    case ControlType::kProfile:
+      return void(state_.out.parsed(hub_.directory().handle_profile(now, *session.id, body)));
     case ControlType::kDenied: return access_.handle_denied(now, session, body);
     case ControlType::kHealth: return health_.handle_report(session, body);
-    case ControlType::kChannelList: return discovery_.handle_list(now, session, body);
-    case ControlType::kChannelSync: return discovery_.handle_sync(session, body);
-    case ControlType::kChannelSynced: return discovery_.handle_synced(now, session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_response(session, body);
     case ControlType::kResyncRequest: return enrollment_.handle_resync_request(now, session, body);

@@ -75,7 +75,7 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
     Session& session = *find(*next);
     if (auto transmit = packets_.poll_session(now, session, slot)) return transmit;
     state_.sessions.mark_idle(*next);
-    discovery_.pump(session);  // after the peer table; may wake the session again
+    directory_client_.pump(now, session);  // may wake the session again
     kv_->pump(now, session);
     relay_shaper_.on_idle(now, session);
     schedule_session(now, session);
@@ -131,7 +131,7 @@ struct Node::TimerTable {
       timer_of<&Node::revoked_hubs_>([](Node& node, Instant now) {
         node.revoked_hubs_.handle_timeout(now, node.hub_client_.has_online_hub());
       }),
-      timer_of<&Node::discovery_>(),
+      timer_of<&Node::directory_client_>(),
       timer_of<&Node::messaging_>(),
       timer_of<&Node::cluster_>(),
       {[](const Node& node) { return node.local_endpoints_.nat().next_timeout(); },
@@ -163,7 +163,7 @@ struct Node::TimerTable {
       timer_of<&Node::deregistration_>(),
       timer_of<&Node::certificate_>(),
       timer_of<&Node::reaper_>([](Node& node, Instant now) {
-        if (node.reaper_.handle_timeout(now)) node.hub_client_.retry_entries(now);
+        if (node.reaper_.handle_timeout(now)) node.directory_client_.retry_listings(now);
       }),
       timer_of<&Node::admission_>([](Node& node, Instant now) {
         node.admission_.handle_timeout(now);

@@ -1,12 +1,12 @@
 #include "base/assert.h"
+#include "proto/directory/messages.h"
 #include "proto/wire/acknowledgement.h"
-#include "proto/wire/channel_list.h"
+#include "proto/wire/channel_set.h"
 #include "proto/wire/health.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/record.h"
 #include "proto/wire/signing.h"
-#include "proto/wire/table.h"
 
 namespace {
 
@@ -21,42 +21,26 @@ void check(const Result<T, Drop>& parsed, ConstBytes body) {
   GINNEL_ASSERT(equal(out, body));
 }
 
-void check_entries(ConstBytes body) {
-  TableEntryReader entries(body);
-  ByteVector out(body.size());
-  Writer w(out);
-  while (const auto entry = entries.next()) encode(*entry, w);
-  GINNEL_ASSERT(w.ok());
-  GINNEL_ASSERT(equal(w.written(), body.first(w.size())));
-  if (!entries.drop()) GINNEL_ASSERT(w.size() == body.size());
-}
-
-void check_channel_list(ConstBytes body) {
-  const auto list = parse_channel_list(body);
-  check(list, body);
-  if (list) (void)ChannelMatcher({KcpStreamOpen::Kind::kMessages, "tele.cpu"}).matches(list->set);
+void check_profile(ConstBytes body) {
+  const auto profile = directory::parse_profile(body);
+  if (!profile) return;
+  (void)profile->keys();
+  (void)ChannelMatcher({KcpStreamOpen::Kind::kMessages, "tele.cpu"}).matches(profile->channels);
 }
 
 void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
     case ControlType::kDenied: return;  // acl_fuzz.cc
-    case ControlType::kSnapshotBegin: return check(parse_snapshot_begin(body), body);
-    case ControlType::kTableEntries: return check_entries(body);
-    case ControlType::kSnapshotEnd: return check(parse_snapshot_end(body), body);
-    case ControlType::kDelta: return check(parse_delta(body), body);
-    case ControlType::kSnapshotRequest: return check(parse_snapshot_request(body), body);
+    case ControlType::kDirectory: return void(directory::parse_update(body));
+    case ControlType::kWatch: return void(directory::parse_watch(body));
+    case ControlType::kProfile: return check_profile(body);
     case ControlType::kCancel: return check(parse_cancel(body), body);
     case ControlType::kMessageAck: return check(parse_message_ack(body), body);
     case ControlType::kMessageNack: return check(parse_message_nack(body), body);
     case ControlType::kGoAway: return check(parse_go_away(body), body);
-    case ControlType::kCertificates: return check(parse_certificates(body), body);
-    case ControlType::kCertificateRequest: return check(parse_certificate_request(body), body);
     case ControlType::kKcpStreamReset: return check(parse_kcp_stream_reset(body), body);
     case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
-    case ControlType::kChannelList: return check_channel_list(body);
-    case ControlType::kChannelSync: return check(parse_channel_sync(body), body);
-    case ControlType::kChannelSynced: return check(parse_channel_synced(body), body);
     case ControlType::kHealth: return check(parse_health(body), body);
     case ControlType::kLinks: return check(parse_links(body), body);
     case ControlType::kLockRequest: return check(parse_lock_request(body), body);

@@ -107,8 +107,8 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
   if (records.is_incomplete() && !records.has_lost_records()) return false;
   if (condition.kind == "rules") return true;
   if (condition.kind == "names") {
-    const node::HubClient& hubs = daemon_.node().hub_client();
-    return hubs.has_table() || (daemon_.node().is_hub() && !hubs.is_lost());
+    const node::Node& node = daemon_.node();
+    return node.directory_client().is_loaded() || (node.is_hub() && !node.hub_client().is_lost());
   }
   if (condition.peer.empty()) {
     return std::ranges::any_of(

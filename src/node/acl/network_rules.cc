@@ -8,6 +8,23 @@ std::string format_rule_count(const acl::Rules& rules) {
   return std::to_string(rules.size()) + (rules.size() == 1 ? " access rule" : " access rules");
 }
 
+// Other selectors match no node, or possibly all of them.
+std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::Principal& self) {
+  using Kind = acl::PrincipalSelector::Kind;
+  std::vector<directory::Key> out;
+  for (const acl::Rule& rule : rules) {
+    if (!acl::any_matches(rule.from, self)) continue;
+    for (const acl::PrincipalSelector& to : rule.to) {
+      if (to.kind == Kind::kTag) out.push_back(directory::tag_key(to.text));
+      if (to.kind == Kind::kName) out.push_back(directory::name_key(to.text));
+      if (to.kind == Kind::kId) out.push_back(directory::id_key(to.id));
+      if (to.kind == Kind::kOwner)
+        out.push_back(directory::owner_key(to.text.substr(acl::kOwnerPrefix.size())));
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 // A node that is offline may have no pin here, and then nobody is known to hold its name.
@@ -66,6 +83,7 @@ void NetworkRules::refresh(Instant now) {
   out_.forwarding_changed();
 
   const acl::Principal self_before = std::exchange(own_principal_, principal_of(self_));
+  directory_service_->set_reachable(now, reachable_keys(active_, own_principal_));
   assigned_routes_ = policy_.routes_for(own_principal_);
   if (in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))

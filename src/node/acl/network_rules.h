@@ -10,6 +10,7 @@ class NetworkRules : Component {
                const RecordService& records)
       : Component(context),
         names_(context.services.names),
+        directory_service_(context.services.directory),
         authority_(authority),
         records_(records) {}
 
@@ -39,6 +40,7 @@ class NetworkRules : Component {
 
  private:
   Service<NameResolver> names_;
+  Service<DirectoryService> directory_service_;
   const records::Authority& authority_;
   const RecordService& records_;
   records::RecordPtr latest_;

@@ -688,7 +688,7 @@ TEST_F(ChannelsTest, ControlMessagesBypassBudget) {
 TEST_F(ChannelsTest, AckFitsWhenControlWindowIsFull) {
   const ByteVector entry = filled(10'000, 1);
   std::size_t rows = 0;
-  while (a_->channels->send_control(ControlType::kTableEntries, entry)) ++rows;
+  while (a_->channels->send_control(ControlType::kDirectory, entry)) ++rows;
   EXPECT_EQ(rows, kControlWindowBytes / (10'000 + wire::kControlHeaderBytes));
   EXPECT_TRUE(a_->channels->send_control(ControlType::kMessageAck, bytes_of("12345678")));
   ASSERT_TRUE(run(10s, [&] { return b_->control.size() == rows + 1; }));

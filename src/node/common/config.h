@@ -109,7 +109,10 @@ struct Config {
   Nanoseconds rekey_after = 120s;
   // Peers allowed in addition to the configured hubs. If unset, any valid certificate is accepted.
   std::optional<std::vector<Id>> allow{};
-  bool connect_eagerly = false;    // connect to all online peers up front
+  // The node watches all nodes, and all that a rule lets it reach, only up to this many. With 0,
+  // everything is looked up on demand.
+  std::uint32_t watch_limit = 256;
+  bool connect_eagerly = false;    // watch all nodes, and connect to the online ones up front
   bool stop_without_hubs = false;  // block peer traffic while no hub is reachable
   bool lan_discovery = false;      // the driver must serve Node::lan_discovery()
   std::size_t tun_mtu = 1392;      // bytes

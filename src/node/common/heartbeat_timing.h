@@ -9,6 +9,9 @@ namespace ginnel::node {
 // Keeps a NAT mapping open, since many expire after 30 s.
 inline constexpr Nanoseconds kNatKeepalive = 25s;
 
+// How long nodes take to return after a hub's outage. An idle node retries every 60 s.
+inline constexpr Nanoseconds kReconnectGrace = 75s;
+
 // How long a node repeats an unanswered heartbeat before it considers the hub lost.
 constexpr Nanoseconds response_timeout(Nanoseconds heartbeat) {
   return std::clamp<Nanoseconds>(2 * heartbeat, 2s, 10s);

@@ -43,6 +43,8 @@ inline constexpr std::string_view kRecordRowPrefix = "record/";
 std::string row_name(const records::Record& record);
 bool is_policy_row(std::string_view name);
 
+inline constexpr std::string_view kDirectoryRowPrefix = "directory/";
+
 struct PersistentState {
   static PersistentState from_records(StoredRecords rows);
 
@@ -59,7 +61,7 @@ struct PersistentState {
   ByteVector master{};         // quorum certificate of the last Master
   ByteVector reserved_term{};  // hubs: upper bound on etcd's fencing tokens
   StoredRecords metadata{};    // hubs: swim::metadata::Rows
-  ByteVector subscribers{};    // hubs: the Ids that ChannelDiscovery waits for
+  StoredRecords directory{};   // EntryCache
   ByteVector policy_loss{};    // PolicyLoss
   ByteVector restored{};
   RecordStatus election_status = RecordStatus::kIntact;

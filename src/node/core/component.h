@@ -12,7 +12,7 @@
 
 namespace ginnel::node {
 
-// A certificate from the peer table counts as exchanged, so the first message can accompany HELLO.
+// A certificate from the directory counts as exchanged, so the first message can accompany HELLO.
 inline bool can_use_streams(const Session& session, const Directory& directory) {
   return session.is_ready() || (session.id && directory.find(*session.id));
 }

@@ -6,8 +6,13 @@
 
 namespace ginnel::node {
 
-bool Peer::is_online() const {
-  return std::ranges::any_of(hubs, [](const auto& entry) { return entry.second.online; });
+std::vector<directory::Key> keys_of(const PeerRecord& record) {
+  std::vector<directory::Key> out{directory::id_key(record.id), directory::name_key(record.name)};
+  for (const Address& address : record.addresses) out.push_back(directory::address_key(address));
+  for (const Id& former : record.former_ids) out.push_back(directory::id_key(former));
+  for (const auto& [key, value] : record.tags) out.push_back(directory::tag_key(key + "=" + value));
+  if (!record.owner.empty()) out.push_back(directory::owner_key(record.owner));
+  return out;
 }
 
 bool Directory::set_record(const PeerRecord& record) {
@@ -17,12 +22,12 @@ bool Directory::set_record(const PeerRecord& record) {
       ++rejected_;
       return false;
     }
-    peers_.emplace(record.id, Peer{record, {}, {}, wire::chain_hash(record.chain)});
+    peers_.emplace(record.id, Peer{record, {}, {}, directory::hash_of(record.chain)});
   } else {
     if (it->second.record.session_key != record.session_key) release_key(record.id);
     unindex(it->second.record);
     it->second.record = record;
-    it->second.chain_hash = wire::chain_hash(record.chain);
+    it->second.chain_hash = directory::hash_of(record.chain);
   }
   index(record);
   return true;

@@ -1,5 +1,6 @@
-// All known peers: the union of the hubs' peer tables. Hubs supply online state and relay indices;
-// peer records come from verified certificates. Peers beyond kPeersMax are rejected and counted.
+// All known peers: those that the hubs list for this node's watches, and those with a session. Hubs
+// supply online state and relay indices; peer records come from verified certificates. Peers beyond
+// kPeersMax are rejected and counted.
 #pragma once
 #include <map>
 #include <optional>
@@ -10,17 +11,20 @@
 #include "base/instant.h"
 #include "base/strong_int.h"
 #include "node/identity/peer_record.h"
-#include "proto/wire/table.h"
+#include "proto/directory/messages.h"
+#include "proto/wire/network_info.h"
 
 namespace ginnel::node {
 
 inline constexpr std::size_t kPeersMax = 65'536;
 
-// One hub's view of a peer.
+// The keys under which hubs index the node, starting with that of its Id.
+std::vector<directory::Key> keys_of(const PeerRecord& record);
+
+// One hub's view of a peer that is online.
 struct HubEntry {
   std::uint32_t relay_index = 0;  // 0 if the hub does not relay to it
-  bool online = false;
-  SharedBytes network_info{};  // unverified; read it with Directory::network_info()
+  SharedBytes network_info{};     // unverified; read it with Directory::network_info()
   mutable std::optional<bool> is_authentic = std::nullopt;  // caches the signature check
 };
 
@@ -29,9 +33,9 @@ struct Peer {
   std::map<Id, HubEntry> hubs;  // by hub
   // Last activity in a previous session, or the last time a hub reported it online.
   std::optional<Instant> last_seen{};
-  wire::ChainHash chain_hash{};  // of record.chain
+  directory::Hash chain_hash{};  // of record.chain
 
-  bool is_online() const;
+  bool is_online() const { return !hubs.empty(); }
 };
 
 class Directory {

@@ -44,8 +44,8 @@ TEST(Directory, MergesEntriesFromAllHubs) {
   Directory directory;
   const Id bob(Role::kPeer, {3});
   directory.set_record(record(3, "bob"));
-  directory.set_hub_entry(kHubA, bob, {.relay_index = 1, .online = true});
-  directory.set_hub_entry(kHubB, bob, {.relay_index = 9, .online = true});
+  directory.set_hub_entry(kHubA, bob, {.relay_index = 1});
+  directory.set_hub_entry(kHubB, bob, {.relay_index = 9});
   directory.remove_hub(kHubA);
   EXPECT_TRUE(directory.find(bob)->is_online());
   directory.remove_hub_entry(kHubB, bob);

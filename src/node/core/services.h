@@ -7,6 +7,7 @@
 #include "node/identity/trust_store.h"
 #include "node/session_state/session.h"
 #include "proto/acl/rule.h"
+#include "proto/directory/messages.h"
 
 namespace ginnel::node {
 
@@ -21,7 +22,8 @@ class NameResolver {
  public:
   /// The only function that decides who holds a name: for rules, routes, DNS and resolve().
   virtual std::optional<NameHolder> holder_of(std::string_view name) const = 0;
-  /// Parses `peer` as described in base/peer_spec.h.
+  /// Parses `peer` as described in base/peer_spec.h. Starts a lookup if it is unknown, whose answer
+  /// is reported through ChangeObserver::nodes_changed().
   /// Errors: kUnknownPeer, kDenied (not in Config::allow, or the name needs an admin's approval).
   virtual Result<Id, Error> resolve(std::string_view peer) const = 0;
   /// Whether resolve() will keep failing for this name, whichever nodes register later.
@@ -70,7 +72,7 @@ class AdmissionPolicy {
  public:
   /// Validates a certificate chain and pins its name and addresses.
   virtual Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain) = 0;
-  /// Like admit(), for a peer table. Beyond a small budget, the signatures of a new node that
+  /// Like admit(), for a hub's listing. Beyond a small budget, the signatures of a new node that
   /// conflicts with no other are left for verify(), since most peers are never contacted.
   virtual Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) = 0;
   /// Returns false, and forgets the node, if its listed certificate is forged.
@@ -128,10 +130,30 @@ class ChannelDirectory {
   /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
   /// or have long been unreachable. Those without a clock conflict are in the Directory.
   virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;
-  virtual Coverage coverage(Instant now) const = 0;
+  /// Also starts or renews the watch of the channel, so call it before listeners().
+  virtual Coverage coverage(Instant now, const KcpStreamKey& channel) = 0;
 
  protected:
   ~ChannelDirectory() = default;
+};
+
+/// Controls which entries this node receives from the hubs, and what its own entry says.
+class DirectoryService {
+ public:
+  /// Why every node needs this node's entry.
+  enum class GlobalRole : std::uint8_t { kRelay, kRouter, kMetadataOwner };
+
+  /// Asks the hubs for the matching nodes. Returns true while an online hub has not answered.
+  virtual bool look_up(directory::Key key) = 0;
+  /// Whether an online node may be missing from the Directory because it is not watched.
+  virtual bool is_partial() const = 0;
+  /// Sets the keys of the nodes that the policy lets this node reach.
+  virtual void set_reachable(Instant now, std::vector<directory::Key> keys) = 0;
+  virtual void set_member(Instant now, directory::Member member) = 0;
+  virtual void set_global(Instant now, GlobalRole role, bool is_set) = 0;
+
+ protected:
+  ~DirectoryService() = default;
 };
 
 /// Applies the access rules to keys, locks, and gossip events and queries.
@@ -161,9 +183,14 @@ class ChangeObserver {
  public:
   /// The peer directory changed.
   virtual void nodes_changed(Instant now) = 0;
+  /// `hub` lists the node with this state. If `member` is null, the node may have gone offline.
+  virtual void member_changed(Instant now, const Id& id, const Id& hub,
+                              const directory::Member* member) = 0;
+  /// The peer is about to leave the Directory, only because it is no longer watched.
+  virtual void peer_evicted(const Id& id) = 0;
   /// A hub went online or offline.
   virtual void hubs_changed(Instant now) = 0;
-  /// A node has registered with this hub, or its registration has changed or ended.
+  /// This hub's own directory has changed.
   virtual void registrations_changed(Instant now) = 0;
   /// This node has finished leaving the gossip cluster.
   virtual void cluster_left(Instant now) = 0;
@@ -188,6 +215,7 @@ struct Services {
   PinReclaimer* reclaimer = nullptr;
   ChannelAcl* acl = nullptr;
   ChannelDirectory* channels = nullptr;
+  DirectoryService* directory = nullptr;
   SharedStateAcl* shared_acl = nullptr;
   RegisteredPeers* registered = nullptr;
   ChangeObserver* observer = nullptr;

@@ -89,7 +89,7 @@ class LocalEndpoints : Component {
   std::vector<path::Candidate> candidates() const;
   // Adds what peers claim to observe, which is trusted for nothing but hole punching.
   std::vector<path::Candidate> punch_candidates() const;
-  // Returns the signed candidates for the hubs' peer tables, omitting LAN addresses. The bytes only
+  // Returns the signed candidates for the hubs' directories, omitting LAN addresses. The bytes only
   // change when the candidates do.
   const ByteVector& network_info();
   // Returns the best endpoint for a WireGuard client to connect to.

@@ -9,9 +9,9 @@ namespace {
 
 // If a session carried other traffic within this time, gossip may use it, too.
 constexpr Nanoseconds kRecentUseWindow = 120s;
-// Gossip targets are refreshed infrequently, because a refresh visits every session, which is
-// expensive on a hub.
-constexpr Nanoseconds kRefreshInterval = 2s;
+// A full refresh of the gossip targets visits every session. In a star, changes are reported, so it
+// only catches timeouts.
+constexpr Nanoseconds kRefreshInterval = 2s, kStarRefreshInterval = 30s;
 constexpr Nanoseconds kChangeBatchDelay = 50ms;
 // A hub gossips with a new session for this long before it has registered.
 constexpr Nanoseconds kRegistrationGrace = 2s;
@@ -55,7 +55,8 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
                                                      .acl = acl_,
                                                      .trust = &trust_,
                                                      .saved = &stored.metadata,
-                                                     .check_certificate = check},
+                                                     .check_certificate = check,
+                                                     .directory_service = directory_service_},
                                      directory_, trust_.pins(), std::move(rng), now);
 }
 
@@ -132,6 +133,7 @@ void GossipCluster::rename(Instant now, Rng rng) {
       {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
       std::move(rng), now);
   await_sync(now, was_synced);
+  published_.reset();
   handle_nodes_changed(now);
 }
 
@@ -143,27 +145,47 @@ void GossipCluster::handle_nodes_changed(Instant now) {
   if (gossip_ && !changes_due_) changes_due_ = now + kChangeBatchDelay;
 }
 
+void GossipCluster::handle_member(Instant now, const Id& id, const Id& hub,
+                                  const directory::Member* member) {
+  if (!gossip_) return;
+  if (member) gossip_->set_member(now, hub, id, *member);
+  changed_members_.insert(id);
+  handle_nodes_changed(now);
+}
+
+void GossipCluster::handle_evicted(const Id& id) {
+  if (gossip_) agent()->drop_member(trust_.pins().name_of(id));
+}
+
+void GossipCluster::handle_trust_changed(Instant now) {
+  has_trust_changed_ = true;
+  handle_nodes_changed(now);
+}
+
+// Every node holds the metadata of an ephemeral member, and drops it when that member is gone.
+void GossipCluster::publish_member(Instant now) {
+  const swim::Swim& swim = agent()->swim();
+  const std::uint32_t incarnation = swim.incarnation().value();
+  const bool has_left = agent()->is_leaving();
+  const bool owns_metadata = self_.is_ephemeral && agent()->shared().owns_entries();
+  const std::tuple state(incarnation, has_left, owns_metadata);
+  if (std::exchange(published_, state) == state) return;
+  directory_service_->set_member(now, {incarnation, swim.config().meta, has_left});
+  directory_service_->set_global(now, DirectoryService::GlobalRole::kMetadataOwner, owns_metadata);
+}
+
 // A peer that has lost its hubs gossips with its neighbors, which then stand in for them.
 void GossipCluster::track_stranded(Instant now, const Id& id) {
   const Peer* peer = directory_.find(id);
   if (config_.hub || id.is_hub() || !peer || peer->is_online() || !agent()->swim().star()) return;
-  if (stranded_.insert_or_assign(id, now).second) handle_nodes_changed(now);
+  if (stranded_.insert_or_assign(id, now).second) handle_member(now, id, Id(), nullptr);
 }
 
-// Returns the peers that receive their broadcasts from this node.
-std::vector<Id> GossipCluster::dependents(Instant now) {
-  std::erase_if(stranded_, [&](const auto& entry) {
-    const Peer* peer = directory_.find(entry.first);
-    return !peer || peer->is_online() || now - entry.second >= kRecentUseWindow;
-  });
-  std::vector<Id> out;
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->id || session->is_to_hub() || !session->has_key_pair) continue;
-    const bool is_new = config_.hub && session->last_received > now - kRegistrationGrace;
-    if (is_new || registered_->is_registered(*session->id) || stranded_.contains(*session->id))
-      out.push_back(*session->id);
-  }
-  return out;
+// Whether the peer receives its broadcasts from this node.
+bool GossipCluster::is_dependent(Instant now, const Session& session) const {
+  if (!session.id || session.is_to_hub() || !session.has_key_pair) return false;
+  const bool is_new = config_.hub && session.last_received > now - kRegistrationGrace;
+  return is_new || registered_->is_registered(*session.id) || stranded_.contains(*session.id);
 }
 
 std::vector<Id> GossipCluster::mesh_neighbors(Instant now) const {
@@ -178,28 +200,43 @@ std::vector<Id> GossipCluster::mesh_neighbors(Instant now) const {
   return out;
 }
 
-void GossipCluster::refresh_targets(Instant now) {
+// `changed` lists the peers that may have come or gone.
+void GossipCluster::refresh_targets(Instant now, const std::set<Id>& changed) {
+  const auto is_live = [](const Session& session) {
+    return session.id && !session.wg_client && session.has_key_pair && session.is_ready();
+  };
+  std::erase_if(stranded_, [&](const auto& entry) {
+    const Peer* peer = directory_.find(entry.first);
+    return !peer || peer->is_online() || now - entry.second >= kRecentUseWindow;
+  });
   swim::Star star{.is_hub = config_.hub.has_value(), .hubs = {}};
-  std::vector<Id> hubs, live;
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->id || session->wg_client) continue;
-    if (session->is_to_hub()) hubs.push_back(*session->id);
-    if (!session->has_key_pair || !session->is_ready()) continue;
-    live.push_back(*session->id);
-    const Peer* hub = session->is_to_hub() ? directory_.find(*session->id) : nullptr;
+  FlatSet<Id> hubs;
+  for (const auto& [handle, session] : sessions_.hubs()) {
+    if (session->id) hubs.insert(*session->id);
+    const Peer* hub = is_live(*session) ? directory_.find(*session->id) : nullptr;
     if (hub) star.hubs.push_back(hub->record.name);
   }
   const bool is_star = star.is_hub || !star.hubs.empty();
-  std::vector<Id> others = is_star ? dependents(now) : mesh_neighbors(now);
-  star.forwards = star.is_hub || !others.empty();
+  const auto& before = agent()->swim().star();
+  if (is_star && before && before->hubs == star.hubs && now < refresh_due_ &&
+      std::ranges::equal(hubs, gossip_->targets().hubs)) {
+    for (const Id& id : changed) {
+      const Session* session = find(id);
+      gossip_->set_target(id, session && is_dependent(now, *session), session && is_live(*session));
+    }
+  } else {
+    std::vector<Id> others = is_star ? std::vector<Id>() : mesh_neighbors(now), live;
+    for (const auto& [handle, session] : sessions_.all()) {
+      if (is_star && is_dependent(now, *session)) others.push_back(*session->id);
+      if (is_live(*session)) live.push_back(*session->id);
+    }
+    gossip_->set_targets({std::move(hubs), FlatSet(std::move(others)), FlatSet(std::move(live))});
+    refresh_due_ = now + (is_star ? kStarRefreshInterval : kRefreshInterval);
+    needs_session_sweep_ = true;
+  }
+  star.forwards = star.is_hub || gossip_->targets().others.size() > 0;
   agent()->set_star(now, is_star ? std::optional(std::move(star)) : std::nullopt);
   agent()->set_idle_interval(now, idle_.gossip_sync());
-  gossip_->set_targets({.hubs = FlatSet(std::move(hubs)),
-                        .others = FlatSet(std::move(others)),
-                        .live = FlatSet(std::move(live))});
-  if (!trust_.authority().set().select(records::kind_of<records::Naming>()).empty())
-    gossip_->evict_renamed(now);
-  refresh_due_ = now + kRefreshInterval;
 }
 
 // Drops unneeded gossip-only sessions once their keys have expired.
@@ -220,11 +257,18 @@ void GossipCluster::handle_timeout(Instant now) {
   const auto due = next_timeout();
   if (!due || *due > now) return;
   const bool has_changes = std::exchange(changes_due_, std::nullopt).has_value();
-  if (has_changes || now >= refresh_due_) {
-    refresh_targets(now);
-    drop_idle_sessions();
+  if (has_changes || now >= refresh_due_) refresh_targets(now, changed_members_);
+  if (std::exchange(needs_session_sweep_, false)) drop_idle_sessions();
+  if (has_changes) {
+    if (std::exchange(has_trust_changed_, false)) {
+      if (!trust_.authority().set().select(records::kind_of<records::Naming>()).empty())
+        agent()->evict_unadmitted(now);
+      agent()->review_members(now);
+    }
+    for (const Id& id : std::exchange(changed_members_, {}))
+      agent()->review_member(now, trust_.pins().name_of(id));
+    gossip_->retry_held_datagrams(now);
   }
-  if (has_changes) agent()->handle_topology_change(now);
   gossip_->handle_timeout(now);
   pump(now);
 }
@@ -232,6 +276,7 @@ void GossipCluster::handle_timeout(Instant now) {
 void GossipCluster::pump(Instant now) {
   if (!gossip_) return;
   gossip_->flush(now);
+  publish_member(now);
   for (auto& [name, bytes] : agent()->take_unsaved()) out_.store(name, std::move(bytes));
   for (const Id& id : gossip_->take_pending_peers()) {
     if (Session* session = session_for(now, id)) wake(*session);
@@ -256,7 +301,7 @@ Session* GossipCluster::session_for(Instant now, const Id& id) {
 
 void GossipCluster::session_up(Instant now, const Session& session) {
   if (!gossip_ || !session.id) return;
-  refresh_targets(now);
+  refresh_targets(now, {*session.id});
   gossip_->session_up(now, *session.id, {session.hello.own_epoch(), session.hello.peer_epoch()});
   pump(now);
 }

@@ -32,6 +32,7 @@ class GossipCluster final : Component {
         observer_(node.services.observer),
         registered_(node.services.registered),
         acl_(node.services.shared_acl),
+        directory_service_(node.services.directory),
         identity_(identity),
         trust_(trust) {}
   void start(Instant now, const PersistentState& stored, Rng rng);
@@ -69,6 +70,11 @@ class GossipCluster final : Component {
   void rename(Instant now, Rng rng);
   // Call when a hub or peer may have gone online or offline, or the IdleTracker has changed.
   void handle_nodes_changed(Instant now);
+  // See ChangeObserver::member_changed() and peer_evicted().
+  void handle_member(Instant now, const Id& id, const Id& hub, const directory::Member* member);
+  void handle_evicted(const Id& id);
+  // Call when members may have been revoked or renamed.
+  void handle_trust_changed(Instant now);
   void set_clock(Instant now, Wall wall);
   // Returns false if KCP data was dropped.
   bool handle_frame(Instant now, const Session& session, ConstBytes body);
@@ -84,11 +90,12 @@ class GossipCluster final : Component {
 
  private:
   MemberInfo to_public_member(const swim::MemberInfo& member) const;
-  void refresh_targets(Instant now);
-  std::vector<Id> dependents(Instant now);
+  void refresh_targets(Instant now, const std::set<Id>& changed);
+  bool is_dependent(Instant now, const Session& session) const;
   std::vector<Id> mesh_neighbors(Instant now) const;
   void track_stranded(Instant now, const Id& id);
   void drop_idle_sessions();
+  void publish_member(Instant now);
   Session* session_for(Instant now, const Id& id);
 
   Service<SessionOpener> opener_;
@@ -97,11 +104,17 @@ class GossipCluster final : Component {
   Service<ChangeObserver> observer_;
   Service<RegisteredPeers> registered_;
   Service<SharedStateAcl> acl_;
+  Service<DirectoryService> directory_service_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;
+  std::set<Id> changed_members_;  // since changes_due_ was set
+  bool has_trust_changed_ = false;
+  bool needs_session_sweep_ = false;
+  // The incarnation in the directory, whether it has left, and whether it owns transient metadata.
+  std::optional<std::tuple<std::uint32_t, bool, bool>> published_;
   std::map<Id, Instant> stranded_;  // when peers that no hub lists last gossiped with us
 };
 

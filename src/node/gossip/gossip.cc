@@ -22,6 +22,11 @@ Address overlay_address(const PeerRecord& record) {
   return found == record.addresses.end() ? Address{} : *found;
 }
 
+// Any member can name unknown authors, so their lookups are limited.
+constexpr TokenBucket kAuthorLookupLimit{256, 100ms};
+constexpr std::size_t kHeldDatagramsMax = 256;
+constexpr Nanoseconds kHoldTimeout = 10s;
+
 // Members ignore a new name until its certificate has arrived from the hubs.
 constexpr Nanoseconds kRejoinDelay = 1s;
 // A peer that reconnects with the same epochs continues its KCP stream, so the links of the last
@@ -57,10 +62,11 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
                Instant now)
     : directory_(directory),
       pins_(pins),
+      directory_service_(options.directory_service),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
       authenticator_(directory, pins, options.identity, options.acl, options.trust,
-                     options.check_certificate),
+                     options.check_certificate, std::bind_front(&Gossip::look_up_author, this)),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {
@@ -109,6 +115,29 @@ bool Gossip::is_live_member(std::string_view name) const {
   return member && (member->state == swim::State::kAlive || member->state == swim::State::kSuspect);
 }
 
+void Gossip::set_member(Instant now, const Id& hub, const Id& id, const directory::Member& member) {
+  now_ = now;
+  const std::string name = pins_.name_of(id);
+  if (member.has_left) return agent_.mark_left(now, name);
+  agent_.set_member(now, endpoint_of(hub),
+                    {swim::Incarnation(member.incarnation), name, endpoint_of(id), member.meta,
+                     agent_.swim().config().vsn});
+}
+
+void Gossip::look_up_author(std::string_view name) {
+  if (!directory_service_ || !directory_service_->is_partial()) return;
+  if (directory_.find(pins_.holder_of_name(name).value_or(Id()))) return;
+  if (kAuthorLookupLimit.try_consume(now_, lookup_bucket_))
+    awaits_author_ |= directory_service_->look_up(directory::name_key(name));
+}
+
+// The agent ignores the messages that it has already accepted.
+void Gossip::retry_held_datagrams(Instant now) {
+  now_ = now;
+  for (const HeldDatagram& held : std::exchange(held_, {}))
+    handle_datagram(now, held.from, held.bytes, held.expires_at);
+}
+
 // --- sessions
 
 // Drops unopened links to nodes without a direct path, whose data would never be sent.
@@ -117,6 +146,11 @@ void Gossip::set_targets(Targets targets) {
   std::erase_if(links_, [&](const auto& entry) {
     return !entry.second.is_open() && !has_direct_path(entry.first);
   });
+}
+
+void Gossip::set_target(const Id& id, bool is_other, bool is_live) {
+  is_other ? targets_.others.insert(id) : targets_.others.erase(id);
+  is_live ? targets_.live.insert(id) : targets_.live.erase(id);
 }
 
 void Gossip::session_up(Instant now, const Id& peer, const Channels::Options& epochs) {
@@ -195,14 +229,19 @@ bool Gossip::handle_kcp(Instant now, const Id& from, const wire::Gossip& frame) 
   return is_accepted;
 }
 
-void Gossip::handle_datagram(Instant now, const Address& from, ConstBytes datagram) {
+void Gossip::handle_datagram(Instant now, const Address& from, ConstBytes datagram,
+                             std::optional<Instant> expires_at) {
   const Endpoint source{from, swim::kDefaultPort};
   if (!id_of(source)) {
     ++dropped_;
     return;
   }
   ByteVector bytes = to_vector(datagram);
+  awaits_author_ = false;
   agent_.handle_datagram(now, kSocket, source, bytes);
+  if (!expires_at) expires_at = now + kHoldTimeout;
+  if (awaits_author_ && now < *expires_at && held_.size() < kHeldDatagramsMax)
+    held_.push_back({from, to_vector(datagram), *expires_at});
 }
 
 std::uint64_t Gossip::dropped_by_agent() const {
@@ -235,22 +274,18 @@ void Gossip::forward(const Id& from, const wire::Gossip& frame) {
 }
 
 void Gossip::route(const Endpoint& to, ConstBytes datagram) {
-  const auto id = id_of(to);
-  if (!id) {
-    ++dropped_;
-    return;
-  }
+  const Peer* peer = directory_.find(id_of(to).value_or(Id()));
   // In a star, a session with another peer may be dormant, and its path long gone.
   const bool is_spoke = agent_.swim().star() && !self_.is_hub();
-  if (is_spoke && directory_.find(*id)->is_online() ? is_target(*id) : has_direct_path(*id)) {
+  const auto id = peer ? std::optional(peer->record.id) : std::nullopt;
+  if (id && (is_spoke && peer->is_online() ? is_target(*id) : has_direct_path(*id))) {
     if (!links_[*id].push({Kind::kDatagram, {}, datagram})) ++dropped_;
     pending_peers_.insert(*id);
     return;
   }
   const auto live = [&](const Id& hub) { return targets_.live.contains(hub); };
-  auto hub = std::ranges::find_if(targets_.hubs, [&](const Id& via) {
-    return live(via) && directory_.find(*id)->hubs.contains(via);
-  });
+  auto hub = std::ranges::find_if(
+      targets_.hubs, [&](const Id& via) { return live(via) && peer && peer->hubs.contains(via); });
   if (hub == targets_.hubs.end()) hub = std::ranges::find_if(targets_.hubs, live);
   if (hub == targets_.hubs.end()) {
     ++dropped_;
@@ -338,6 +373,7 @@ void Gossip::deliver(swim::AgentEvent event) {
     const bool failed = std::holds_alternative<swim::JoinFailed>(*inner) ||
                         std::holds_alternative<swim::NameTaken>(*inner);
     if (joined) join_backoff_ = 0ns;
+    has_joined_ |= joined;
     if (joined || failed) joining_ = false;
   }
   if (std::holds_alternative<swim::LeaveCompleted>(event)) {
@@ -402,17 +438,7 @@ void Gossip::rename(const Options& options, Rng rng, Instant now) {
   agent_.set_clock(now, options.wall);
   agent_.start(now);
   agent_.inherit(now, std::move(store), former_name);
-  joining_ = false;
-  join_backoff_ = {};
-  timers_.set(Timer::kJoin, now + kRejoinDelay);
-}
-
-// Schedules a rejoin after an eviction, because the renamed node may be a hub, which starts over
-// with an empty member list.
-void Gossip::evict_renamed(Instant now) {
-  const std::size_t before = agent_.swim().alive_count();
-  agent_.evict_unadmitted(now);
-  if (agent_.swim().alive_count() == before) return;
+  joining_ = has_joined_ = false;
   join_backoff_ = {};
   timers_.set(Timer::kJoin, now + kRejoinDelay);
 }

@@ -18,6 +18,7 @@
 #include "base/flat_set.h"
 #include "base/timers.h"
 #include "node/core/directory.h"
+#include "node/core/services.h"
 #include "node/gossip/gossip_authenticator.h"
 #include "node/gossip/gossip_link.h"
 #include "node/gossip/local_tags.h"
@@ -54,6 +55,7 @@ class Gossip final : private swim::Topology {
     const TrustStore* trust = nullptr;            // likewise
     const swim::metadata::Rows* saved = nullptr;  // a hub's replica or a peer's journal
     GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
+    DirectoryService* directory_service = nullptr;              // likewise
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {
@@ -68,12 +70,19 @@ class Gossip final : private swim::Topology {
 
   // --- from sessions
   void set_targets(Targets targets);
+  // Updates one node's membership of Targets::others and Targets::live.
+  void set_target(const Id& id, bool is_other, bool is_live);
+  const Targets& targets() const { return targets_; }
   // Call once the peer's certificate is accepted. Resets the link if either epoch has changed.
   void session_up(Instant now, const Id& peer, const Channels::Options& epochs);
   void session_down(const Id& peer);
   void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
   // The body of a GOSSIP frame from an accepted session. Returns false if KCP data was dropped.
   bool handle_frame(Instant now, const Id& from, ConstBytes body);
+  // Applies what `hub` lists for the member `id`.
+  void set_member(Instant now, const Id& hub, const Id& id, const directory::Member& member);
+  // Call when a lookup may have been answered.
+  void retry_held_datagrams(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
   // Moves the agent's output to the links. Call after any input to the agent, including through
@@ -97,8 +106,6 @@ class Gossip final : private swim::Topology {
   // Rejoins as a new member, since members are identified by name. References to agent() stay
   // valid.
   void rename(const Options& options, Rng rng, Instant now);
-  // Marks the former names of renamed nodes as left.
-  void evict_renamed(Instant now);
   // Emits LeaveCompleted within kLeaveTimeout, or immediately if we have already left.
   void leave(Instant now);
   // True if gossip considers this member alive or suspect.
@@ -119,6 +126,13 @@ class Gossip final : private swim::Topology {
     bool closed_by_peer = false;
   };
 
+  // It waits for the certificate of an event's or query's author.
+  struct HeldDatagram {
+    Address from;
+    ByteVector bytes;
+    Instant expires_at;
+  };
+
   bool is_reachable(std::string_view name) const override;
   bool admits(std::string_view name, const Endpoint& at) const override;
   bool is_online(std::string_view name) const override;
@@ -132,7 +146,9 @@ class Gossip final : private swim::Topology {
   void route(const Endpoint& to, ConstBytes datagram);
   void forward(const Id& from, const wire::Gossip& frame);
   bool may_forward(const Id& from, std::size_t bytes);
-  void handle_datagram(Instant now, const Address& from, ConstBytes datagram);
+  void handle_datagram(Instant now, const Address& from, ConstBytes datagram,
+                       std::optional<Instant> expires_at = {});
+  void look_up_author(std::string_view name);
   void deliver(swim::AgentEvent event);
 
   // gossip_streams.cc
@@ -155,6 +171,7 @@ class Gossip final : private swim::Topology {
 
   const Directory& directory_;
   const Pins& pins_;
+  DirectoryService* directory_service_;
   Id self_;
   LocalTags tags_;
   GossipAuthenticator authenticator_;
@@ -174,7 +191,11 @@ class Gossip final : private swim::Topology {
   Instant now_;
   Timers<Timer> timers_;
   Nanoseconds join_backoff_{};
+  std::list<HeldDatagram> held_;
+  Instant lookup_bucket_;
+  bool awaits_author_ = false;  // of the datagram being handled
   bool joining_ = false;
+  bool has_joined_ = false;
   bool has_left_ = false;
   bool dropped_changes_ = false;  // a Resynced event is due
 };

@@ -83,10 +83,12 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
     return is_vouched_by_hub(claim) ||
            (claim.type == ClaimType::kTags && !claim.requires_signature);
   const auto signature = crypto::Signature::from(claim.signature);
-  if (!bad_signatures_.allows(now, claim.from.address)) return false;
+  // A hub passes on tags without checking them, so it is not to blame.
+  const bool is_limited = claim.type != ClaimType::kTags || !is_trusted(claim.from);
+  if (is_limited && !bad_signatures_.allows(now, claim.from.address)) return false;
   const bool valid =
       signature && crypto::verify(*key, signing_input(*rule, claim.content), *signature);
-  if (!valid) (void)bad_signatures_.try_consume(now, claim.from.address);
+  if (!valid && is_limited) (void)bad_signatures_.try_consume(now, claim.from.address);
   return valid;
 }
 

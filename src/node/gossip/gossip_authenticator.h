@@ -26,6 +26,7 @@ class GossipAuthenticator final : public swim::Authenticator {
  public:
   // Checks the certificate of a listed node that has no pin yet. Must not call into gossip.
   using CertificateCheck = std::function<bool(Instant, const Id&)>;
+  using AuthorLookup = std::function<void(std::string_view)>;
 
   // Per-node limit on queries that we process and rebroadcast.
   static constexpr TokenBucket kQueries{256, 50ms};
@@ -38,10 +39,11 @@ class GossipAuthenticator final : public swim::Authenticator {
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
                       SharedStateAcl* rules, const TrustStore* trust = nullptr,
-                      CertificateCheck check_certificate = {})
+                      CertificateCheck check_certificate = {}, AuthorLookup look_up = {})
       : directory_(directory),
         pins_(pins),
         check_certificate_(std::move(check_certificate)),
+        look_up_(std::move(look_up)),
         identity_(identity),
         acl_(rules),
         trust_(trust),
@@ -63,6 +65,9 @@ class GossipAuthenticator final : public swim::Authenticator {
   bool is_member(std::string_view name) const override {
     return pins_.holder_of_name(name).has_value();
   }
+  void look_up(std::string_view name) override {
+    if (look_up_) look_up_(name);
+  }
   void apply_certified_tags(std::string_view member, bool is_signed,
                             swim::serf::Tags& tags) const override;
 
@@ -78,6 +83,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   const Directory& directory_;
   const Pins& pins_;
   CertificateCheck check_certificate_;
+  AuthorLookup look_up_;
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
   const TrustStore* trust_;

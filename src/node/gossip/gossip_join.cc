@@ -13,19 +13,18 @@ constexpr Nanoseconds kJoinBackoffMax = 60s;
 
 }  // namespace
 
-// Picks a connected hub that is not a live member. If we are alone, falls back to any connected
-// node.
+// Picks a connected hub, for the first join or if it is not a live member. If we are alone, falls
+// back to any connected node.
 std::optional<Id> Gossip::pick_join_target() const {
   const auto is_up = [&](const Id& id) {
     const auto link = links_.find(id);
     return link != links_.end() && link->second.is_open() && targets_.live.contains(id);
   };
-  const bool alone = agent_.swim().alive_count() <= 1;
+  const bool alone = agent_.swim().is_alone();
   for (const Id& id : targets_.hubs) {
     const Peer* peer = directory_.find(id);
     if (!peer || !is_up(id)) continue;
-    const std::string& name = peer->record.name;
-    if (alone || (!is_live_member(name) && !agent_.swim().is_deferred(name))) return id;
+    if (!has_joined_ || !is_live_member(peer->record.name)) return id;
   }
   if (!alone) return std::nullopt;
   const auto other = std::ranges::find_if(targets_.others, is_up);

@@ -116,19 +116,6 @@ TEST_F(GossipTest, PeersDiscoverEachOtherThroughHub) {
   for (const auto& node : nodes_) EXPECT_EQ(node->gossip->agent().swim().alive_count(), 3u);
 }
 
-TEST_F(GossipTest, AdmitsMemberWhenMissingCertificateArrives) {
-  nodes_[2] = std::make_unique<GossipEndpoint>(all_[2], std::vector{all_[0], all_[2]});
-  connect(hub(), alice());
-  run(3s);
-  connect(hub(), bob());
-  run(100ms);
-  ASSERT_EQ(bob().gossip->agent().swim().alive_count(), 2u);
-  ASSERT_TRUE(bob().pins.claim(all_[1]));
-  bob().directory.set_record(all_[1]);
-  run(1100ms);
-  EXPECT_EQ(bob().gossip->agent().swim().alive_count(), 3u);
-}
-
 TEST_F(GossipTest, RoutesResponseThroughHubWithoutSession) {
   connect_to_hub();
   run(3s);

@@ -2,7 +2,6 @@
 //
 //   hub_list.cc     configured and learned hubs
 //   link.cc         handshake, registration and heartbeats
-//   table.cc        peer table updates
 //   hub_records.cc  the hubs in the record set
 //   hub_status.cc   status and diagnosis
 #pragma once
@@ -96,16 +95,11 @@ class HubClient : Component {
   void send_due_heartbeat(Instant now, Session& hub);
   void handle_registered(Instant now, Session& hub, const wire::Registered& message);
   void handle_heartbeat_ack(Instant now, Session& hub, const wire::HeartbeatAck& ack);
-  void handle_table(Instant now, Session& hub, wire::ControlType type, ConstBytes body);
-  void handle_table_certificates(Instant now, ConstBytes body);
-  // Applies again every listed entry that is not in the directory with its certificate. Call when a
-  // rejected certificate may have become valid.
-  void retry_entries(Instant now);
   // Takes the link down and retries after kRejectedBackoff.
   void handle_evicted(Instant now, Session& hub, const wire::Rejected& rejected);
   void handle_goodbye(Instant now, Session& hub, Nanoseconds return_delay);
   void handle_failed(Instant now, Session& hub);
-  // Stops using the hub's relay and discards its peer table entries.
+  // Stops using the hub's relay and discards its listings.
   void mark_lost(Instant now, Session& hub);
   // Demotes the session to a peer session because the certificate is not a hub's.
   void remove_link(Instant now, Session& session);
@@ -125,8 +119,6 @@ class HubClient : Component {
   bool is_address_authority(const Session& session) const {
     return is_configured(session.key) && !has_online_hub();
   }
-  // Returns true if an online hub has delivered its peer table.
-  bool has_table() const;
   // Returns true if every known hub is online.
   bool has_all_hubs() const;
   // Returns any direct hub endpoint, as a representative external destination.
@@ -189,15 +181,6 @@ class HubClient : Component {
   void resume_waiting_sessions(Instant now);
 
   bool is_listed_online(const Id& node) const;
-  void remove_entry(Instant now, const Id& hub, const Id& node);
-  void discard_table(Instant now, Session& hub);
-  void apply_table_changes(Instant now);
-  bool apply_next_change(Instant now, Session& hub);
-  void complete_entry(Instant now, Session& hub, const Id& node, ListedNode& entry);
-  const Peer* set_record(Instant now, const Id& hub, const Id& node, const SharedBytes& chain);
-  void apply_entry(Instant now, const Id& hub, const Id& node, ListedNode entry);
-  void handle_new_incarnation(Instant now, Session& session, std::uint64_t epoch);
-
   std::string name_of(const Session& hub) const;
   bool is_clock_confirmed() const;
   HubSymptoms collect_symptoms(const Session& hub) const;

@@ -344,12 +344,6 @@ bool HubClient::is_lost() const {
   return !has_online_hub() && (!sessions_.hubs().empty() || !unidentified_hubs().empty());
 }
 
-bool HubClient::has_table() const {
-  return std::ranges::any_of(sessions_.hubs(), [](const auto& entry) {
-    return entry.second->is_to_online_hub() && entry.second->hub.link->table().is_loaded();
-  });
-}
-
 bool HubClient::has_all_hubs() const {
   for (const auto& [handle, session] : sessions_.hubs()) {
     if (!session->is_to_online_hub()) return false;

@@ -62,13 +62,6 @@ void HubClient::handle_session_timeout(Instant now, Session& hub) {
     return mark_lost(now, hub);
   }
   if (link.poll_suspect(now)) device_.start_handshake(now, hub.handle);
-  if (link.poll_snapshot_request(now)) {
-    sessions_.send_control(hub, wire::ControlType::kSnapshotRequest,
-                           wire::to_bytes(wire::SnapshotRequest{}));
-  }
-  if (!hub.is_to_online_hub()) return;
-  while (const auto request = link.table().poll_request(now))
-    sessions_.send_control(hub, request->kControlType, wire::to_bytes(*request));
 }
 
 // Cycles through the hub's endpoints, then tries a relay. Probes need keys, so
@@ -98,9 +91,14 @@ void HubClient::try_next_endpoint(Instant now, Session& hub) {
 }
 
 // A hub that is registered here is reached at its source address, not an advertised one, so that
-// the peer table cannot be aimed at a victim.
+// the directory cannot be aimed at a victim.
 bool HubClient::is_registered_here(const Session& hub) const {
   return hub.id && registered_->is_registered(*hub.id);
+}
+
+bool HubClient::is_listed_online(const Id& node) const {
+  const Peer* peer = directory_.find(node);
+  return peer && peer->is_online();
 }
 
 // Also asks for peer relays, unless the hub is evidently down or has rejected this node.
@@ -316,7 +314,6 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   if (is_new_outage || !idle_.is_idle()) local_endpoints_.nat().reprobe(now);
   if (!hub.id) return;
   mutable_directory_.remove_hub(*hub.id);
-  discard_table(now, hub);
   out_.forwarding_changed();
   emit(HubChanged{*hub.id, false, hub.hub.rejection ? diagnose(hub) : std::nullopt});
   observer_->hubs_changed(now);

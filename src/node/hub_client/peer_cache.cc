@@ -15,11 +15,11 @@ std::optional<Id> id_of(const StoredPeer& peer) {
   return certificate ? std::optional(certificate->id()) : std::nullopt;
 }
 
-// Returns the peer's external endpoint according to the peer tables.
+// Returns the peer's external endpoint according to the hubs.
 std::optional<Endpoint> advertised_endpoint(const Directory& directory, const Peer& peer) {
   for (const auto& [hub, entry] : peer.hubs) {
     const wire::NetworkInfo info = directory.network_info(peer, hub);
-    if (entry.online && !info.candidates.empty()) return info.candidates.front().endpoint;
+    if (!info.candidates.empty()) return info.candidates.front().endpoint;
   }
   return std::nullopt;
 }

@@ -8,7 +8,7 @@ namespace {
 
 using wire::RejectCode;
 
-// A few nodes suffice, since each knows every peer announced since it started.
+// A few nodes suffice, since in a small network each knows every peer announced since it started.
 constexpr std::size_t kResyncQueriesMax = 8;
 // JOINED must fit the smallest path, since a joiner does not discover its MTU.
 constexpr std::size_t kJoinedRecordsBytes = (wire::kFragmentsMax - 1) * kSafePlaintextBytes;
@@ -148,7 +148,9 @@ void EnrollmentServer::handle_store_failed(std::uint64_t ticket) {
 
 void EnrollmentServer::handle_session_up(Instant now, Session& session) {
   const Peer* peer = directory_.find(*session.id);
-  if (peer && peer->record.enrolled_at * 1'000'000 < restored_at_) {
+  const bool may_know_all = !is_large_network_ || session.id->is_hub();
+  if (peer && may_know_all && peer->record.enrolled_at * 1'000'000 < restored_at_) {
+    cleared_restore_ = session.id->is_hub() ? 0 : restored_at_;
     restored_at_ = 0;
     out_.store(kRestoredRecord, ByteVector());
     resync_until_ = now + kResyncDuration;
@@ -168,6 +170,8 @@ void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstByt
   if (!since) return;
   if (!kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until))
     return out_.count_drop(DropReason::kRequestLimit);
+  if (directory_service_->is_partial())
+    sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
   std::vector<const PeerRecord*> recent;
   for (const auto& [id, peer] : directory_.peers()) {
     if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
@@ -184,8 +188,14 @@ void EnrollmentServer::handle_resync_response(Instant now, const Session& sessio
                                               ConstBytes body) {
   if (resync_until_ <= now || !queried_.contains(*session.id))
     return out_.count_drop(DropReason::kUnauthorized);
-  if (const auto certificate = out_.parsed(records::parse_certificate(body)))
+  if (body.empty()) {
+    is_large_network_ = true;
+    if (cleared_restore_ == 0) return;
+    restored_at_ = std::exchange(cleared_restore_, 0);
+    out_.store(kRestoredRecord, records::encode(restored_at_));
+  } else if (const auto certificate = out_.parsed(records::parse_certificate(body))) {
     records_.merge(certificate->list());
+  }
 }
 
 }  // namespace ginnel::node

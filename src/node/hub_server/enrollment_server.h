@@ -3,7 +3,7 @@
 // A restarted hub may have been restored from a backup, and could then honor a spent token or
 // assign a name twice. For kResyncDuration it therefore enrolls nobody, and collects certificates
 // from the nodes that reconnect. If it knows of the restore, it also refuses earlier tokens until
-// an earlier node has reconnected.
+// an earlier node that knows all others has reconnected.
 #pragma once
 #include "node/hub_server/lease_issuer.h"
 
@@ -18,6 +18,7 @@ class EnrollmentServer : Component {
                    LeaseIssuer& leases)
       : Component(context),
         admission_(context.services.admission),
+        directory_service_(context.services.directory),
         trust_(trust),
         records_(records),
         leases_(leases) {}
@@ -45,6 +46,7 @@ class EnrollmentServer : Component {
   void finish(const PendingJoin& join);
 
   Service<AdmissionPolicy> admission_;
+  Service<DirectoryService> directory_service_;
   TrustStore& trust_;
   RecordService& records_;
   LeaseIssuer& leases_;
@@ -52,6 +54,8 @@ class EnrollmentServer : Component {
   std::optional<Instant> resync_until_;
   std::uint64_t last_enrollment_ = 0;  // that this hub knew of at startup
   std::uint64_t restored_at_ = 0;      // Unix microseconds; 0 once an earlier node is back
+  std::uint64_t cleared_restore_ = 0;  // the previous value of restored_at_
+  bool is_large_network_ = false;      // so no peer knows all others
   std::set<Id> queried_;
   Instant next_warning_;
 };

@@ -1,4 +1,3 @@
-// Node registration and peer table distribution.
 #include <algorithm>
 
 #include "base/timers.h"
@@ -16,7 +15,7 @@ using wire::FrameType;
 using wire::RejectCode;
 
 // Minimum interval between peer list writes. A node is persisted by the time it is announced.
-constexpr Nanoseconds kPeersStoreInterval = kCoalesceInterval;
+constexpr Nanoseconds kPeersStoreInterval = directory::kCoalesceInterval;
 // Each write covers all nodes, so large networks wait longer.
 constexpr Nanoseconds kPeersStoreIntervalPerNode = 2ms;
 // Endpoint changes are written less often: they are frequent in large networks, and each write
@@ -24,9 +23,8 @@ constexpr Nanoseconds kPeersStoreIntervalPerNode = 2ms;
 constexpr Nanoseconds kEndpointStoreInterval = 10s;
 // Batches expiry checks, since with many nodes some deadline is always due.
 constexpr Nanoseconds kExpirySweepInterval = 250ms;
-// Maximum unacknowledged table data per follower. The rest is generated on demand, so concurrent
-// snapshots do not each buffer a whole table.
-constexpr std::size_t kFollowerBacklogBytes = std::size_t{32} << 10;
+// Maximum unacknowledged directory data per watcher. The rest is generated on demand.
+constexpr std::size_t kWatcherBacklogBytes = std::size_t{32} << 10;
 // Bounds the error of the last seen times after a crash.
 constexpr Nanoseconds kLastSeenStoreInterval = 1h;
 
@@ -77,7 +75,9 @@ void Registrar::start(Instant now, const PersistentState& stored) {
        records::decode<std::vector<Sighting>>(stored.sightings).value_or(std::vector<Sighting>()))
     sightings_.emplace(seen.id, seen);
   last_seen_stored_ = now;
+  server_.publish(now, self_.id, {.certificate = self_.chain, .keys = keys_of(self_)});
   dial_stored_peers(now, stored.peers);
+  server_.expect(directory_.peers().size(), now + kReconnectGrace);
 }
 
 void Registrar::start_stun() {
@@ -98,7 +98,9 @@ void Registrar::handle_address_changed(Instant now) {
 void Registrar::advertise(Instant now) {
   advertise_at_.reset();
   if (stun_server_) stun_server_->set_certificate(self_.chain);
-  if (!config_.hub || !authority_.is_hub(self_.id)) return;
+  if (!config_.hub) return;
+  server_.publish(now, self_.id, {.certificate = self_.chain, .keys = keys_of(self_)});
+  if (!authority_.is_hub(self_.id)) return;
   records::HubInfo info{self_.session_key, advertised_endpoints(*config_.hub),
                         advertised_host_ports(*config_.hub)};
   info.endpoints.resize(std::min(info.endpoints.size(), records::kHubEndpointsMax));
@@ -147,11 +149,10 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   device_.pin_endpoint(session.handle,
                        takeover_delay(before ? before->heartbeat : config_.hub_heartbeat));
   if (!is_known) mutable_directory_.set_relay(*session.id, info->is_relay);
-  const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
-                                        index.value(), message->table);
-  if (!added) return out_.count_drop(DropReason::kTableFull);
+  const RegisteredNode* node =
+      peer_table_.upsert(now, peer->record, *message, observed, index.value());
+  if (!node) return out_.count_drop(DropReason::kTableFull);
   relay_.cancel_release(*session.id);
-  peer_table_.set_links(*session.id, message->links, message->hub_endpoint);
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
                             .relay_key = key,
@@ -167,7 +168,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
     record_seen(now, *session.id, now).has_stopped = false;
     store_peers_within(now, kPeersStoreInterval);
   }
-  publish_changes(now);
+  publish(now, *session.id, *node);
 }
 
 void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
@@ -184,7 +185,6 @@ void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard:
   device_.pin_endpoint(session.handle, takeover_delay(interval));
   wire::HeartbeatAck ack;
   ack.state = *heartbeat;
-  ack.state.table = peer_table_.position();
   ack.state.records_digest = records_.digest();
   ack.observed = local_endpoints_.predict_public(observed_endpoint(session, from));
   ack.ack_delay_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
@@ -254,6 +254,7 @@ void Registrar::record_version(Instant now, const Id& id, std::string_view softw
 }
 
 void Registrar::handle_goodbye(Instant now, const Id& id) {
+  server_.remove(now, id, directory::Removal::Reason::kStopped);
   unregister(now, id);
   if (config_.hub) record_seen(now, id, now).has_stopped = true;
 }
@@ -273,39 +274,41 @@ void Registrar::store_sightings(Instant now) {
   out_.store("sightings", records::encode(list));
 }
 
-// --- Expiry and table updates
+// --- Expiry and the directory
 
 void Registrar::unregister(Instant now, const Id& id) {
   relay_.release(id);
+  server_.remove(now, id, directory::Removal::Reason::kSilent);
   if (peer_table_.find(id)) mark_offline(now, id);
 }
 
 void Registrar::mark_offline(Instant now, const Id& id) {
   record_seen(now, id, peer_table_.find(id)->last_seen);
   mutable_directory_.record_seen(id, peer_table_.find(id)->last_seen);
-  peer_table_.remove(now, id);
+  peer_table_.remove(id);
+  server_.mark_offline(now, id);
   emit(PeerChanged{id});
   out_.forwarding_changed();
   store_peers_within(now, kPeersStoreInterval);
-  publish_changes(now);
 }
 
-// Messages are generated lazily by pump_table().
-void Registrar::publish_changes(Instant now) {
-  if (!peer_table_.publish(now)) return;
-  observer_->registrations_changed(now);
-  for (const auto& [id, entry] : peer_table_.entries()) {
-    if (Session* session = find(id)) wake(*session);
-  }
+void Registrar::publish(Instant now, const Id& id, const RegisteredNode& node) {
+  if (const Peer* peer = directory_.find(id))
+    server_.publish(now, id,
+                    {node.chain, node.network_info, node.relay_index, keys_of(peer->record)});
 }
 
-void Registrar::pump_table(Instant now, Session& session) {
+void Registrar::refresh_listings(Instant now) {
+  for (const auto& [id, node] : registered()) publish(now, id, node);
+}
+
+void Registrar::pump_directory(Instant now, Session& session) {
   if (!config_.hub || !session.id || !session.has_streams()) return;
-  while (SessionTable::control_outstanding(session) < kFollowerBacklogBytes) {
-    const auto message = peer_table_.next_for(*session.id, now);
-    if (!message) return;
-    if (!sessions_.send_control(session, message->type, message->body)) return;
-    peer_table_.advance(*session.id);
+  const auto send = [&](ConstBytes body) {
+    return sessions_.send_control(session, wire::ControlType::kDirectory, body);
+  };
+  while (SessionTable::control_outstanding(session) < kWatcherBacklogBytes &&
+         server_.send_next(now, *session.id, send)) {
   }
 }
 
@@ -318,9 +321,9 @@ void Registrar::handle_timeout(Instant now) {
       relay_.release_at(id, now + kRelaySlotLinger);
     }
   }
-  publish_changes(now);
-  while (const auto id = peer_table_.take_snapshot_due(now)) {
-    if (Session* session = find(*id)) wake(*session);
+  for (const Id& id : server_.take_due(now)) {
+    if (id == self_.id) observer_->registrations_changed(now);
+    if (Session* session = find(id)) wake(*session);
   }
   store_due_peers(now);
   if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_sightings(now);
@@ -330,8 +333,7 @@ void Registrar::handle_timeout(Instant now) {
 std::optional<Instant> Registrar::next_timeout() const {
   auto silent = peer_table_.next_expiry();
   if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
-  const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
-  return earlier(earlier(silent, table), earlier(peers_due_, advertise_at_));
+  return earlier(earlier(silent, server_.next_timeout()), earlier(peers_due_, advertise_at_));
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.

@@ -1,9 +1,10 @@
-// Registration on a hub: REGISTER, HEARTBEAT, STUN and the peer table. Inactive on peers.
+// Registration on a hub: REGISTER, HEARTBEAT, STUN and the directory. Inactive on peers.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/hub_server/peer_table.h"
 #include "node/relay/relay_server.h"
 #include "node/replication/record_service.h"
+#include "proto/directory/server.h"
 #include "proto/stun/binding_server.h"
 
 namespace ginnel::node {
@@ -25,6 +26,10 @@ struct Reachability {
   std::optional<Error> problem;
 };
 
+// Limits updates per node, because each one fans out to its watchers and could saturate the hub's
+// uplink. Honest nodes send at most one per second, plus a burst at startup.
+inline constexpr TokenBucket kUpdateRateLimit{8, 1s};
+
 class Registrar final : Component, public RegisteredPeers {
  public:
   // All references must outlive this object.
@@ -42,7 +47,7 @@ class Registrar final : Component, public RegisteredPeers {
         local_endpoints_(local_endpoints),
         relay_(relay),
         epoch_(epoch),
-        peer_table_(epoch, context.config.hub_heartbeat) {}
+        peer_table_(context.config.hub_heartbeat) {}
 
   // Requires Config::hub. Reconnects to the previously registered nodes.
   void start(Instant now, const PersistentState& stored);
@@ -53,8 +58,8 @@ class Registrar final : Component, public RegisteredPeers {
   bool is_registered(const Id& id) const override { return find_registered(id) != nullptr; }
   const std::map<Id, RegisteredNode>& registered() const { return peer_table_.entries(); }
   std::size_t registered_count() const { return registered().size(); }
-  const PeerTable& peer_table() const { return peer_table_; }
-  wire::TablePosition table_position() const { return peer_table_.position(); }
+  directory::Server& directory() { return server_; }
+  const directory::Server& directory() const { return server_; }
   const std::map<Id, Sighting>& sightings() const { return sightings_; }
   Reachability reachability() const;
 
@@ -63,10 +68,6 @@ class Registrar final : Component, public RegisteredPeers {
                        ConstBytes body);
   void handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
                         ConstBytes body);
-  void handle_snapshot_request(const Session& session) { peer_table_.restart(*session.id); }
-  void handle_certificate_request(const Session& session, ConstBytes body) {
-    out_.parsed(peer_table_.handle_certificate_request(*session.id, body));
-  }
   void handle_goodbye(Instant now, const Id& id);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                    const Address& reply_source);
@@ -78,12 +79,12 @@ class Registrar final : Component, public RegisteredPeers {
   void record_version(Instant now, const Id& id, std::string_view software_version);
   void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
   void store_sightings(Instant now);
-  // Call when a node has left, has been silent for too long, or was revoked.
+  // Call when a node has left or was revoked.
   void unregister(Instant now, const Id& id);
-  // Restarts table replication after the node's KCP streams were reset.
-  void unfollow(const Id& id) { peer_table_.unfollow(id); }
-  // Queues table updates while the session has buffer space.
-  void pump_table(Instant now, Session& session);
+  // Call when the names, tags or owners of nodes may have changed.
+  void refresh_listings(Instant now);
+  // Queues directory updates while the session has buffer space.
+  void pump_directory(Instant now, Session& session);
   void set_wall(Instant now, Wall wall);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
@@ -93,7 +94,7 @@ class Registrar final : Component, public RegisteredPeers {
   void dial_stored_peers(Instant now, ConstBytes stored);
   Sighting& record_seen(Instant now, const Id& id, Instant seen);
   void mark_offline(Instant now, const Id& id);
-  void publish_changes(Instant now);
+  void publish(Instant now, const Id& id, const RegisteredNode& node);
   void store_peers_within(Instant now, Nanoseconds interval);
   void store_due_peers(Instant now);
 
@@ -108,6 +109,7 @@ class Registrar final : Component, public RegisteredPeers {
   RelayServer& relay_;
   std::uint64_t epoch_;
   PeerTable peer_table_;
+  directory::Server server_;
   std::map<Id, Sighting> sightings_;
   KeyedTokenBucket<Id> update_limiter_{kUpdateRateLimit};
   std::optional<stun::BindingServer> stun_server_;

@@ -153,9 +153,9 @@ bool MessageSender::try_route(Instant now, Record& record) {
 // there is no other.
 bool MessageSender::try_route_to_any(Instant now, Record& record) {
   const KcpStreamKey key = record.key();
+  const auto coverage = subscriptions_.coverage(now, key);
   auto candidates = subscriptions_.listeners(key);
-  if (candidates.empty() && subscriptions_.coverage(now) != ChannelDirectory::Coverage::kCurrent)
-    return false;
+  if (candidates.empty() && coverage != ChannelDirectory::Coverage::kCurrent) return false;
   std::erase_if(candidates, [&](const auto& node) {
     if (node.has_clock_conflict && !record.rejection)
       record.rejection = clock_conflict_error(node.id);
@@ -180,15 +180,12 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
   return true;
 }
 
-// The hubs, or our own unacknowledged data, may reveal a failure before discovery does.
+// Our own unacknowledged data may reveal a failure before the hubs do.
 bool MessageSender::is_unresponsive(const Id& id, const Record& record) const {
   if (id == self_.id) return false;
   const Session* session = find(id);
   if (record.needs_ready_peer && !(session && session->is_ready())) return true;
-  if (session && (session->messages.is_peer_stopping || session->messages.is_peer_silent()))
-    return true;
-  const Peer* peer = directory_.find(id);
-  return peer && !peer->hubs.empty() && !peer->is_online();
+  return session && (session->messages.is_peer_stopping || session->messages.is_peer_silent());
 }
 
 // A reply that is dropped here makes its request fail or time out.
@@ -326,10 +323,6 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
 }
 
 void MessageSender::pump(Instant now) {
-  if (table_.has_unrouted()) {
-    const auto coverage = subscriptions_.coverage(now);
-    should_resume_ |= std::exchange(coverage_, coverage) != coverage;
-  }
   if (std::exchange(should_resume_, false)) resume(now);
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();

@@ -147,7 +147,6 @@ class MessageSender : Component {
   std::map<Flow, SubscriberProgress> subscribers_;
   std::map<Id, ListenerHistory> listeners_;
   std::optional<Instant> check_at_;
-  ChannelDirectory::Coverage coverage_{};  // as of the last pump()
   bool should_resume_ = false;
 };
 

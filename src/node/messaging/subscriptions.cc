@@ -26,9 +26,9 @@ void Subscriptions::remove(const KcpStreamKey& pattern) {
 Result<std::vector<Id>, Error> Subscriptions::known_listeners(
     Instant now, const KcpStreamKey& kcp_stream) const {
   using Coverage = ChannelDirectory::Coverage;
+  const Coverage known = coverage(now, kcp_stream);
   std::vector<Id> out;
   for (const auto& listener : listeners(kcp_stream)) out.push_back(listener.id);
-  const Coverage known = coverage(now);
   if (known == Coverage::kCurrent || (known == Coverage::kStale && !out.empty())) return out;
   return Fail(unknown_listeners_error(kcp_stream.channel));
 }

@@ -23,7 +23,9 @@ class Subscriptions : Component {
   std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& kcp_stream) const;
   // Like listeners(), but fails with kHubUnreachable if the result would be a guess.
   Result<std::vector<Id>, Error> known_listeners(Instant now, const KcpStreamKey& kcp_stream) const;
-  ChannelDirectory::Coverage coverage(Instant now) const { return channels_->coverage(now); }
+  ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
+    return channels_->coverage(now, kcp_stream);
+  }
   // Advertises changed subscriptions, at a limited rate.
   void advertise(Instant now);
   std::optional<Instant> next_timeout() const { return quiet_until_; }

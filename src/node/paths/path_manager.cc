@@ -59,7 +59,7 @@ std::vector<path::Relay> PathManager::relays_to(const Id& id) const {
   for (const auto& [hub, entry] : peer->hubs) {
     const Session* via = find(hub);
     const bool relays = via && via->is_to_online_hub() && via->route;
-    if (!entry.online || entry.relay_index == 0 || !relays) continue;
+    if (entry.relay_index == 0 || !relays) continue;
     const wireguard::Route route = to_route(RelayHop{via->handle, relay::Index(entry.relay_index)});
     found.emplace(
         std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),

@@ -6,7 +6,7 @@ namespace {
 
 using records::RecordPtr;
 
-// Leaves space on the control stream for the peer table.
+// Leaves space on the control stream for the directory.
 constexpr std::size_t kRecordBacklogBytes = std::size_t{64} << 10;
 constexpr Nanoseconds kRecordExpiryInterval = 10min;
 // A longer proof continues after the next rejection. This fits the receiver's signature budget.

@@ -109,6 +109,9 @@ void RouteManager::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   wg_clients_.reconcile(now);
   advertise(now);
+  directory_service_->set_global(
+      now, DirectoryService::GlobalRole::kRouter,
+      !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
   next_reconcile_.reset();
   if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
   const RoutePolicy policy = effective_policy();

@@ -34,6 +34,7 @@ class RouteManager : Component {
         names_(node.services.names),
         admission_(node.services.admission),
         registered_(node.services.registered),
+        directory_service_(node.services.directory),
         trust_(trust),
         local_endpoints_(local_endpoints),
         wg_clients_(wg_clients),
@@ -85,6 +86,7 @@ class RouteManager : Component {
   Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
   Service<RegisteredPeers> registered_;
+  Service<DirectoryService> directory_service_;
   const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;
   WgClientManager& wg_clients_;

@@ -86,7 +86,12 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
     return Fail(
         Rejection{RejectCode::kCertificateInvalid, "the session key belongs to another node"});
 
-  if (const Pins::Entry* pin = trust_.pins().find(record.id); pin && record.serial < pin->serial) {
+  const Pins::Entry* pin = trust_.pins().find(record.id);
+  // In a large network, no pin would keep a hub from leasing a peer's address to itself.
+  if (pin && record.id.is_hub() && record.provenance.issuer == record.id &&
+      !hub_.uses_shared_secret() && pin->addresses != record.addresses)
+    return Fail(Rejection{RejectCode::kCertificateInvalid, "a hub cannot change its own address"});
+  if (pin && record.serial < pin->serial) {
     if (pin->session_key != record.session_key)
       return Fail(Rejection{RejectCode::kCertificateInvalid,
                             "the session key was superseded by a newer certificate"});

@@ -62,14 +62,9 @@ constexpr std::array kGossip = std::to_array<AuthorizationRule<GossipKind>>({
 });
 
 constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
-    {ControlType::kSnapshotBegin, From::kOurHub, To::kAnyNode, "SNAPSHOT_BEGIN"},
-    {ControlType::kTableEntries, From::kOurHub, To::kAnyNode, "TABLE_ENTRIES"},
-    {ControlType::kSnapshotEnd, From::kOurHub, To::kAnyNode, "SNAPSHOT_END"},
-    {ControlType::kDelta, From::kOurHub, To::kAnyNode, "DELTA"},
-    {ControlType::kCertificates, From::kOurHub, To::kAnyNode, "CERTIFICATES"},
-    {ControlType::kCertificateRequest, From::kMember, To::kHub,
-     "CERTIFICATE_REQUEST"},  // handler checks registration
-    {ControlType::kSnapshotRequest, From::kRegistered, To::kHub, "SNAPSHOT_REQUEST"},
+    {ControlType::kDirectory, From::kOurHub, To::kAnyNode, "DIRECTORY"},
+    {ControlType::kWatch, From::kMember, To::kHub, "WATCH"},      // served once it is registered
+    {ControlType::kProfile, From::kMember, To::kHub, "PROFILE"},  // likewise
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kHealth, From::kMember, To::kAnyNode, "HEALTH"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
@@ -89,10 +84,6 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRecords, From::kMember, To::kAnyNode, "RECORDS"},  // each is signed
     {ControlType::kLockRequest, From::kMember, To::kHub, "LOCK_REQUEST"},
     {ControlType::kLockResponse, From::kMember, To::kAnyNode, "LOCK_RESPONSE"},  // from the Master
-    {ControlType::kChannelList, From::kMember, To::kAnyNode,
-     "CHANNEL_LIST"},  // a peer may only send its own, and only to a hub
-    {ControlType::kChannelSync, From::kMember, To::kHub, "CHANNEL_SYNC"},
-    {ControlType::kChannelSynced, From::kOurHub, To::kAnyNode, "CHANNEL_SYNCED"},
     {ControlType::kKvRequest, From::kMember, To::kHub, "KV_REQUEST"},
     {ControlType::kKvResponse, From::kMember, To::kAnyNode, "KV_RESPONSE"},  // from the hub asked
 });

@@ -168,7 +168,7 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
     return std::nullopt;
   if (session.is_backing_off()) return std::nullopt;
   records_.pump(now, session);
-  hub_.pump_table(now, session);
+  hub_.pump_directory(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
   if (sessions_.is_signaling_only(session)) {

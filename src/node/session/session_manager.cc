@@ -66,7 +66,7 @@ wireguard::PeerConfig SessionManager::make_peer_config(const crypto::SessionPubl
 
 void SessionManager::handle_unknown_initiator(Instant now,
                                               const wireguard::UnknownInitiator& initiator) {
-  // A key that is not in the peer table is provisional until its holder sends a valid HELLO or
+  // A key that is not in the directory is provisional until its holder sends a valid HELLO or
   // JOIN.
   const bool known = directory_.has_session_key(initiator.key);
   const auto handle = device_.accept(now, initiator.token, make_peer_config(initiator.key, !known));

@@ -10,7 +10,6 @@ void HubLink::session_up(Instant now) {
   state_ = State::kRegistering;
   register_.start(now);
   next_heartbeat_.reset();
-  behind_since_.reset();
   record_response(now);
 }
 
@@ -18,7 +17,6 @@ void HubLink::session_down() {
   state_ = State::kDown;
   register_.stop();
   next_heartbeat_.reset();
-  behind_since_.reset();
 }
 
 void HubLink::announce(Instant now) {
@@ -48,7 +46,6 @@ wire::Register HubLink::next_register(Instant now) {
   wire::Register out;
   out.sequence = ++sequence_;
   register_times_[sequence_ % register_times_.size()] = now;
-  out.table = table_.position();
   return out;
 }
 
@@ -72,7 +69,6 @@ wire::Heartbeat HubLink::next_heartbeat(Instant now) {
   heartbeats_.on_probe_sent(now, out.sequence);
   out.timestamp = static_cast<std::uint64_t>(now.ns);
   out.interval_ms = static_cast<std::uint32_t>(interval() / 1ms);
-  out.table = table_.position();
   return out;
 }
 
@@ -103,8 +99,6 @@ std::optional<Nanoseconds> HubLink::handle_heartbeat_ack(Instant now,
                                                          const wire::HeartbeatAck& ack) {
   if (state_ != State::kOnline) return std::nullopt;
   record_response(now);
-  hub_position_ = ack.state.table;
-  behind_since_ = is_behind() ? behind_since_.value_or(now) : std::optional<Instant>();
   const auto answered = heartbeats_.on_response(now, ack.state.sequence, {},
                                                 std::chrono::microseconds(ack.ack_delay_us));
   if (!answered) return std::nullopt;
@@ -140,28 +134,6 @@ bool HubLink::poll_lost(Instant now) {
   return true;
 }
 
-// Applies a table update and restarts the lag timer, because requesting a snapshot would only delay
-// a table that is making progress.
-bool HubLink::handle_table(Instant now, wire::ControlType type, ConstBytes body) {
-  const bool is_valid = table_.handle(type, body);
-  if (behind_since_) behind_since_ = is_behind() ? now : std::optional<Instant>();
-  return is_valid;
-}
-
-bool HubLink::is_behind() const {
-  const wire::TablePosition replica = table_.position();
-  return replica.epoch != hub_position_.epoch || replica.sequence < hub_position_.sequence;
-}
-
-bool HubLink::poll_snapshot_request(Instant now) {
-  if (state_ != State::kOnline) return false;
-  const bool behind = behind_since_ && now - *behind_since_ >= active_interval();
-  if (!behind && !table_.needs_snapshot()) return false;
-  behind_since_.reset();
-  table_.snapshot_requested();
-  return true;
-}
-
 Nanoseconds HubLink::active_interval() const {
   if (!registration_ || registration_->heartbeat_ms == 0) return heartbeat_;
   return std::chrono::milliseconds(registration_->heartbeat_ms);
@@ -178,10 +150,7 @@ Instant HubLink::lost_at() const {
 std::optional<Instant> HubLink::next_timeout(bool can_send) const {
   std::optional<Instant> out;
   if (can_send) out = earlier(register_.next(), next_heartbeat_);
-  if (state_ != State::kOnline) return out;
-  if (table_.needs_snapshot()) return last_response_;  // immediately
-  if (behind_since_) out = earlier(out, *behind_since_ + active_interval());
-  return earlier(earlier(out, table_.next_request()), lost_at());
+  return state_ == State::kOnline ? earlier(out, lost_at()) : out;
 }
 
 }  // namespace ginnel::node

@@ -1,4 +1,4 @@
-// Sans-I/O state machine for one hub: registration, heartbeats and a replica of its peer table.
+// Sans-I/O state machine for one hub: registration and heartbeats.
 //
 //        session_up            REGISTERED                  response_timeout()
 //   kDown ------> kRegistering ------> kOnline ------------------------> kDown (lost)
@@ -12,7 +12,6 @@
 
 #include "base/retry.h"
 #include "node/common/heartbeat_timing.h"
-#include "node/session_state/peer_table_replica.h"
 #include "node/session_state/windowed_min.h"
 #include "proto/path/monitor.h"
 #include "proto/wire/registration.h"
@@ -75,13 +74,6 @@ class HubLink {
   // Returns true once when a heartbeat has been due for response_timeout(). Call on every timeout.
   bool poll_lost(Instant now);
 
-  PeerTableReplica& table() { return table_; }
-  const PeerTableReplica& table() const { return table_; }
-  // Returns false if the message is malformed or out of sequence.
-  bool handle_table(Instant now, wire::ControlType type, ConstBytes body);
-  // Returns true if the replica has a gap, or has lagged for a full interval without progress.
-  bool poll_snapshot_request(Instant now);
-
   const std::optional<wire::Registered>& registration() const { return registration_; }
   // Smoothed heartbeat RTT, or the registration RTT until the first sample.
   std::optional<Nanoseconds> rtt() const {
@@ -98,14 +90,12 @@ class HubLink {
   void record_response(Instant now);
   Nanoseconds active_interval() const;
   Instant lost_at() const;
-  bool is_behind() const;
   std::optional<Instant> last_register() const {
     return register_times_[sequence_ % register_times_.size()];
   }
   // Returns true if the latest REGISTER was acknowledged.
   bool is_answered() const { return registration_ && registration_->sequence == sequence_; }
 
-  PeerTableReplica table_;
   Nanoseconds heartbeat_;
   Nanoseconds idle_interval_{};
   Nanoseconds agreed_interval_{};  // never longer than the hub expects; valid while kOnline
@@ -124,8 +114,6 @@ class HubLink {
   Instant last_response_;  // valid while kOnline
   std::optional<Instant> last_data_ack_;
   std::optional<Instant> waiting_since_;  // first heartbeat due since the last response
-  std::optional<Instant> behind_since_;   // replica lagging without progress
-  wire::TablePosition hub_position_;      // in the last ACK
   std::optional<wire::Registered> registration_;
 };
 

@@ -168,26 +168,6 @@ TEST_F(HubLinkTest, AnnouncesChangesAtMostOncePerSecond) {
   EXPECT_TRUE(link_.register_due(at(1s)));
 }
 
-TEST_F(HubLinkTest, RequestsSnapshotAfterLaggingOneInterval) {
-  go_online(at(0s));
-  auto behind = ack(link_.next_heartbeat(at(2s)));
-  behind.state.table = {9, 12};
-  link_.handle_heartbeat_ack(at(2s), behind);
-  EXPECT_FALSE(link_.poll_snapshot_request(at(3s)));
-  EXPECT_TRUE(link_.poll_snapshot_request(at(4s)));
-  EXPECT_FALSE(link_.poll_snapshot_request(at(4s)));
-}
-
-TEST_F(HubLinkTest, TableProgressDefersSnapshotRequest) {
-  go_online(at(0s));
-  auto behind = ack(link_.next_heartbeat(at(2s)));
-  behind.state.table = {9, 12};
-  link_.handle_heartbeat_ack(at(2s), behind);
-  link_.handle_table(at(3s), wire::ControlType::kRecords, {});
-  EXPECT_FALSE(link_.poll_snapshot_request(at(4s)));
-  EXPECT_TRUE(link_.poll_snapshot_request(at(5s)));
-}
-
 TEST(HubLinkPhase, OffsetsHeartbeatSchedule) {
   HubLink link(2s, 16383);
   link.session_up(at(0s));
@@ -247,18 +227,6 @@ TEST_F(HubLinkTest, SlowsDownOnlyOnceTheHubHasAgreed) {
   EXPECT_EQ(link_.next_timeout(), at(14s));
   link_.set_idle_interval(at(5s), 0s);
   EXPECT_TRUE(link_.heartbeat_due(at(5s)));
-}
-
-TEST_F(HubLinkTest, RequestsNoSnapshotAfterCatchingUpBetweenHeartbeats) {
-  go_online(at(0s));
-  auto behind = ack(link_.next_heartbeat(at(2s)));
-  behind.state.table = {9, 12};
-  link_.handle_heartbeat_ack(at(2s), behind);
-  link_.handle_table(at(3s), wire::ControlType::kSnapshotBegin,
-                     wire::to_bytes(wire::SnapshotBegin{{9, 12}, 0}));
-  link_.handle_table(at(3s), wire::ControlType::kSnapshotEnd,
-                     wire::to_bytes(wire::SnapshotEnd{12}));
-  EXPECT_FALSE(link_.poll_snapshot_request(at(9s)));
 }
 
 }  // namespace

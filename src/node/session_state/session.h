@@ -144,8 +144,6 @@ struct Session {
   const wire::Registered* registration() const {
     return hub.link && hub.link->registration() ? &*hub.link->registration() : nullptr;
   }
-  // Returns this node's copy of the hub's peer table. Requires is_to_hub().
-  const PeerTableReplica& peer_table() const { return hub.link->table(); }
   // Returns this node's slot at the peer, if that is a hub or peer relay.
   std::optional<RelaySlot> relay_slot() const {
     if (!registration()) return relay.slot;

@@ -20,6 +20,7 @@ struct FakeServices final : NameResolver,
                             PinReclaimer,
                             RegisteredPeers,
                             ChannelDirectory,
+                            DirectoryService,
                             ChangeObserver {
   explicit FakeServices(SessionTable& all, const Directory& names)
       : sessions(all), directory(names) {}
@@ -64,7 +65,14 @@ struct FakeServices final : NameResolver,
   WgClientList no_clients;
   void advertise(Instant, const std::vector<KcpStreamKey>&) override {}
   std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
-  Coverage coverage(Instant) const override { return Coverage::kCurrent; }
+  Coverage coverage(Instant, const KcpStreamKey&) override { return Coverage::kCurrent; }
+  bool look_up(directory::Key) override { return false; }
+  bool is_partial() const override { return false; }
+  void set_reachable(Instant, std::vector<directory::Key>) override {}
+  void set_member(Instant, directory::Member) override {}
+  void set_global(Instant, GlobalRole, bool) override {}
+  void member_changed(Instant, const Id&, const Id&, const directory::Member*) override {}
+  void peer_evicted(const Id&) override {}
   void nodes_changed(Instant) override {}
   void registrations_changed(Instant) override {}
   void hubs_changed(Instant) override {}
@@ -130,7 +138,7 @@ class ComponentTest : public ::testing::Test {
   Outputs out{false};
   IdleTracker idle{config, now};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 

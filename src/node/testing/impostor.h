@@ -13,6 +13,7 @@
 #include "node/identity/local_identity.h"
 #include "node/testing/channels_path.h"
 #include "node/testing/forgery.h"
+#include "proto/directory/messages.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/hello.h"
 #include "proto/wire/registration.h"
@@ -56,6 +57,15 @@ class Impostor {
   void send(wire::ControlType type, ConstBytes body) {
     messages_.emplace_back(type, to_vector(body));
   }
+  void send(const directory::Update& update) {
+    send(wire::ControlType::kDirectory, directory::encode(update));
+  }
+  void send(const directory::Watch& watch) {
+    send(wire::ControlType::kWatch, directory::encode(watch));
+  }
+  void send(const directory::Profile& profile) {
+    send(wire::ControlType::kProfile, directory::encode(profile));
+  }
   void send_records(const std::vector<records::RecordPtr>& list) {
     send(wire::ControlType::kRecords, forgery::transfer(list));
   }
@@ -83,6 +93,7 @@ class Impostor {
 
   // Called for every received frame.
   std::function<void(const wire::Frame&)> on_frame;
+  std::function<void(wire::ControlType, ConstBytes)> on_control;
 
   // Answers HELLO, SYNC, REGISTER and HEARTBEAT like a hub. Requires a hub certificate.
   void act_as_hub() { acts_as_hub_ = true; }
@@ -143,6 +154,7 @@ class Impostor {
       const auto* control = std::get_if<ControlArrived>(&*event);
       if (!control) continue;
       received_control_.insert(control->type);
+      if (on_control) on_control(control->type, control->body);
       if (acts_as_hub_ && control->type == wire::ControlType::kRecords) answer_sync(control->body);
     }
   }

@@ -11,7 +11,7 @@
 #include "proto/raft/quorum_certificate.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/wire/acknowledgement.h"
-#include "proto/wire/channel_list.h"
+#include "proto/wire/channel_set.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/health.h"
@@ -22,7 +22,6 @@
 #include "proto/wire/ping.h"
 #include "proto/wire/port_search.h"
 #include "proto/wire/signing.h"
-#include "proto/wire/table.h"
 
 namespace ginnel::node {
 
@@ -74,15 +73,23 @@ class MessageFuzzer {
     wire::sign_network_info(info, params_.attacker.identity, identity.network);
     return wire::to_bytes(info);
   }
-  wire::TableEntry make_entry(const LocalIdentity& identity) {
-    info_ = network_info(identity);
-    wire::TableEntry out;
-    out.relay_index = static_cast<std::uint32_t>(rng_.below(9) + 1);
-    out.id = identity.id();
-    out.hash = wire::chain_hash(identity.chain);
-    if (rng_.below(2) == 0) out.certificate = identity.chain;
-    out.network_info = info_;
+  directory::Profile make_profile() {
+    directory::Profile out{.is_global = rng_.below(2) == 0};
+    if (rng_.below(2) == 0) out.member = {rng_.u32(), random(rng_.below(80)), rng_.below(4) == 0};
+    if (rng_.below(2) == 0)
+      out.channels = wire::make_channel_set({{KcpStreamKind::kMessages, "*"}});
     return out;
+  }
+  directory::Part make_part(const ByteVector& value) {
+    return rng_.below(2) == 0 ? directory::Part(value) : directory::hash_of(value);
+  }
+  directory::Entry make_entry(const LocalIdentity& identity) {
+    return {.id = identity.id(),
+            .is_online = rng_.below(4) > 0,
+            .relay_index = static_cast<std::uint32_t>(rng_.below(9)),
+            .network_info = network_info(identity),
+            .certificate = make_part(identity.chain),
+            .profile = make_part(directory::encode(make_profile()))};
   }
   void send_garbage(Impostor& to) {
     const ByteVector body = random(rng_.below(200));
@@ -161,12 +168,12 @@ class MessageFuzzer {
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);
-    to.send(wire::Register{1, {}, info, {{random_identity().id(), PathKind::kDirect, 1, 0}}});
+    to.send(wire::Register{1, info, {{random_identity().id(), PathKind::kDirect, 1, 0}}});
   }
   void registered(Impostor& to) { to.send(wire::Registered{1, 5, {}, params_.victim, 100, 7, 9}); }
-  void heartbeat(Impostor& to) { to.send(wire::Heartbeat{1, 1, {1, 1}, rng_.array<16>()}); }
+  void heartbeat(Impostor& to) { to.send(wire::Heartbeat{1, 1, rng_.array<16>()}); }
   void heartbeat_ack(Impostor& to) {
-    to.send(wire::HeartbeatAck{{1, 1, {1, 1}, rng_.array<16>()}, params_.victim, 0});
+    to.send(wire::HeartbeatAck{{1, 1, rng_.array<16>()}, params_.victim, 0});
   }
   void call_me_maybe(Impostor& to) {
     path::CallMeMaybe call{.transaction = rng_.below(99), .candidates = {}};
@@ -280,12 +287,6 @@ class MessageFuzzer {
   void kv_request(Impostor& to);
   void kv_response(Impostor& to);
 
-  void channel_list(Impostor& to) {
-    const ByteVector set = wire::make_channel_set({{KcpStreamKind::kMessages, "*"}});
-    to.send(wire::ChannelList{random_identity().id(), {}, set});
-  }
-  void channel_sync(Impostor& to) { to.send(wire::ChannelSync{1}); }
-  void channel_synced(Impostor& to) { to.send(wire::ChannelSynced{1, false}); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void health(Impostor& to) { to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text"}}}); }
   void links_request(Impostor& to) { to.send(wire::LinksRequest{}); }
@@ -294,24 +295,33 @@ class MessageFuzzer {
         false, {{random_identity().id(), {{random_identity().id(), PathKind::kDirect, 1, 0}}}}});
   }
 
-  void snapshot_begin(Impostor& to) { to.send(wire::SnapshotBegin{{9, 1}, 2}); }
-  void entries(Impostor& to) {
-    const wire::TableEntry entry = make_entry(random_identity());
-    to.send(wire::TableEntries{std::span(&entry, 1)});
+  void update(Impostor& to) {
+    const auto small = [&] { return static_cast<std::uint32_t>(rng_.below(3)); };
+    const directory::Item all[] = {
+        directory::Begin(),
+        make_entry(random_identity()),
+        make_entry(random_identity()),
+        directory::Removal{random_identity().id(), directory::Removal::Reason(small())},
+        directory::Overflow{small()},
+        directory::Synced{1 + small(), directory::Completeness(small())}};
+    directory::Update out;
+    for (std::uint32_t count = 1 + small(); count > 0; --count)
+      out.push_back(all[rng_.below(std::size(all))]);
+    to.send(out);
   }
-  void snapshot_end(Impostor& to) { to.send(wire::SnapshotEnd{1}); }
-  void delta(Impostor& to) {
-    const auto sequence = static_cast<std::uint32_t>(rng_.below(20));
-    if (rng_.below(2) == 0) {
-      return to.send(wire::Delta{sequence, wire::Delta::Op::kRemove, {}, random_identity().id()});
-    }
-    to.send(wire::Delta{sequence, wire::Delta::Op::kChange, make_entry(random_identity()), {}});
+  void watch(Impostor& to) {
+    const auto small = [&] { return static_cast<std::uint32_t>(rng_.below(3)); };
+    const directory::Key key = directory::id_key(random_identity().id());
+    to.send(directory::Watch{small(),
+                             small() == 0,
+                             small(),
+                             {small()},
+                             {small()},
+                             {small()},
+                             {key},
+                             {{random_identity().id(), static_cast<directory::Parts>(small())}}});
   }
-  void certificates(Impostor& to) { to.send(wire::Certificates{{random_identity().chain}}); }
-  void certificate_request(Impostor& to) {
-    to.send(wire::CertificateRequest{{random_identity().id()}});
-  }
-  void snapshot_request(Impostor& to) { to.send(wire::SnapshotRequest{}); }
+  void profile(Impostor& to) { to.send(make_profile()); }
   void resync_request(Impostor& to) {
     to.send(wire::ControlType::kResyncRequest, records::encode(rng_.below(9)));
   }

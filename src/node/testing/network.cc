@@ -60,6 +60,7 @@ std::shared_ptr<TestNode> NodeTest::start(Config config, LocalIdentity identity,
                                           std::uint64_t epoch, const PersistentState& stored) {
   auto out = std::make_shared<TestNode>();
   config.gossip = gossip_;
+  config.watch_limit = watch_limit_;
   out->config = config;
   out->identity = identity.clone();
   out->node = std::make_unique<Node>(std::move(config), std::move(identity), stored, epoch,

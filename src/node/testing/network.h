@@ -135,8 +135,9 @@ class NodeTest : public ::testing::Test {
   std::shared_ptr<TestNode> hub_;
   std::uint16_t port_ = 1000;
   std::uint8_t last_host_ = 0;
-  std::optional<swim::Config> gossip_;  // for nodes started later
-  Nanoseconds clock_error_{};           // for nodes started later
+  std::optional<swim::Config> gossip_;                // for nodes started later
+  std::uint32_t watch_limit_ = Config().watch_limit;  // for nodes started later
+  Nanoseconds clock_error_{};                         // for nodes started later
 };
 
 }  // namespace ginnel::node

@@ -157,7 +157,7 @@ TEST_F(NodeTest, UnchangedRegistrationIsNotPropagated) {
   EXPECT_EQ(std::ranges::count_if(bob->events, is_about_alice), 0);
 }
 
-// The bound is 1.5 RTT + 5 ms once both ends have each other's peer table entry.
+// The bound is 1.5 RTT + 5 ms once both ends have each other's directory entry.
 TEST_F(NodeTest, FirstMessageArrivesWithinOneAndAHalfRtts) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");

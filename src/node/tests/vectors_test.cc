@@ -6,6 +6,7 @@
 #include "node/session/authorization.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
+#include "proto/directory/messages.h"
 #include "proto/kv/messages.h"
 #include "proto/raft/conf_change.h"
 #include "proto/raft/external_leader.h"
@@ -16,7 +17,7 @@
 #include "proto/recovery/ack_frame.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/tunnel_arq/fec_codec.h"
-#include "proto/wire/channel_list.h"
+#include "proto/wire/channel_set.h"
 #include "proto/wire/dns_settings.h"
 #include "proto/wire/health.h"
 #include "proto/wire/link_map.h"
@@ -24,7 +25,6 @@
 #include "proto/wire/loss_report.h"
 #include "proto/wire/ping.h"
 #include "proto/wire/route_advertisement.h"
-#include "proto/wire/table.h"
 #include "proto/wire/testing/fixtures.h"
 
 namespace ginnel::wire {
@@ -65,8 +65,6 @@ void expect_vector(const std::string& name, Result<T, E> (*parse)(ConstBytes),
 constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
 
 TEST(BodyVectors, Hubs) {
-  expect_vector("CERTIFICATE_REQUEST", parse_certificate_request, {{node_id(), hub_id()}});
-  expect_vector("CERTIFICATES", parse_certificates, {{bytes_of("one"), bytes_of("two")}});
   expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
   expect_vector("HEALTH", parse_health, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
   expect_vector("LINKS_REQUEST", parse_links_request, {});
@@ -135,12 +133,28 @@ TEST(BodyVectors, Replication) {
   expect_bytes("RESYNC_RESPONSE, a certificate", samples.certificate);
 }
 
-TEST(BodyVectors, Discovery) {
+TEST(BodyVectors, Directory) {
   const ByteVector set = make_channel_set(
       {{KcpStreamOpen::Kind::kMessages, "tele.*"}, {KcpStreamOpen::Kind::kRequests, "time"}});
-  expect_vector("CHANNEL_LIST", parse_channel_list, {node_id(), {}, set});
-  expect_vector("CHANNEL_SYNC", parse_channel_sync, {1});
-  expect_vector("CHANNEL_SYNCED", parse_channel_synced, {1, true});
+  using namespace directory;
+  const ByteVector profile =
+      directory::encode(Profile{true, Member{2, {std::byte{3}}, false}, set});
+  expect_bytes("PROFILE", profile);
+  const std::vector<Key> keys{id_key(node_id()), name_key("bob"), address_key(kExampleHost),
+                              tag_key("role=db"), owner_key("ann")};
+  expect_bytes("WATCH", directory::encode(Watch{7,
+                                                true,
+                                                256,
+                                                {kAll},
+                                                {kGlobal},
+                                                keys,
+                                                parse_profile(profile)->keys(),
+                                                {{node_id(), kCertificate}}}));
+  expect_bytes("DIRECTORY",
+               directory::encode(Update{
+                   Begin(), Entry{node_id(), true, 0x0a0b0c, {std::byte{4}}, hash_of({}), profile},
+                   Removal{hub_id(), Removal::Reason::kLeft}, Overflow{kAll},
+                   Synced{7, Completeness::kPartial}}));
 }
 
 TEST(BodyVectors, Election) {

@@ -137,6 +137,21 @@ Result<void, Drop> Agent::set_meta(Instant now, ConstBytes meta) {
   return {};
 }
 
+void Agent::set_member(Instant now, const Endpoint& from, const Alive& alive) {
+  swim_.set_member(now, from, alive);
+  process_events(now);
+}
+
+void Agent::mark_left(Instant now, std::string_view name) {
+  swim_.mark_left(now, name);
+  process_events(now);
+}
+
+void Agent::review_member(Instant now, std::string_view name) {
+  swim_.review_member(now, name);
+  process_events(now);
+}
+
 void Agent::evict_unadmitted(Instant now) {
   swim_.evict_unadmitted(now);
   process_events(now);

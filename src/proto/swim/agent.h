@@ -81,7 +81,11 @@ class Agent {
   void forget(Instant now, std::string_view name);
   // These forward to Swim.
   void set_star(Instant now, std::optional<Star> star) { swim_.set_star(now, std::move(star)); }
-  void handle_topology_change(Instant now) { swim_.handle_topology_change(now); }
+  void set_member(Instant now, const Endpoint& from, const Alive& alive);
+  void mark_left(Instant now, std::string_view name);
+  void drop_member(std::string_view name) { swim_.drop_member(name); }
+  void review_member(Instant now, std::string_view name);
+  void review_members(Instant now) { swim_.review_members(now); }
   void set_idle_interval(Instant now, Nanoseconds interval) {
     swim_.set_idle_interval(now, interval);
   }

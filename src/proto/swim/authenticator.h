@@ -66,6 +66,8 @@ class Authenticator {
   virtual ByteVector sign(ClaimType type, ConstBytes content) const = 0;
   // False if the name is unknown or revoked.
   virtual bool is_member(std::string_view name) const = 0;
+  // Reports that a message of this member was rejected, which may be for lack of its certificate.
+  virtual void look_up(std::string_view) {}
   // Sets the tags that derive from the member's certificate. `is_signed` is whether the member
   // signed the others.
   virtual void apply_certified_tags(std::string_view member, bool is_signed,

@@ -299,6 +299,13 @@ void Membership::reap(Member& member) {
   table_.erase(member);
 }
 
+void Membership::drop(std::string_view name) {
+  Member* member = table_.find(name);
+  if (member == nullptr || is_self(*member)) return;
+  suspicions_.stop(member->name);
+  table_.erase(*member);
+}
+
 std::size_t Membership::alive_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(
       table_.probe_order(), [](const Member* m) { return m->state == State::kAlive; }));

@@ -41,17 +41,15 @@ class Membership {
   void announce_self(Instant now);
   // Like announce_self(), but supersedes `incarnation`.
   void announce_above(Instant now, Incarnation incarnation);
-  // Broadcasts the local member again, unchanged.
-  void repeat_self() {
-    if (!leaving_) broadcast(self_alive());
-  }
   // While silent, accusations are not refuted. Call announce_self() afterwards.
   void set_silent(bool silent) { silent_ = silent; }
   bool is_silent() const { return silent_; }
-  // In a Star, failures are not broadcast, and other members' updates only if it `forwards`.
+  // In a Star, failures are not broadcast.
   void set_star(std::optional<Star> star) { star_ = std::move(star); }
   const std::optional<Star>& star() const { return star_; }
   bool forwards() const { return !star_ || star_->forwards; }
+  // In a Star, only a peer passes on other members' updates, to those who have lost their hubs.
+  bool forwards_updates() const { return !star_ || (star_->forwards && !star_->is_hub); }
 
   Outcome apply(Instant now, const Alive& alive, AliveOptions options);
   Outcome apply(Instant now, const Alive& alive) { return apply(now, alive, AliveOptions()); }
@@ -67,6 +65,8 @@ class Membership {
 
   // Removes a dead or left member locally. Returns false if there is none.
   bool reap(std::string_view name);
+  // Removes another member in any state, without an event.
+  void drop(std::string_view name);
 
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return suspicions_.next(); }
@@ -89,8 +89,6 @@ class Membership {
   std::uint64_t join_count() const { return join_count_; }
   std::uint64_t dropped(Drop reason) const { return drops_[static_cast<std::size_t>(reason)]; }
   void count_drop(Drop reason) { ++drops_[static_cast<std::size_t>(reason)]; }
-  // While set, changes to other members are not broadcast.
-  void set_catching_up(bool on) { is_catching_up_ = on; }
 
  private:
   enum class AddressCheck { kSame, kTakeover, kDisputed, kConflict };
@@ -109,7 +107,7 @@ class Membership {
   Incarnation next_incarnation(Incarnation last) const;
   template <class Message>
   void broadcast(const Message& message) {
-    if ((forwards() && !is_catching_up_) || message.node == self_->name)
+    if (forwards_updates() || message.node == self_->name)
       broadcasts_.add(message.node, encode(message));
   }
   Alive self_alive() const;
@@ -122,7 +120,6 @@ class Membership {
   Member* self_ = nullptr;
   std::optional<Star> star_;
   bool leaving_ = false;
-  bool is_catching_up_ = false;
   bool silent_ = false;
   Incarnation accused_;  // highest local incarnation accused while silent
   std::uint64_t join_count_ = 0;

@@ -120,6 +120,7 @@ Result<void, Drop> Swim::send_to(const Endpoint& to, ConstBytes message) {
 
 void Swim::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kReconcile, now)) reconcile(now);
+  while (const auto name = reviews_.take_expired(now)) review_member(now, *name);
   members_.handle_timeout(now);
   while (const auto seq = ping_deadlines_.take_expired(now)) {
     const auto it = pending_pings_.find(*seq);
@@ -160,7 +161,7 @@ std::optional<Transmit> Swim::poll_transmit(Instant, Bytes out) {
 std::optional<Event> Swim::poll_event() { return events_.pop(); }
 
 std::optional<Instant> Swim::next_timeout() const {
-  const auto next = earlier(timers_.next(), members_.next_timeout());
+  const auto next = earlier(earlier(timers_.next(), reviews_.next()), members_.next_timeout());
   return earlier(next, earlier(ping_deadlines_.next(), stream_deadlines_.next()));
 }
 
@@ -188,10 +189,15 @@ std::optional<MemberInfo> Swim::member(std::string_view name) const {
   return member == nullptr ? std::nullopt : std::optional(member->info());
 }
 
-void Swim::forget(Instant now, std::string_view name) {
+void Swim::mark_left(Instant now, std::string_view name) {
   const Member* known = members_.table().find(name);
-  if (known == nullptr || members_.is_self(*known)) return;
-  if (!known->is_dead_or_left()) members_.apply(now, Dead{known->incarnation, name, name});
+  if (known != nullptr && !members_.is_self(*known))
+    members_.apply(now, Dead{known->incarnation, name, name});
+  arm_gossip(now);
+}
+
+void Swim::forget(Instant now, std::string_view name) {
+  mark_left(now, name);
   members_.reap(name);
 }
 

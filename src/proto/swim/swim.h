@@ -55,8 +55,13 @@ class Swim {
   const std::optional<Star>& star() const { return members_.star(); }
   // Whether the layers above must rebroadcast the new messages that they receive.
   bool forwards() const { return members_.forwards(); }
-  // Call when the Topology's is_online() or admits() may have changed.
-  void handle_topology_change(Instant now);
+  // Likewise for messages about members.
+  bool forwards_updates() const { return members_.forwards_updates(); }
+  // Replaces what is known of another member, whatever its incarnation. `from` is the hub.
+  void set_member(Instant now, const Endpoint& from, Alive alive);
+  // Call when the Topology's is_online() may have changed, for one member or for any.
+  void review_member(Instant now, std::string_view name);
+  void review_members(Instant now) { timers_.set(Timer::kReconcile, now); }
   // Slows all periodic traffic so that probes are about `interval` apart. Zero restores the Config.
   void set_idle_interval(Instant now, Nanoseconds interval);
 
@@ -72,6 +77,9 @@ class Swim {
   void set_heartbeats(Instant now, bool on);
   // Marks members that the Topology no longer admits as left.
   void evict_unadmitted(Instant now);
+  void mark_left(Instant now, std::string_view name);
+  // Removes another member without an event.
+  void drop_member(std::string_view name) { members_.drop(name); }
   // Marks another member as left if necessary, and reaps it.
   void forget(Instant now, std::string_view name);
 
@@ -142,8 +150,7 @@ class Swim {
   std::optional<MemberInfo> member(std::string_view name) const;
   std::size_t alive_count() const { return members_.alive_count(); }
   std::size_t member_count() const { return members_.table().size(); }
-  // Whether the member's alive message is waiting for the Topology to admit it.
-  bool is_deferred(std::string_view name) const;
+  Incarnation incarnation() const { return members_.self().incarnation; }
   bool is_alone() const;                         // no other member is alive or suspect
   bool has_member_at(const Endpoint& at) const;  // alive or suspect, including ourselves
   // See Topology::admits().
@@ -207,11 +214,6 @@ class Swim {
           endpoint(a.endpoint),
           vsn(a.vsn) {}
     Alive view() const { return {incarnation, node, endpoint, meta, vsn}; }
-  };
-  struct DeferredAlive {
-    OwnedAlive alive;
-    Endpoint from;
-    Instant expires_at;
   };
   // The purposes of pings outside the probe round.
   struct Relay {  // an indirect ping
@@ -335,12 +337,10 @@ class Swim {
   }
   void expedite_probe(Instant now);
   void flood(Instant now);
-  void defer_alive(Instant now, const Endpoint& from, const Alive& alive);
-  void retry_deferred_alives(Instant now);
+  bool accepts_update(const Endpoint& from, std::string_view name) const;
   void reconcile(Instant now);
-  bool reconcile_member(Instant now, Member& member);
-  std::uint64_t digest(Instant now);
-  void request_digest(Instant now);
+  std::uint64_t digest() const { return user_digest_ ? user_digest_() : 0; }
+  void request_digest();
   void handle_digest(Instant now, const Endpoint& from, const StateDigest& message);
 
   // swim_stream.cc
@@ -381,11 +381,9 @@ class Swim {
   DeadlineQueue<std::uint32_t> ping_deadlines_;
 
   Nanoseconds idle_interval_{};
-  Instant star_since_, next_flood_, next_reconcile_;
-  std::vector<DeferredAlive> deferred_alives_;
+  Instant star_since_, next_flood_;
+  DeadlineQueue<std::string> reviews_;  // members that are offline, but not yet suspect
   std::function<std::uint64_t()> user_digest_;
-  std::uint64_t members_digest_ = 0;  // cached
-  Instant digest_expires_at_;
   std::size_t hub_index_ = 0;
   std::string compared_hub_;                             // owes us a digest
   std::map<std::string, DigestComparison> comparisons_;  // by hub

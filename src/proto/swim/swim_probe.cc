@@ -15,7 +15,7 @@ Ping Swim::make_ping(SequenceNumber seq, std::string_view node) const {
 void Swim::start_probe(Instant now) {
   while (probe_tick_ <= now) probe_tick_ = probe_tick_ + config_.probe_interval * slowdown();
   timers_.set(Timer::kProbe, probe_tick_);
-  if (star()) return request_digest(now);
+  if (star()) return request_digest();
   if (probe_) {
     tick_missed_ = true;  // like a Go ticker, buffer one tick
     return;

@@ -14,9 +14,6 @@ constexpr std::size_t kJoinBurstDivisor = 16;
 // Leaves time for most broadcasts to arrive first.
 constexpr Nanoseconds kExpeditedDelayMin = 5s;
 constexpr Nanoseconds kExpeditedDelayMax = 10s;
-// A hub that learns this many members by joining has restarted, and its nodes already know them. A
-// node that does not will notice when it compares digests.
-constexpr std::size_t kCatchUpMembersMin = 64;
 
 }  // namespace
 
@@ -112,12 +109,14 @@ ByteVector Swim::local_user_state(bool join) const {
 }
 
 // Omits retired members, which memberlist would have removed. With heartbeats off it also omits the
-// local member, whose entry would eventually look like a rejoin.
+// local member, whose entry would eventually look like a rejoin. In a Star it omits all others.
 ByteVector Swim::local_state(bool join) const {
   ByteVector out;
   const ByteVector user_state =
       local_user_state(join);  // first, since the callback may mutate the table
-  const auto& order = members_.table().probe_order();
+  const Member* const self = &members_.self();
+  using Members = std::span<const Member* const>;
+  const Members order = star() ? Members(&self, 1) : Members(members_.table().probe_order());
   const bool silent = members_.is_silent();
   write(PushPullHeader{join, order.size() - (silent ? 1 : 0), user_state.size()}, out);
   for (const Member* m : order) {
@@ -134,6 +133,10 @@ Result<void, std::string> Swim::verify_protocol(const PushPullReader& remote) co
   PushPullReader reader = remote;
   while (const auto node = reader.next()) {
     entries.push_back({node->name, node->vsn, node->state == State::kAlive});
+  }
+  if (star()) {  // whose members all have our versions
+    entries.push_back({config_.name, config_.vsn, true});
+    return check_versions(entries);
   }
   for (const Member* m : members_.table().probe_order()) {
     entries.push_back({m->name, m->vsn, m->state == State::kAlive});
@@ -157,10 +160,7 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
                         verified.error() + "; local node supports " + format_ranges(config_.vsn));
   }
   if (!config_.approve_merge || !remote.header().join) {
-    members_.set_catching_up(star() && origin.is_local_join &&
-                             remote.header().nodes >= member_count() + kCatchUpMembersMin);
     merge(now, origin.peer, remote);
-    members_.set_catching_up(false);
     if (origin.is_local_join) finish_join(origin.peer);
     return;
   }
@@ -285,7 +285,7 @@ void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {
                    {node->incarnation, node->name, node->endpoint, node->meta, node->vsn});
     } else if (!admits(node->name, node->endpoint)) {
       count_drop(Drop::kNotAdmitted);
-    } else {
+    } else if (accepts_update(from, node->name)) {
       members_.apply(now, *node);
     }
   }

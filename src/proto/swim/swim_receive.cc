@@ -50,7 +50,8 @@ void Swim::handle_message(Instant now, PathId path, const Endpoint& from, Messag
                       [&](const Suspect& m) { members_.apply(now, m, SuspicionSource::kGossip); });
     case MessageType::kDead:
       return dispatch(Dead::parse(body), [&](const Dead& m) {
-        if (!star() || m.is_leave() || m.node == config_.name) members_.apply(now, m);
+        if (accepts_update(from, m.node) && (!star() || m.is_leave() || m.node == config_.name))
+          members_.apply(now, m);
       });
     case MessageType::kDigest:
       return dispatch(StateDigest::parse(body),
@@ -153,7 +154,8 @@ bool Swim::verify_tags(Instant now, const Endpoint& from, Alive& alive) const {
 }
 
 void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
-  if (!admits(alive.node, alive.endpoint)) return defer_alive(now, from, alive);
+  if (!accepts_update(from, alive.node)) return;
+  if (!admits(alive.node, alive.endpoint)) return count_drop(Drop::kNotAdmitted);
   if (!verify_tags(now, from, alive)) return count_drop(Drop::kNotAdmitted);
   // A restarted member may receive gossip before it joins. Adopt now, since refuting with our
   // default versions would make memberlist reject every push/pull that contains our entry.

@@ -12,8 +12,9 @@
 
 namespace ginnel::swim {
 
-// A member's place in a network whose hubs already track which members are online. Such a member
-// does not probe, and sends each broadcast once. See swim_star.cc.
+// A member's place in a network whose hubs already track the members. Such a member learns of the
+// others through Swim::set_member(), does not probe, and sends each broadcast once. See
+// swim_star.cc.
 struct Star {
   bool is_hub = false;
   bool forwards = false;          // other members depend on it for broadcasts

@@ -3,11 +3,11 @@ ginnel_module(wire
     fragment.cc frame.cc gossip.cc hello.cc identity.cc join.cc
     health.cc kcp_stream.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
     network_info.cc ping.cc port_search.cc registration.cc
-    channel_list.cc record.cc
-    route_advertisement.cc shared_secret.cc signing.cc table.cc token.cc
+    channel_set.cc record.cc
+    route_advertisement.cc shared_secret.cc signing.cc token.cc
   DEPS ginnel_base ginnel_crypto
-  TESTS datagram_test.cc fragment_test.cc frame_test.cc
+  TESTS control_message_test.cc datagram_test.cc fragment_test.cc frame_test.cc
     gossip_test.cc hello_test.cc identity_test.cc join_test.cc
     kcp_stream_test.cc lock_test.cc network_defaults_test.cc
-    registration_test.cc shared_secret_test.cc table_test.cc token_test.cc
+    registration_test.cc shared_secret_test.cc token_test.cc
     record_test.cc vectors_test.cc)

@@ -5,22 +5,10 @@
 namespace ginnel::wire {
 namespace {
 
-TablePosition read_position(Reader& r) {
-  TablePosition out;
-  out.epoch = r.u64le();
-  out.sequence = r.u32le();
-  return out;
-}
-
-void write_position(Writer& w, const TablePosition& position) {
-  w.u64le(position.epoch).u32le(position.sequence);
-}
-
 Heartbeat read_heartbeat(Reader& r) {
   Heartbeat out;
   out.sequence = r.u32le();
   out.timestamp = r.u64le();
-  out.table = read_position(r);
   out.records_digest = r.array<16>();
   out.interval_ms = r.u32le();
   return out;
@@ -46,7 +34,6 @@ Result<Register, Drop> parse_register(ConstBytes body) {
   Reader r(body);
   Register out;
   out.sequence = r.u32le();
-  out.table = read_position(r);
   out.network_info = read_blob16(r);
   const std::size_t count = r.u8();
   if (count > kLinksMax) return parse_error(r, Drop::kTooMany);
@@ -62,7 +49,6 @@ Result<Register, Drop> parse_register(ConstBytes body) {
 void encode(const Register& message, Writer& w) {
   if (message.links.size() > kLinksMax) return fail(w);
   w.u32le(message.sequence);
-  write_position(w, message.table);
   write_blob16(w, message.network_info);
   w.u8(static_cast<std::uint8_t>(message.links.size()));
   for (const LinkReport& link : message.links) write_link(w, link);
@@ -100,7 +86,6 @@ Result<Heartbeat, Drop> parse_heartbeat(ConstBytes body) {
 
 void encode(const Heartbeat& message, Writer& w) {
   w.u32le(message.sequence).u64le(message.timestamp);
-  write_position(w, message.table);
   w.array(message.records_digest).u32le(message.interval_ms);
 }
 

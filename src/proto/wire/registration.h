@@ -1,15 +1,15 @@
 // Hub registration and liveness.
 //
-//   REGISTER       0  sequence u32le    4  table epoch u64le   12  table sequence u32le
-//                 16  network info blob16    …  link count u8 (<= 32), 24 bytes each:
+//   REGISTER       0  sequence u32le    4  network info blob16
+//                  …  link count u8 (<= 32), 24 bytes each:
 //                     peer id 17, path kind u8, RTT u32le (us), loss u16le (of 65536)
 //                  …  hub endpoint 18
 //   REGISTERED     0  sequence u32le    4  relay index u24le    7  relay key 16
 //                 23  observed endpoint 18   41  heartbeat u32le (ms)   45  hub epoch u64le
 //                 53  probe port u16be
-//   HEARTBEAT      0  sequence u32le    4  timestamp u64le   12  table epoch u64le
-//                 20  table sequence u32le   24  records digest 16   40  interval u32le (ms)
-//   HEARTBEAT_ACK  as HEARTBEAT, then 44  observed endpoint 18   62  ACK delay u32le (us)
+//   HEARTBEAT      0  sequence u32le    4  timestamp u64le   12  records digest 16
+//                 28  interval u32le (ms)
+//   HEARTBEAT_ACK  as HEARTBEAT, then 32  observed endpoint 18   50  ACK delay u32le (us)
 //   RELAY_BIND     0  peer id 17
 //   RELAY_BOUND    0  peer id 17   17  peer index u24le   20  relay index u24le   23  relay key 16
 #pragma once
@@ -30,13 +30,6 @@ inline constexpr std::uint32_t kHeartbeatMsMin = 100;
 inline constexpr std::uint32_t kHeartbeatMsMax = 60'000;
 inline constexpr std::uint32_t kIdleHeartbeatMsMax = 120'000;
 
-// A version of a hub's peer table. Epoch 0 means that there is no replica.
-struct TablePosition {
-  std::uint64_t epoch = 0;  // hub epoch
-  std::uint32_t sequence = 0;
-  friend bool operator==(const TablePosition&, const TablePosition&) = default;
-};
-
 // An active link of the reporting node.
 struct LinkReport {
   static constexpr std::size_t kBytes = 24;
@@ -56,7 +49,6 @@ struct Register {
   static constexpr FrameType kType = FrameType::kRegister;
 
   std::uint32_t sequence = 0;
-  TablePosition table;
   ConstBytes network_info;  // borrowed; see parse_network_info()
   std::vector<LinkReport> links;
   Endpoint hub_endpoint{};  // at which the node reaches the hub over UDP, or zero
@@ -81,13 +73,12 @@ struct Registered {
 Result<Registered, Drop> parse_registered(ConstBytes body);
 void encode(const Registered& message, Writer& w);
 
-// Carries the sender's state versions so that the receiver can detect missing updates.
+// Carries the digest of the sender's records so that the receiver can detect missing ones.
 struct Heartbeat {
   static constexpr FrameType kType = FrameType::kHeartbeat;
 
   std::uint32_t sequence = 0;
   std::uint64_t timestamp = 0;  // opaque; echoed in the ACK
-  TablePosition table;
   std::array<std::uint8_t, 16> records_digest{};
   std::uint32_t interval_ms = 0;  // until the next heartbeat; the hub clamps it
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;

@@ -77,7 +77,6 @@ TEST(NetworkInfo, EnforcesCandidateLimit) {
 Register registration(ConstBytes info) {
   Register out;
   out.sequence = 5;
-  out.table = {0x77, 12};
   out.network_info = info;
   out.links = {{hub_id(), PathKind::kDirect, 3100, 655},
                {node_id(), PathKind::kRelayTcp, 0xffffffff, 0xffff}};
@@ -91,7 +90,6 @@ TEST(Register, RoundTrips) {
   expect_round_trip(bytes, parse_register);
   const auto parsed = parse_register(bytes);
   EXPECT_EQ(parsed->links, registration(info).links);
-  EXPECT_EQ(parsed->table, (TablePosition{0x77, 12}));
   EXPECT_EQ(*parse_network_info(parsed->network_info), node_info());
 }
 
@@ -140,13 +138,13 @@ TEST(Registered, RejectsZeroIndexAndOutOfRangeHeartbeat) {
 }
 
 TEST(Heartbeat, HeartbeatAndAckRoundTrip) {
-  const Heartbeat heartbeat{9, 123456789, {0x77, 40}, {1, 2, 3, 4, 5, 6, 7, 8}, 2000};
+  const Heartbeat heartbeat{9, 123456789, {1, 2, 3, 4, 5, 6, 7, 8}, 2000};
   const HeartbeatAck ack{heartbeat, *Endpoint::parse("[2001:db8::7]:9")};
   expect_exact_size(encoded(heartbeat), parse_heartbeat);
   expect_exact_size(encoded(ack), parse_heartbeat_ack);
   EXPECT_EQ(*parse_heartbeat(encoded(heartbeat)), heartbeat);
   EXPECT_EQ(*parse_heartbeat_ack(encoded(ack)), ack);
-  EXPECT_EQ(encoded(heartbeat).size(), 44u);
+  EXPECT_EQ(encoded(heartbeat).size(), 32u);
 }
 
 }  // namespace

@@ -14,7 +14,6 @@
 #include "proto/wire/ping.h"
 #include "proto/wire/port_search.h"
 #include "proto/wire/shared_secret.h"
-#include "proto/wire/table.h"
 #include "proto/wire/testing/fixtures.h"
 #include "proto/wire/token.h"
 
@@ -116,7 +115,7 @@ TEST_F(Vectors, Registration) {
                                         0x77,
                                         7701});
   const Heartbeat heartbeat{
-      9, 0x1122334455667788, {0x77, 40}, {2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8}, 2000};
+      9, 0x1122334455667788, {2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8}, 2000};
   expect_frame("HEARTBEAT", heartbeat);
   expect_frame("HEARTBEAT_ACK",
                HeartbeatAck{heartbeat, *Endpoint::parse("198.51.100.7:4164"), 0x0a0b});
@@ -144,20 +143,6 @@ TEST_F(Vectors, PortSearch) {
 }
 
 TEST_F(Vectors, ControlMessages) {
-  TableEntry entry;
-  entry.relay_index = 0x0a0b0c;
-  entry.id = node_id();
-  entry.certificate = chain_;
-  entry.network_info = info_;
-  expect_message("SNAPSHOT_BEGIN", SnapshotBegin{{0x77, 41}, 1});
-  expect_message("TABLE_ENTRIES, one entry", TableEntries{std::span(&entry, 1)});
-  expect_message("SNAPSHOT_END", SnapshotEnd{41});
-  entry.certificate = {};
-  entry.hash = chain_hash(chain_);
-  entry.state = TableEntry::State::kUnreachable;
-  expect_message("DELTA, change by hash", Delta{42, Delta::Op::kChange, entry, {}});
-  expect_message("DELTA, remove", Delta{43, Delta::Op::kRemove, {}, node_id()});
-  expect_message("SNAPSHOT_REQUEST", SnapshotRequest{{0x77, 41}});
   expect_message("MESSAGE_ACK", MessageAck{7});
   expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber, 2});
   expect_message("GOAWAY", GoAway{8});

@@ -127,7 +127,7 @@ TEST_F(Attack, RejectsCertificateWithoutMatchingKey) {
   const LocalIdentity outsider = make_identity(Role::kPeer, identity_.network, rng_);
   const auto mallory = start_impostor(outsider);
   mallory->send_hello(alice_->identity.chain, 99);
-  mallory->send(wire::Register{.sequence = 1, .table = {}, .network_info = {}, .links = {}});
+  mallory->send(wire::Register{.sequence = 1, .network_info = {}, .links = {}});
   run_for(2s);
   EXPECT_EQ(mallory->rejections(), std::vector{wire::RejectCode::kCertificateInvalid});
   EXPECT_FALSE(mallory->received(wire::FrameType::kRegistered));

@@ -7,7 +7,6 @@
 #include "proto/wire/network_info.h"
 #include "proto/wire/registration.h"
 #include "proto/wire/signing.h"
-#include "proto/wire/table.h"
 
 namespace ginnel::node {
 namespace {
@@ -57,8 +56,8 @@ class ClaimedKey : public NodeTest {
   std::uint64_t certificates_ = 0;
 };
 
-// Bob receives the malicious hub's table first.
-TEST_F(ClaimedKey, PeerTableEntryDoesNotShadowOwner) {
+// Bob receives the malicious hub's entry first.
+TEST_F(ClaimedKey, DirectoryEntryDoesNotShadowOwner) {
   const auto alice = join_and_start("alice");
   alice->node->receiver().subscribe("chat");
   auto [config, identity] = enroll("bob");
@@ -73,14 +72,7 @@ TEST_F(ClaimedKey, PeerTableEntryDoesNotShadowOwner) {
   info.epoch = 5;
   wire::sign_network_info(info, mallory_.identity, mallory_.network);
   const ByteVector signed_info = wire::to_bytes(info);
-  wire::TableEntry entry;
-  entry.relay_index = 1;
-  entry.id = mallory_.id();
-  entry.certificate = chain;
-  entry.network_info = signed_info;
-  hub->send(wire::SnapshotBegin{{9, 1}, 1});
-  hub->send(wire::TableEntries{std::span(&entry, 1)});
-  hub->send(wire::SnapshotEnd{1});
+  hub->send(directory::Update{directory::Entry{mallory_.id(), true, 1, signed_info, chain}});
   ASSERT_TRUE(wire_.run(10s, [&] { return bob->node->resolve("mallory").has_value(); }));
   EXPECT_TRUE(wire_.run(10s, [&] { return bob->node->resolve("alice").has_value(); }));
   // Bob keeps a separate session with each claimant.

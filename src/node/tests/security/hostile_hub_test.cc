@@ -96,14 +96,14 @@ TEST_F(HostileHubTest, CannotRegisterAsPeer) {
   const LocalIdentity fake_bob = forge_bob();
   const auto mallory = start_impostor(fake_bob, *hub_, kHostileEndpoint);
   mallory->send_hello(fake_bob.chain, 5);
-  // Signed with Bob's key to simulate a replay of his public peer table entry.
+  // Signed with Bob's key to simulate a replay of his public directory entry.
   wire::NetworkInfo info;
   info.epoch = 5;
   info.sequence = 1;
   wire::sign_network_info(info, bob_->identity.identity, identity_.network);
   const ByteVector bob_info = wire::to_bytes(info);
   run_for(1s);
-  mallory->send(wire::Register{.sequence = 1, .table = {}, .network_info = bob_info, .links = {}});
+  mallory->send(wire::Register{.sequence = 1, .network_info = bob_info, .links = {}});
   run_for(1s);
   EXPECT_TRUE(mallory->received(wire::FrameType::kRejected));
   EXPECT_FALSE(mallory->received(wire::FrameType::kRegistered));
@@ -140,6 +140,23 @@ TEST_F(HostileHubTest, CannotReassignPeerAddress) {
   offer(*hub, moved, alice_->identity);
   EXPECT_EQ(bob_->node->self().ipv4(), lease_of_bob().ipv4);
   EXPECT_EQ(connect(thief, *alice_)->rejections(), std::vector{wire::RejectCode::kAddressTaken});
+}
+
+// Bob has no pin for the address, as for most nodes of a large network.
+TEST_F(HostileHubTest, CannotMoveItselfToAnUnpinnedAddress) {
+  serve_bob();
+  records::Certificate moved = forgery::certificate_of(evil_);
+  records::Lease lease = moved.grant();
+  lease.ipv4 = kFreeAddress;
+  moved.lease = sign(lease);
+  ++moved.sequence;
+  LocalIdentity thief = evil_.clone();
+  thief.chain = records::sign_certificate(moved, evil_.identity);
+  const auto hub = start_impostor(thief, *bob_, kHostileEndpoint);
+  hub->send_hello(thief.chain, 10);
+  run_for(10s);
+  EXPECT_FALSE(bob_->node->directory().find_address(kFreeAddress));
+  EXPECT_GT(std::ranges::count(hub->rejections(), wire::RejectCode::kCertificateInvalid), 0);
 }
 
 TEST_F(HostileHubTest, CannotLeaseAddressOutsideTheNetwork) {

@@ -38,7 +38,7 @@ class DropCountTest : public NodeTest {
       sender.send(type, ByteVector(1, std::byte{0xff}));
       EXPECT_NE(drops_after_a_while(target), before) << name_of(type);
     };
-    const std::set<std::string_view> without_body{"LINKS_REQUEST", "SNAPSHOT_REQUEST", "RENEW"};
+    const std::set<std::string_view> without_body{"LINKS_REQUEST", "RENEW"};
     for (std::uint8_t number = 1; number < 0x40 && !HasFatalFailure(); ++number) {
       check(wire::FrameType{number});
       const wire::ControlType control{number};

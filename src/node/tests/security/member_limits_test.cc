@@ -11,6 +11,8 @@ namespace {
 
 const Endpoint kAttackerEndpoint{Address::v4(192, 0, 2, 66), 66};
 
+const directory::Watch kWatchAll{.sequence = 1, .is_reset = true, .added = {directory::kAll}};
+
 class MemberLimits : public NodeTest {
  protected:
   void run_for(Nanoseconds time) {
@@ -31,11 +33,8 @@ class MemberLimits : public NodeTest {
     info.sequence = 1;
     wire::sign_network_info(info, identity.identity, identity.network);
     const ByteVector signed_info = wire::to_bytes(info);
-    attacker.send(wire::Register{.sequence = 1,
-                                 .table = {},
-                                 .network_info = signed_info,
-                                 .links = {},
-                                 .hub_endpoint = hub_endpoint});
+    attacker.send(wire::Register{
+        .sequence = 1, .network_info = signed_info, .links = {}, .hub_endpoint = hub_endpoint});
   }
   void expect_reply_only_if_standalone(Impostor& attacker, const wire::Frame& request,
                                        wire::FrameType response) {
@@ -89,16 +88,22 @@ TEST_F(MemberLimits, CannotDiscreditConfirmedPublicEndpoint) {
   EXPECT_EQ(hub_->node->hub().reachability().confirmed, kHubEndpoint);
 }
 
-// Amplification: a 17-byte request elicits the whole table.
+// Amplification: a short request elicits the whole directory.
 TEST_F(MemberLimits, RateLimitsSnapshotRequests) {
   const auto attacker = register_impostor(enroll("mallory").second, 7);
-  const auto tables = [&] { return attacker->count_received(wire::ControlType::kSnapshotEnd); };
+  std::size_t snapshots = 0;
+  attacker->on_control = [&](wire::ControlType type, ConstBytes body) {
+    if (type != wire::ControlType::kDirectory) return;
+    snapshots += std::holds_alternative<directory::Synced>(directory::parse_update(body)->back());
+  };
+  const auto tables = [&] { return snapshots; };
+  attacker->send(kWatchAll);
   ASSERT_TRUE(wire_.run(5s, [&] { return tables() == 1; }));
-  attacker->send(wire::SnapshotRequest{});
+  attacker->send(kWatchAll);
   EXPECT_TRUE(wire_.run(200ms, [&] { return tables() == 2; }))
       << "the first request is served immediately";
   for (int i = 0; i < 200; ++i) {
-    attacker->send(wire::SnapshotRequest{});
+    attacker->send(kWatchAll);
     run_for(50ms);
   }
   EXPECT_LE(tables(), 20u);
@@ -128,7 +133,6 @@ TEST_F(MemberLimits, IgnoresCoalescedProbes) {
                                   wire::FrameType::kProbeResponse);
 }
 
-// A hub sends each new incarnation an unsolicited snapshot.
 TEST_F(MemberLimits, RateLimitsSnapshotsAcrossRestarts) {
   const LocalIdentity mallory = enroll("mallory").second;
   const auto attacker = register_impostor(mallory, 7);
@@ -142,13 +146,15 @@ TEST_F(MemberLimits, RateLimitsSnapshotsAcrossRestarts) {
                  std::string_view::npos;
   };
   send_register(mallory, *attacker, 7);
-  attacker->send(wire::SnapshotRequest{});
+  attacker->send(kWatchAll);
   run_for(1s);
   ASSERT_GT(snapshots, 0u);
   for (std::uint64_t epoch = 8; epoch < 108; ++epoch) {
     attacker->send_hello(mallory.chain, epoch);
+    attacker->reset_streams();
     run_for(60ms);
     send_register(mallory, *attacker, 7);
+    attacker->send(kWatchAll);
     run_for(60ms);
   }
   EXPECT_LT(snapshots, 25u);

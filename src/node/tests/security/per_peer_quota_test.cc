@@ -58,7 +58,7 @@ TEST_F(NodeQuotaTest, RateLimitsPeerUpdates) {
   const auto mallory = start_impostor(identity, *hub_, next_endpoint());
   mallory->send_hello(identity.chain, 7);
   ASSERT_TRUE(wire_.run(3s, [&] { return mallory->has_streams(); }));
-  const auto before = hub_->node->hub().table_position().sequence;
+  const auto before = hub_->node->hub().directory().changes();
   for (std::uint32_t i = 1; i <= 100; ++i) {
     wire::NetworkInfo info{.epoch = 7, .sequence = i, .candidates = {}, .signature = {}};
     wire::sign_network_info(info, identity.identity, identity.network);
@@ -69,7 +69,7 @@ TEST_F(NodeQuotaTest, RateLimitsPeerUpdates) {
     mallory->send(message);
     wire_.run(100ms, [] { return false; });
   }
-  const auto updates = hub_->node->hub().table_position().sequence - before;
+  const auto updates = hub_->node->hub().directory().changes() - before;
   EXPECT_GE(updates, 10u);
   EXPECT_LE(updates, 20u);
 }

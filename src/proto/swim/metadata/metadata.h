@@ -67,6 +67,7 @@ class Metadata {
   // from a synced member, or until `grace` passes without progress, which is how a cluster starts
   // from nothing. Only the first call has an effect.
   void await_sync(Instant now, std::optional<Nanoseconds> grace);
+  bool owns_entries() const { return !owned_.empty(); }
   bool is_synced() const { return sync_state_ != SyncState::kWaiting; }
   // Returns true if clock skew keeps entries from this replica.
   bool is_skewed(Instant now) const;

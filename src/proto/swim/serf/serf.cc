@@ -153,7 +153,7 @@ bool Serf::can_track_intent(std::string_view name) const {
 void Serf::handle_join(Instant now, const JoinIntent& intent, ConstBytes message) {
   if (!can_track_intent(intent.node) || !intents_.apply(intent)) return;
   state_changed_ = true;
-  rebroadcast(now, message);
+  if (swim_.forwards_updates()) broadcast(now, message);
 }
 
 // Serf lets any member force a leave. With an Authenticator, only the member itself may.
@@ -167,7 +167,7 @@ void Serf::receive_leave(Instant now, const Endpoint& from, const LeaveIntent& i
                                                         .content = part.content,
                                                         .signature = part.signature});
   if (!verified) return void(++dropped_);
-  if (apply_leave(now, intent)) rebroadcast(now, message);
+  if (apply_leave(now, intent) && swim_.forwards_updates()) broadcast(now, message);
 }
 
 // Returns true if the intent should be rebroadcast.
@@ -198,7 +198,9 @@ void Serf::merge_status(Instant now, const JoinIntent& intent) {
 // Schedules a leave intent on behalf of a member that left without a current one. Otherwise Serf
 // agents would report the member as failed and redial it for a day.
 void Serf::await_leave_intent(Instant now, const std::string& name) {
-  if (intents_.is_leaving(name) || missing_intents_.size() >= kMissingIntentsMax) return;
+  if (authenticator() != nullptr || intents_.is_leaving(name) ||
+      missing_intents_.size() >= kMissingIntentsMax)
+    return;
   const auto members = static_cast<std::int64_t>(swim_.alive_count());
   const Nanoseconds jitter = std::min(kIntentJitterPerMember * members, kIntentJitterMax);
   missing_intents_.set(name, now + kIntentGrace + rng_.between(0ns, jitter));
@@ -207,9 +209,7 @@ void Serf::await_leave_intent(Instant now, const std::string& name) {
 // Equivalent to `serf force-leave`.
 void Serf::force_leave(Instant now, const std::string& name) {
   const auto member = swim_.member(name);
-  const bool is_authenticated = authenticator() != nullptr;
-  if (is_authenticated || !member || member->state != State::kLeft || intents_.is_leaving(name))
-    return;
+  if (!member || member->state != State::kLeft || intents_.is_leaving(name)) return;
   const LeaveIntent intent{intents_.clock().tick(), name};
   intents_.apply(intent);
   state_changed_ = true;
@@ -277,10 +277,15 @@ void Serf::handle_event(Instant now, const Endpoint& from, const UserEvent& even
 // Returns true if the event should be passed on, even though the rules may deny it to this member.
 bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event) {
   if (events_seen_.contains(event)) return false;
+  const auto look_up_sender = [&] {
+    if (const auto claimed = SignedEvent::parse(event.payload))
+      authenticator()->look_up(claimed->sender);
+    return false;
+  };
   const auto envelope = verify_event(now, from, event);
   if (!envelope) {
     ++dropped_;
-    return false;
+    return look_up_sender();
   }
   const bool is_allowed = may_deliver(
       now, {ClaimType::kEvent, event.name, envelope->sender, local_name()}, envelope->signed_at);
@@ -288,7 +293,7 @@ bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event
   // chance.
   if (!is_allowed && envelope->sender.empty() &&
       envelope->signed_at > unix_seconds(now - kSignatureSkewMax))
-    return false;
+    return look_up_sender();
   if (!events_seen_.add(event)) return false;
   state_changed_ = true;
   if (is_allowed)
@@ -305,6 +310,7 @@ void Serf::refresh_user_state() {
   state.event_ltime = events_seen_.clock().time();
   state.query_ltime = queries_seen_.clock().time();
   for (const auto& [name, status] : intents_.all()) {
+    if (swim_.star()) break;  // the hubs report who has left
     state.status_ltimes.emplace_back(name, status.ltime);
     const auto member = status.leaving ? swim_.member(name) : std::nullopt;
     if (member && (member->state == State::kDead || member->state == State::kLeft))

@@ -68,10 +68,9 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
                                            .from = from,
                                            .content = part.content,
                                            .signature = part.signature});
-  if (verified)
-    handle_query(now, query, message);
-  else
-    ++dropped_;
+  if (verified) return handle_query(now, query, message);
+  ++dropped_;
+  if (authenticator() != nullptr) authenticator()->look_up(query.source_node);
 }
 
 void Serf::receive_response(Instant now, const Endpoint& from, const QueryResponse& response) {

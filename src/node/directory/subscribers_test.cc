@@ -52,7 +52,7 @@ class Discovery : public NodeTest {
   void advertise(const Host& host, const Names& names) {
     std::vector<KcpStreamKey> keys;
     for (const std::string& name : names) keys.push_back({KcpStreamKind::kMessages, name});
-    host->node->discovery().advertise(wire_.now(), keys);
+    host->node->directory_client().advertise(wire_.now(), keys);
   }
   Host subscriber(const std::string& name) {
     const Host host = join_and_start(name);
@@ -70,7 +70,8 @@ class Discovery : public NodeTest {
   // Sorted names, with a question mark for a suspect.
   static Names listed(const Host& host, const std::string& channel = "news") {
     Names out;
-    for (const auto& found : host->node->discovery().listeners({KcpStreamKind::kMessages, channel}))
+    for (const auto& found :
+         host->node->directory_client().listeners({KcpStreamKind::kMessages, channel}))
       out.push_back(host->node->directory().find(found.id)->record.name +
                     (found.is_suspect ? "?" : ""));
     std::ranges::sort(out);
@@ -79,8 +80,9 @@ class Discovery : public NodeTest {
   bool lists_within(Nanoseconds limit, const Host& host, const Names& names) {
     return wire_.run(limit, [&] { return listed(host) == names; });
   }
-  Coverage coverage(const Host& host) const {
-    return host->node->discovery().coverage(wire_.now());
+  Coverage coverage(const Host& host, const std::string& channel = "news") const {
+    return host->node->directory_client().coverage(wire_.now(),
+                                                   {KcpStreamKind::kMessages, channel});
   }
   // What a publisher would see at the first moment at which it may publish.
   Names first_current(const Host& host, Nanoseconds limit = 1s) {
@@ -190,7 +192,9 @@ TEST_F(Discovery, MarksASubscriberWhoseCertificateIsNotYetValid) {
   alice->node->set_wall(wire_.now(), wall() + -10min);
   subscriber("bob");
   EXPECT_EQ(coverage(alice), Coverage::kCurrent);
-  const auto bob = [&] { return alice->node->discovery().listeners({.channel = "news"}).at(0); };
+  const auto bob = [&] {
+    return alice->node->directory_client().listeners({.channel = "news"}).at(0);
+  };
   EXPECT_TRUE(bob().has_clock_conflict);
   ASSERT_TRUE(wire_.run(6min, [&] { return !bob().has_clock_conflict; }));
   EXPECT_TRUE(lists_within(20s, alice, {"bob"}));
@@ -345,10 +349,11 @@ TEST_F(Discovery, WorksWithASharedSecret) {
 TEST_F(Discovery, MemberCannotChangeAnothersSet) {
   const Host alice = join_and_start("alice"), bob = subscriber("bob");
   const LocalIdentity identity = enroll("mallory").second;
+  const directory::Profile forged{.channels = set_of({"forged"})};
   for (const Host& target : {hub_, alice}) {
     const auto mallory = connect(identity, target);
-    mallory->send(wire::ChannelList{bob->node->self().id, {}, set_of({"forged"})});
-    mallory->send(wire::ChannelList{hub_->node->self().id, {}, set_of({"forged"})});
+    mallory->send(directory::Update{directory::Entry{
+        .id = bob->identity.id(), .certificate = bob->identity.chain, .profile = encode(forged)}});
     ASSERT_TRUE(wire_.run(1s, [&] { return mallory->is_done(); }));
   }
   run_for(1s);
@@ -358,7 +363,7 @@ TEST_F(Discovery, MemberCannotChangeAnothersSet) {
 
 TEST_F(Discovery, RejectsMalformedSets) {
   const auto parses = [&](ConstBytes set) {
-    return wire::parse_channel_list(wire::encode_channel_list({identity_.id(), {}, set}))
+    return directory::parse_profile(encode(directory::Profile{.channels = to_vector(set)}))
         .has_value();
   };
   ByteVector set = set_of({"a", "b"});

@@ -1,15 +1,15 @@
-// Whole nodes in a network whose peer tables refer to certificates by hash.
+// Whole nodes in a network whose hubs refer to certificates by hash.
 #include "node/testing/network.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
 
-class LargePeerTable : public NodeTest {
+class Listings : public NodeTest {
  protected:
   void SetUp() override {
     NodeTest::SetUp();
-    while (peers_.size() <= kInlineEntriesMax)
+    while (peers_.size() <= directory::kInlineEntriesMax)
       peers_.push_back(join_and_start("n" + std::to_string(peers_.size())));
     run_for(1s);
   }
@@ -26,57 +26,56 @@ class LargePeerTable : public NodeTest {
     scripted_id_ = hub.id();
     scripted_ = start_impostor(hub, *alice_, at);
     scripted_->act_as_hub();
+    scripted_->on_control = [this](wire::ControlType type, ConstBytes body) {
+      if (type == wire::ControlType::kWatch)
+        fetches_ += directory::parse_watch(body)->fetched.size();
+    };
     scripted_->send_proof_of(identity_);
     scripted_->send_hello(hub.chain, 9);
     run_for(2s);
   }
-  void list(const wire::TableEntry& entry) {
-    scripted_->send(wire::SnapshotBegin{{9, 1}, 1});
-    scripted_->send(wire::TableEntries{std::span(&entry, 1)});
-    scripted_->send(wire::SnapshotEnd{1});
+  void list(const directory::Entry& entry) {
+    scripted_->send(directory::Update{entry});
     run_for(500ms);
   }
-  static wire::TableEntry by_hash(const LocalIdentity& node) {
-    wire::TableEntry out;
-    out.id = node.id();
-    out.hash = wire::chain_hash(node.chain);
-    return out;
+  static directory::Entry by_hash(const LocalIdentity& node) {
+    return {.id = node.id(), .certificate = directory::hash_of(node.chain)};
   }
-  std::size_t requests() const {
-    return scripted_->count_received(wire::ControlType::kCertificateRequest);
-  }
+  std::size_t requests() const { return fetches_; }
   const Peer* find(const LocalIdentity& node) { return alice_->node->directory().find(node.id()); }
 
   std::vector<std::shared_ptr<TestNode>> peers_;
   std::shared_ptr<TestNode> alice_;
   std::shared_ptr<Impostor> scripted_;
   Id scripted_id_;
+  std::size_t fetches_ = 0;
 };
 
-TEST_F(LargePeerTable, HasTableOnlyWithAllCertificates) {
+TEST_F(Listings, IsLoadedOnlyWithAllCertificates) {
   alice_ = join_and_start("alice");
-  ASSERT_TRUE(wire_.run(1s, [&] { return alice_->node->hub_client().has_table(); }));
+  ASSERT_TRUE(wire_.run(1s, [&] { return alice_->node->directory_client().is_loaded(); }));
   for (const auto& peer : peers_) EXPECT_TRUE(find(peer->identity));
 }
 
-TEST_F(LargePeerTable, CoverageIsCurrentOnlyWithAllSubscribers) {
+TEST_F(Listings, CoverageIsCurrentOnlyWithAllSubscribers) {
   const KcpStreamKey chat{KcpStreamKind::kMessages, "chat"};
-  for (const auto& peer : peers_) peer->node->discovery().advertise(wire_.now(), {chat});
+  for (const auto& peer : peers_) peer->node->directory_client().advertise(wire_.now(), {chat});
   run_for(1s);
-  ChannelDirectory& discovery = join_and_start("alice")->node->discovery();
-  ASSERT_TRUE(wire_.run(
-      1s, [&] { return discovery.coverage(wire_.now()) == ChannelDirectory::Coverage::kCurrent; }));
+  ChannelDirectory& discovery = join_and_start("alice")->node->directory_client();
+  ASSERT_TRUE(wire_.run(1s, [&] {
+    return discovery.coverage(wire_.now(), chat) == ChannelDirectory::Coverage::kCurrent;
+  }));
   EXPECT_EQ(discovery.listeners(chat).size(), peers_.size());
 }
 
-TEST_F(LargePeerTable, KnownCertificateIsNotRequestedAgain) {
+TEST_F(Listings, KnownCertificateIsNotRequestedAgain) {
   start_alice_with_scripted_hub();
   list(by_hash(peers_[0]->identity));
   EXPECT_EQ(find(peers_[0]->identity)->hubs.size(), 2u);
   EXPECT_EQ(requests(), 0u);
 }
 
-TEST_F(LargePeerTable, WithheldCertificateComesFromAnotherHub) {
+TEST_F(Listings, WithheldCertificateComesFromAnotherHub) {
   start_alice_with_scripted_hub();
   auto [config, bob] = enroll("bob");
   list(by_hash(bob));
@@ -87,23 +86,23 @@ TEST_F(LargePeerTable, WithheldCertificateComesFromAnotherHub) {
   EXPECT_TRUE(wire_.run(3s, is_known));
 }
 
-TEST_F(LargePeerTable, IgnoresCertificateOfAnotherNode) {
+TEST_F(Listings, IgnoresCertificateOfAnotherNode) {
   start_alice_with_scripted_hub();
   const LocalIdentity bob = enroll("bob").second;
-  wire::TableEntry entry = by_hash(peers_[0]->identity);
+  directory::Entry entry = by_hash(peers_[0]->identity);
   entry.certificate = bob.chain;
   list(entry);
   EXPECT_FALSE(find(bob));
   EXPECT_EQ(find(peers_[0]->identity)->hubs.size(), 1u);
 }
 
-TEST_F(LargePeerTable, IgnoresForgedEndpoints) {
+TEST_F(Listings, IgnoresForgedEndpoints) {
   start_alice_with_scripted_hub();
   wire::NetworkInfo info;
   info.epoch = 6;
   info.is_relay = true;
   const ByteVector forged = wire::to_bytes(info);
-  wire::TableEntry entry = by_hash(peers_[0]->identity);
+  directory::Entry entry = by_hash(peers_[0]->identity);
   entry.network_info = forged;
   list(entry);
   const Directory& directory = alice_->node->directory();
@@ -112,13 +111,12 @@ TEST_F(LargePeerTable, IgnoresForgedEndpoints) {
   EXPECT_TRUE(directory.relays().empty());
 }
 
-TEST_F(LargePeerTable, RetriesRejectedEntriesWithoutTraffic) {
+TEST_F(Listings, RetriesRejectedEntriesWithoutTraffic) {
   start_alice_with_scripted_hub();
   const LocalIdentity bob = enroll("bob").second;
   alice_->node->set_wall(wire_.now(), wall() + -240h);
   list(by_hash(bob));
-  scripted_->send(wire::Certificates{{bob.chain}});
-  run_for(500ms);
+  list({.id = bob.id(), .certificate = bob.chain});
   ASSERT_FALSE(find(bob));
   alice_->node->set_wall(wire_.now(), wall());
   ASSERT_TRUE(find(bob));

@@ -1,4 +1,4 @@
-#include "proto/wire/channel_list.h"
+#include "proto/wire/channel_set.h"
 
 #include <bit>
 #include <set>
@@ -33,18 +33,6 @@ bool contains_channel_hash(ConstBytes hashes, std::uint64_t hash) {
   return false;
 }
 
-bool is_channel_set(ConstBytes set) {
-  if (set.empty()) return true;
-  if (set.size() % kSetWordBytes != 0) return false;
-  Reader r(set.subspan(kSetWordBytes));
-  std::uint64_t previous = r.u64le();
-  while (r.ok() && r.remaining() > 0) {
-    const std::uint64_t hash = r.u64le();
-    if (hash <= std::exchange(previous, hash)) return false;
-  }
-  return r.ok();
-}
-
 // Names longer than `name_bytes_max` become patterns of that length, including the `*`.
 ByteVector encode_channel_set(const std::vector<ChannelName>& channels,
                               std::size_t name_bytes_max) {
@@ -77,6 +65,34 @@ ByteVector make_channel_set(const std::vector<ChannelName>& channels) {
   }
 }
 
+bool is_channel_set(ConstBytes set) {
+  if (set.empty()) return true;
+  if (set.size() % kSetWordBytes != 0 || set.size() > kChannelSetBytesMax) return false;
+  Reader r(set.subspan(kSetWordBytes));
+  std::uint64_t previous = r.u64le();
+  while (r.ok() && r.remaining() > 0) {
+    const std::uint64_t hash = r.u64le();
+    if (hash <= std::exchange(previous, hash)) return false;
+  }
+  return r.ok();
+}
+
+std::uint64_t hash_of_channel(const ChannelName& channel) { return hash_channel(channel); }
+
+std::vector<std::uint64_t> hashes_in(ConstBytes set) {
+  std::vector<std::uint64_t> out;
+  for (std::size_t at = kSetWordBytes; at < set.size(); at += kSetWordBytes)
+    out.push_back(Reader(set.subspan(at)).u64le());
+  return out;
+}
+
+std::vector<std::uint64_t> hashes_matching(const ChannelName& channel) {
+  std::vector<std::uint64_t> out{hash_channel(channel)};
+  for (std::size_t length = 0; length <= channel.name.size() && length < kChannelBytesMax; ++length)
+    out.push_back(hash_channel_prefix(channel, length));
+  return out;
+}
+
 ChannelMatcher::ChannelMatcher(const ChannelName& channel)
     : channel_(channel), hash_(hash_channel(channel)) {}
 
@@ -91,50 +107,6 @@ bool ChannelMatcher::matches(ConstBytes set) {
     if (contains_channel_hash(hashes, *hash)) return true;
   }
   return contains_channel_hash(hashes, hash_);
-}
-
-Result<ChannelList, Drop> parse_channel_list(ConstBytes body) {
-  Reader r(body);
-  const auto owner = read_id(r);
-  const ConstBytes chain = read_blob16(r);
-  const ConstBytes set = r.take(r.remaining());
-  if (chain.size() > kCertificateBytesMax || set.size() > kChannelSetBytesMax)
-    return Fail(Drop::kTooLong);
-  if (!owner || !is_channel_set(set)) return parse_error(r);
-  return finish(r, ChannelList{*owner, chain, set});
-}
-
-void encode(const ChannelList& list, Writer& w) {
-  write_id(w, list.owner);
-  write_blob16(w, list.chain);
-  w.put(list.set);
-}
-
-ByteVector encode_channel_list(const ChannelList& list) {
-  ByteVector out(kIdBytes + 2 + list.chain.size() + list.set.size());
-  Writer w(out);
-  encode(list, w);
-  return out;
-}
-
-Result<ChannelSync, Drop> parse_channel_sync(ConstBytes body) {
-  Reader r(body);
-  const ChannelSync out{r.u32le()};
-  return finish(r, out);
-}
-
-void encode(const ChannelSync& sync, Writer& w) { w.u32le(sync.sequence); }
-
-Result<ChannelSynced, Drop> parse_channel_synced(ConstBytes body) {
-  Reader r(body);
-  const std::uint32_t sequence = r.u32le();
-  const std::uint8_t partial = r.u8();
-  if (partial > 1) return parse_error(r);
-  return finish(r, ChannelSynced{sequence, partial == 1});
-}
-
-void encode(const ChannelSynced& synced, Writer& w) {
-  w.u32le(synced.sequence).u8(synced.is_partial ? 1 : 0);
 }
 
 }  // namespace ginnel::wire

@@ -1,0 +1,282 @@
+// Whole nodes in a network that is larger than their Config::watch_limit.
+#include "node/testing/network.h"
+#include "proto/acl/testing/rules.h"
+
+namespace ginnel::node {
+namespace {
+
+class OnDemand : public NodeTest {
+ protected:
+  using Host = std::shared_ptr<TestNode>;
+
+  OnDemand() {
+    gossip_ = swim::Config::lan();
+    watch_limit_ = 3;
+  }
+  void run_for(Nanoseconds time) {
+    wire_.run(time, [] { return false; });
+  }
+  void add_bystanders(std::size_t count) {
+    while (count-- > 0)
+      bystanders_.push_back(join_and_start("n" + std::to_string(bystanders_.size())));
+    run_for(2s);
+  }
+  // Starts a node that joins a network which is already too large.
+  Host add(const std::string& name) {
+    if (bystanders_.empty()) add_bystanders(3);
+    const Host host = join_and_start(name);
+    host->node->receiver().subscribe(name);
+    run_for(2s);
+    return host;
+  }
+  void restart(Host& host) {
+    host->node->leave(wire_.now());
+    run_for(1ms);
+    wire_.remove(host->host->endpoint.address);
+    const auto disk = host->disk;
+    host = start(host->config, host->identity.clone(), host->host->endpoint, ++epoch_,
+                 PersistentState::from_records(disk));
+    host->disk = disk;
+  }
+  static bool knows(const Host& host, const Host& other) {
+    return host->node->directory().find(other->identity.id()) != nullptr;
+  }
+  // Whether a message from `from` to `peer` arrives at `to`, on the channel with that node's name.
+  bool delivers(const Host& from, const std::string& peer, const Host& to, Nanoseconds limit = 2s) {
+    to->messages.clear();
+    const std::string channel = to->node->self().name;
+    if (peer == kAnyAlias) {
+      from->node->messages().send_acked(wire_.now(), ++epoch_, peer, channel, bytes_of("x"), limit);
+    } else {
+      EXPECT_TRUE(from->node->messages().send(wire_.now(), peer, channel, bytes_of("x")));
+    }
+    return wire_.run(limit, [&] { return !to->messages.empty(); });
+  }
+  // The bytes that `host` sends and receives during `act`.
+  std::size_t traffic_of(Endpoint host, const std::function<void()>& act) {
+    std::size_t out = 0;
+    wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+      if (from == host || to == host) out += bytes.size();
+    };
+    act();
+    wire_.tap = nullptr;
+    return out;
+  }
+  template <class E>
+  static std::size_t count_serf_events(const Host& host) {
+    return static_cast<std::size_t>(std::ranges::count_if(host->events, [](const Event& event) {
+      const auto* gossiped = std::get_if<GossipEvent>(&event);
+      const auto* serf = gossiped ? std::get_if<swim::serf::SerfEvent>(&gossiped->event) : nullptr;
+      return serf && std::holds_alternative<E>(*serf);
+    }));
+  }
+  static std::optional<MemberState> state_of(const Host& host, const std::string& name) {
+    const auto members = host->node->cluster().members();
+    const auto found = std::ranges::find(members, name, &MemberInfo::name);
+    return found == members.end() ? std::nullopt : std::optional(found->state);
+  }
+
+  std::vector<Host> bystanders_;
+  std::uint64_t epoch_ = 1000;
+};
+
+TEST_F(OnDemand, FindsAPeerByNameIdAddressOrChannel) {
+  const Host bob = add("bob");
+  const PeerRecord& record = bob->node->self();
+  int callers = 0;
+  for (const std::string& peer : {record.name, record.id.text(), record.addresses[0].text(),
+                                  record.addresses[1].text(), std::string(kAnyAlias)}) {
+    const Host caller = add("caller" + std::to_string(++callers));
+    ASSERT_FALSE(knows(caller, bob));
+    EXPECT_TRUE(delivers(caller, peer, bob)) << peer;
+    EXPECT_EQ(caller->node->directory().peers().size(), 2u) << "the hub and Bob";
+    run_for(1s);
+    EXPECT_TRUE(bob->node->directory().find(caller->identity.id())->is_online());
+  }
+}
+
+TEST_F(OnDemand, FirstContactCostsOneMoreRoundTrip) {
+  const Host bob = add("bob"), alice = add("alice"), carol = add("carol");
+  const auto time_from = [&](const Host& from) {
+    const Instant begin = wire_.now();
+    EXPECT_TRUE(delivers(from, "bob", bob));
+    return wire_.now() - begin;
+  };
+  (void)carol->node->resolve("bob");
+  run_for(1s);
+  EXPECT_LE(time_from(alice), time_from(carol) + 2 * kOneWayDelay);
+}
+
+TEST_F(OnDemand, MessageWaitsForAPeerThatStartsLater) {
+  const Host alice = add("alice");
+  ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "bob", bytes_of("x")));
+  run_for(1s);
+  EXPECT_FALSE(alice->node->is_looking_up("bob"));
+  EXPECT_EQ(add("bob")->messages.size(), 1u);
+}
+
+TEST_F(OnDemand, RestartCostsTheSameAtTwoSizes) {
+  Host alice = add("alice");
+  const Host bob = add("bob");
+  ASSERT_TRUE(delivers(alice, "bob", bob));
+  std::vector<std::pair<std::size_t, std::uint64_t>> costs;
+  for (const std::size_t more : {17u, 30u}) {
+    add_bystanders(more);
+    run_for(10s);
+    const std::uint64_t before = hub_->node->hub().directory().notifications();
+    const Host bystander = bystanders_.back();
+    bystander->events.clear();
+    const std::size_t bytes = traffic_of(alice->host->endpoint, [&] {
+      restart(alice);
+      run_for(3s);
+    });
+    costs.emplace_back(bytes, hub_->node->hub().directory().notifications() - before);
+    EXPECT_EQ(bystander->events.size(), 0u);
+  }
+  EXPECT_LE(costs[1].first, costs[0].first * 11 / 10);
+  EXPECT_LE(costs[1].second, costs[0].second);
+}
+
+TEST_F(OnDemand, GrowthKeepsWhatIsKnownAndCurrent) {
+  Host alice = join_and_start("alice"), bob = join_and_start("bob");
+  run_for(2s);
+  ASSERT_FALSE(alice->node->directory_client().is_partial());
+  add_bystanders(3);
+  EXPECT_TRUE(alice->node->directory_client().is_partial());
+  EXPECT_FALSE(knows(alice, bystanders_.back()));
+  bob->host->down = true;
+  run_for(20min);
+  EXPECT_FALSE(sees_online(*alice, "bob"));
+  restart(alice);
+  restart(bob);
+  run_for(3s);
+  EXPECT_TRUE(knows(alice, bob));
+}
+
+TEST_F(OnDemand, WatchesWhatThePolicyLetsItReach) {
+  const Host bob = add("bob"), carol = add("carol"), alice = add("alice");
+  ASSERT_TRUE(hub_->node->admin().apply_policy(
+      wire_.now(), {.rules = {acl::testing::rule("alice", "bob", "*")}}, 0s));
+  run_for(2s);
+  EXPECT_TRUE(knows(alice, bob));
+  EXPECT_FALSE(knows(alice, carol));
+  EXPECT_FALSE(knows(carol, bob));
+}
+
+TEST_F(OnDemand, RoutersAreKnownToAll) {
+  const Host router = add("router"), alice = add("alice");
+  router->node->routes().set_policy(wire_.now(), {.advertised = {*Prefix::parse("10.1.0.0/24")}});
+  run_for(2s);
+  EXPECT_EQ(alice->node->routes().entries().size(), 1u);
+}
+
+TEST_F(OnDemand, ListsAllMembersOnRequestAndForgetsThemAfterward) {
+  const Host bob = add("bob"), carol = add("carol"), alice = add("alice");
+  ASSERT_TRUE(delivers(alice, "carol", carol));
+  ASSERT_EQ(alice->node->cluster().members().size(), 3u);
+  auto watch = alice->node->directory_client().watch_all(wire_.now());
+  ASSERT_TRUE(wire_.run(1s, [&] { return alice->node->directory_client().is_complete(); }));
+  EXPECT_EQ(alice->node->cluster().members().size(), 7u);
+  run_for(20min);
+  bob->host->down = true;
+  EXPECT_TRUE(wire_.run(60s, [&] { return state_of(alice, "bob") == MemberState::kFailed; }));
+  watch.reset();
+  run_for(2min);
+  EXPECT_EQ(alice->node->cluster().members().size(), 3u);
+  EXPECT_EQ(alice->node->directory().peers().size(), 2u);
+  carol->host->down = true;
+  EXPECT_TRUE(wire_.run(60s, [&] { return state_of(alice, "carol") == MemberState::kFailed; }));
+}
+
+TEST_F(OnDemand, EagerNodeGetsEveryNode) {
+  add_bystanders(4);
+  auto [config, identity] = enroll("eager");
+  config.connect_eagerly = true;
+  const Host eager = start(std::move(config), std::move(identity), next_endpoint(), 5);
+  add_bystanders(1);
+  EXPECT_EQ(eager->node->sessions().live_count(), 6u);
+}
+
+TEST_F(OnDemand, EventsAndQueriesOfAnUnknownAuthorPassTheRules) {
+  const Host bob = add("bob"), carol = add("carol"), alice = add("alice");
+  const std::string author = alice->identity.id().text();
+  bob->node->access().set_local_rules({acl::testing::rule(author, "*", "event/*")});
+  swim::Agent& agent = *alice->node->cluster().agent();
+  ASSERT_TRUE(agent.event(wire_.now(), "deploy", {}, false));
+  run_for(2s);
+  EXPECT_EQ(count_serf_events<swim::serf::EventReceived>(bob), 1u);
+  EXPECT_EQ(count_serf_events<swim::serf::EventReceived>(carol), 1u);
+  alice->node->directory_client().watch_all(wire_.now());
+  run_for(1s);
+  ASSERT_FALSE(knows(carol, alice));
+  ASSERT_TRUE(agent.query(wire_.now(), "uptime", {}, {.timeout = 3s}));
+  run_for(3s);
+  EXPECT_EQ(count_serf_events<swim::serf::QueryAck>(alice), 6u) << "from all but Bob";
+}
+
+TEST_F(OnDemand, MetadataOfAnUnknownWriterArrives) {
+  const Host bob = add("bob"), alice = add("alice");
+  swim::Agent& agent = *alice->node->cluster().agent();
+  const swim::metadata::Key shared{swim::metadata::Keyspace::kShared, "", "key"};
+  for (const auto& key : {shared, agent.local_key("load")}) {
+    ASSERT_TRUE(agent.put(wire_.now(), key, bytes_of("1")));
+    EXPECT_TRUE(
+        wire_.run(2s, [&] { return bob->node->cluster().agent()->shared().get(key).has_value(); }));
+  }
+}
+
+TEST_F(OnDemand, ScanIsBoundedAndStarvesNoLookup) {
+  const Host bob = add("bob"), alice = add("alice");
+  const std::size_t bytes = traffic_of(alice->host->endpoint, [&] {
+    for (int i = 0; i < 50'000; ++i) {
+      (void)alice->node->resolve("absent" + std::to_string(i));
+      if (i % 100 == 0) run_for(20ms);
+    }
+  });
+  EXPECT_LT(bytes, 500'000u);
+  EXPECT_TRUE(alice->node->directory_client().is_partial());
+  EXPECT_TRUE(delivers(alice, "bob", bob, 5s));
+}
+
+class WithoutHubs : public OnDemand, public ::testing::WithParamInterface<std::uint32_t> {
+ protected:
+  WithoutHubs() { watch_limit_ = GetParam(); }
+};
+
+TEST_P(WithoutHubs, NamesAndSubscribersSurviveARestart) {
+  const Host bob = add("bob");
+  Host alice = add("alice");
+  ASSERT_TRUE(delivers(alice, std::string(kAnyAlias), bob));
+  run_for(30s);
+  hub_->host->down = true;
+  restart(alice);
+  alice->node->receiver().subscribe("alice");
+  const auto subscribers = [&](const char* channel) {
+    return alice->node->subscriptions().known_listeners(wire_.now(), {.channel = channel});
+  };
+  EXPECT_FALSE(subscribers("bob")) << "a hub may still respond";
+  run_for(5s);
+  EXPECT_EQ(subscribers("bob").value_or(std::vector<Id>()), std::vector{bob->identity.id()});
+  EXPECT_TRUE(delivers(alice, std::string(kAnyAlias), bob, 5s));
+  EXPECT_TRUE(delivers(alice, "bob", bob));
+  EXPECT_EQ(subscribers("alice").has_value(), GetParam() > 3) << "that channel was never watched";
+}
+INSTANTIATE_TEST_SUITE_P(Limits, WithoutHubs, ::testing::Values(0, 3, 256));
+
+TEST_F(OnDemand, RestoredHubKeepsRefusingOlderTokens) {
+  const Host alice = add("alice");
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
+  StoredRecords backup = hub_->disk;
+  LocalIdentity first = make_identity(Role::kPeer, identity_.network, rng_);
+  ASSERT_TRUE(join(token, first, "first"));
+  wire_.remove(kHubEndpoint.address);
+  mark_restored(backup, wall());
+  hub_ = start_hub(identity_, 2, PersistentState::from_records(backup));
+  run_for(30s);
+  LocalIdentity second = make_identity(Role::kPeer, identity_.network, rng_);
+  EXPECT_FALSE(join(token, second, "second"));
+  EXPECT_TRUE(add("third"));
+}
+
+}  // namespace
+}  // namespace ginnel::node

@@ -1,0 +1,75 @@
+#include "proto/directory/messages.h"
+
+#include <algorithm>
+
+#include "crypto/hash.h"
+#include "crypto/siphash.h"
+#include "proto/records/codec.h"
+#include "proto/wire/channel_set.h"
+#include "proto/wire/network_info.h"
+
+namespace ginnel::directory {
+namespace {
+
+constexpr std::size_t kMemberMetaBytesMax = 512;  // as in memberlist
+constexpr std::uint32_t kRelayIndexMax = (1u << 24) - 1;
+
+Key attribute_key(std::uint8_t kind, ConstBytes value) {
+  return crypto::siphash({kind}, value) >> 1;
+}
+
+bool is_valid(const Item& item) {
+  if (const auto* entry = std::get_if<Entry>(&item)) {
+    const auto* chain = std::get_if<ByteVector>(&entry->certificate);
+    return entry->relay_index <= kRelayIndexMax &&
+           entry->network_info.size() <= wire::NetworkInfo::kBytesMax &&
+           (!chain || (!chain->empty() && chain->size() <= wire::kCertificateBytesMax));
+  }
+  if (const auto* removal = std::get_if<Removal>(&item))
+    return removal->reason <= Removal::Reason::kLeft;
+  const auto* synced = std::get_if<Synced>(&item);
+  return !synced || synced->completeness <= Completeness::kComplete;
+}
+
+}  // namespace
+
+Key id_key(const Id& id) { return attribute_key(1, bytes_of(id.uuid())); }
+Key name_key(std::string_view name) { return attribute_key(2, bytes_of(name)); }
+Key address_key(const Address& address) { return attribute_key(3, address.wire()); }
+Key tag_key(std::string_view key_and_value) { return attribute_key(4, bytes_of(key_and_value)); }
+Key owner_key(std::string_view owner) { return attribute_key(5, bytes_of(owner)); }
+
+std::vector<Key> Profile::keys() const {
+  std::vector<Key> out = wire::hashes_in(channels);
+  std::ranges::transform(out, out.begin(), channel_key);
+  if (is_global) out.push_back(kGlobal);
+  return out;
+}
+
+Hash hash_of(ConstBytes part) { return Reader(crypto::sha256({part})).array<sizeof(Hash)>(); }
+
+ByteVector encode(const Profile& profile) { return records::encode(profile); }
+ByteVector encode(const Watch& watch) { return records::encode(watch); }
+ByteVector encode(const Update& update) { return records::encode(update); }
+
+std::optional<Profile> parse_profile(ConstBytes body) {
+  auto out = records::decode<Profile>(body);
+  if (!out || !wire::is_channel_set(out->channels)) return std::nullopt;
+  if (out->member && out->member->meta.size() > kMemberMetaBytesMax) return std::nullopt;
+  return out;
+}
+
+std::optional<Watch> parse_watch(ConstBytes body) {
+  auto out = records::decode<Watch>(body);
+  const auto has_valid_parts = [](const Fetch& fetch) { return fetch.parts <= kBothParts; };
+  if (!out || !std::ranges::all_of(out->fetched, has_valid_parts)) return std::nullopt;
+  return out;
+}
+
+std::optional<Update> parse_update(ConstBytes body) {
+  auto out = records::decode<Update>(body);
+  if (!out || !std::ranges::all_of(*out, is_valid)) return std::nullopt;
+  return out;
+}
+
+}  // namespace ginnel::directory

@@ -1,0 +1,356 @@
+#include "proto/directory/server.h"
+
+#include <algorithm>
+
+namespace ginnel::directory {
+namespace {
+
+constexpr std::size_t kUpdateBytesMax = std::size_t{16} << 10;  // unless one entry is larger
+constexpr std::size_t kEntryOverheadBytes = 64;
+// In a small network, one token still covers this many entries. A large profile counts as several.
+constexpr std::size_t kQuotaMin = 1024;
+constexpr std::size_t kProfileBytesPerEntry = 1024;
+// A node that exceeds this rate delays only its own changes.
+constexpr Nanoseconds kProfileTokenInterval = 200ms;
+constexpr std::size_t kProfileBytesPerToken = std::size_t{8} << 10;
+constexpr TokenBucket kProfileLimit{64, kProfileTokenInterval};
+
+std::vector<Id> ids_with(const std::set<std::pair<Key, Id>>& index, Key key,
+                         std::size_t count_max = SIZE_MAX) {
+  std::vector<Id> out;
+  auto entry = index.lower_bound({key, Id()});
+  for (; entry != index.end() && entry->first == key && out.size() < count_max; ++entry)
+    out.push_back(entry->second);
+  return out;
+}
+
+bool has_left(const std::optional<Profile>& profile) {
+  return profile && profile->member && profile->member->has_left;
+}
+
+std::size_t bytes_in(const Item& item) {
+  const auto* entry = std::get_if<Entry>(&item);
+  if (!entry) return kEntryOverheadBytes;
+  const auto size = [](const auto& part) { return part.size(); };
+  return kEntryOverheadBytes + entry->network_info.size() + std::visit(size, entry->certificate) +
+         std::visit(size, entry->profile);
+}
+
+}  // namespace
+
+// --- Entries
+
+// Sorted.
+std::vector<Key> Server::keys_of(const Node& node) {
+  if (!node.listing) return {};
+  std::vector<Key> out = parse_profile(node.profile).value_or(Profile()).keys();
+  out.insert(out.end(), node.listing->keys.begin(), node.listing->keys.end());
+  out.push_back(kAll);
+  std::ranges::sort(out);
+  return out;
+}
+
+// Those who watch a key that the entry has lost receive the entry once more, and see that.
+void Server::change(Instant now, const Id& id, Change what,
+                    const std::function<void(Node&)>& edit) {
+  Node& node = nodes_[id];
+  const std::vector<Key> before = keys_of(node);
+  size_ -= node.listing.has_value();
+  edit(node);
+  size_ += node.listing.has_value();
+  const std::vector<Key> after = keys_of(node);
+  for (const Key key : before) {
+    if (std::ranges::binary_search(after, key)) continue;
+    entries_.erase({key, id});
+    notify(key, id, what, false);
+  }
+  for (const Key key : after) notify(key, id, what, entries_.emplace(key, id).second);
+  changes_ += !before.empty() || !after.empty();
+  wake_soon(now);
+}
+
+void Server::notify(Key key, const Id& id, Change what, bool has_grown) {
+  std::optional<std::size_t> matches;
+  for (const Id& watcher : ids_with(watchers_, key)) {
+    Node& node = nodes_.at(watcher);
+    const bool may_overflow = has_grown && node.watched.at(key);
+    if (may_overflow && !matches) matches = ids_with(entries_, key).size();
+    if (may_overflow && *matches > node.limit) {
+      overflow(watcher, node, key);
+    } else if (watcher != id) {
+      Change& queued = queue_of(node).changes[id];
+      queued = {static_cast<Parts>(queued.parts | what.parts), what.reason};
+      ++notifications_;
+    } else {
+      continue;
+    }
+    due_.insert(watcher);
+  }
+}
+
+void Server::publish(Instant now, const Id& id, Listing listing) {
+  Node& node = nodes_[id];
+  if (node.is_online && node.listing == listing) return;
+  const bool is_new = !node.listing || node.listing->certificate != listing.certificate;
+  if (is_new) node.certificate_hash = hash_of(listing.certificate);
+  change(now, id, {is_new ? default_parts() : Parts{0}},
+         [&](Node& edited) { edited.listing = std::move(listing); });
+  if (std::exchange(node.is_online, true) || !node.has_reset) return;
+  start_watching(id, node);
+  due_.insert(id);
+  wake_soon(now);
+}
+
+void Server::mark_offline(Instant now, const Id& id) {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end() || !std::exchange(found->second.is_online, false)) return;
+  stop_watching(id, found->second);
+  const auto profile = parse_profile(found->second.profile);
+  if (!profile || profile->channels.empty() || has_left(profile))
+    return unlist(now, id, Removal::Reason::kSilent);
+  change(now, id, {}, [](Node& node) {
+    node.listing->relay_index = 0;
+    node.listing->network_info = {};
+  });
+}
+
+void Server::expire(Instant now, const Id& id) {
+  const auto found = nodes_.find(id);
+  if (found != nodes_.end() && !found->second.is_online) unlist(now, id, Removal::Reason::kSilent);
+}
+
+void Server::remove(Instant now, const Id& id, Removal::Reason reason) {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end()) return;
+  stop_watching(id, found->second);
+  unlist(now, id, reason);
+  deferred_profiles_.stop(id);
+  nodes_.erase(found);
+}
+
+void Server::unlist(Instant now, const Id& id, Removal::Reason reason) {
+  if (has_left(parse_profile(nodes_.at(id).profile))) reason = Removal::Reason::kLeft;
+  change(now, id, {.reason = reason}, [](Node& node) { node.listing.reset(); });
+}
+
+bool Server::handle_profile(Instant now, const Id& id, ConstBytes body) {
+  if (!parse_profile(body)) return false;
+  nodes_[id].next_profile = SharedBytes(body);
+  apply_profile(now, id);
+  return true;
+}
+
+void Server::apply_profile(Instant now, const Id& id) {
+  Node& node = nodes_.at(id);
+  deferred_profiles_.stop(id);
+  if (node.next_profile == node.profile) return void(node.next_profile = {});
+  if (!kProfileLimit.try_consume(now, node.profile_bucket))
+    return deferred_profiles_.set(id, kProfileLimit.next_allowed(node.profile_bucket));
+  const auto extra_tokens = static_cast<int>(node.next_profile.size() / kProfileBytesPerToken);
+  node.profile_bucket = node.profile_bucket + kProfileTokenInterval * extra_tokens;
+  node.profile_hash = hash_of(node.next_profile);
+  change(now, id, {kProfile},
+         [](Node& edited) { edited.profile = std::exchange(edited.next_profile, {}); });
+}
+
+void Server::set_completeness(Instant now, Completeness completeness) {
+  const bool was_waiting = std::exchange(completeness_, completeness) == Completeness::kWaiting;
+  if (!was_waiting || completeness == Completeness::kWaiting) return;
+  for (auto& [id, node] : nodes_) {
+    if (!node.is_watching()) continue;
+    queue_of(node).needs_synced = true;
+    due_.insert(id);
+  }
+  wake_soon(now);
+}
+
+// --- Watches
+
+Server::Queue& Server::queue_of(Node& node) {
+  if (!node.queue) node.queue = std::make_unique<Queue>();
+  return *node.queue;
+}
+
+void Server::start_watching(const Id& id, Node& node) {
+  Queue& queue = queue_of(node);
+  queue.markers = {Begin()};
+  queue.needs_synced = true;
+  node.quota = 0;
+  for (const auto& [key, is_limited] : node.watched) {
+    watchers_.emplace(key, id);
+    queue.new_keys.emplace(key, 0);
+  }
+}
+
+void Server::stop_watching(const Id& id, Node& node) {
+  for (const auto& [key, is_limited] : node.watched) watchers_.erase({key, id});
+  node.queue.reset();
+  deferred_requests_.stop(id);
+}
+
+void Server::reset_watches(const Id& id) {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end()) return;
+  stop_watching(id, found->second);
+  found->second.watched.clear();
+  found->second.has_reset = false;
+}
+
+// The key stays in `watched` until the node removes it, since going offline discards the marker.
+void Server::overflow(const Id& id, Node& node, Key key) {
+  watchers_.erase({key, id});
+  queue_of(node).new_keys.erase(key);
+  node.queue->markers.push_back(Overflow{key});
+}
+
+bool Server::handle_watch(const Id& id, ConstBytes body) {
+  const auto watch = parse_watch(body);
+  if (!watch) return false;
+  Node& node = nodes_[id];
+  if (watch->is_reset) {
+    reset_watches(id);
+    node.has_reset = true;
+    if (node.is_online) start_watching(id, node);
+  }
+  node.limit = watch->limit;
+  for (const Key key : watch->removed) {
+    node.watched.erase(key);
+    watchers_.erase({key, id});
+    if (node.queue) node.queue->new_keys.erase(key);
+  }
+  const std::size_t more = watch->added.size() + watch->limited.size() + watch->looked_up.size();
+  if (node.watched.size() + more > kWatchedKeysMax) return false;
+  const auto add = [&](const std::vector<Key>& keys, bool is_limited, Parts parts) {
+    for (const Key key : keys) {
+      node.watched[key] = is_limited;
+      if (!node.is_watching()) continue;
+      watchers_.emplace(key, id);
+      queue_of(node).new_keys[key] |= parts;
+    }
+  };
+  add(watch->added, false, 0);
+  add(watch->limited, true, 0);
+  add(watch->looked_up, false, kBothParts);
+  const bool has_new_sequence = std::exchange(node.sequence, watch->sequence) != watch->sequence;
+  if (!node.is_watching()) return true;
+  Queue& queue = queue_of(node);
+  queue.needs_synced |= has_new_sequence;
+  for (const Fetch& fetch : watch->fetched) {
+    if (queue.fetches.size() < size_ + kWatchedKeysMax) queue.fetches[fetch.id] |= fetch.parts;
+  }
+  return true;
+}
+
+bool Server::exceeds(Instant now, Key key, std::size_t limit) const {
+  if (key == kAll) return std::max(size_, now < expected_.second ? expected_.first : 0) > limit;
+  return ids_with(entries_, key, limit + 1).size() > limit;
+}
+
+bool Server::acquire_quota(Instant now, const Id& id, Node& node) {
+  while (node.quota <= 0) {
+    if (!request_limiter_.try_consume(now, id)) {
+      deferred_requests_.set(id, request_limiter_.next_allowed(id));
+      return false;
+    }
+    node.quota += static_cast<std::int32_t>(std::max(size_, kQuotaMin));
+  }
+  return true;
+}
+
+// Stops early if the quota is used up.
+void Server::serve_requests(Instant now, const Id& id, Node& node) {
+  Queue& queue = *node.queue;
+  const auto enqueue = [&](const Id& wanted, Parts parts) {
+    if (wanted == id) return;
+    queue.changes[wanted].parts |= parts;
+    const auto found = (parts & kProfile) != 0 ? nodes_.find(wanted) : nodes_.end();
+    const std::size_t bytes = found == nodes_.end() ? 0 : found->second.profile.size();
+    node.quota -= 1 + static_cast<std::int32_t>(bytes / kProfileBytesPerEntry);
+  };
+  while (!queue.fetches.empty() && acquire_quota(now, id, node)) {
+    const auto fetch = queue.fetches.extract(queue.fetches.begin());
+    enqueue(fetch.key(), fetch.mapped());
+  }
+  while (!queue.new_keys.empty() && acquire_quota(now, id, node)) {
+    const auto [key, parts] = *queue.new_keys.begin();
+    queue.new_keys.erase(key);
+    --node.quota;
+    if (node.watched.at(key) && exceeds(now, key, node.limit)) {
+      overflow(id, node, key);
+      continue;
+    }
+    for (const Id& match : ids_with(entries_, key)) enqueue(match, parts | default_parts());
+  }
+}
+
+// --- Output
+
+Item Server::make_item(const Id& id, Change what) const {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end() || !found->second.listing) return Removal{id, what.reason};
+  const Node& node = found->second;
+  const bool has_profile = (what.parts & kProfile) != 0 || node.profile.size() <= sizeof(Hash);
+  return Entry{.id = id,
+               .is_online = node.is_online,
+               .relay_index = node.listing->relay_index,
+               .network_info = to_vector(node.listing->network_info),
+               .certificate = (what.parts & kCertificate) != 0
+                                  ? Part(to_vector(node.listing->certificate))
+                                  : Part(node.certificate_hash),
+               .profile = has_profile ? Part(to_vector(node.profile)) : Part(node.profile_hash)};
+}
+
+bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
+  const auto found = nodes_.find(watcher);
+  if (found == nodes_.end() || !found->second.queue) return false;
+  Node& node = found->second;
+  Queue& queue = *node.queue;
+  const auto has_requests = [&] { return !queue.new_keys.empty() || !queue.fetches.empty(); };
+  if (queue.batch.empty() && !queue.end) {
+    serve_requests(now, watcher, node);
+    queue.batch.swap(queue.changes);
+    if (queue.new_keys.empty() && std::exchange(queue.needs_synced, false))
+      queue.end = Synced{node.sequence, completeness_};
+  }
+
+  Update update = queue.markers;
+  auto next = queue.batch.begin();
+  for (std::size_t size = 0; next != queue.batch.end(); ++next) {
+    Item item = make_item(next->first, next->second);
+    size += bytes_in(item);
+    if (size > kUpdateBytesMax && next != queue.batch.begin()) break;
+    update.push_back(std::move(item));
+  }
+  if (next == queue.batch.end() && queue.end) update.push_back(*queue.end);
+  if (update.empty()) {
+    if (!has_requests()) node.queue.reset();
+    return false;
+  }
+  if (!send(encode(update))) return false;
+  queue.markers.clear();
+  queue.batch.erase(queue.batch.begin(), next);
+  if (queue.batch.empty()) queue.end.reset();
+  return true;
+}
+
+void Server::wake_soon(Instant now) {
+  if (!wake_at_ && !due_.empty()) wake_at_ = std::max(now, quiet_until_);
+}
+
+std::set<Id> Server::take_due(Instant now) {
+  while (const auto id = deferred_profiles_.take_expired(now)) apply_profile(now, *id);
+  std::set<Id> out;
+  if (wake_at_ && *wake_at_ <= now) {
+    wake_at_.reset();
+    quiet_until_ = now + kCoalesceInterval;
+    out.swap(due_);
+  }
+  while (const auto id = deferred_requests_.take_expired(now)) out.insert(*id);
+  return out;
+}
+
+std::optional<Instant> Server::next_timeout() const {
+  return earlier(wake_at_, earlier(deferred_requests_.next(), deferred_profiles_.next()));
+}
+
+}  // namespace ginnel::directory

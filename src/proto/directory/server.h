@@ -1,0 +1,137 @@
+// A hub's directory: one entry per node, indexed by key, and the keys that each node watches.
+//
+//   server.publish(now, id, listing);
+//   for (const Id& watcher : server.take_due(now)) {
+//     while (has_room(watcher) && server.send_next(now, watcher, send)) {}
+//   }
+//
+// A change costs work for each watcher of that entry, and none for other nodes. A watcher's queue
+// holds Ids rather than entries, so a slow one gets only the latest state. Sans-I/O.
+#pragma once
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "base/shared_bytes.h"
+#include "base/timers.h"
+#include "base/token_bucket.h"
+#include "proto/directory/messages.h"
+
+namespace ginnel::directory {
+
+// A node that needs more watches kAll instead.
+inline constexpr std::size_t kWatchedKeysMax = 16'384;
+// A directory up to this size includes its certificates, which saves a round trip. A larger one
+// refers to them by hash, and each node fetches those that it lacks.
+inline constexpr std::size_t kInlineEntriesMax = 16;
+// Watchers are woken at once for the first change, and then at most this often.
+inline constexpr Nanoseconds kCoalesceInterval = 100ms;
+
+// Returns false if the message could not be queued. It is then offered again.
+using Send = std::function<bool(ConstBytes)>;
+
+class Server {
+ public:
+  // What a registration contributes to an entry.
+  struct Listing {
+    SharedBytes certificate;
+    SharedBytes network_info{};
+    std::uint32_t relay_index = 0;
+    std::vector<Key> keys{};  // of the certificate
+    friend bool operator==(const Listing&, const Listing&) = default;
+  };
+
+  // Until then, kAll counts as matching at least `nodes`. A restarted hub would otherwise look like
+  // a small network to the first nodes that return.
+  void expect(std::size_t nodes, Instant until) { expected_ = {nodes, until}; }
+
+  // Lists the node as online, and serves its watches.
+  void publish(Instant now, const Id& id, Listing listing);
+  // Suspends the node's watches. A subscriber stays listed as offline until expire().
+  void mark_offline(Instant now, const Id& id);
+  void expire(Instant now, const Id& id);
+  // Also forgets the node's profile and watches.
+  void remove(Instant now, const Id& id, Removal::Reason reason);
+  // Call when the node's control stream starts again.
+  void reset_watches(const Id& id);
+  void set_completeness(Instant now, Completeness completeness);
+
+  // These return false if the message is malformed or exceeds kWatchedKeysMax.
+  bool handle_profile(Instant now, const Id& id, ConstBytes body);
+  bool handle_watch(const Id& id, ConstBytes body);
+
+  // Offers one DIRECTORY message. Returns false if there is none, or `send` refuses it.
+  bool send_next(Instant now, const Id& watcher, const Send& send);
+  // Runs the timers, and returns the watchers with new messages.
+  std::set<Id> take_due(Instant now);
+  std::optional<Instant> next_timeout() const;
+
+  // The changes to entries so far, and the watchers that were notified of them.
+  std::uint64_t changes() const { return changes_; }
+  std::uint64_t notifications() const { return notifications_; }
+
+ private:
+  struct Change {
+    Parts parts = 0;  // to send in full
+    Removal::Reason reason = Removal::Reason::kSilent;
+  };
+  // Exists only while there is something to send. A batch is finished before the next one is taken
+  // from `changes`, so constant changes cannot postpone Synced.
+  struct Queue {
+    Update markers;  // Begin and Overflow
+    std::map<Id, Change> batch, changes;
+    std::optional<Synced> end;  // of `batch`
+    std::map<Key, Parts> new_keys;
+    std::map<Id, Parts> fetches;
+    bool needs_synced = false;
+  };
+  struct Node {
+    std::optional<Listing> listing;
+    Hash certificate_hash{}, profile_hash{};
+    SharedBytes profile, next_profile;
+    Instant profile_bucket;
+    std::map<Key, bool> watched;  // whether each is limited
+    std::unique_ptr<Queue> queue;
+    std::uint32_t sequence = 0, limit = 0;
+    std::int32_t quota = 0;  // entries that it may request before it needs another token
+    bool is_online = false;
+    bool has_reset = false;  // its first WATCH has arrived
+    bool is_watching() const { return is_online && has_reset; }
+  };
+  using Index = std::set<std::pair<Key, Id>>;
+
+  static std::vector<Key> keys_of(const Node& node);
+  static Queue& queue_of(Node& node);
+  void change(Instant now, const Id& id, Change what, const std::function<void(Node&)>& edit);
+  void notify(Key key, const Id& id, Change what, bool has_grown);
+  void unlist(Instant now, const Id& id, Removal::Reason reason);
+  void apply_profile(Instant now, const Id& id);
+  void wake_soon(Instant now);
+
+  void start_watching(const Id& id, Node& node);
+  void stop_watching(const Id& id, Node& node);
+  void overflow(const Id& id, Node& node, Key key);
+  bool exceeds(Instant now, Key key, std::size_t limit) const;
+  bool acquire_quota(Instant now, const Id& id, Node& node);
+  void serve_requests(Instant now, const Id& id, Node& node);
+  Item make_item(const Id& id, Change what) const;
+  Parts default_parts() const { return size_ <= kInlineEntriesMax ? kBothParts : 0; }
+
+  // Each token buys one directory's worth of entries, since a short request can elicit all of them.
+  static constexpr TokenBucket kRequestLimit{8, 2s};
+
+  std::map<Id, Node> nodes_;
+  std::size_t size_ = 0;  // of the nodes with a listing
+  Index entries_, watchers_;
+  std::pair<std::size_t, Instant> expected_;
+  Completeness completeness_ = Completeness::kWaiting;
+  KeyedTokenBucket<Id> request_limiter_{kRequestLimit};  // outlives registrations
+  DeadlineQueue<Id> deferred_requests_, deferred_profiles_;
+  std::set<Id> due_;
+  std::optional<Instant> wake_at_;
+  Instant quiet_until_;
+  std::uint64_t changes_ = 0, notifications_ = 0;
+};
+
+}  // namespace ginnel::directory
