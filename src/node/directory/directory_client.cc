@@ -79,8 +79,7 @@ void DirectoryClient::activate(Instant now, const Id& hub) {
   view.is_active = true;
   view.has_sent_profile = false;
   view.held_synced.reset();
-  view.watches.forget_overflows();
-  watches_.restart(now, hub);
+  watches_.start(now, hub);
 }
 
 void DirectoryClient::deactivate(Instant now, const Id& hub) {
@@ -314,10 +313,9 @@ void DirectoryClient::save_entry(const Id& id) {
 
 void DirectoryClient::restore(Instant now) {
   for (const auto& [id, parts] : cache_.entries()) {
-    if (!directory_.find(id) && !admit(now, Id(), id, parts.certificate)) continue;
+    if (!directory_.find(id) && admit(now, Id(), id, parts.certificate)) emit(PeerChanged{id});
     if (!subscribers_.last_profile(id) && !find_online(id).second)
       subscribers_.update(now, id, {}, parts.profile);
-    emit(PeerChanged{id});
   }
   for (const directory::Key key : cache_.covered()) {
     if (key == directory::kAll) {
@@ -347,7 +345,7 @@ void DirectoryClient::prune(Instant now) {
   }
 }
 
-// The pin stays, so no other node can take the name or the addresses.
+// A verified pin stays, so no other node can take the name or the addresses.
 void DirectoryClient::evict(const Id& id) {
   for (auto& [hub, view] : views_) {
     view.listings.erase(id);
@@ -357,6 +355,7 @@ void DirectoryClient::evict(const Id& id) {
   subscribers_.remove(id);
   cache_.erase(id);
   observer_->peer_evicted(id);
+  if (!directory_.find(id)->record.is_verified) pins_.release(id);
   mutable_directory_.remove(id);
   emit(PeerChanged{id});
   out_.forwarding_changed();
@@ -372,13 +371,15 @@ void DirectoryClient::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kClockRetry, now)) {
     for (const Id& id : std::exchange(clock_conflicts_, {})) {
       for (const auto& [hub, view] : views_) apply(now, hub, id, Repeat::kYes);
+      const EntryParts* cached = subscribers_.last_profile(id) ? cache_.find(id) : nullptr;
+      if (cached && !directory_.find(id) && admit(now, Id(), id, cached->certificate))
+        emit(PeerChanged{id});
     }
     observer_->nodes_changed(now);
   }
   if (const auto unused = watches_.sweep(now)) {
     for (const Id& id : *unused) evict(id);
     for (auto& [hub, view] : views_) release_synced(now, view);
-    watches_.reconcile_all(now);
     save();
   }
   if (timers_.take_expired(Timer::kSave, now)) save();

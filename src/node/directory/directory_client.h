@@ -18,7 +18,7 @@ namespace ginnel::node {
 
 class DirectoryClient final : Component, public ChannelDirectory, public DirectoryService {
  public:
-  DirectoryClient(const NodeContext& node, const Pins& pins, Directory& directory, Registrar& hub,
+  DirectoryClient(const NodeContext& node, Pins& pins, Directory& directory, Registrar& hub,
                   PathManager& paths)
       : Component(node),
         opener_(node.services.opener),
@@ -122,7 +122,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   Service<SessionControl> session_control_;
   Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
-  const Pins& pins_;
+  Pins& pins_;
   Directory& mutable_directory_;  // aliases directory_
   Registrar& hub_;
   PathManager& paths_;

@@ -352,8 +352,13 @@ void DirectoryClient::refresh_subscriber(Instant now, const Id& id, ProfilePtr l
 // Call when a listing is no longer online. A hub that lags behind cannot report a leave of a member
 // that is back.
 void DirectoryClient::refresh_member(Instant now, const Id& id, bool has_left) {
+  const auto [hub, listing] = find_online(id);
   const directory::Member left{.has_left = true};
-  observer_->member_changed(now, id, Id(), has_left && !find_online(id).second ? &left : nullptr);
+  const directory::Member* member = has_left && !listing ? &left : nullptr;
+  // The listing that is gone may have been the stale one.
+  const ProfilePtr profile = listing && !has_left ? listing->parts.profile : nullptr;
+  if (profile && profile->member && directory_.find(id)) member = &*profile->member;
+  observer_->member_changed(now, id, hub, member);
 }
 
 }  // namespace ginnel::node

@@ -1,4 +1,5 @@
 // Whole nodes in a network that is larger than their Config::watch_limit.
+#include "base/testing/sweep.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 
@@ -153,6 +154,34 @@ TEST_F(OnDemand, GrowthKeepsWhatIsKnownAndCurrent) {
   EXPECT_TRUE(knows(alice, bob));
 }
 
+TEST_F(OnDemand, GrowthDuringAnOutageKeepsWhatIsKnown) {
+  const Host alice = join_and_start("alice"), bob = join_and_start("bob");
+  run_for(2s);
+  const Address cut_off = alice->host->endpoint.address;
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return from.address == cut_off || to.address == cut_off;
+  };
+  run_for(10s);
+  add_bystanders(3);
+  wire_.drop = nullptr;
+  run_for(5min);
+  EXPECT_TRUE(alice->node->directory_client().is_partial());
+  EXPECT_TRUE(knows(alice, bob));
+}
+
+TEST_F(OnDemand, NodeWithManyChannelsWatchesEverythingAndEvictsNobody) {
+  const Host bob = add("bob"), alice = add("alice");
+  for (int minutes = 0; minutes < 25; minutes += 5) {
+    for (int i = 0; i < 200; ++i) {
+      alice->node->directory_client().coverage(
+          wire_.now(), {.channel = std::to_string(i) + std::string(40, 'x')});
+    }
+    run_for(5min);
+  }
+  EXPECT_TRUE(alice->node->directory_client().is_complete());
+  EXPECT_TRUE(delivers(alice, std::string(kAnyAlias), bob));
+}
+
 TEST_F(OnDemand, WatchesWhatThePolicyLetsItReach) {
   const Host bob = add("bob"), carol = add("carol"), alice = add("alice");
   ASSERT_TRUE(hub_->node->admin().apply_policy(
@@ -262,6 +291,71 @@ TEST_P(WithoutHubs, NamesAndSubscribersSurviveARestart) {
   EXPECT_EQ(subscribers("alice").has_value(), GetParam() > 3) << "that channel was never watched";
 }
 INSTANTIATE_TEST_SUITE_P(Limits, WithoutHubs, ::testing::Values(0, 3, 256));
+
+// Once the faults have ended, a node that reports its coverage as current knows exactly the
+// subscribers, and agrees with the hubs on who is online.
+class RandomFaults : public OnDemand, public ::testing::WithParamInterface<int> {};
+TEST_P(RandomFaults, EveryViewBecomesExact) {
+  const auto seed = static_cast<std::uint64_t>(GetParam());
+  Rng rng = Rng::from_seed(seed);
+  watch_limit_ = std::array{0u, 5u, 6u, 256u}[seed % 4];
+  auto [config, identity] = enroll("hub-b", Role::kHub);
+  const Endpoint at{Address::v4(203, 0, 113, 20), 7700};
+  config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
+  Host second = start(std::move(config), std::move(identity), at, 5);
+  add_bystanders(5);
+  std::vector<Host>& peers = bystanders_;
+  const KcpStreamKey channels[] = {{.channel = "a"}, {.channel = "b"}};
+  std::map<Id, std::size_t> subscriptions;
+  std::set<std::pair<Address, Address>> cuts;
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return cuts.contains({from.address, to.address}) || cuts.contains({to.address, from.address});
+  };
+  for (int step = 0; step < 30; ++step) {
+    Host& peer = peers[rng.index(peers.size())];
+    Host& hub = rng.chance(0.5) ? hub_ : second;
+    const Id id = peer->identity.id();
+    const std::size_t channel = rng.index(2);
+    DirectoryClient& client = peer->node->directory_client();
+    switch (rng.below(9)) {
+      case 0:
+        restart(peer);
+        subscriptions.erase(id);
+        break;
+      case 1: restart(hub); break;
+      case 2: cuts.emplace(peer->host->endpoint.address, hub->host->endpoint.address); break;
+      case 3: cuts.clear(); break;
+      case 4: client.advertise(wire_.now(), {channels[subscriptions[id] = channel]}); break;
+      case 5: client.coverage(wire_.now(), channels[channel]); break;
+      case 6: client.watch_all(wire_.now()); break;
+      case 7: (void)peer->node->resolve("n" + std::to_string(rng.index(peers.size()))); break;
+      case 8: hub->node->hub().unregister(wire_.now(), id);  // as when it needs a new lease
+    }
+    run_for(std::array<Nanoseconds, 5>{10ms, 100ms, 3s, 20s, 200s}[rng.index(5)]);
+  }
+  wire_.drop = nullptr;
+  run_for(3min);
+  for (const Host& peer : peers) {
+    DirectoryClient& client = peer->node->directory_client();
+    for (std::size_t channel = 0; channel < 2; ++channel) {
+      ASSERT_TRUE(wire_.run(15s, [&] {
+        return client.coverage(wire_.now(), channels[channel]) ==
+               ChannelDirectory::Coverage::kCurrent;
+      }));
+      std::set<Id> expected, listed;
+      for (const auto& [id, subscribed] : subscriptions) {
+        if (subscribed == channel && id != peer->identity.id()) expected.insert(id);
+      }
+      for (const auto& listener : client.listeners(channels[channel])) listed.insert(listener.id);
+      EXPECT_EQ(listed, expected) << peer->node->self().name;
+    }
+    for (const auto& [id, known] : peer->node->directory().peers())
+      EXPECT_EQ(known.hubs.size(), id.is_hub() ? 1u : 2u) << known.record.name;
+    for (const MemberInfo& member : peer->node->cluster().members())
+      EXPECT_EQ(member.state, MemberState::kAlive) << member.name;
+  }
+}
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomFaults, ::testing::Range(0, sweep_size(4, 24)));
 
 TEST_F(OnDemand, RestoredHubKeepsRefusingOlderTokens) {
   const Host alice = add("alice");

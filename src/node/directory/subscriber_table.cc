@@ -16,7 +16,8 @@ void SubscriberTable::update(Instant now, const Id& id, std::vector<ProfilePtr> 
     if (first == confirmed.end()) return remove(id);
     last_known = *first;
   }
-  if (!has_channels(last_known) && !subscribers_.contains(id)) return;
+  const bool may_add = has_channels(last_known) && subscribers_.size() < kPeersMax;
+  if (!may_add && !subscribers_.contains(id)) return;
   Subscriber& subscriber = subscribers_[id];
   if (has_channels(last_known)) subscriber.last = std::move(last_known);
   subscriber.confirmed = std::move(confirmed);

@@ -13,7 +13,7 @@ class SubscriberTable : Component {
   explicit SubscriberTable(const NodeContext& node) : Component(node) {}
 
   // `confirmed` holds the profiles of the online listings. `last_known`, which may be null, applies
-  // if there are none.
+  // if there are none. Subscribers beyond kPeersMax are ignored.
   void update(Instant now, const Id& id, std::vector<ProfilePtr> confirmed, ProfilePtr last_known);
   void remove(const Id& id);
   // For a suspect that its hub has given up on during this node's outage.

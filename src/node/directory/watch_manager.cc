@@ -19,14 +19,16 @@ bool WatchManager::is_online(const Id& hub) const {
   return session && session->is_to_online_hub() && views_.at(hub).is_active;
 }
 
+bool WatchManager::has_online_hub() const {
+  return std::ranges::any_of(views_, [&](const auto& entry) { return is_online(entry.first); });
+}
+
 bool WatchManager::wants_all(Instant now) const {
   return always_watches_all() || all_until_ > now || all_holders_.use_count() > 1;
 }
 
 bool WatchManager::has_overflowed(directory::Key key) const {
-  return config_.watch_limit == 0 || std::ranges::any_of(views_, [&](const auto& entry) {
-           return entry.second.watches.has_overflowed(key);
-         });
+  return config_.watch_limit == 0 || overflowed_.contains(key);
 }
 
 bool WatchManager::is_partial() const {
@@ -106,6 +108,7 @@ WatchManager::Channel* WatchManager::use_channel(Instant now, const wire::Channe
   Channel& channel = channels_[first];
   channel.last_used = now;
   if (!channel.keys.empty()) return &channel;
+  if (has_online_hub()) channel.was_current = false;  // the cache is no longer needed
   channel.since = now;
   for (const std::uint64_t hash : wire::hashes_matching(name))
     channel.keys.push_back(directory::channel_key(hash));
@@ -117,14 +120,13 @@ WatchManager::Channel* WatchManager::use_channel(Instant now, const wire::Channe
 void WatchManager::set_reachable(Instant now, std::vector<directory::Key> keys) {
   if (keys == reachable_) return;
   reachable_ = std::move(keys);
-  reconcile_all(now);
+  reconcile(now);
 }
 
 std::shared_ptr<void> WatchManager::watch_all(Instant now) {
   all_until_ = now + kWatchLifetime;
-  for (auto& [hub, view] : views_) {
-    if (is_selective(view)) reconcile(now, hub, view);
-  }
+  if (std::ranges::any_of(views_, [](const auto& entry) { return is_selective(entry.second); }))
+    reconcile(now);
   return all_holders_;
 }
 
@@ -162,28 +164,32 @@ void WatchManager::add(Instant now, directory::Key key, Mode mode) {
 
 // --- Reconciliation
 
-void WatchManager::restart(Instant now, const Id& hub) {
-  HubView& view = views_.at(hub);
-  view.watches.restart();
-  update_shared_keys();
-  reconcile(now, hub, view);
+// The network may have shrunk. While another hub is connected, finding out is not worth a new
+// transfer from that one.
+void WatchManager::start(Instant now, const Id& hub) {
+  const auto is_other = [&](const auto& entry) {
+    return entry.first != hub && entry.second.is_active;
+  };
+  if (std::ranges::none_of(views_, is_other)) overflowed_.clear();
+  views_.at(hub).watches.restart();
+  reconcile(now);
 }
 
-// Changes were missed between the overflow and the new watches, so the hub starts over.
 void WatchManager::handle_overflow(Instant now, const Id& hub,
                                    const directory::Overflow& overflow) {
   directory::WatchList& watches = views_.at(hub).watches;
-  const bool has_grown = watches.is_answered(overflow.key);
+  const bool was_answered = watches.is_answered(overflow.key);
   if (!watches.handle(overflow)) return;
-  is_large_ |= overflow.key == kAll;
-  if (has_grown) {
-    for (const auto& [id, peer] : directory_.peers()) {
-      if (overflow.key == kAll || std::ranges::count(keys_of_peer(id), overflow.key) > 0) keep(id);
-    }
-    return restart(now, hub);
+  overflowed_.insert(overflow.key);
+  const bool has_grown = overflow.key == kAll ? !std::exchange(is_large_, true) : was_answered;
+  for (const auto& [id, peer] : directory_.peers()) {
+    if (!has_grown) break;
+    if (overflow.key == kAll || std::ranges::count(keys_of_peer(id), overflow.key) > 0) keep(id);
   }
+  // Changes can be missed between the overflow and the new watches.
+  if (was_answered) watches.restart();
   if (!watches.is_synced()) watches.require_sync();
-  reconcile_all(now);
+  reconcile(now);
 }
 
 void WatchManager::review_size() {
@@ -204,7 +210,8 @@ void WatchManager::update_shared_keys() {
     shared_keys_.insert(channel.keys.begin(), channel.keys.end());
 }
 
-std::map<directory::Key, WatchManager::Mode> WatchManager::wanted_keys(const HubView& view) const {
+std::map<directory::Key, WatchManager::Mode> WatchManager::selective_keys(
+    const std::set<Id>& evicted) const {
   std::map<directory::Key, Mode> out;
   for (const directory::Key key : shared_keys_) out[key] = Mode::kUnlimited;
   for (const directory::Key key : reachable_) {
@@ -212,8 +219,11 @@ std::map<directory::Key, WatchManager::Mode> WatchManager::wanted_keys(const Hub
   }
   std::set<Id> peers = kept_;
   for (const auto& [id, peer] : directory_.peers()) peers.insert(id);
-  for (const auto& [id, listing] : view.listings) peers.insert(id);  // even if it was rejected
+  for (const auto& [hub, view] : views_) {
+    for (const auto& [id, listing] : view.listings) peers.insert(id);  // even if it was rejected
+  }
   for (const Id& id : peers) {
+    if (evicted.contains(id)) continue;
     const std::vector<directory::Key> keys = keys_of_peer(id);
     if (std::ranges::none_of(keys, [&](directory::Key key) { return shared_keys_.contains(key); }))
       out.emplace(keys.front(), Mode::kUnlimited);
@@ -222,44 +232,46 @@ std::map<directory::Key, WatchManager::Mode> WatchManager::wanted_keys(const Hub
   return out;
 }
 
-void WatchManager::reconcile(Instant now, const Id& hub, HubView& view) {
-  if (!view.is_active) return;
-  directory::WatchList& watches = view.watches;
+// All hubs get the same keys.
+void WatchManager::reconcile(Instant now, const std::set<Id>& evicted) {
+  update_shared_keys();
   std::map<directory::Key, Mode> wanted{{kAll, Mode::kLimited}};
-  if (always_watches_all() || config_.watch_limit == 0 || watches.has_overflowed(kAll)) {
-    if (!wants_all(now)) wanted = wanted_keys(view);
+  if (always_watches_all() || has_overflowed(kAll)) {
+    if (!wants_all(now)) wanted = selective_keys(evicted);
     if (wanted.size() > kSelectiveKeysMax) all_until_ = now + kWatchLifetime;
     if (wants_all(now)) wanted = {{kAll, Mode::kUnlimited}};
     if (!always_watches_all()) schedule_sweep(now);
   }
-  for (const directory::Key key : watches.keys()) {
-    if (!wanted.contains(key)) watches.remove(key);
+  for (auto& [hub, view] : views_) {
+    if (!view.is_active) continue;
+    for (const directory::Key key : view.watches.keys()) {
+      if (!wanted.contains(key)) view.watches.remove(key);
+    }
+    for (const auto& [key, mode] : wanted) view.watches.add(key, mode);
+    if (view.watches.has_output()) wake_hub(hub);
   }
-  for (const auto& [key, mode] : wanted) watches.add(key, mode);
-  if (watches.has_output()) wake_hub(hub);
 }
 
-void WatchManager::reconcile_all(Instant now) {
-  update_shared_keys();
-  for (auto& [hub, view] : views_) reconcile(now, hub, view);
-}
-
-std::optional<std::vector<Id>> WatchManager::sweep(Instant now) {
+std::optional<std::set<Id>> WatchManager::sweep(Instant now) {
   if (!sweep_at_ || *sweep_at_ > now) return std::nullopt;
   sweep_at_.reset();
   while (!lookups_.empty() && lookup_expiries_.front().first <= now) end_oldest_lookup();
   if (!lookups_.empty()) schedule_sweep(now);
+  std::set<Id> unused;
   // Without a hub, what is known is all there is.
-  if (std::ranges::none_of(views_, [&](const auto& entry) { return is_online(entry.first); }))
-    return std::vector<Id>();
-  std::erase_if(channels_,
-                [&](const auto& entry) { return entry.second.last_used + kWatchLifetime <= now; });
-  update_shared_keys();
-  std::vector<Id> out;
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (!wants_all(now) && !is_needed(id)) out.push_back(id);
+  if (has_online_hub()) {
+    std::erase_if(channels_, [&](const auto& entry) {
+      return entry.second.last_used + kWatchLifetime <= now;
+    });
+    update_shared_keys();
+    for (const auto& [id, peer] : directory_.peers()) {
+      if (has_overflowed(kAll) && !wants_all(now) && !is_needed(id)) unused.insert(id);
+    }
   }
-  return out;
+  reconcile(now, unused);
+  // A watch of everything would not send them again.
+  if (wants_all(now)) unused.clear();
+  return unused;
 }
 
 void WatchManager::schedule_sweep(Instant now) {

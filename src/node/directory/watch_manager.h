@@ -43,16 +43,17 @@ class WatchManager : Component {
   void release(const Id& id) { kept_.erase(id); }
 
   // --- Hub events
-  void restart(Instant now, const Id& hub);
+  // Call when a session with the hub starts.
+  void start(Instant now, const Id& hub);
   void handle_overflow(Instant now, const Id& hub, const directory::Overflow& overflow);
   // The network counts as large from an overflow until a hub serves the limited watch again.
   void assume_large() { is_large_ = true; }
   void review_size();
   // Turns the lookups into watches. Call before flushing a WatchList.
   void start_lookups(Instant now);
-  // Returns the peers to evict. Call reconcile_all() once they are gone.
-  std::optional<std::vector<Id>> sweep(Instant now);
-  void reconcile_all(Instant now);
+  // Ends the watches that are no longer used. Returns the peers that the caller must evict, or
+  // nullopt if it is too early.
+  std::optional<std::set<Id>> sweep(Instant now);
   std::optional<Instant> next_timeout() const { return sweep_at_; }
 
   // --- Queries
@@ -72,11 +73,12 @@ class WatchManager : Component {
   using Mode = directory::WatchList::Mode;
 
   bool always_watches_all() const { return config_.hub || config_.connect_eagerly; }
+  bool has_online_hub() const;
   bool wants_all(Instant now) const;
   bool has_overflowed(directory::Key key) const;
   std::vector<directory::Key> keys_of_peer(const Id& id) const;
-  std::map<directory::Key, Mode> wanted_keys(const HubView& view) const;
-  void reconcile(Instant now, const Id& hub, HubView& view);
+  std::map<directory::Key, Mode> selective_keys(const std::set<Id>& evicted) const;
+  void reconcile(Instant now, const std::set<Id>& evicted = {});
   void add(Instant now, directory::Key key, Mode mode);
   void end_oldest_lookup();
   void update_shared_keys();
@@ -90,6 +92,7 @@ class WatchManager : Component {
   std::map<directory::Key, Channel> channels_;
   std::vector<directory::Key> reachable_;
   std::set<directory::Key> shared_keys_;  // the wanted keys that can match many nodes
+  std::set<directory::Key> overflowed_;   // at any hub, which ends the watch at all of them
   std::set<Id> kept_;
   std::optional<Instant> all_until_;
   std::shared_ptr<void> all_holders_ = std::make_shared<char>();

@@ -146,19 +146,27 @@ void EnrollmentServer::handle_store_failed(std::uint64_t ticket) {
 
 // --- Resync
 
+bool EnrollmentServer::predates_restore(const Id& id) const {
+  const Peer* peer = directory_.find(id);
+  return peer && peer->record.enrolled_at * 1'000'000 < restored_at_;
+}
+
+void EnrollmentServer::end_restore(Instant now) {
+  restored_at_ = 0;
+  out_.store(kRestoredRecord, ByteVector());
+  resync_until_ = now + kResyncDuration;
+}
+
 void EnrollmentServer::handle_session_up(Instant now, Session& session) {
-  const Peer* peer = directory_.find(*session.id);
-  const bool may_know_all = !is_large_network_ || session.id->is_hub();
-  if (peer && may_know_all && peer->record.enrolled_at * 1'000'000 < restored_at_) {
-    cleared_restore_ = session.id->is_hub() ? 0 : restored_at_;
-    restored_at_ = 0;
-    out_.store(kRestoredRecord, ByteVector());
-    resync_until_ = now + kResyncDuration;
-    queried_.clear();
-  }
-  if (resync_until_ <= now || session.id->is_hub() || queried_.size() >= kResyncQueriesMax ||
-      !queried_.insert(*session.id).second)
+  const bool is_earlier = predates_restore(*session.id);
+  if (session.id->is_hub()) {
+    if (is_earlier) end_restore(now);
     return;
+  }
+  const bool is_wanted =
+      resync_until_ > now && queried_.size() < kResyncQueriesMax && !queried_.contains(*session.id);
+  if (!is_wanted && !is_earlier) return;
+  queried_.insert(*session.id);
   sessions_.send_control(
       session, wire::ControlType::kResyncRequest,
       records::encode(last_enrollment_ - std::min(last_enrollment_, kResyncGraceSeconds)));
@@ -170,8 +178,6 @@ void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstByt
   if (!since) return;
   if (!kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until))
     return out_.count_drop(DropReason::kRequestLimit);
-  if (directory_service_->is_partial())
-    sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
   std::vector<const PeerRecord*> recent;
   for (const auto& [id, peer] : directory_.peers()) {
     if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
@@ -182,17 +188,16 @@ void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstByt
       return out_.count_drop(DropReason::kControlBacklog);
     sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
   }
+  if (!directory_service_->is_partial())
+    sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
 }
 
 void EnrollmentServer::handle_resync_response(Instant now, const Session& session,
                                               ConstBytes body) {
-  if (resync_until_ <= now || !queried_.contains(*session.id))
+  if ((resync_until_ <= now && restored_at_ == 0) || !queried_.contains(*session.id))
     return out_.count_drop(DropReason::kUnauthorized);
   if (body.empty()) {
-    is_large_network_ = true;
-    if (cleared_restore_ == 0) return;
-    restored_at_ = std::exchange(cleared_restore_, 0);
-    out_.store(kRestoredRecord, records::encode(restored_at_));
+    if (predates_restore(*session.id)) end_restore(now);
   } else if (const auto certificate = out_.parsed(records::parse_certificate(body))) {
     records_.merge(certificate->list());
   }

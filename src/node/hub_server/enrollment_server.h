@@ -43,6 +43,8 @@ class EnrollmentServer : Component {
 
   Result<records::Enrollment, Rejection> authenticate(Instant now, ConstBytes body);
   void reject(Instant now, Session& session, const Rejection& reason);
+  bool predates_restore(const Id& id) const;
+  void end_restore(Instant now);
   void finish(const PendingJoin& join);
 
   Service<AdmissionPolicy> admission_;
@@ -54,8 +56,6 @@ class EnrollmentServer : Component {
   std::optional<Instant> resync_until_;
   std::uint64_t last_enrollment_ = 0;  // that this hub knew of at startup
   std::uint64_t restored_at_ = 0;      // Unix microseconds; 0 once an earlier node is back
-  std::uint64_t cleared_restore_ = 0;  // the previous value of restored_at_
-  bool is_large_network_ = false;      // so no peer knows all others
   std::set<Id> queried_;
   Instant next_warning_;
 };

@@ -278,8 +278,9 @@ void Registrar::store_sightings(Instant now) {
 
 void Registrar::unregister(Instant now, const Id& id) {
   relay_.release(id);
-  server_.remove(now, id, directory::Removal::Reason::kSilent);
   if (peer_table_.find(id)) mark_offline(now, id);
+  // Its watches stay, because an evicted node that is readmitted continues its control stream.
+  server_.expire(now, id);
 }
 
 void Registrar::mark_offline(Instant now, const Id& id) {

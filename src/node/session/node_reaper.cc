@@ -138,6 +138,7 @@ void NodeReaper::forget(Instant now, const Id& id) {
       peer && directory_.key_owner(peer->record.session_key).value_or(id) == id)
     handshakes_.forget(now, peer->record.session_key);
   sessions_.forget(id);
+  hub_.directory().remove(now, id, directory::Removal::Reason::kSilent);
   nodes_.remove(id);
   tracked_.erase(id);
   emit(PeerChanged{id});

@@ -114,7 +114,7 @@ TEST_F(DirectoryTest, LimitedWatchOverflowsAtOnceOrWhenItGrows) {
   run_for(1s);
   const Watcher& late = watch(4, kAll, Mode::kLimited);
   for (const Watcher* watcher : {&early, &late}) {
-    EXPECT_TRUE(watcher->list.has_overflowed(kAll));
+    EXPECT_FALSE(watcher->list.mode_of(kAll));
     EXPECT_FALSE(watcher->list.is_answered(name_key("anything")));
   }
   EXPECT_EQ(late.received, 0u);
@@ -123,10 +123,10 @@ TEST_F(DirectoryTest, LimitedWatchOverflowsAtOnceOrWhenItGrows) {
 TEST_F(DirectoryTest, RestartedHubExpectsItsFormerSize) {
   server_.expect(5, now_ + 75s);
   publish(0);
-  EXPECT_TRUE(watch(0, kAll, Mode::kLimited).list.has_overflowed(kAll));
+  EXPECT_FALSE(watch(0, kAll, Mode::kLimited).list.mode_of(kAll));
   run_for(75s);
   publish(1);
-  EXPECT_FALSE(watch(1, kAll, Mode::kLimited).list.has_overflowed(kAll));
+  EXPECT_TRUE(watch(1, kAll, Mode::kLimited).list.mode_of(kAll));
 }
 
 TEST_F(DirectoryTest, LargeDirectorySendsCertificatesOnlyOnRequest) {
@@ -166,6 +166,23 @@ TEST_F(DirectoryTest, RateLimitsFetches) {
   EXPECT_LE(burst, 8u * 1024);
   run_for(3s);
   EXPECT_EQ(watcher.received, burst + 100) << "the last requests are deferred, not dropped";
+}
+
+TEST_F(DirectoryTest, OverflowsDoNotPileUpForAWatcherThatDoesNotRead) {
+  publish(0);
+  const Key key = parse_profile(profile_with("news"))->keys().front();
+  for (int round = 0; round < 100; ++round) {
+    server_.handle_watch(id_of(0), encode(Watch{.is_reset = round == 0, .limited = {key}}));
+    server_.handle_profile(now_, id_of(0), profile_with("news"));
+    server_.handle_profile(now_, id_of(0), encode(Profile()));
+    now_ = now_ + 1s;
+  }
+  std::size_t items = 0;
+  server_.send_next(now_, id_of(0), [&](ConstBytes body) {
+    items = parse_update(body)->size();
+    return true;
+  });
+  EXPECT_EQ(items, 3u) << "Begin, Overflow and Synced";
 }
 
 TEST_F(DirectoryTest, RejectsTooManyKeys) {

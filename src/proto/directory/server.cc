@@ -13,6 +13,7 @@ constexpr std::size_t kProfileBytesPerEntry = 1024;
 // A node that exceeds this rate delays only its own changes.
 constexpr Nanoseconds kProfileTokenInterval = 200ms;
 constexpr std::size_t kProfileBytesPerToken = std::size_t{8} << 10;
+constexpr std::size_t kWatchersPerToken = 1024;
 constexpr TokenBucket kProfileLimit{64, kProfileTokenInterval};
 
 std::vector<Id> ids_with(const std::set<std::pair<Key, Id>>& index, Key key,
@@ -62,20 +63,21 @@ void Server::change(Instant now, const Id& id, Change what,
   for (const Key key : before) {
     if (std::ranges::binary_search(after, key)) continue;
     entries_.erase({key, id});
-    notify(key, id, what, false);
+    notify(now, key, id, what, false);
   }
-  for (const Key key : after) notify(key, id, what, entries_.emplace(key, id).second);
+  for (const Key key : after) notify(now, key, id, what, entries_.emplace(key, id).second);
   changes_ += !before.empty() || !after.empty();
   wake_soon(now);
 }
 
-void Server::notify(Key key, const Id& id, Change what, bool has_grown) {
-  std::optional<std::size_t> matches;
+void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_grown) {
+  std::map<std::uint32_t, bool> is_exceeded;  // by limit
   for (const Id& watcher : ids_with(watchers_, key)) {
     Node& node = nodes_.at(watcher);
     const bool may_overflow = has_grown && node.watched.at(key);
-    if (may_overflow && !matches) matches = ids_with(entries_, key).size();
-    if (may_overflow && *matches > node.limit) {
+    if (may_overflow && !is_exceeded.contains(node.limit))
+      is_exceeded[node.limit] = exceeds(now, key, node.limit);
+    if (may_overflow && is_exceeded[node.limit]) {
       overflow(watcher, node, key);
     } else if (watcher != id) {
       Change& queued = queue_of(node).changes[id];
@@ -146,11 +148,13 @@ void Server::apply_profile(Instant now, const Id& id) {
   if (node.next_profile == node.profile) return void(node.next_profile = {});
   if (!kProfileLimit.try_consume(now, node.profile_bucket))
     return deferred_profiles_.set(id, kProfileLimit.next_allowed(node.profile_bucket));
-  const auto extra_tokens = static_cast<int>(node.next_profile.size() / kProfileBytesPerToken);
-  node.profile_bucket = node.profile_bucket + kProfileTokenInterval * extra_tokens;
   node.profile_hash = hash_of(node.next_profile);
+  const std::uint64_t before = notifications_;
   change(now, id, {kProfile},
          [](Node& edited) { edited.profile = std::exchange(edited.next_profile, {}); });
+  const std::size_t tokens = (1 + node.profile.size() / kProfileBytesPerToken) *
+                             (1 + (notifications_ - before) / kWatchersPerToken);
+  node.profile_bucket = node.profile_bucket + kProfileTokenInterval * static_cast<int>(tokens - 1);
 }
 
 void Server::set_completeness(Instant now, Completeness completeness) {
@@ -173,7 +177,7 @@ Server::Queue& Server::queue_of(Node& node) {
 
 void Server::start_watching(const Id& id, Node& node) {
   Queue& queue = queue_of(node);
-  queue.markers = {Begin()};
+  queue.needs_begin = true;
   queue.needs_synced = true;
   node.quota = 0;
   for (const auto& [key, is_limited] : node.watched) {
@@ -200,7 +204,7 @@ void Server::reset_watches(const Id& id) {
 void Server::overflow(const Id& id, Node& node, Key key) {
   watchers_.erase({key, id});
   queue_of(node).new_keys.erase(key);
-  node.queue->markers.push_back(Overflow{key});
+  node.queue->overflows.insert(key);
 }
 
 bool Server::handle_watch(const Id& id, ConstBytes body) {
@@ -216,7 +220,9 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
   for (const Key key : watch->removed) {
     node.watched.erase(key);
     watchers_.erase({key, id});
-    if (node.queue) node.queue->new_keys.erase(key);
+    if (!node.queue) continue;
+    node.queue->new_keys.erase(key);
+    node.queue->overflows.erase(key);
   }
   const std::size_t more = watch->added.size() + watch->limited.size() + watch->looked_up.size();
   if (node.watched.size() + more > kWatchedKeysMax) return false;
@@ -313,12 +319,14 @@ bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
       queue.end = Synced{node.sequence, completeness_};
   }
 
-  Update update = queue.markers;
+  Update update;
+  if (queue.needs_begin) update.push_back(Begin());
+  for (const Key key : queue.overflows) update.push_back(Overflow{key});
   auto next = queue.batch.begin();
-  for (std::size_t size = 0; next != queue.batch.end(); ++next) {
+  for (std::size_t size = update.size() * kEntryOverheadBytes; next != queue.batch.end(); ++next) {
     Item item = make_item(next->first, next->second);
     size += bytes_in(item);
-    if (size > kUpdateBytesMax && next != queue.batch.begin()) break;
+    if (size > kUpdateBytesMax && !update.empty()) break;
     update.push_back(std::move(item));
   }
   if (next == queue.batch.end() && queue.end) update.push_back(*queue.end);
@@ -327,7 +335,8 @@ bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
     return false;
   }
   if (!send(encode(update))) return false;
-  queue.markers.clear();
+  queue.needs_begin = false;
+  queue.overflows.clear();
   queue.batch.erase(queue.batch.begin(), next);
   if (queue.batch.empty()) queue.end.reset();
   return true;

@@ -51,7 +51,7 @@ class Server {
   // Suspends the node's watches. A subscriber stays listed as offline until expire().
   void mark_offline(Instant now, const Id& id);
   void expire(Instant now, const Id& id);
-  // Also forgets the node's profile and watches.
+  // Also forgets the node's profile and watches, so its control stream must have ended.
   void remove(Instant now, const Id& id, Removal::Reason reason);
   // Call when the node's control stream starts again.
   void reset_watches(const Id& id);
@@ -79,7 +79,8 @@ class Server {
   // Exists only while there is something to send. A batch is finished before the next one is taken
   // from `changes`, so constant changes cannot postpone Synced.
   struct Queue {
-    Update markers;  // Begin and Overflow
+    bool needs_begin = false;
+    std::set<Key> overflows;
     std::map<Id, Change> batch, changes;
     std::optional<Synced> end;  // of `batch`
     std::map<Key, Parts> new_keys;
@@ -104,7 +105,7 @@ class Server {
   static std::vector<Key> keys_of(const Node& node);
   static Queue& queue_of(Node& node);
   void change(Instant now, const Id& id, Change what, const std::function<void(Node&)>& edit);
-  void notify(Key key, const Id& id, Change what, bool has_grown);
+  void notify(Instant now, Key key, const Id& id, Change what, bool has_grown);
   void unlist(Instant now, const Id& id, Removal::Reason reason);
   void apply_profile(Instant now, const Id& id);
   void wake_soon(Instant now);

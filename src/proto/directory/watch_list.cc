@@ -16,7 +16,6 @@ void WatchList::restart() {
 }
 
 void WatchList::add(Key key, Mode mode) {
-  if (mode == Mode::kLimited && has_overflowed(key)) return;
   const auto [entry, is_new] = keys_.try_emplace(key, Watched{mode, sequence_ + 1});
   if (is_new) {
     changed_.insert(key);
@@ -59,7 +58,6 @@ bool WatchList::flush(std::uint32_t limit, const std::function<bool(ConstBytes)>
 bool WatchList::handle(const Overflow& overflow) {
   if (mode_of(overflow.key) != Mode::kLimited) return false;
   remove(overflow.key);
-  overflowed_.insert(overflow.key);
   return true;
 }
 

@@ -19,8 +19,7 @@ class WatchList {
 
   // Removes all keys, and makes the hub start over.
   void restart();
-  // Keeps an existing watch, but a lookup becomes permanent. Ignores a limited key that has
-  // overflowed.
+  // Keeps an existing watch, but a lookup becomes permanent.
   void add(Key key, Mode mode);
   void remove(Key key);
   void fetch(const Id& id, Parts parts) { fetches_[id] |= parts; }
@@ -31,7 +30,7 @@ class WatchList {
   bool has_output() const { return needs_sequence_ || !changed_.empty() || !fetches_.empty(); }
 
   void handle(const Begin&) { synced_ = {}; }
-  // Returns false if the key is not watched with a limit.
+  // Removes the key. Returns false if it is not watched with a limit.
   bool handle(const Overflow& overflow);
   // Whether it answers the last restart() and require_sync().
   bool is_current(const Synced& synced) const {
@@ -42,8 +41,6 @@ class WatchList {
   std::optional<Mode> mode_of(Key key) const;
   std::vector<Key> keys() const;
   std::size_t size() const { return keys_.size(); }
-  bool has_overflowed(Key key) const { return overflowed_.contains(key); }
-  void forget_overflows() { overflowed_.clear(); }
   bool is_synced() const { return synced_.sequence >= required_; }
   // Whether the hub has sent all entries with this key, for a watch of it or of kAll.
   bool is_answered(Key key) const;
@@ -58,7 +55,6 @@ class WatchList {
 
   std::map<Key, Watched> keys_;
   std::set<Key> changed_;  // since the last WATCH
-  std::set<Key> overflowed_;
   std::map<Id, Parts> fetches_;
   std::uint32_t sequence_ = 0;  // of the last WATCH
   std::uint32_t required_ = 1;

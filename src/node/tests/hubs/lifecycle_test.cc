@@ -369,9 +369,8 @@ class ChurnTest : public LifecycleTest {
     // Each pair of residents adds a handshake timestamp once the other side has initiated.
     EXPECT_LE(after.stored_bytes, before.stored_bytes + 3 * 44);
     EXPECT_LE(after.idle_bytes, before.idle_bytes * 11 / 10);
-    // Two bounded tables keep an entry per job: the peer table's log (kLogMax) and the probe budget
-    // (kAddressesMax). The rest is buffer capacity.
-    const std::size_t table_bytes = (80 + 160) * static_cast<std::size_t>(jobs);
+    // The probe budget keeps an entry per job, up to kAddressesMax. The rest is buffer capacity.
+    const std::size_t table_bytes = 160 * static_cast<std::size_t>(jobs);
     EXPECT_LE(after.heap_bytes, before.heap_bytes + table_bytes + 96 * 1024);
   }
 };
