@@ -6,6 +6,6 @@ ginnel_module(base
   DEPS ${GINNEL_ATOMIC_LIBRARY}
   TESTS address_test.cc assert_test.cc
     bytes_test.cc drain_test.cc flat_set_test.cc host_port_test.cc
-    hub_errors_test.cc id_test.cc peer_spec_test.cc per_peer_quota_test.cc printable_test.cc
-    reader_writer_test.cc result_test.cc retry_test.cc rfc3339_test.cc rng_test.cc
+    hub_errors_test.cc id_test.cc peer_spec_test.cc per_peer_quota_test.cc persistent_map_test.cc
+    printable_test.cc reader_writer_test.cc result_test.cc retry_test.cc rfc3339_test.cc rng_test.cc
     shared_bytes_test.cc spsc_ring_test.cc strong_int_test.cc timers_test.cc)
