@@ -132,6 +132,7 @@ void Receiver::handle_wireguard(const RxContext& rx, Bytes bytes, ReceiveOutput&
                                                                         : Drop::kAuthFailed);
   }
   handle_decrypted(rx, *origin, *plaintext, out);
+  origin->traffic->mark_receiving();
 }
 
 void Receiver::count_peer_drop(const Origin& origin, Drop reason) {

@@ -30,6 +30,7 @@ void account_sent(Instant now, const Destination& to, std::uint64_t packets, std
   if (packets == 0) return;
   to.traffic->record_sent(now, packets, bytes);
   to.key_pair->activity().record_sent(now, wireguard::Activity::Packet::kData);
+  to.traffic->mark_sending();
 }
 
 }  // namespace

@@ -60,7 +60,8 @@ void Node::handle_too_large(Instant now, const Endpoint& to, std::size_t datagra
 void Node::sweep_traffic(Instant now) {
   if (next_sweep_ && now < *next_sweep_) return;
   next_sweep_ = now + kSweepInterval;
-  for (const auto& [handle, session] : state_.sessions.all()) {
+  for (Session* session : state_.sessions.take_active()) {
+    state_.device.handle_activity(now, session->handle);
     const dataplane::PeerCounters& traffic = *session->traffic;
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       record_activity(Instant{session->swept_received_ns}, *session, *session->route);
@@ -73,6 +74,7 @@ void Node::sweep_traffic(Instant now) {
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
     paths_.start_mtu_discovery(now, *session);
   }
+  session_manager_.handle_device_events(now);
 }
 
 }  // namespace ginnel::node

@@ -23,7 +23,6 @@ wireguard::Config device_config(const Config& config, const HandshakeHistory& hi
   wireguard::Config out;
   out.last_timestamp_sent = skip_unsaved(history.last_sent(), wall);
   out.rekey_after_time = config.rekey_after;
-  if (config.forwarding_threads) out.sweep_interval = 1s;
   if (config.rekey_after < out.reject_after_time / 2) {
     out.reject_after_time = std::max(3 * config.rekey_after / 2, config.rekey_after + 10s);
   }

@@ -30,7 +30,10 @@ std::size_t SessionTable::live_count() const {
 Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
                            bool may_be_forgotten) {
   const std::uint64_t epoch = own_epoch_ + (may_be_forgotten ? forgotten_ : 0);
-  return *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+  Session& out = *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+  out.traffic->peer = handle;
+  out.traffic->active_peers = active_;
+  return out;
 }
 
 void SessionTable::forget(const Id& id) {
@@ -116,6 +119,19 @@ void SessionTable::set_deadline(const Session& session, std::optional<Instant> a
   if (session.is_closed || at == deadlines_.deadline(session.handle)) return;
   if (at) deadlines_.set(session.handle, *at);
   if (!at) deadlines_.stop(session.handle);
+}
+
+std::vector<Session*> SessionTable::take_active() {
+  std::vector<Session*> out;
+  const auto take = [&](Session* session) {
+    if (session && session->traffic->clear_active()) out.push_back(session);
+  };
+  if (const auto listed = active_->take()) {
+    for (const wireguard::PeerHandle handle : *listed) take(find(handle));
+  } else {
+    for (const auto& [handle, session] : all_) take(session.get());
+  }
+  return out;
 }
 
 bool SessionTable::send_control(Session& session, wire::ControlType type, ConstBytes body) {

@@ -92,6 +92,9 @@ class SessionTable {
   // The next deadline of the sessions that are not ready().
   std::optional<Instant> next_deadline() const { return deadlines_.next(); }
 
+  // Returns the sessions whose packets the forwarding threads have handled since the last call.
+  std::vector<Session*> take_active();
+
   // The allowed IPs of all WireGuard clients.
   std::vector<Prefix> wg_client_prefixes() const;
 
@@ -139,6 +142,7 @@ class SessionTable {
   std::set<wireguard::PeerHandle> ready_;
   wireguard::PeerHandle last_served_;  // round-robin cursor
   DeadlineQueue<wireguard::PeerHandle> deadlines_;
+  std::shared_ptr<dataplane::ActivePeers> active_ = std::make_shared<dataplane::ActivePeers>();
   std::map<Id, Losses> losses_;
   std::uint64_t dropped_frames_ = 0;
 };

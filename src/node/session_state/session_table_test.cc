@@ -16,6 +16,22 @@ TEST(SessionTable, ClosedSessionLivesUntilRetiredObjectsAreFreed) {
   EXPECT_TRUE(member.expired());
 }
 
+TEST(SessionTable, ReportsEachActiveSessionOnceAndNoOther) {
+  constexpr std::uint32_t kSessions = dataplane::ActivePeers::kCapacity + 100;
+  SessionTable table(1);
+  for (std::uint32_t i = 0; i < kSessions; ++i) table.add(wireguard::PeerHandle(i), {});
+  for (const std::uint32_t active : {0u, 3u, kSessions - 1, 3u}) {  // the third overflows the list
+    std::vector<Session*> expected;
+    for (std::uint32_t i = 0; i < active; ++i) {
+      Session* session = expected.emplace_back(table.find(wireguard::PeerHandle(i)));
+      session->traffic->mark_receiving();
+      if (i % 2 == 0) session->traffic->mark_sending();
+    }
+    EXPECT_EQ(table.take_active(), expected);
+    EXPECT_TRUE(table.take_active().empty());
+  }
+}
+
 TEST(SessionTable, ClosedSessionIsInert) {
   SessionTable table(1);
   Session& closed = table.add(wireguard::PeerHandle(1), {});

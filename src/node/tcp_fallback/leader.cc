@@ -78,8 +78,12 @@ void TransportManager::handle_timeout(Instant now) {
   if (!config_.tcp || now < next_tick_) return;
   if (now - next_tick_ > kTickDelayMax) overloaded_at_ = now;
   next_tick_ = now + kSelectorTick;
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->is_to_hub() || PathManager::has_agent(*session)) measure(now, *session);
+  if (config_.hub) {  // its other sessions have no agents
+    for (const auto& [handle, hub] : sessions_.hubs()) measure(now, *hub);
+  } else {
+    for (const auto& [handle, session] : sessions_.all()) {
+      if (session->is_to_hub() || PathManager::has_agent(*session)) measure(now, *session);
+    }
   }
   for (auto& [handle, link] : links_) run_selector(now, *find(handle), link);
   std::erase_if(links_, [&](const auto& entry) {

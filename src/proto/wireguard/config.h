@@ -26,9 +26,6 @@ struct Config {
   Nanoseconds provisional_time = 5s;
   // The inner MTU: packets are never padded beyond it.
   std::size_t mtu_bytes = 1420;
-  // Interval for polling data plane activity for rekeying. Use 0 if all packets pass through the
-  // Device.
-  Nanoseconds sweep_interval{};
   // A timestamp further in the future is attributed to a wrong clock and does not block older
   // timestamps. Otherwise its sender would be locked out until that date.
   Nanoseconds timestamp_ahead_max = 60s;

@@ -64,7 +64,7 @@ Result<PeerHandle, PeerError> Device::insert_peer(Instant now, RemoteKeys keys, 
     ++provisional_peers_;
     peer.timers.set(PeerTimer::kProvisional, now + config_.provisional_time);
   }
-  schedule(peer, now);
+  schedule(peer);
   return handle;
 }
 
@@ -90,7 +90,7 @@ void Device::restart_attempt(Peer& peer, Instant now) {
   if (!peer.attempt) return;
   stop_attempt(peer);
   start_attempt(peer, now);
-  schedule(peer, now);
+  schedule(peer);
 }
 
 void Device::change_key(Instant now, crypto::SessionSecret key) {
@@ -144,7 +144,7 @@ void Device::set_endpoint(Instant now, PeerHandle handle, PathId path, const End
     peer->timers.set(PeerTimer::kRetransmit, *earlier(due, std::max(now, earliest)));
     retransmit_if_due(*peer, now);
   }
-  schedule(*peer, now);
+  schedule(*peer);
 }
 
 void Device::set_rtt(PeerHandle handle, Nanoseconds rtt) {
@@ -158,7 +158,7 @@ void Device::set_persistent_keepalive(Instant now, PeerHandle handle, Nanosecond
   // A NAT mapping ages from the last packet sent, regardless of when the interval was set.
   if (!peer->sending_pair(now)) peer->persistent_since = now;
   if (interval > 0ns && peer->route && !peer->sending_pair(now)) start_attempt(*peer, now);
-  schedule(*peer, now);
+  schedule(*peer);
 }
 
 void Device::make_permanent(PeerHandle handle) {
@@ -172,7 +172,7 @@ void Device::start_handshake(Instant now, PeerHandle handle) {
   Peer* peer = find(handle);
   if (peer == nullptr) return;
   start_attempt(*peer, now);
-  schedule(*peer, now);
+  schedule(*peer);
 }
 
 void Device::expedite_handshake(Instant now, PeerHandle handle) {
@@ -181,7 +181,7 @@ void Device::expedite_handshake(Instant now, PeerHandle handle) {
   const Instant due = std::max(now, peer->response_deadline());
   if (due >= *peer->timers.deadline(PeerTimer::kRetransmit)) return;
   peer->timers.set(PeerTimer::kRetransmit, due);
-  schedule(*peer, now);
+  schedule(*peer);
 }
 
 void Device::set_retry_backoff(Instant now, Nanoseconds backoff) {
@@ -241,7 +241,7 @@ Result<std::size_t, SealError> Device::seal(Instant now, PeerHandle handle, Cons
     if (plaintext.size() > kStagedBytesMax) return Fail(SealError::kTooLarge);
     stage(*peer, plaintext);
     start_attempt(*peer, now);
-    schedule(*peer, now);
+    schedule(*peer);
     return Fail(SealError::kStaged);
   }
   const Bytes body = out.subspan(kDataHeaderBytes, padded);
@@ -251,7 +251,7 @@ Result<std::size_t, SealError> Device::seal(Instant now, PeerHandle handle, Cons
   using Packet = Activity::Packet;
   peer->activity->record_sent(now, plaintext.empty() ? Packet::kKeepalive : Packet::kData);
   maybe_rekey(*peer, now);
-  schedule(*peer, now);
+  schedule(*peer);
   return size;
 }
 

@@ -167,6 +167,8 @@ class Device {
     std::optional<Route> from;  // source of an authenticated packet
   };
   void handle_receive_report(Instant now, ReceiverIndex index, const ReceiveReport& report);
+  // Call within a second after another thread has updated the peer's Activity.
+  void handle_activity(Instant now, PeerHandle peer);
   void handle_timeout(Instant now);
 
   // `out` must fit a staged packet: up to kStagedBytesMax + kDataOverheadBytes.
@@ -232,8 +234,8 @@ class Device {
   std::optional<Instant> persistent_deadline(const Peer& peer) const;
   std::optional<Instant> new_handshake_deadline(const Peer& peer) const;
   std::optional<Instant> passive_deadline(const Peer& peer) const;
-  std::optional<Instant> next_deadline(const Peer& peer, Instant now) const;
-  void schedule(const Peer& peer, Instant now);
+  std::optional<Instant> next_deadline(const Peer& peer) const;
+  void schedule(const Peer& peer);
 
   // device.cc
   Peer* find(PeerHandle handle) const;

@@ -138,7 +138,7 @@ Result<KeyPair*, Drop> Device::respond(Peer& peer, const Arrival& arrival,
   if (quarantine) return pair;
   peer.last_handshake_sent = arrival.now;
   peer.activity->record_sent(arrival.now, Activity::Packet::kKeepalive);
-  schedule(peer, arrival.now);
+  schedule(peer);
   return pair;
 }
 
@@ -242,7 +242,7 @@ Result<Opened, Drop> Device::handle_response(const Arrival& arrival, Bytes bytes
   // keys.
   if (peer->staged.empty()) send_keepalive(*peer, arrival.now);
   flush_staged(*peer);
-  schedule(*peer, arrival.now);
+  schedule(*peer);
   return Opened{MessageType::kResponse, peer->handle, nullptr, {}};
 }
 
@@ -264,7 +264,7 @@ void Device::handle_late_response(Peer& peer, Instant now, const Response& messa
   peer.timers.set(PeerTimer::kRetransmit,
                   std::max(*peer.timers.deadline(PeerTimer::kRetransmit),
                            peer.outstanding->sent_at + attempt.retry_delay_min));
-  schedule(peer, now);
+  schedule(peer);
 }
 
 // --- 3: cookie reply
@@ -300,7 +300,7 @@ Result<Opened, Drop> Device::handle_data(const Arrival& arrival, Bytes bytes) {
   if (pair == peer.pairs.next()) confirm(peer);
   report_source(peer, arrival.from);
   maybe_rekey(peer, arrival.now);
-  schedule(peer, arrival.now);
+  schedule(peer);
   return Opened{MessageType::kData, peer.handle, pair, *plaintext};
 }
 
@@ -312,7 +312,7 @@ void Device::handle_receive_report(Instant now, ReceiverIndex index, const Recei
   if (report.confirmed && entry->key_pair == peer.pairs.next()) confirm(peer);
   if (report.from) report_source(peer, *report.from);
   maybe_rekey(peer, now);
-  schedule(peer, now);
+  schedule(peer);
 }
 
 void Device::confirm(Peer& peer) {
@@ -358,7 +358,7 @@ bool Device::accept_quarantined(Instant now, PeerHandle handle, bool is_new_inca
   confirm(*peer);
   report_source(*peer, quarantined.from);
   maybe_rekey(*peer, now);
-  schedule(*peer, now);
+  schedule(*peer);
   return true;
 }
 

@@ -146,8 +146,16 @@ void Device::handle_timeout(Instant now) {
   while (const auto handle = deadlines_.take_expired(now)) {
     Peer& peer = *find(*handle);
     run_timers(peer, now);
-    if (find(*handle) != nullptr) schedule(peer, now);
+    if (find(*handle) != nullptr) schedule(peer);
   }
+}
+
+void Device::handle_activity(Instant now, PeerHandle handle) {
+  Peer* peer = find(handle);
+  if (peer == nullptr) return;
+  retire_old_keys(*peer, now);
+  maybe_rekey(*peer, now);
+  schedule(*peer);
 }
 
 void Device::run_timers(Peer& peer, Instant now) {
@@ -208,21 +216,16 @@ std::optional<Instant> Device::persistent_deadline(const Peer& peer) const {
   return since + peer.persistent_keepalive;
 }
 
-std::optional<Instant> Device::next_deadline(const Peer& peer, Instant now) const {
+std::optional<Instant> Device::next_deadline(const Peer& peer) const {
   std::optional<Instant> out = peer.timers.next();
   out = earlier(out, new_handshake_deadline(peer));
   out = earlier(out, passive_deadline(peer));
   out = earlier(out, persistent_deadline(peer));
-  if (config_.sweep_interval > 0ns && peer.pairs.current() != nullptr) {
-    // Align sweeps so that all peers share one wakeup.
-    const std::int64_t interval = config_.sweep_interval.count();
-    out = earlier(out, Instant{(now.ns / interval + 1) * interval});
-  }
   return out;
 }
 
-void Device::schedule(const Peer& peer, Instant now) {
-  const auto deadline = next_deadline(peer, now);
+void Device::schedule(const Peer& peer) {
+  const auto deadline = next_deadline(peer);
   if (!deadline) return;
   const auto queued = deadlines_.deadline(peer.handle);
   if (!queued || *deadline < *queued) deadlines_.set(peer.handle, *deadline);

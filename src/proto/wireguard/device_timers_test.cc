@@ -366,10 +366,8 @@ TEST(Timers, TrafficSuppressesPersistentKeepalive) {
 }
 
 // The Device sees data plane traffic only through Activity.
-TEST(Timers, SweepRekeysForDataPlaneTraffic) {
-  Config config;
-  config.sweep_interval = 1s;
-  World world({.config = config});
+TEST(Timers, RekeysForDataPlaneTraffic) {
+  World world;
   world.connect();
   world.run_until({119'500'000'000});
   ASSERT_EQ(world.count(0, MessageType::kInitiation), 1);
@@ -377,21 +375,21 @@ TEST(Timers, SweepRekeysForDataPlaneTraffic) {
   for (int i = 0; i < 4; ++i) {
     pair->activity().record_sent(world.now, Activity::Packet::kData);
     pair->activity().record_received(world.now, Activity::Packet::kData);
+    world.device(0).handle_activity(world.now, world[0].peer);
     world.run_for(1s);
   }
   EXPECT_EQ(world.count(0, MessageType::kInitiation), 2);
   EXPECT_THAT(last_time(world, 0, MessageType::kInitiation), DoubleNear(kStart + 120.5, 1.1));
 }
 
-TEST(Timers, SweepSendsKeepaliveForDataPlaneTraffic) {
-  Config config;
-  config.sweep_interval = 1s;
-  World world({.config = config});
+TEST(Timers, SendsKeepaliveForDataPlaneTraffic) {
+  World world;
   world.connect();
   world.run_for(20s);
   const int before = world.keepalives(0);
   KeyPair* pair = world.device(0).current_key_pair(world[0].peer);
   pair->activity().record_received(world.now, Activity::Packet::kData);
+  world.device(0).handle_activity(world.now, world[0].peer);
   const double received = seconds(world.now);
   world.run_for(15s);
   EXPECT_EQ(world.keepalives(0), before + 1);
@@ -399,9 +397,7 @@ TEST(Timers, SweepSendsKeepaliveForDataPlaneTraffic) {
 }
 
 TEST(Timers, NoRetryAfterFailureWithoutNewData) {
-  Config config;
-  config.sweep_interval = 1s;
-  World world({.config = config});
+  World world;
   world.connect();
   world.run_until({122'000'000'000});
   world.should_drop = kDropAll;
@@ -409,6 +405,7 @@ TEST(Timers, NoRetryAfterFailureWithoutNewData) {
   world.run_for(100s);
   EXPECT_EQ(world[0].failed, 1);
   const int before = world.count(0, MessageType::kInitiation);
+  world.device(0).handle_activity(world.now, world[0].peer);
   world.run_for(300s);
   EXPECT_EQ(world.count(0, MessageType::kInitiation), before);
 }
