@@ -50,7 +50,7 @@ void Route(benchmark::State& state) {
     contents.routes.push_back({Prefix::host(Address::v4(0x0a000000 + i * 7)), i});
   }
   const auto range = static_cast<std::uint32_t>(state.range(0) * 7);
-  const ForwardingTable table(std::move(contents));
+  const ForwardingTable table(contents.build());
   std::uint32_t lcg = 1;
   for (auto _ : state) {
     lcg = lcg * 1664525 + 1013904223;

@@ -77,6 +77,8 @@ class NodeHost final : public Host {
   // Null while down or not enrolled. Call World::poke() after use.
   node::Node* node() { return node_.get(); }
   const node::Node* node() const { return node_.get(); }
+  // Requires a running node with Config::forwarding_threads.
+  dataplane::ForwardingTable forwarding_table() { return dataplane_->table(); }
   const Id& id() const { return id_; }
   // Cumulative across restarts.
   std::uint64_t received_bytes() const { return received_bytes_; }

@@ -18,6 +18,8 @@ class VirtualDataplane::Sink {
 
   void change_relay(const dataplane::RelayChange& change) { dataplane_.relay_.apply(change); }
   void publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
+    // Fails if a component has not called Outputs::forwarding_changed() after a change.
+    GINNEL_ASSERT(*table == dataplane_.node_.forwarding_table());
     dataplane_.tables_.publish(std::move(table));
   }
   void retire(std::unique_ptr<wireguard::KeyPair> pair) {
@@ -151,6 +153,12 @@ void VirtualDataplane::publish(Instant now) {
   control_.publish(sink);
   tables_.collect();
   GINNEL_ASSERT(tables_.retired() == 0);
+}
+
+dataplane::ForwardingTable VirtualDataplane::table() {
+  dataplane::ForwardingTable out = *reader_.enter();
+  reader_.leave();
+  return out;
 }
 
 std::optional<Instant> VirtualDataplane::next_timeout() const {

@@ -48,6 +48,9 @@ class VirtualDataplane {
   // When deliver_to_control() or publish() next has work.
   std::optional<Instant> next_timeout() const;
 
+  // The published table. Its key pairs may be freed by the next publish().
+  dataplane::ForwardingTable table();
+
   std::optional<Datagram> poll_datagram() { return pop_front(datagrams_); }
   std::optional<ByteVector> poll_tun() { return pop_front(tun_); }
 

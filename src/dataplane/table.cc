@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <tuple>
 
 #include "base/assert.h"
 
@@ -26,77 +27,77 @@ std::uint64_t host_mask(int prefix_bits) {
 
 }  // namespace
 
-ForwardingTable::ForwardingTable(TableContents contents) : contents_(std::move(contents)) {
-  for (Destination& destination : contents_.destinations) {
-    destination.mtu_bytes = std::min(destination.mtu_bytes, kMtuBytesMax);
-    GINNEL_ASSERT(destination.traffic != nullptr);
-    has_wg_clients_ = has_wg_clients_ || destination.is_wg_client;
-    destination.source = source_for(destination.to);
-  }
-  for (Origin& entry : contents_.origins) {
-    if (entry.expected.path == kSocket) entry.expected_local = source_for(entry.expected.endpoint);
-  }
-  build_routes();
-  build_origins();
-}
-
-Address ForwardingTable::source_for(const Endpoint& to) const {
-  const auto found = std::ranges::lower_bound(contents_.sources, to, {}, &SourceAddress::remote);
-  return found != contents_.sources.end() && found->remote == to ? found->local : Address{};
-}
-
-void ForwardingTable::build_routes() {
+ForwardingTable::ForwardingTable(std::span<const Prefix> ranges,
+                                 std::vector<RelayRegistration> registrations)
+    : relay_registrations_(std::move(registrations)) {
+  std::vector<Prefix> prefixes;
   std::vector<RangeMap<std::uint32_t>::Entry> v4;
   std::vector<RangeMap<Key6>::Entry> v6;
-  const auto add = [&](const Prefix& prefix, std::uint32_t value) {
+  for (const Prefix& prefix : ranges) {
+    if (prefix.is_host()) continue;
+    const auto index = static_cast<std::uint32_t>(prefixes.size());
+    prefixes.push_back(prefix);
     if (prefix.address.is_v4() && prefix.length >= kV4PrefixBits) {
       const std::uint32_t first = prefix.address.v4_value();
       const int host_bits = 128 - prefix.length;
       const std::uint64_t size = std::uint64_t{1} << host_bits;
-      v4.push_back({first, static_cast<std::uint32_t>(first + (size - 1)), value});
+      v4.push_back({first, static_cast<std::uint32_t>(first + (size - 1)), index});
     } else {
       const Key6 first = key6(prefix.address);
       const Key6 last{first.high | host_mask(prefix.length),
                       first.low | host_mask(prefix.length - 64)};
-      v6.push_back({first, last, value});
+      v6.push_back({first, last, index});
     }
-  };
-  for (const Prefix& local : contents_.local_ranges) add(local, RangeMap<std::uint32_t>::kNoMatch);
-  for (const ForwardingRoute& route : contents_.routes) {
-    GINNEL_ASSERT(route.destination < contents_.destinations.size());
-    add(route.prefix, static_cast<std::uint32_t>(route.destination));
   }
-  for (const Address& own : contents_.own_addresses) {
-    add(Prefix::host(own), RangeMap<std::uint32_t>::kNoMatch);
-  }
-  v4_ = RangeMap<std::uint32_t>(std::move(v4));
-  v6_ = RangeMap<Key6>(std::move(v6));
+  ranges_ = std::make_shared<const Ranges>(Ranges{
+      std::move(prefixes), RangeMap<std::uint32_t>(std::move(v4)), RangeMap<Key6>(std::move(v6))});
 }
 
-void ForwardingTable::build_origins() {
-  slots_.assign(std::bit_ceil(2 * contents_.origins.size() + 1), 0);
-  for (std::size_t i = 0; i < contents_.origins.size(); ++i) {
-    GINNEL_ASSERT(contents_.origins[i].key_pair != nullptr);
-    GINNEL_ASSERT(contents_.origins[i].traffic != nullptr);
-    std::size_t slot = contents_.origins[i].key_pair->local_index().value() & (slots_.size() - 1);
-    while (slots_[slot] != 0) slot = (slot + 1) & (slots_.size() - 1);
-    slots_[slot] = static_cast<std::uint32_t>(i + 1);
+void ForwardingTable::set_route(const Prefix& prefix, std::optional<Destination> destination) {
+  if (destination) {
+    GINNEL_ASSERT(destination->traffic != nullptr);
+    destination->mtu_bytes = std::min(destination->mtu_bytes, kMtuBytesMax);
+    has_wg_clients_ = has_wg_clients_ || destination->is_wg_client;
   }
+  routes_.set(prefix, std::move(destination));
+}
+
+void ForwardingTable::set_source(const Endpoint& to, const Address& source) {
+  if (source.is_unspecified()) return sources_.erase(to);
+  sources_.set(to, source);
+}
+
+Address ForwardingTable::source_for(const Endpoint& to) const {
+  const Address* found = sources_.find(to);
+  return found ? *found : Address{};
+}
+
+std::size_t ForwardingTable::PrefixHash::operator()(const Prefix& prefix) const {
+  const auto words = std::bit_cast<std::array<std::uint32_t, 4>>(prefix.address.bytes);
+  std::size_t out = prefix.length;
+  for (const std::uint32_t word : words) out = out * 1'000'003 + word;
+  return out;
+}
+
+const std::optional<Destination>* ForwardingTable::find_range(const Address& address) const {
+  if (!ranges_) return nullptr;
+  const std::uint32_t index =
+      address.is_v4() ? ranges_->v4.find(address.v4_value()) : ranges_->v6.find(key6(address));
+  if (index == RangeMap<std::uint32_t>::kNoMatch) return nullptr;
+  return routes_.find(ranges_->prefixes[index]);
 }
 
 const Destination* ForwardingTable::route(const Address& address) const {
-  const std::uint32_t found =
-      address.is_v4() ? v4_.find(address.v4_value()) : v6_.find(key6(address));
-  return found == RangeMap<std::uint32_t>::kNoMatch ? nullptr : &contents_.destinations[found];
+  const std::optional<Destination>* found = routes_.find(Prefix::host(address));
+  if (!found) found = find_range(address);
+  return found && *found ? &**found : nullptr;
 }
 
-const Origin* ForwardingTable::origin(wireguard::ReceiverIndex index) const {
-  for (std::size_t slot = index.value() & (slots_.size() - 1); slots_[slot] != 0;
-       slot = (slot + 1) & (slots_.size() - 1)) {
-    const Origin& origin = contents_.origins[slots_[slot] - 1];
-    if (origin.key_pair->local_index() == index) return &origin;
-  }
-  return nullptr;
+bool operator==(const ForwardingTable& a, const ForwardingTable& b) {
+  const auto fields = [](const ForwardingTable& x) {
+    return std::tie(x.routes_, x.origins_, x.sources_, x.relay_registrations_, x.gate_);
+  };
+  return fields(a) == fields(b);
 }
 
 }  // namespace ginnel::dataplane

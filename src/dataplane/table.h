@@ -1,5 +1,6 @@
 // The forwarding table maps destination addresses to peers, and receiver indices to key pairs. The
-// control thread builds it and publishes it as an immutable snapshot (rcu_publisher.h).
+// control thread changes its own copy, and publishes further copies as immutable snapshots
+// (rcu_publisher.h). They share all that has not changed, so an update costs the same at any size.
 //
 // Key pairs are not owned; they are retired after the last table that references them. Lookups are
 // thread-safe and never allocate.
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "base/address.h"
+#include "base/persistent_map.h"
 #include "dataplane/acl_gate.h"
 #include "dataplane/range_map.h"
 #include "dataplane/traffic.h"
@@ -28,6 +30,7 @@ struct RelayVia {
   relay::Index own;
   relay::Index destination;
   crypto::SipKey key{};
+  friend bool operator==(const RelayVia&, const RelayVia&) = default;
 };
 
 // A peer to which packets can be sent.
@@ -36,7 +39,7 @@ struct Destination {
   wireguard::KeyPair* key_pair = nullptr;  // if null, the control thread starts a handshake
   Endpoint to;                             // the endpoint of the peer, or of the hub
   PathId path = kSocket;                   // kSocket or kTcp
-  Address source;                          // set by ForwardingTable; see source_for()
+  Address source;                          // if unspecified, the kernel chooses
   std::optional<RelayVia> relay;
   std::size_t mtu_bytes = 1392;  // largest inner packet that this path carries
   // False during path MTU discovery. Oversized packets are then fragmented rather than rejected
@@ -52,6 +55,7 @@ struct Destination {
   bool allows_source_from(wireguard::PeerHandle sender) const {
     return sender == peer || std::ranges::count(routers, sender) > 0;
   }
+  friend bool operator==(const Destination&, const Destination&) = default;
 };
 
 // Receive-side state for one key pair.
@@ -62,8 +66,8 @@ struct Origin {
   bool ip_allowed = false;    // mutually authenticated, or a WireGuard client
   bool supports_frames = true;
   std::shared_ptr<PeerCounters> traffic = std::make_shared<PeerCounters>();
-  // Set by ForwardingTable. If specified, arrivals at any other address are reported.
-  Address expected_local{};
+  Address expected_local{};  // if specified, arrivals at any other address are reported
+  friend bool operator==(const Origin&, const Origin&) = default;
 };
 
 // A hub that relays packets to this node.
@@ -71,63 +75,61 @@ struct RelayRegistration {
   relay::Index own;
   crypto::SipKey key{};
   PathId path;  // packets are reported as from {path, v4(source index)}
-};
-
-struct ForwardingRoute {
-  Prefix prefix;
-  std::size_t destination = 0;  // index into destinations
-};
-
-// The local address at which a remote endpoint reaches this host.
-struct SourceAddress {
-  Endpoint remote;
-  Address local;
-};
-
-struct TableContents {
-  std::vector<Destination> destinations{};
-  std::vector<ForwardingRoute> routes{};  // for equal prefixes, the last wins
-  std::vector<Origin> origins{};
-  std::vector<Address> own_addresses{};  // never routed to a peer, even if a prefix covers them
-  std::vector<RelayRegistration> relay_registrations{};
-  std::shared_ptr<const AclGate> gate{};  // null if there is no ACL
-  std::vector<Prefix> local_ranges{};     // excluded from less specific routes
-  std::vector<SourceAddress> sources{};   // sorted by `remote`; empty with one local address
+  friend bool operator==(const RelayRegistration&, const RelayRegistration&) = default;
 };
 
 class ForwardingTable {
  public:
-  explicit ForwardingTable(TableContents contents = {});
-  ForwardingTable(const ForwardingTable&) = delete;
-  ForwardingTable& operator=(const ForwardingTable&) = delete;
+  ForwardingTable() = default;
+  // Only host prefixes and those in `ranges` can have routes.
+  ForwardingTable(std::span<const Prefix> ranges, std::vector<RelayRegistration> registrations);
+
+  // Without a destination, the prefix is excluded from less specific routes.
+  void set_route(const Prefix& prefix, std::optional<Destination> destination);
+  // Requires a host prefix.
+  void erase_route(const Prefix& prefix) { routes_.erase(prefix); }
+  void set_origin(const Origin& origin) { origins_.set(origin.key_pair->local_index(), origin); }
+  void erase_origin(wireguard::ReceiverIndex index) { origins_.erase(index); }
+  void set_source(const Endpoint& to, const Address& source);
+  void set_gate(std::shared_ptr<const AclGate> gate) { gate_ = std::move(gate); }
 
   // Longest-prefix match. Returns null if there is no route.
   const Destination* route(const Address& address) const;
-  const Origin* origin(wireguard::ReceiverIndex index) const;
+  const Origin* origin(wireguard::ReceiverIndex index) const { return origins_.find(index); }
   // Returns the UDP source address, or the unspecified address to let the kernel choose.
   Address source_for(const Endpoint& to) const;
-  const AclGate* gate() const { return contents_.gate.get(); }
+  // Returns null if there is no ACL.
+  const AclGate* gate() const { return gate_.get(); }
   // Returns true if this node forwards the packet between a WireGuard client and another peer.
   bool is_transit(const Destination& from, const Address& destination) const {
     const Destination* const to = has_wg_clients_ ? route(destination) : nullptr;
     return to != nullptr && (from.is_wg_client || to->is_wg_client);
   }
-  std::span<const RelayRegistration> relay_registrations() const {
-    return contents_.relay_registrations;
-  }
-  std::span<const Destination> destinations() const { return contents_.destinations; }
+  std::span<const RelayRegistration> relay_registrations() const { return relay_registrations_; }
+
+  // Whether all lookups have the same results.
+  friend bool operator==(const ForwardingTable& a, const ForwardingTable& b);
 
  private:
-  void build_routes();
-  void build_origins();
+  struct PrefixHash {
+    std::size_t operator()(const Prefix& prefix) const;
+  };
+  // Finds the longest of the prefixes that contains an address.
+  struct Ranges {
+    std::vector<Prefix> prefixes;
+    RangeMap<std::uint32_t> v4;
+    RangeMap<Key6> v6;
+  };
 
-  TableContents contents_;
-  RangeMap<std::uint32_t> v4_;
-  RangeMap<Key6> v6_;
+  const std::optional<Destination>* find_range(const Address& address) const;
+
+  std::shared_ptr<const Ranges> ranges_;  // shared by the copies
+  PersistentMap<Prefix, std::optional<Destination>, PrefixHash> routes_;
+  PersistentMap<wireguard::ReceiverIndex, Origin> origins_;
+  PersistentMap<Endpoint, Address> sources_;  // empty with one local address
+  std::vector<RelayRegistration> relay_registrations_;
+  std::shared_ptr<const AclGate> gate_;
   bool has_wg_clients_ = false;
-  // A hash table with open addressing. The index itself is the hash, since it is random. At most
-  // half of the slots are used; their number is a power of two.
-  std::vector<std::uint32_t> slots_;  // index into origins plus 1; 0 if empty
 };
 
 }  // namespace ginnel::dataplane

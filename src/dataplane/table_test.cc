@@ -18,7 +18,7 @@ struct Routes {
       contents.routes.push_back({*Prefix::parse(prefixes[i]), i});
     }
     for (const auto& address : own) contents.own_addresses.push_back(*Address::parse(address));
-    table.emplace(std::move(contents));
+    table.emplace(contents.build());
   }
   std::uint32_t peer(const std::string& address) const {
     const Destination* found = table->route(*Address::parse(address));
@@ -89,7 +89,7 @@ TEST(ForwardingTable, MatchesLinearSearchOnRandomPrefixes) {
           wireguard::PeerHandle(static_cast<std::uint32_t>(i));
       contents.routes.push_back({prefixes.back(), i});
     }
-    const ForwardingTable table(std::move(contents));
+    const ForwardingTable table(contents.build());
     for (int round = 0; round < 3000; ++round) {
       Address address = prefixes[rng.below(prefixes.size())].address;
       address.bytes[12 + rng.below(4)] ^= static_cast<std::uint8_t>(rng.u32() & 0x83);
@@ -121,7 +121,7 @@ TEST(ForwardingTable, LooksUpOriginByIndex) {
     origin.key_pair = pairs.back().get();
     contents.origins.push_back(origin);
   }
-  const ForwardingTable table(std::move(contents));
+  const ForwardingTable table(contents.build());
   for (const auto& pair : pairs) {
     const Origin* origin = table.origin(pair->local_index());
     ASSERT_NE(origin, nullptr);

@@ -91,7 +91,7 @@ TEST(Transmitter, TinyGsoSizeSpansSeveralBatches) {
   shape.options = 0;
   const ByteVector packet = make_packet(shape);
   EXPECT_EQ(without_padding(tx.round_trip(as_tun_read(packet, 1))), reference_segments(packet, 1));
-  EXPECT_EQ(tx.link.tables[0]->destinations()[0].traffic->sent_packets.load(), 20'000u);
+  EXPECT_EQ(tx.link.tables[0]->route(testing::v4_of(1))->traffic->sent_packets.load(), 20'000u);
 }
 
 // WireGuard section 5.4.6, and calculatePaddingSize of wireguard-go.

@@ -45,7 +45,8 @@ class ForwardingControl {
   void publish(P& plane) {
     for (const auto& change : std::exchange(relay_changes_, {})) plane.change_relay(change);
     if (std::exchange(changed_, false)) {
-      plane.publish(std::make_unique<const dataplane::ForwardingTable>(node_.forwarding_table()));
+      plane.publish(
+          std::make_unique<const dataplane::ForwardingTable>(node_.update_forwarding_table()));
       for (auto& key_pair : std::exchange(released_key_pairs_, {}))
         plane.retire(std::move(key_pair));
     }

@@ -16,10 +16,15 @@ bool has_changed(const std::atomic<std::int64_t>& timestamp, std::int64_t& last_
 
 }  // namespace
 
-dataplane::TableContents Node::forwarding_table() const {
-  dataplane::TableContents out = table_builder_.build();
-  out.gate = access_.access_policy();
-  sources_.apply_to(out);
+dataplane::ForwardingTable Node::update_forwarding_table() {
+  dataplane::ForwardingTable out = table_builder_.update(state_.out.take_table_changes());
+  out.set_gate(access_.access_policy());
+  return out;
+}
+
+dataplane::ForwardingTable Node::forwarding_table() const {
+  dataplane::ForwardingTable out = ForwardingTableBuilder(table_builder_).update({.is_all = true});
+  out.set_gate(access_.access_policy());
   return out;
 }
 

@@ -59,7 +59,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       health_(state_.context()),
       routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
       connector_(state_.context()),
-      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
+      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_,
+                     sources_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
@@ -211,6 +212,7 @@ void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
+  state_.out.forwarding_changed();  // the source addresses
   hub_client_.refresh_endpoints(now);
   paths_.refresh_all(now);
 }

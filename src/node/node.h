@@ -189,7 +189,10 @@ class Node final : ChangeObserver,
   // --- Data plane API (Config::forwarding_threads)
   // In this mode handle_datagram() receives everything but data messages, with relay headers
   // stripped. KeyPairReleased is emitted once no future table references a key pair.
-  dataplane::TableContents forwarding_table() const;
+  // Applies the changes since the last call, and returns a snapshot.
+  dataplane::ForwardingTable update_forwarding_table();
+  // Builds the same table from scratch.
+  dataplane::ForwardingTable forwarding_table() const;
   // Returns true if a session has a key pair with this index.
   bool has_receiver_index(wireguard::ReceiverIndex index) const {
     return state_.sessions.has_receiver_index(index);

@@ -1,5 +1,6 @@
 // Fuzzes the segmentation of TUN reads. Each segment must be a valid packet of the declared size.
 #include "base/assert.h"
+#include "dataplane/testing/table_contents.h"
 #include "dataplane/transmitter.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -35,7 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     to.mtu_bytes = mtu_bytes;
     // Route only half of the address space, so that the other half is unreachable.
     contents.routes = {{*Prefix::parse("0.0.0.0/1"), 0}, {*Prefix::parse("::/1"), 0}};
-    return ForwardingTable(std::move(contents));
+    return contents.build();
   };
   static const ForwardingTable large_mtu = make_table(1392);
   static const ForwardingTable small_mtu = make_table(300);

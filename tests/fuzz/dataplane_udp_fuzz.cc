@@ -4,6 +4,7 @@
 // Input: segment size (u8, 0 for a single datagram), then the payload.
 #include "base/assert.h"
 #include "dataplane/receiver.h"
+#include "dataplane/testing/table_contents.h"
 
 namespace {
 
@@ -29,7 +30,7 @@ struct Harness {
     from.key_pair = pair.get();
     from.ip_allowed = true;
     contents.relay_registrations = {{relay::Index(1), {}, PathId(16)}};
-    table = std::make_unique<ForwardingTable>(std::move(contents));
+    table = std::make_unique<ForwardingTable>(contents.build());
     for (std::uint32_t i = 1; i <= 2; ++i) {
       RelayChange add;
       add.attachment.index = relay::Index(i);

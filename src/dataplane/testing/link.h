@@ -5,6 +5,7 @@
 
 #include "dataplane/receiver.h"
 #include "dataplane/testing/packets.h"
+#include "dataplane/testing/table_contents.h"
 #include "dataplane/transmitter.h"
 
 namespace ginnel::dataplane::testing {
@@ -100,7 +101,7 @@ class Link {
     if (options_.relayed) {
       contents.relay_registrations = {{i == 0 ? kIndex0 : kIndex1, relay_key(i), kHubPath}};
     }
-    return std::make_unique<ForwardingTable>(std::move(contents));
+    return std::make_unique<ForwardingTable>(contents.build());
   }
   static crypto::SipKey relay_key(int node) { return sip_key(static_cast<std::uint8_t>(node + 1)); }
   PacketSpec packet_spec(bool v4, bool tcp, std::size_t payload) const {

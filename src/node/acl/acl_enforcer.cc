@@ -90,28 +90,42 @@ Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text)
 // --- Enforcement
 
 const std::shared_ptr<const dataplane::AclGate>& AclEnforcer::access_policy() const {
+  const bool is_missing = !access_policy_ && !has_no_rules();
+  if (!is_missing && !out_.has_acl_changes()) return access_policy_;
+  const ForwardingChanges changes = out_.take_acl_changes();
   if (has_no_rules()) {
     access_policy_.reset();
-  } else if (!access_policy_ || policy_version_ != out_.forwarding_changes()) {
+  } else if (is_missing || changes.is_all || !update_nodes(changes.peers)) {
     rebuild_policy();
   }
   return access_policy_;
 }
 
-// Most forwarding changes only affect paths and keys, so the filter can often be reused.
+// Returns false if the filter must be rebuilt. Most changes affect only paths and keys, and leave
+// it as it is.
+bool AclEnforcer::update_nodes(const std::set<Id>& ids) const {
+  std::shared_ptr<dataplane::AclGate> next;
+  for (const Id& id : ids) {
+    if (id == self_.id) continue;
+    const auto current = directory_.find(id) ? std::optional(principal_of(id)) : std::nullopt;
+    const acl::Principal* before = access_policy_->filter.find_node(id);
+    if (before ? current == *before : !current) continue;
+    policy_changed_ |= before != nullptr;  // rules only allow, so a new node ends no access
+    if (!next) next = std::make_shared<dataplane::AclGate>(*access_policy_);
+    if (!next->filter.set_node(id, current)) return false;
+  }
+  if (!next) return true;
+  if (next->filter.host() != tables_.host_ranges()) return false;  // a router has changed
+  access_policy_ = std::move(next);
+  return true;
+}
+
 void AclEnforcer::rebuild_policy() const {
-  policy_version_ = out_.forwarding_changes();
-  std::vector<acl::Principal> all = principals();
-  acl::Policy rules = policy();
-  acl::HostRanges host = tables_.host_ranges();
-  if (access_policy_ && access_policy_->filter.principals() == all &&
-      access_policy_->filter.host() == host && access_policy_->filter.policy() == rules)
-    return;
   if (!flows_) {
     const auto key = crypto::blake2s_256({bytes_of("ginnel flows v1"), own_.identity.bytes()});
     flows_ = std::make_shared<acl::FlowTables>(Reader(key).array<crypto::kSipKeyBytes>());
   }
-  dataplane::AclGate next{acl::Filter(std::move(rules), std::move(all), flows_, std::move(host))};
+  dataplane::AclGate next{acl::Filter(policy(), principals(), flows_, tables_.host_ranges())};
   if (access_policy_) {
     next.denied_in = access_policy_->denied_in;
     next.denied_out = access_policy_->denied_out;

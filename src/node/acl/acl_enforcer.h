@@ -74,6 +74,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   };
   bool has_no_rules() const { return local_rules_.empty() && network_.active().empty(); }
   acl::Principal principal_of(const Id& id) const;
+  bool update_nodes(const std::set<Id>& ids) const;
   void rebuild_policy() const;
   ConstBytes deny(Instant now, acl::Direction direction, const acl::Flow& flow, ConstBytes packet,
                   const dataplane::IpPacket& ip);
@@ -90,10 +91,9 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   NetworkRules network_;
   acl::Rules local_rules_;
 
-  // Rebuilt lazily.
+  // Updated lazily.
   mutable std::shared_ptr<const dataplane::AclGate> access_policy_;
   mutable std::shared_ptr<acl::FlowTables> flows_;
-  mutable std::uint64_t policy_version_ = 0;  // Outputs::forwarding_changes() at the last rebuild
   mutable bool policy_changed_ = false;
 
   std::unique_ptr<dataplane::IcmpErrorGenerator> icmp_;  // created on the first denial

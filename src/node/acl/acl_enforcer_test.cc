@@ -148,11 +148,11 @@ TEST_F(AclEnforcerTest, HubThatLostRulesStaysClosedUntilItRelearnsThem) {
 }
 
 TEST_F(AclEnforcerTest, NoFilterWithoutRules) {
-  EXPECT_FALSE(bob_->node->forwarding_table().gate);
+  EXPECT_FALSE(bob_->node->forwarding_table().gate());
   set(kOpsOnly);
-  EXPECT_TRUE(bob_->node->forwarding_table().gate);
+  EXPECT_TRUE(bob_->node->forwarding_table().gate());
   set({});
-  EXPECT_FALSE(bob_->node->forwarding_table().gate);
+  EXPECT_FALSE(bob_->node->forwarding_table().gate());
 }
 
 TEST_F(AclEnforcerTest, UnconfirmedRulesRollBackEverywhereSimultaneously) {

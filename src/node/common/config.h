@@ -115,7 +115,7 @@ struct Config {
   std::size_t tun_mtu = 1392;      // bytes
   // Enables gossip. The node fills in the name and address.
   std::optional<swim::Config> gossip;
-  // The driver encrypts and decrypts data on its own threads, using Node::forwarding_table().
+  // The driver encrypts and decrypts data on its own threads; see ForwardingControl.
   bool forwarding_threads = false;
   std::string software_version{};  // reported to hubs
 };

@@ -48,6 +48,11 @@ class Component {
     out_.warn_rate_limited(now, session.next_notice, std::move(code), std::move(text));
   }
   void wake(const Session& session) { sessions_.wake(session); }
+  // The paths of other sessions may depend on that of a relay.
+  void path_changed(const Session& session) {
+    if (session.relay_slot()) return out_.forwarding_changed();
+    out_.forwarding_changed(session.handle);
+  }
   void emit(Event event) { out_.emit(std::move(event)); }
 
   const Config& config_;

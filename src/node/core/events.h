@@ -154,7 +154,7 @@ struct StoreRequest {
   ByteVector bytes;
   std::uint64_t ticket = 0;
 };
-// Node::forwarding_table() must be republished. Only emitted with forwarding threads.
+// Node::update_forwarding_table() has work to do. Only emitted with forwarding threads.
 struct ForwardingChanged {};
 // An update for the receive thread's relay. Only emitted with forwarding threads.
 struct RelayChanged {

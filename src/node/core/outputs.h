@@ -4,12 +4,23 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <set>
 
 #include "base/per_peer_quota.h"
 #include "node/core/drop_reason.h"
 #include "node/core/events.h"
 
 namespace ginnel::node {
+
+// The inputs of the forwarding table, or of the packet filter, that may have changed.
+struct ForwardingChanges {
+  bool empty() const { return !is_all && peers.empty() && sessions.empty() && contacts.empty(); }
+
+  bool is_all = false;
+  std::set<Id> peers{};
+  std::set<wireguard::PeerHandle> sessions{};
+  std::set<Endpoint> contacts{};  // see SourceSelector
+};
 
 class Outputs {
  public:
@@ -24,7 +35,11 @@ class Outputs {
   // ForwardingChanged is only emitted if `forwarding_threads` is set.
   explicit Outputs(bool forwarding_threads) : forwarding_threads_(forwarding_threads) {}
 
-  void emit(Event event) { events_.push_back(std::move(event)); }
+  // PeerChanged implies forwarding_changed() for that peer.
+  void emit(Event event) {
+    if (const auto* changed = std::get_if<PeerChanged>(&event)) forwarding_changed(changed->id);
+    events_.push_back(std::move(event));
+  }
   void notice(Notice::Level level, std::string code, std::string text) {
     emit(Notice{level, std::move(code), std::move(text)});
   }
@@ -40,11 +55,25 @@ class Outputs {
     emit(StoreRequest{std::move(name), std::move(bytes), ++last_ticket_});
     return last_ticket_;
   }
+  // Rebuilds the forwarding table and the packet filter, which visits every peer.
   void forwarding_changed() {
-    ++forwarding_changes_;
-    if (forwarding_threads_) emit(ForwardingChanged{});
+    acl_changes_.is_all = true;
+    if (forwarding_threads_) table_changes().is_all = true;
   }
-  std::uint64_t forwarding_changes() const { return forwarding_changes_; }
+  // These update only what depends on one directory entry, session or contact.
+  void forwarding_changed(const Id& peer) {
+    acl_changes_.peers.insert(peer);
+    if (forwarding_threads_) table_changes().peers.insert(peer);
+  }
+  void forwarding_changed(wireguard::PeerHandle session) {
+    if (forwarding_threads_) table_changes().sessions.insert(session);
+  }
+  void forwarding_changed(const Endpoint& contact) {
+    if (forwarding_threads_) table_changes().contacts.insert(contact);
+  }
+  ForwardingChanges take_table_changes() { return std::exchange(table_changes_, {}); }
+  bool has_acl_changes() const { return !acl_changes_.empty(); }
+  ForwardingChanges take_acl_changes() { return std::exchange(acl_changes_, {}); }
   // `sender` is the originating node's relay index.
   void send(Transmit transmit, ConstBytes bytes, std::uint32_t sender = kLocalSender) {
     if (!quota_.has_capacity(sender)) return count_drop(DropReason::kReplyQueueFull);
@@ -100,8 +129,15 @@ class Outputs {
     ByteVector bytes;
     std::uint32_t sender = kLocalSender;
   };
+
+  ForwardingChanges& table_changes() {
+    if (table_changes_.empty()) events_.emplace_back(ForwardingChanged{});
+    return table_changes_;
+  }
+
   bool forwarding_threads_;
-  std::uint64_t forwarding_changes_ = 0;
+  ForwardingChanges table_changes_;
+  ForwardingChanges acl_changes_;
   std::uint64_t last_ticket_ = 0;
   std::array<std::uint64_t, static_cast<std::size_t>(DropReason::kCount)> drops_{};
   std::deque<Event> events_;

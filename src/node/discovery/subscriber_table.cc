@@ -42,7 +42,7 @@ bool SubscriberTable::admit(Instant now, const Id& owner, ConstBytes chain) {
   const auto record = admission_->admit(now, chain);
   if (record) {
     if (record->id != owner || !mutable_directory_.set_record(*record)) return false;
-    out_.forwarding_changed();
+    out_.forwarding_changed(owner);
     return true;
   }
   if (record.error().code == wire::RejectCode::kCertificateExpired)

@@ -34,13 +34,16 @@ void SourceSelector::handle_authenticated(Instant now, const Session& session,
   prune();
   const Contact before = std::exchange(contacts_[from.endpoint], {session.handle, local, now});
   const bool changed = before.local != local || before.session != session.handle;
-  if (changed && session.default_route() == from) out_.forwarding_changed();
+  if (!changed) return;
+  out_.forwarding_changed(from.endpoint);
+  if (session.default_route() == from) path_changed(session);
 }
 
 void SourceSelector::prune() {
   if (contacts_.size() < 2 * sessions_.all().size() + kSpareContacts) return;
   std::erase_if(contacts_,
                 [&](const auto& entry) { return !is_on_route(entry.first, entry.second); });
+  out_.forwarding_changed();
 }
 
 void SourceSelector::handle_addresses_changed(const std::vector<Address>& before) {
@@ -109,14 +112,22 @@ Address SourceSelector::select(Instant now, const Endpoint& to, ConstBytes datag
   return is_stale ? for_first_contact(to.address) : for_contact(to, contact);
 }
 
-void SourceSelector::apply_to(dataplane::TableContents& table) const {
-  std::map<Endpoint, Address> sources;
-  for (const auto& [remote, contact] : contacts_) sources[remote] = for_contact(remote, contact);
-  for (const dataplane::Destination& destination : table.destinations)
-    sources.try_emplace(destination.to, local_endpoints_.uplink_source(destination.to.address));
-  for (const auto& [remote, source] : sources) {
-    if (!source.is_unspecified()) table.sources.push_back({remote, source});
-  }
+Address SourceSelector::for_data(const Endpoint& to) const {
+  const auto found = contacts_.find(to);
+  if (found == contacts_.end()) return local_endpoints_.uplink_source(to.address);
+  return for_contact(to, found->second);
+}
+
+Address SourceSelector::for_relayed(const Endpoint& to) const {
+  const auto is_at = [&](const auto& hub) { return hub.second->udp_endpoint() == to; };
+  const bool is_known = contacts_.contains(to) || std::ranges::any_of(sessions_.hubs(), is_at);
+  return is_known ? for_data(to) : Address{};
+}
+
+std::vector<Endpoint> SourceSelector::contacts() const {
+  std::vector<Endpoint> out;
+  for (const auto& [remote, contact] : contacts_) out.push_back(remote);
+  return out;
 }
 
 }  // namespace ginnel::node

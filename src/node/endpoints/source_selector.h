@@ -8,7 +8,6 @@
 #pragma once
 #include <map>
 
-#include "dataplane/table.h"
 #include "node/endpoints/local_endpoints.h"
 
 namespace ginnel::node {
@@ -37,8 +36,11 @@ class SourceSelector : Component {
   Address for_reply(const Address& local) const;
   // Returns the source for any other datagram. `datagram` may be empty for session data.
   Address select(Instant now, const Endpoint& to, ConstBytes datagram = {}) const;
-  // Adds the source addresses to a forwarding table.
-  void apply_to(dataplane::TableContents& table) const;
+  // Returns the source that the forwarding threads use for a session's data.
+  Address for_data(const Endpoint& to) const;
+  // Likewise for the packets that they relay, which go to contacts and hubs only.
+  Address for_relayed(const Endpoint& to) const;
+  std::vector<Endpoint> contacts() const;
 
  private:
   struct Contact {

@@ -47,10 +47,8 @@ TEST_F(SourceSelectorTest, SpoofedHandshakeAffectsOnlyItsOwnReply) {
 TEST_F(SourceSelectorTest, FloodIsBoundedAndKeepsRoutes) {
   for (std::uint16_t port = 1; port < 1000; ++port)
     selector_.handle_authenticated(start_, session_, {kSocket, {kRemote.address, port}}, kFirst);
-  dataplane::TableContents contents;
-  selector_.apply_to(contents);
-  EXPECT_LT(contents.sources.size(), 100u);
-  EXPECT_EQ(dataplane::ForwardingTable(contents).source_for(kRemote), kSecond);
+  EXPECT_LT(selector_.contacts().size(), 100u);
+  EXPECT_EQ(selector_.for_relayed(kRemote), kSecond);
 }
 
 TEST_F(SourceSelectorTest, LeavesChoiceToKernelWithOneAddress) {
@@ -73,12 +71,9 @@ TEST_F(SourceSelectorTest, SelectedUplinkOverridesContactOnStandby) {
   endpoints_.set_uplinks({{"eth0", {kFirst}}, {"eth1", {kSecond}}}, 0);
   EXPECT_EQ(selector_.select(start_, kRemote), Address{});
   endpoints_.set_uplinks({{"eth1", {kSecond}}, {"eth0", {kFirst}}}, 1);
-  dataplane::TableContents contents;
-  contents.destinations.emplace_back().to = hub;
-  selector_.apply_to(contents);
   for (const Endpoint& to : {kRemote, hub}) {
     EXPECT_EQ(selector_.select(start_, to), kFirst);
-    EXPECT_EQ(dataplane::ForwardingTable(contents).source_for(to), kFirst);
+    EXPECT_EQ(selector_.for_data(to), kFirst);
   }
   endpoints_.set_tunnels(path::TunnelRanges({}, {PrefixSet({Prefix::host(kRemote.address)})}));
   EXPECT_EQ(selector_.select(start_, kRemote), kSecond);

@@ -40,25 +40,6 @@ bool ForwardingTableBuilder::should_forward(const Session& from, const Address& 
   return from.has_mesh_access() && routes_.has_route(destination);
 }
 
-void ForwardingTableBuilder::add_routed_ranges(dataplane::TableContents& out) const {
-  for (const auto& [range, routers] : routes_.ranges()) {
-    if (routers.all.empty()) {
-      out.local_ranges.push_back(range);
-      continue;
-    }
-    // Packets for an unavailable router go to the control thread, which selects another.
-    const Session* session = find(routers.current);
-    const bool is_usable = session && !connector_.is_stopped(*session);
-    auto to =
-        is_usable ? destination_to(*session) : dataplane::Destination{.mtu_bytes = config_.tun_mtu};
-    for (const Id& router : routers.all) {
-      if (const Session* other = find(router)) to.routers.push_back(other->handle);
-    }
-    out.routes.push_back({range, out.destinations.size()});
-    out.destinations.push_back(std::move(to));
-  }
-}
-
 bool ForwardingTableBuilder::is_reachable(const Peer& peer, const Session* session) const {
   const bool stopped = connector_.is_stopped() && !(session && session->is_to_hub());
   if (stopped || !admission_->is_allowed(peer.record.id)) return false;
@@ -94,52 +75,150 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
     out.to = hub->default_route()->endpoint;
     out.relay = dataplane::RelayVia{slot.index, relay->destination, slot.key};
   }
+  out.source = sources_.for_data(out.to);
   out.key_pair = device_.current_key_pair(session.handle);
   return out;
 }
 
-dataplane::TableContents ForwardingTableBuilder::build() const {
-  dataplane::TableContents out;
-  out.own_addresses = self_.addresses;
-  const auto add = [&](const dataplane::Destination& to, const std::vector<Prefix>& prefixes) {
-    for (const Prefix& prefix : prefixes) out.routes.push_back({prefix, out.destinations.size()});
-    out.destinations.push_back(to);
-  };
-  add_routed_ranges(out);
-  // Add nodes last: the later of two equal prefixes wins, and certified addresses take precedence.
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->wg_client) add(destination_to(*session), session->wg_client->allowed);
+dataplane::Origin ForwardingTableBuilder::origin_of(const Session& session,
+                                                    wireguard::KeyPair* key_pair) const {
+  return {.key_pair = key_pair,
+          .peer = session.handle,
+          .expected = session.route.value_or(wireguard::Route{}),
+          .ip_allowed = session.wg_client != nullptr ||
+                        (session.is_ready() && !connector_.is_stopped(session)),
+          .supports_frames = !session.wg_client,
+          .traffic = session.traffic,
+          .expected_local =
+              session.uses_path(kSocket) ? sources_.for_data(session.route->endpoint) : Address{}};
+}
+
+// --- Updates
+
+const dataplane::ForwardingTable& ForwardingTableBuilder::update(const ForwardingChanges& changes) {
+  if (changes.is_all || !is_built_) {
+    rebuild();
+    return table_;
   }
-  for (const auto& [id, peer] : directory_.peers()) {
-    const Session* session = find(id);
-    if (!is_reachable(peer, session)) {
-      // Do not leak this peer's packets to a WireGuard client with a covering prefix.
-      for (const Address& address : peer.record.addresses) {
-        if (wg_clients_.find_by_address(address)) out.own_addresses.push_back(address);
-      }
-      continue;
-    }
-    std::vector<Prefix> prefixes;
-    for (const Address& address : peer.record.addresses) prefixes.push_back(Prefix::host(address));
-    add(session ? destination_to(*session) : dataplane::Destination{.mtu_bytes = config_.tun_mtu},
-        prefixes);
+  std::set<Prefix> stale;
+  for (const Id& id : changes.peers) {
+    update_peer(id, stale);
+    if (const Session* session = find(id)) update_session(session->handle, stale);
   }
+  for (const wireguard::PeerHandle handle : changes.sessions) {
+    update_session(handle, stale);
+    if (const Session* session = find(handle); session && session->id)
+      update_peer(*session->id, stale);
+  }
+  for (const Endpoint& remote : changes.contacts) update_source(remote);
+  for (const Prefix& prefix : stale) update_route(prefix);
+  return table_;
+}
+
+void ForwardingTableBuilder::rebuild() {
+  is_built_ = true;
+  session_entries_.clear();
+  peer_addresses_.clear();
+  router_ranges_.clear();
+  client_ranges_.clear();
+
+  std::set<Prefix> prefixes;
+  for (const auto& [range, routers] : routes_.ranges()) {
+    prefixes.insert(range);
+    for (const Id& router : routers.all) router_ranges_[router].push_back(range);
+  }
+  std::vector<dataplane::RelayRegistration> relays;
   for (const auto& [handle, session] : sessions_.all()) {
-    for (wireguard::KeyPair* key_pair : session->key_pairs) {
-      out.origins.push_back(
-          {.key_pair = key_pair,
-           .peer = handle,
-           .expected = session->route.value_or(wireguard::Route{}),
-           .ip_allowed = session->wg_client != nullptr ||
-                         (session->is_ready() && !connector_.is_stopped(*session)),
-           .supports_frames = !session->wg_client,
-           .traffic = session->traffic});
-    }
     if (const auto slot = session->relay_slot())
-      out.relay_registrations.push_back(
-          {slot->index, slot->key, to_route(RelayHop{handle, {}}).path});
+      relays.push_back({slot->index, slot->key, to_route(RelayHop{handle, {}}).path});
+    if (!session->wg_client) continue;
+    for (const Prefix& range : session->wg_client->allowed) {
+      prefixes.insert(range);
+      client_ranges_[range] = handle;
+    }
   }
-  return out;
+  table_ =
+      dataplane::ForwardingTable(std::vector(prefixes.begin(), prefixes.end()), std::move(relays));
+
+  for (const Address& own : self_.addresses) prefixes.insert(Prefix::host(own));
+  for (const auto& [id, peer] : directory_.peers()) update_peer(id, prefixes);
+  for (const auto& [handle, session] : sessions_.all()) update_session(handle, prefixes);
+  for (const Endpoint& remote : sources_.contacts()) update_source(remote);
+  for (const Prefix& prefix : prefixes) update_route(prefix);
+}
+
+// Adds the peer's former and current routes to `stale`.
+void ForwardingTableBuilder::update_peer(const Id& id, std::set<Prefix>& stale) {
+  if (const auto before = peer_addresses_.extract(id)) {
+    for (const Address& address : before.mapped()) stale.insert(Prefix::host(address));
+  }
+  if (const Peer* peer = directory_.find(id)) {
+    peer_addresses_[id] = peer->record.addresses;
+    for (const Address& address : peer->record.addresses) stale.insert(Prefix::host(address));
+  }
+  if (const auto ranges = router_ranges_.find(id); ranges != router_ranges_.end())
+    stale.insert(ranges->second.begin(), ranges->second.end());
+}
+
+// Adds the routes that lead to the session to `stale`.
+void ForwardingTableBuilder::update_session(wireguard::PeerHandle handle, std::set<Prefix>& stale) {
+  if (const auto before = session_entries_.extract(handle)) {
+    const auto& [routes, origins, source] = before.mapped();
+    stale.insert(routes.begin(), routes.end());
+    for (const wireguard::ReceiverIndex index : origins) table_.erase_origin(index);
+    if (source) update_source(*source);
+  }
+  const Session* session = find(handle);
+  if (!session) return;
+  SessionEntries& entries = session_entries_[handle];
+  for (wireguard::KeyPair* key_pair : session->key_pairs) {
+    table_.set_origin(origin_of(*session, key_pair));
+    entries.origins.push_back(key_pair->local_index());
+  }
+  entries.source = session->udp_endpoint();
+  if (entries.source) update_source(*entries.source);
+}
+
+void ForwardingTableBuilder::update_source(const Endpoint& remote) {
+  table_.set_source(remote, sources_.for_relayed(remote));
+}
+
+// The precedence is that of is_allowed_source().
+void ForwardingTableBuilder::update_route(const Prefix& prefix) {
+  if (prefix.is_host() && std::ranges::count(self_.addresses, prefix.address) > 0)
+    return table_.set_route(prefix, std::nullopt);
+  if (const Peer* peer = prefix.is_host() ? directory_.find_address(prefix.address) : nullptr) {
+    const Session* session = find(peer->record.id);
+    if (is_reachable(*peer, session)) return route_to(prefix, session);
+    // Do not leak this peer's packets to a WireGuard client with a covering prefix.
+    if (wg_clients_.find_by_address(prefix.address)) return table_.set_route(prefix, std::nullopt);
+  }
+  if (const auto client = client_ranges_.find(prefix); client != client_ranges_.end())
+    return route_to(prefix, find(client->second));
+  if (const auto range = routes_.ranges().find(prefix); range != routes_.ranges().end())
+    return route_to(prefix, range->second);
+  table_.erase_route(prefix);
+}
+
+// Without a session, packets go to the control thread.
+void ForwardingTableBuilder::route_to(const Prefix& prefix, const Session* session,
+                                      std::vector<wireguard::PeerHandle> routers) {
+  dataplane::Destination to = session ? destination_to(*session) : no_session_;
+  to.routers = std::move(routers);
+  table_.set_route(prefix, std::move(to));
+  if (session) session_entries_[session->handle].routes.insert(prefix);
+}
+
+void ForwardingTableBuilder::route_to(const Prefix& range, const Routers& routers) {
+  if (routers.all.empty()) return table_.set_route(range, std::nullopt);  // a local range
+  std::vector<wireguard::PeerHandle> handles;
+  for (const Id& router : routers.all) {
+    if (const Session* other = find(router)) handles.push_back(other->handle);
+  }
+  // The control thread replaces an unavailable router.
+  const Session* session = find(routers.current);
+  const bool is_usable = session && !connector_.is_stopped(*session);
+  route_to(range, is_usable ? session : nullptr, std::move(handles));
 }
 
 }  // namespace ginnel::node

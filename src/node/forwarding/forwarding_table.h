@@ -1,7 +1,9 @@
-// Builds the data plane's table: the key pair and path for each destination, and the peer for each
-// receiver index.
+// Maintains the data plane's table: the key pair and path for each destination, and the peer for
+// each receiver index. Each entry is a function of the node's state, and is recomputed when a
+// component reports a change to one of its inputs (Outputs::forwarding_changed()).
 #pragma once
 #include "dataplane/table.h"
+#include "node/endpoints/source_selector.h"
 #include "node/forwarding/connector.h"
 #include "node/link/link_repair_manager.h"
 #include "node/paths/path_manager.h"
@@ -14,7 +16,8 @@ class ForwardingTableBuilder : Component {
  public:
   ForwardingTableBuilder(const NodeContext& context, const PathManager& paths,
                          const LinkRepairManager& link_repair, const WgClientManager& wg_clients,
-                         const RouteManager& routes, const Connector& connector)
+                         const RouteManager& routes, const Connector& connector,
+                         const SourceSelector& sources)
       : Component(context),
         admission_(context.services.admission),
         registered_(context.services.registered),
@@ -22,9 +25,10 @@ class ForwardingTableBuilder : Component {
         link_repair_(link_repair),
         wg_clients_(wg_clients),
         routes_(routes),
-        connector_(connector) {}
+        connector_(connector),
+        sources_(sources) {}
 
-  dataplane::TableContents build() const;
+  const dataplane::ForwardingTable& update(const ForwardingChanges& changes);
   // Source address validation, with the table's precedence: local addresses are never allowed, then
   // certified addresses, then the longest WireGuard client prefix, then subnet routes.
   bool is_allowed_source(const Session& session, const Address& source) const;
@@ -34,9 +38,24 @@ class ForwardingTableBuilder : Component {
   acl::HostRanges host_ranges() const;
 
  private:
+  // The entries that refer to a session. They must go before its key pairs are freed.
+  struct SessionEntries {
+    std::set<Prefix> routes;
+    std::vector<wireguard::ReceiverIndex> origins;
+    std::optional<Endpoint> source;
+  };
+
+  void rebuild();
+  void update_peer(const Id& id, std::set<Prefix>& stale);
+  void update_session(wireguard::PeerHandle handle, std::set<Prefix>& stale);
+  void update_source(const Endpoint& remote);
+  void update_route(const Prefix& prefix);
+  void route_to(const Prefix& prefix, const Session* session,
+                std::vector<wireguard::PeerHandle> routers = {});
+  void route_to(const Prefix& range, const Routers& routers);
+  dataplane::Origin origin_of(const Session& session, wireguard::KeyPair* key_pair) const;
   bool is_reachable(const Peer& peer, const Session* session) const;
   dataplane::Destination destination_to(const Session& session) const;
-  void add_routed_ranges(dataplane::TableContents& out) const;
 
   Service<AdmissionPolicy> admission_;
   Service<RegisteredPeers> registered_;
@@ -45,6 +64,16 @@ class ForwardingTableBuilder : Component {
   const WgClientManager& wg_clients_;
   const RouteManager& routes_;
   const Connector& connector_;
+  const SourceSelector& sources_;
+  const dataplane::Destination no_session_{.mtu_bytes = config_.tun_mtu};
+
+  bool is_built_ = false;
+  dataplane::ForwardingTable table_;
+  std::map<wireguard::PeerHandle, SessionEntries> session_entries_;
+  std::map<Id, std::vector<Address>> peer_addresses_;
+  // These change only with a rebuild.
+  std::map<Id, std::vector<Prefix>> router_ranges_;
+  std::map<Prefix, wireguard::PeerHandle> client_ranges_;
 };
 
 }  // namespace ginnel::node

@@ -236,8 +236,9 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
     detect_move(hub);
     cache_address(hub);
   }
+  const auto slot_before = hub.relay_slot();
   if (!hub.hub.link->handle_registered(now, message)) return;
-  out_.forwarding_changed();  // the relay's index and key
+  if (hub.relay_slot() != slot_before) out_.forwarding_changed();
   set_observed(now, hub, message.observed);
   hub.hub.rejection.reset();
   if (!was_online) {

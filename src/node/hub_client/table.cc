@@ -104,7 +104,6 @@ void HubClient::remove_entry(Instant now, const Id& hub, const Id& node) {
   if (was_online && !is_listed_online(node)) mutable_directory_.record_seen(node, now);
   if (Session* session = find(node)) paths_.refresh(now, *session);
   emit(PeerChanged{node});
-  out_.forwarding_changed();
 }
 
 void HubClient::apply_entry(Instant now, const Id& hub, const Id& node, ListedNode entry) {
@@ -126,7 +125,6 @@ void HubClient::apply_entry(Instant now, const Id& hub, const Id& node, ListedNo
     paths_.refresh(now, *session);
   }
   emit(PeerChanged{node});
-  out_.forwarding_changed();
 }
 
 // Returns null if the certificate is rejected, or is not that of `node`.

@@ -285,7 +285,6 @@ void Registrar::mark_offline(Instant now, const Id& id) {
   mutable_directory_.record_seen(id, peer_table_.find(id)->last_seen);
   peer_table_.remove(now, id);
   emit(PeerChanged{id});
-  out_.forwarding_changed();
   store_peers_within(now, kPeersStoreInterval);
   publish_changes(now);
 }
@@ -359,6 +358,7 @@ void Registrar::dial_stored_peers(Instant now, ConstBytes stored) {
     const auto record = admission_->admit(now, peer.chain);
     if (!record || !admission_->is_allowed(record->id)) continue;
     mutable_directory_.set_record(*record);
+    out_.forwarding_changed(record->id);
     Session* session = session_control_->create_session(now, peer.key);
     if (!session) continue;
     session_control_->set_route(now, *session, {kSocket, peer.endpoint});

@@ -184,7 +184,7 @@ void LinkRepairManager::check_speed(Instant now, Session& session) {
                        total_rate(now) > margin * kTunables.mode.total_rate_max;
   if (std::exchange(repair.is_fast, is_fast) == is_fast) return;
   if (is_fast) repair.mode.remove(IpMode::kPrecaution);
-  out_.forwarding_changed();
+  out_.forwarding_changed(session.handle);
 }
 
 // Returns the sum over all high-RTT paths, which share the control thread.
@@ -284,7 +284,8 @@ void LinkRepairManager::set_mode(Instant now, Session& session, IpMode mode) {
   SessionRepair& repair = *session.repair;
   const bool was_on = repair.mode.has(IpMode::kLoss), is_on = mode.has(IpMode::kLoss);
   if (was_on && !is_on) repair.info = info(now, session);
-  if (std::exchange(repair.mode, mode).is_managed() != mode.is_managed()) out_.forwarding_changed();
+  if (std::exchange(repair.mode, mode).is_managed() != mode.is_managed())
+    out_.forwarding_changed(session.handle);
   if (was_on != is_on && session.id) emit(PeerChanged{*session.id});
 }
 
@@ -349,7 +350,8 @@ void LinkRepairManager::handle_hello(Instant now, Session& session) {
 
 void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
                                           std::optional<Nanoseconds> rtt) {
-  if (needs_slow_path(session, before) != needs_slow_path(session, rtt)) out_.forwarding_changed();
+  if (needs_slow_path(session, before) != needs_slow_path(session, rtt))
+    out_.forwarding_changed(session.handle);
 }
 
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {

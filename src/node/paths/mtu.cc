@@ -73,11 +73,11 @@ bool PathManager::mtu_is_known(const Session& session) const {
   return mtu_search(session) && mtu_search(session)->is_settled();
 }
 
-// Rebuilds the forwarding table if the MTU changed.
+// Updates the forwarding table if the MTU changed.
 void PathManager::publish_mtu(Session& session) {
   const std::pair mtu{static_cast<std::uint32_t>(mtu_to(session)), mtu_is_known(session)};
   const auto before = std::exchange(session.path.published, mtu);
-  if (before != mtu) out_.forwarding_changed();
+  if (before != mtu) out_.forwarding_changed(session.handle);
   // The controller has taken the loss of the oversized packets for congestion.
   if (session.link() && mtu.first + PeerLink::kOverheadBytes < before.first)
     session.link()->path().reset_controller();

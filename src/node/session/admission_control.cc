@@ -68,7 +68,6 @@ bool AdmissionControl::verify(const Id& id) {
   has_seen_forgery_ = true;
   trust_.pins().release(id);
   emit(PeerChanged{id});
-  out_.forwarding_changed();
   nodes_.remove(Id(id));
   return false;
 }

@@ -86,7 +86,6 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
                                   .records_digest = hello.records_digest});
   sessions_.wake(session);
   out_.emit(PeerChanged{record.id});
-  out_.forwarding_changed();
 }
 
 // The peer has proved possession of the session key, which invalidates all other claims to it.

@@ -149,7 +149,6 @@ bool NodeReaper::handle_timeout(Instant now) {
   has_vacancy |= std::erase_if(awaited_, [&](const Id& id) { return !pins_.contains(id); }) > 0;
   if (released_.empty()) return has_vacancy;
   for (const Id& id : std::exchange(released_, {})) forget(now, id);
-  out_.forwarding_changed();
   observer_->registry_changed(now);
   observer_->nodes_changed(now);
   return has_vacancy;

@@ -50,6 +50,7 @@ Session& SessionManager::add_session(wireguard::PeerHandle handle,
   if (peer && !admission_.verify(peer->record.id)) peer = nullptr;
   Session& out = sessions_.add(handle, key, !peer || peer->record.is_ephemeral);
   if (peer && !find(peer->record.id)) sessions_.bind(out, peer->record.id);
+  out_.forwarding_changed(handle);
   return out;
 }
 
@@ -105,7 +106,7 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   device_.set_endpoint(now, session.handle, route.path, route.endpoint);
   // Dialing an offline hub changes no link report.
   if (session.id && (session.has_key_pair || !session.is_to_hub())) hub_client_.announce(now);
-  out_.forwarding_changed();
+  path_changed(session);
   publish_default_route(now, session, default_before);
 }
 
@@ -121,7 +122,7 @@ void SessionManager::publish_default_route(Instant now, Session& session,
                                            const std::optional<wireguard::Route>& before) {
   if (session.default_route() == before) return;
   delegate_.handle_default_route_change(session);
-  out_.forwarding_changed();
+  path_changed(session);
   const bool is_relay = session.is_to_online_hub() || session.relay.slot;
   if (!is_relay || before->path == session.default_route()->path) return;
   for (const auto& [handle, hub] : sessions_.hubs()) {
@@ -164,9 +165,10 @@ void SessionManager::handle_device_events(Instant now) {
       Session* session = find(added->peer);
       if (!session) continue;
       sessions_.add_key_pair(*session, added->key_pair);
-      out_.forwarding_changed();
+      out_.forwarding_changed(added->peer);
     } else if (auto* retired = std::get_if<wireguard::KeyPairRetired>(&*event)) {
       sessions_.retire_key_pair(retired->peer, retired->key_pair.get());
+      out_.forwarding_changed(retired->peer);
       if (config_.forwarding_threads) out_.emit(KeyPairReleased{std::move(retired->key_pair)});
     }
   }
@@ -182,7 +184,7 @@ void SessionManager::handle_source(Instant now, const wireguard::Authenticated& 
 
 void SessionManager::handle_established(Instant now, Session& session) {
   sessions_.wake(session);
-  out_.forwarding_changed();
+  out_.forwarding_changed(session.handle);
   const bool first = !session.has_key_pair;
   session.has_key_pair = true;
   record_handshake(now, session);
@@ -202,6 +204,7 @@ void SessionManager::handle_established(Instant now, Session& session) {
 void SessionManager::handle_failed(Instant now, Session& session) {
   session.has_key_pair = false;
   sessions_.wake(session);
+  out_.forwarding_changed(session.handle);
   if (session.is_to_hub()) {
     hub_client_.handle_failed(now, session);
   } else if (session.id) {
@@ -228,10 +231,11 @@ void SessionManager::drop_session(wireguard::PeerHandle handle, const Error& rea
     }
     out_.emit(PeerChanged{*session->id});
   }
+  path_changed(*session);
+  if (session->wg_client) out_.forwarding_changed();  // its ranges and its principal
   delegate_.handle_session_closing(*session, reason);
   device_.remove_peer(handle);
   sessions_.close(*session);
-  out_.forwarding_changed();
 }
 
 }  // namespace ginnel::node

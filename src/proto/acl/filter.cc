@@ -54,16 +54,9 @@ void Filter::RuleMasks::merge(const RuleMasks& other) {
 
 Filter::Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr<FlowTables> flows,
                HostRanges host)
-    : policy_(std::move(policy)),
-      principals_(std::move(principals)),
-      flows_(std::move(flows)),
-      host_(std::move(host)) {
+    : policy_(std::move(policy)), flows_(std::move(flows)), host_(std::move(host)) {
   GINNEL_ASSERT(policy_.network.size() <= kRulesMax && policy_.local.size() <= kRulesMax);
-  for (std::size_t i = 0; i < principals_.size(); ++i) {
-    RuleMasks masks = compute_masks(principals_[i]);
-    masks.principal = i;
-    for (const Address& address : principals_[i].addresses) named_.emplace(address, masks);
-  }
+  for (std::size_t i = 0; i < principals.size(); ++i) add(std::move(principals[i]), i == 0);
   wildcard_ = compute_masks(Principal{});
   for_each_rule(policy_, [&](const Rule& rule, std::size_t bit) {
     add_ranges(rule.from, bit, &RuleMasks::from);
@@ -73,10 +66,37 @@ Filter::Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr
   for (const Range& range : ranges_) {
     if (is_exit(range.prefix)) exit_.merge(range.masks);
   }
-  for (const Address& address : host_.exit_nodes) {
-    if (const auto found = named_.find(address); found != named_.end())
-      found->second.is_exit_node = true;
+}
+
+void Filter::add(Principal principal, bool is_self) {
+  const auto named = std::make_shared<Named>();
+  named->masks = compute_masks(principal);
+  named->principal = std::move(principal);
+  named->masks.principal = &named->principal;
+  named->masks.is_self = is_self;
+  if (!named->principal.id.is_nil()) nodes_.set(named->principal.id, named);
+  for (const Address& address : named->principal.addresses) {
+    if (named_.find(address)) {
+      has_collision_ = true;
+      continue;
+    }
+    named->masks.is_exit_node |= std::ranges::count(host_.exit_nodes, address) > 0;
+    named_.set(address, named);
   }
+}
+
+bool Filter::set_node(const Id& id, std::optional<Principal> principal) {
+  if (const Principal* before = find_node(id)) {
+    for (const Address& address : before->addresses) named_.erase(address);
+    nodes_.erase(id);
+  }
+  if (principal) add(*std::move(principal), false);
+  return !has_collision_;
+}
+
+const Principal* Filter::find_node(const Id& id) const {
+  const NamedPtr* found = nodes_.find(id);
+  return found ? &(*found)->principal : nullptr;
 }
 
 Filter::RuleMasks Filter::compute_masks(const Principal& principal) const {
@@ -99,7 +119,7 @@ void Filter::add_ranges(const std::vector<PrincipalSelector>& selectors, std::si
 }
 
 Filter::RuleMasks Filter::masks_at(const Address& address) const {
-  if (const auto found = named_.find(address); found != named_.end()) return found->second;
+  if (const NamedPtr* found = named_.find(address)) return (*found)->masks;
   RuleMasks out = host_.is_internet(address) ? internet_ : wildcard_;
   for (const auto& [prefix, masks] : ranges_) {
     if (prefix.address.is_v4() == address.is_v4() && prefix.contains(address)) out.merge(masks);
@@ -108,16 +128,15 @@ Filter::RuleMasks Filter::masks_at(const Address& address) const {
 }
 
 Principal Filter::principal_at(const Address& address) const {
-  const auto found = named_.find(address);
-  return found == named_.end() ? host_.principal_at(address) : principals_[found->second.principal];
+  const NamedPtr* found = named_.find(address);
+  return found ? (*found)->principal : host_.principal_at(address);
 }
 
 // WireGuard clients and the users of an exit node have no other way to resolve names.
 bool Filter::allows_dns(const RuleMasks& from, const RuleMasks& to, std::uint16_t port) const {
   if (port == kOverlayDnsPort && to.is_exit_node)
     return allows(from, exit_, kTcp, {}) || allows(from, exit_, kUdp, {});
-  return port == kDnsPort && to.principal == 0 && from.principal != kNoPrincipal &&
-         principals_[from.principal].uses_our_dns;
+  return port == kDnsPort && to.is_self && from.principal && from.principal->uses_our_dns;
 }
 
 bool Filter::allows(const RuleMasks& from, const RuleMasks& to, std::uint8_t protocol,
@@ -141,7 +160,7 @@ bool Filter::allows_packet(Instant now, Direction direction, const Packet& packe
   const Flow& flow = packet.flow;
   const RuleMasks from = masks_at(flow.source);
   const RuleMasks to = masks_at(flow.destination);
-  const bool is_unknown_destination = direction == Direction::kIn && to.principal == kNoPrincipal;
+  const bool is_unknown_destination = direction == Direction::kIn && !to.principal;
   if (is_unknown_destination && host_.is_protected(flow.destination)) return false;
   // Non-initial fragments have no ports, so match them against any port. This is safe, because they
   // are useless if the first fragment was denied.

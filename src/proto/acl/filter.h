@@ -2,11 +2,11 @@
 //
 // A packet passes if the rules allow its flow, or if it is a reply to an allowed flow. Every packet
 // is checked against the current rules, so a policy change also affects open connections.
-// evaluate() is thread-safe, lock-free and never allocates.
+// evaluate() is thread-safe, lock-free and never allocates. Copies share their principals.
 #pragma once
 #include <memory>
-#include <unordered_map>
 
+#include "base/persistent_map.h"
 #include "proto/acl/flow_table.h"
 #include "proto/acl/policy.h"
 
@@ -56,31 +56,42 @@ class Filter {
   Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr<FlowTables> flows,
          HostRanges host = {});
 
+  // Adds, replaces or, given nullopt, removes a node other than this one. Returns false if
+  // addresses collide: the filter is then unusable, because only the constructor knows their order.
+  [[nodiscard]] bool set_node(const Id& id, std::optional<Principal> principal);
+
   Verdict evaluate(Instant now, Direction direction, ConstBytes bytes) const;
 
   const Policy& policy() const { return policy_; }
-  const std::vector<Principal>& principals() const { return principals_; }
+  const Principal* find_node(const Id& id) const;
   const HostRanges& host() const { return host_; }
   Principal principal_at(const Address& address) const;
 
  private:
   // One bit per rule: network rules from 0, local rules from kRulesMax.
   using Mask = std::array<std::uint64_t, 2 * kRulesMax / 64>;
-  static constexpr std::size_t kNoPrincipal = SIZE_MAX;
   // The rules whose `from` and `to` match an address.
   struct RuleMasks {
     Mask from{};
     Mask to{};
-    std::size_t principal = kNoPrincipal;
+    const Principal* principal = nullptr;
+    bool is_self = false;
     bool is_exit_node = false;
     void merge(const RuleMasks& other);
   };
+  struct Named {
+    Principal principal;
+    RuleMasks masks;
+  };
+  // Shared by a principal's addresses, and by the copies of the filter.
+  using NamedPtr = std::shared_ptr<const Named>;
   // A CIDR selector, for matching unnamed hosts.
   struct Range {
     Prefix prefix;
     RuleMasks masks;
   };
 
+  void add(Principal principal, bool is_self);
   RuleMasks compute_masks(const Principal& principal) const;
   void add_ranges(const std::vector<PrincipalSelector>& selectors, std::size_t bit,
                   Mask RuleMasks::* list);
@@ -92,10 +103,11 @@ class Filter {
   Verdict evaluate_icmp_error(const Packet& error) const;
 
   Policy policy_;
-  std::vector<Principal> principals_;
   std::shared_ptr<FlowTables> flows_;
   HostRanges host_;
-  std::unordered_map<Address, RuleMasks> named_;
+  PersistentMap<Address, NamedPtr> named_;
+  PersistentMap<Id, NamedPtr> nodes_;
+  bool has_collision_ = false;
   RuleMasks wildcard_;
   RuleMasks internet_;
   RuleMasks exit_;  // internet_ plus the rules for 0.0.0.0/0 and ::/0

@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "crypto/testing/allocations.h"
+#include "dataplane/testing/table_contents.h"
 #include "io/clock.h"
 #include "io/linux/test_namespace.h"
 #include "io/sockets/socket_address.h"
@@ -110,7 +111,7 @@ std::unique_ptr<ForwardingTable> make_table(int node, wireguard::KeyPair* pair, 
     origin.ip_allowed = true;
     contents.origins = {origin};
   }
-  return std::make_unique<ForwardingTable>(std::move(contents));
+  return std::make_unique<ForwardingTable>(contents.build());
 }
 
 // Creates the TUN device in the calling thread's network namespace.
@@ -400,7 +401,7 @@ std::unique_ptr<ForwardingTable> make_multi_key_table(
     origin.expected = {kSocket, to};
     origin.ip_allowed = true;
   }
-  return std::make_unique<ForwardingTable>(std::move(contents));
+  return std::make_unique<ForwardingTable>(contents.build());
 }
 
 // As in WireGuard, both sides install a new pair before either sends with it, and old pairs remain
@@ -618,7 +619,7 @@ std::unique_ptr<ForwardingTable> make_table_with(wireguard::KeyPair* pair, const
   contents.destinations[1].traffic = std::move(traffic);
   contents.routes.push_back({Prefix::host(overlay(0, true)), 0});
   if (extra_route) contents.routes.push_back({Prefix::host(*extra_route), 1});
-  return std::make_unique<ForwardingTable>(std::move(contents));
+  return std::make_unique<ForwardingTable>(contents.build());
 }
 
 // A peer is reported online after its table is published, so later packets must not be routed with

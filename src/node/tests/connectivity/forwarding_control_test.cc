@@ -83,7 +83,7 @@ class ForwardingControlTest : public testing::Test {
                                         .bytes = packet});
   }
   wireguard::ReceiverIndex own_index() const {
-    return node_->forwarding_table().origins.at(0).key_pair->local_index();
+    return node_->sessions().wg_clients().begin()->second->key_pairs.at(0)->local_index();
   }
 
   Rng rng_ = Rng::from_seed(7);
