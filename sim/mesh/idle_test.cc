@@ -140,7 +140,7 @@ TEST_F(IdleNodes, UseEndsTheBackoff) {
   start(1, metered);
   world_.crash(hub());
   world_.run_for(20min);
-  network_.host(hub()).erase("peers");
+  network_.host(hub()).erase(node::kRegistrationRowPrefix);
   world_.start(hub());
   world_.run_for(5s);
   ASSERT_TRUE(at(alice_).hub_client().is_lost());

@@ -82,8 +82,12 @@ class NodeHost final : public Host {
   const Id& id() const { return id_; }
   // Cumulative across restarts.
   std::uint64_t received_bytes() const { return received_bytes_; }
-  // Deletes a stored file. The machine must be down.
-  void erase(const std::string& name) { disk_.erase(name); }
+  // Likewise, counting the names of the rows as well.
+  std::uint64_t stored_bytes() const { return stored_bytes_; }
+  // Deletes the stored rows whose names start with `prefix`. The machine must be down.
+  void erase(std::string_view prefix) {
+    std::erase_if(disk_, [&](const auto& row) { return row.first.starts_with(prefix); });
+  }
   // The reason a hub gave for rejecting enrollment, if any.
   std::optional<node::Rejection> rejection() const;
 
@@ -109,6 +113,7 @@ class NodeHost final : public Host {
   int starts_ = 0;
   std::uint16_t port_ = 0;  // persistent; 0 until chosen
   std::uint64_t received_bytes_ = 0;
+  std::uint64_t stored_bytes_ = 0;
 
   Machine* machine_ = nullptr;  // set by start
   std::unique_ptr<node::Joiner> joiner_;

@@ -141,7 +141,7 @@ class HubScale {
   HubRecovery restart_hub(HubScaleResult& out, bool lose_state) {
     const double heap = crash_hub() - empty_hub_;
     if (!lose_state) out.hub_bytes_per_peer = heap / static_cast<double>(peers_.size());
-    if (lose_state) network_.host(hub_).erase("peers");
+    if (lose_state) network_.host(hub_).erase(node::kRegistrationRowPrefix);
     world_.run_for(1s);
     world_.start(hub_);
     const HubRecovery recovery = measure_recovery();

@@ -162,10 +162,10 @@ void Node::leave(Instant now) {
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
-  if (is_hub()) hub_.store_sightings(now);
+  if (is_hub()) hub_.store_all_sightings(now);
   peer_cache_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
-  if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
+  if (state_.handshakes.take_dirty()) state_.out.store(state_.handshakes.take_unsaved());
 }
 
 // --- Driver API

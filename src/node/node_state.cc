@@ -41,11 +41,11 @@ NodeState::NodeState(Config node_config, LocalIdentity local_identity,
       out(config.forwarding_threads),
       directory(config.network_name, identity.network),
       trust(identity.network, identity.id(), identity.uses_shared_secret()),
-      handshakes(HandshakeHistory::parse(stored.handshakes).value_or(HandshakeHistory())),
+      handshakes(stored.handshakes),
       device(device_config(config, handshakes, wall), identity.session.clone(), rng.fork("wg"), now,
              wall),
       sessions(epoch) {
-  if (auto pins = Pins::parse(stored.pins)) trust.pins() = *std::move(pins);
+  trust.pins().load(stored.pins);
   trust.authority().load(stored.records);
   // The certificate may have expired, or the clock may be wrong. Renewal and the hub diagnosis
   // deal with that.

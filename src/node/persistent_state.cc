@@ -10,6 +10,19 @@
 #include "proto/swim/metadata/store.h"
 
 namespace ginnel::node {
+namespace {
+
+bool is_valid_row(const std::string& name, ConstBytes value) {
+  if (name.starts_with(kPinRowPrefix)) return records::decode<Pins::Entry>(value).has_value();
+  if (name.starts_with(kHandshakeRowPrefix)) return HandshakeHistory().read(value);
+  if (name == "election") return raft::HardState::read(value).has_value();
+  if (name == "master") return raft::parse_quorum_certificate(value).has_value();
+  if (!name.starts_with(kRecordRowPrefix)) return true;
+  const records::RecordPtr record = records::parse_record(value);
+  return record && row_name(*record) == name;
+}
+
+}  // namespace
 
 std::string row_name(const records::Record& record) {
   return std::string(kRecordRowPrefix) + std::string(record.kind_name()) + "/" +
@@ -20,13 +33,21 @@ bool is_policy_row(std::string_view name) { return name.starts_with("record/poli
 
 PersistentState PersistentState::from_records(StoredRecords rows) {
   const auto take = [&](const char* name) { return std::move(rows[name]); };
+  const auto take_all = [&](const char* prefix) {
+    StoredRecords out;
+    for (auto& [name, value] : rows) {
+      if (name.starts_with(prefix) && !value.empty()) out.emplace(name, std::move(value));
+    }
+    return out;
+  };
   PersistentState out{
       .admin_head = take("admin-head"),
       .held_since = take("held-since"),
-      .sightings = take("sightings"),
-      .pins = take("pins"),
+      .sightings = take_all(kSightingRowPrefix),
+      .registrations = take_all(kRegistrationRowPrefix),
+      .pins = take_all(kPinRowPrefix),
       .peers = take("peers"),
-      .handshakes = take("handshakes"),
+      .handshakes = take_all(kHandshakeRowPrefix),
       .tags = take("tags"),
       .hubs = take("hubs"),
       .election = take("election"),
@@ -53,6 +74,8 @@ bool withdraws_access(std::string_view name) {
 
 void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
   for (const auto& [name, value] : current) {
+    // A journal is meaningless without the snapshot that it continues.
+    if (name.starts_with(kHandshakeRowPrefix) && name != kHandshakeRowPrefix) continue;
     const auto [entry, is_new] = backup.try_emplace(name, value);
     if (is_new) continue;
     ByteVector& restored = entry->second;
@@ -79,20 +102,8 @@ void mark_restored(StoredRecords& rows, Wall wall) {
 
 std::vector<std::string> remove_invalid_records(StoredRecords& rows) {
   std::vector<std::string> out;
-  const auto check = [&](const std::string& name, auto is_valid) {
-    const auto found = rows.find(name);
-    if (found == rows.end() || found->second.empty() || is_valid(found->second)) return;
-    rows.erase(found);
-    out.push_back(name);
-  };
-  check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
-  check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });
-  check("election", [](ConstBytes b) { return raft::HardState::read(b).has_value(); });
-  check("master", [](ConstBytes b) { return raft::parse_quorum_certificate(b).has_value(); });
   std::erase_if(rows, [&](const auto& row) {
-    if (!row.first.starts_with(kRecordRowPrefix) || row.second.empty()) return false;
-    const records::RecordPtr record = records::parse_record(row.second);
-    if (record && row_name(*record) == row.first) return false;
+    if (row.second.empty() || is_valid_row(row.first, row.second)) return false;
     out.push_back(row.first);
     return true;
   });

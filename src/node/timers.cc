@@ -44,7 +44,7 @@ void store_handshake_history(Instant now, NodeState& state) {
   // one.
   if (const auto store_at = history.next_timeout(); store_at && *store_at <= now)
     history.record_sent(now, wireguard::Timestamp::from_wall(state.clock.at(now)));
-  if (history.take_due(now)) state.out.store("handshakes", history.write());
+  if (history.take_due(now)) state.out.store(history.take_unsaved());
 }
 
 }  // namespace

@@ -97,7 +97,7 @@ def join(hub, *nodes):
 def restart_at(hub, address):
     """Also deletes the hub's peer cache, so that the nodes have to find the hub rather than the reverse."""
     hub.stop()
-    state_db.delete(hub.dir, "peers")
+    state_db.delete(hub.dir, "registration/*")
     set_address(hub, address)
     hub.up()
 

@@ -43,16 +43,23 @@ inline constexpr std::string_view kRecordRowPrefix = "record/";
 std::string row_name(const records::Record& record);
 bool is_policy_row(std::string_view name);
 
+// What a node stores about each other node has a row of its own, so that a change writes only that.
+inline constexpr const char* kPinRowPrefix = "pin/";
+inline constexpr const char* kSightingRowPrefix = "sighting/";
+inline constexpr const char* kRegistrationRowPrefix = "registration/";
+inline constexpr const char* kHandshakeRowPrefix = "handshakes";  // see HandshakeHistory
+
 struct PersistentState {
   static PersistentState from_records(StoredRecords rows);
 
   std::vector<records::RecordPtr> records{};
-  ByteVector admin_head{};  // AdminSigner
-  ByteVector held_since{};  // records::Collector
-  ByteVector sightings{};   // hubs only
-  ByteVector pins{};
-  ByteVector peers{};          // last known peer endpoints
-  ByteVector handshakes{};     // HandshakeHistory
+  ByteVector admin_head{};        // AdminSigner
+  ByteVector held_since{};        // records::Collector
+  StoredRecords sightings{};      // hubs only
+  StoredRecords registrations{};  // hubs: StoredPeer
+  StoredRecords pins{};
+  ByteVector peers{};          // PeerCache
+  StoredRecords handshakes{};  // HandshakeHistory
   ByteVector tags{};           // member tags set by the user
   ByteVector hubs{};           // HubAddressCache
   ByteVector election{};       // hubs and witnesses

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <set>
 
 #include "base/per_peer_quota.h"
@@ -54,6 +55,9 @@ class Outputs {
   std::uint64_t store(std::string name, ByteVector bytes) {
     emit(StoreRequest{std::move(name), std::move(bytes), ++last_ticket_});
     return last_ticket_;
+  }
+  void store(std::map<std::string, ByteVector> rows) {
+    for (auto& [name, bytes] : rows) store(name, std::move(bytes));
   }
   // Rebuilds the forwarding table and the packet filter, which visits every peer.
   void forwarding_changed() {

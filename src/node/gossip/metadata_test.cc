@@ -98,8 +98,9 @@ TEST_F(MeshMetadata, WriteWithoutHubReachesItThroughReader) {
   put("writer", "k");
   expect_converges("reader");
   stop("writer");
-  machines_.at("hub")->disk.erase(
-      "peers");  // as if the writer had been offline when the hub stopped
+  // As if the writer had been offline when the hub stopped.
+  std::erase_if(machines_.at("hub")->disk,
+                [](const auto& row) { return row.first.starts_with(kRegistrationRowPrefix); });
   restart("hub");
   expect_converges("hub");
   expect_survives_restarts();

@@ -4,7 +4,6 @@
 #include "base/timers.h"
 #include "node/common/route.h"
 #include "node/hub_server/registrar.h"
-#include "node/identity/stored_peers.h"
 #include "proto/records/codec.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
@@ -17,10 +16,7 @@ using wire::RejectCode;
 
 // Minimum interval between peer list writes. A node is persisted by the time it is announced.
 constexpr Nanoseconds kPeersStoreInterval = kCoalesceInterval;
-// Each write covers all nodes, so large networks wait longer.
-constexpr Nanoseconds kPeersStoreIntervalPerNode = 2ms;
-// Endpoint changes are written less often: they are frequent in large networks, and each write
-// covers all nodes.
+// Endpoint changes are written less often, because they are frequent in large networks.
 constexpr Nanoseconds kEndpointStoreInterval = 10s;
 // Batches expiry checks, since with many nodes some deadline is always due.
 constexpr Nanoseconds kExpirySweepInterval = 250ms;
@@ -68,16 +64,24 @@ Endpoint observed_endpoint(const Session& session, const wireguard::Route& from)
   return session.has_detour() ? session.udp_endpoint().value_or(Endpoint{}) : Endpoint{};
 }
 
+bool has_lease(const records::Authority& authority, const Id& id) {
+  return !authority.set().select(records::kind_of<records::Lease>(), id).empty();
+}
+
 }  // namespace
 
 void Registrar::start(Instant now, const PersistentState& stored) {
   relay_.start();
   start_stun();
-  for (Sighting& seen :
-       records::decode<std::vector<Sighting>>(stored.sightings).value_or(std::vector<Sighting>()))
-    sightings_.emplace(seen.id, seen);
+  for (const auto& [name, bytes] : stored.sightings) {
+    if (const auto seen = records::decode<Sighting>(bytes)) sightings_.emplace(seen->id, *seen);
+  }
   last_seen_stored_ = now;
-  dial_stored_peers(now, stored.peers);
+  for (const auto& [name, bytes] : stored.registrations) {
+    for (const StoredPeer& peer : parse_stored_peers(bytes)) dial_stored_peer(now, peer);
+    // The next write deletes the row unless the node has returned.
+    if (const auto id = Id::parse(name.substr(name.find('/') + 1))) unsaved_peers_.insert(*id);
+  }
 }
 
 void Registrar::start_stun() {
@@ -144,6 +148,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   const auto& [index, key] = *slot;
   const bool is_new = before == nullptr;
   const bool has_moved = !is_new && before->endpoint != observed;
+  const bool has_renewed = !is_new && before->chain != peer->record.chain;
   device_.pin_endpoint(session.handle,
                        takeover_delay(before ? before->heartbeat : config_.hub_heartbeat));
   if (!is_known) mutable_directory_.set_relay(*session.id, info->is_relay);
@@ -162,10 +167,10 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
                             .probe_port = config_.hub->probe_port};
   (void)sessions_.push_frame(session, response);
   relay_.send_rate(*session.id);
-  if (has_moved) store_peers_within(now, kEndpointStoreInterval);  // used to reconnect on restart
+  if (has_moved || has_renewed) store_peer_within(now, *session.id, kEndpointStoreInterval);
   if (is_new) {
     record_seen(now, *session.id, now).has_stopped = false;
-    store_peers_within(now, kPeersStoreInterval);
+    store_peer_within(now, *session.id, kPeersStoreInterval);
   }
   publish_changes(now);
 }
@@ -242,6 +247,7 @@ Reachability Registrar::reachability() const {
 
 Sighting& Registrar::record_seen(Instant now, const Id& id, Instant seen) {
   observer_->registry_changed(now);
+  unsaved_sightings_.insert(id);
   Sighting& out = sightings_[id];
   out.id = id;
   out.last_seen = records::to_seconds(wall(seen));
@@ -258,19 +264,24 @@ void Registrar::handle_goodbye(Instant now, const Id& id) {
   if (config_.hub) record_seen(now, id, now).has_stopped = true;
 }
 
-void Registrar::store_sightings(Instant now) {
-  last_seen_stored_ = now;
-  std::erase_if(sightings_, [&](const auto& entry) {
-    return authority_.set().select(records::kind_of<records::Lease>(), entry.first).empty();
-  });
-  if (!config_.hub || own_.uses_shared_secret()) return;
-  std::vector<Sighting> list;
-  for (auto& [id, seen] : sightings_) {
-    if (const RegisteredNode* node = find_registered(id))
-      seen.last_seen = records::to_seconds(wall(node->last_seen));
-    list.push_back(seen);
+void Registrar::store_sightings() {
+  for (const Id& id : std::exchange(unsaved_sightings_, {})) {
+    if (!has_lease(authority_, id)) sightings_.erase(id);
+    if (!config_.hub || own_.uses_shared_secret()) continue;
+    const auto seen = sightings_.find(id);
+    out_.store(kSightingRowPrefix + id.text(),
+               seen == sightings_.end() ? ByteVector() : records::encode(seen->second));
   }
-  out_.store("sightings", records::encode(list));
+}
+
+void Registrar::store_all_sightings(Instant now) {
+  last_seen_stored_ = now;
+  for (auto& [id, seen] : sightings_) {
+    const RegisteredNode* node = find_registered(id);
+    if (node) seen.last_seen = records::to_seconds(wall(node->last_seen));
+    if (node || !has_lease(authority_, id)) unsaved_sightings_.insert(id);
+  }
+  store_sightings();
 }
 
 // --- Expiry and table updates
@@ -285,7 +296,7 @@ void Registrar::mark_offline(Instant now, const Id& id) {
   mutable_directory_.record_seen(id, peer_table_.find(id)->last_seen);
   peer_table_.remove(now, id);
   emit(PeerChanged{id});
-  store_peers_within(now, kPeersStoreInterval);
+  store_peer_within(now, id, kPeersStoreInterval);
   publish_changes(now);
 }
 
@@ -322,7 +333,7 @@ void Registrar::handle_timeout(Instant now) {
     if (Session* session = find(*id)) wake(*session);
   }
   store_due_peers(now);
-  if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_sightings(now);
+  if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_all_sightings(now);
   if (advertise_at_ && *advertise_at_ <= now) advertise(now);
 }
 
@@ -334,8 +345,8 @@ std::optional<Instant> Registrar::next_timeout() const {
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.
-void Registrar::store_peers_within(Instant now, Nanoseconds interval) {
-  interval = std::max(interval, kPeersStoreIntervalPerNode * std::ssize(registered()));
+void Registrar::store_peer_within(Instant now, const Id& id, Nanoseconds interval) {
+  unsaved_peers_.insert(id);
   const Instant due = peers_stored_ ? *peers_stored_ + interval : now;
   if (!peers_due_ || due < *peers_due_) peers_due_ = due;
   store_due_peers(now);
@@ -346,24 +357,23 @@ void Registrar::store_due_peers(Instant now) {
   if (!peers_due_ || *peers_due_ > now) return;
   peers_due_.reset();
   peers_stored_ = now;
-  std::vector<StoredPeer> peers;
-  for (const auto& [id, entry] : peer_table_.entries()) {
-    peers.push_back({entry.session_key, entry.endpoint, entry.chain});
+  for (const Id& id : std::exchange(unsaved_peers_, {})) {
+    const RegisteredNode* node = find_registered(id);
+    out_.store(kRegistrationRowPrefix + id.text(),
+               node ? write_stored_peers({{node->session_key, node->endpoint, node->chain}})
+                    : ByteVector());
   }
-  out_.store("peers", write_stored_peers(peers));
 }
 
-void Registrar::dial_stored_peers(Instant now, ConstBytes stored) {
-  for (const StoredPeer& peer : parse_stored_peers(stored)) {
-    const auto record = admission_->admit(now, peer.chain);
-    if (!record || !admission_->is_allowed(record->id)) continue;
-    mutable_directory_.set_record(*record);
-    out_.forwarding_changed(record->id);
-    Session* session = session_control_->create_session(now, peer.key);
-    if (!session) continue;
-    session_control_->set_route(now, *session, {kSocket, peer.endpoint});
-    device_.start_handshake(now, session->handle);
-  }
+void Registrar::dial_stored_peer(Instant now, const StoredPeer& peer) {
+  const auto record = admission_->admit(now, peer.chain);
+  if (!record || !admission_->is_allowed(record->id)) return;
+  mutable_directory_.set_record(*record);
+  out_.forwarding_changed(record->id);
+  Session* session = session_control_->create_session(now, peer.key);
+  if (!session) return;
+  session_control_->set_route(now, *session, {kSocket, peer.endpoint});
+  device_.start_handshake(now, session->handle);
 }
 
 }  // namespace ginnel::node

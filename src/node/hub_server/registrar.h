@@ -2,6 +2,7 @@
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/hub_server/peer_table.h"
+#include "node/identity/stored_peers.h"
 #include "node/relay/relay_server.h"
 #include "node/replication/record_service.h"
 #include "proto/stun/binding_server.h"
@@ -77,7 +78,10 @@ class Registrar final : Component, public RegisteredPeers {
   void advertise(Instant now);
   void record_version(Instant now, const Id& id, std::string_view software_version);
   void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
-  void store_sightings(Instant now);
+  // Stores the sightings that have changed.
+  void store_sightings();
+  // Stores also when the registered nodes were last seen, and drops the sightings of former nodes.
+  void store_all_sightings(Instant now);
   // Call when a node has left, has been silent for too long, or was revoked.
   void unregister(Instant now, const Id& id);
   // Restarts table replication after the node's KCP streams were reset.
@@ -90,11 +94,11 @@ class Registrar final : Component, public RegisteredPeers {
 
  private:
   void start_stun();
-  void dial_stored_peers(Instant now, ConstBytes stored);
+  void dial_stored_peer(Instant now, const StoredPeer& peer);
   Sighting& record_seen(Instant now, const Id& id, Instant seen);
   void mark_offline(Instant now, const Id& id);
   void publish_changes(Instant now);
-  void store_peers_within(Instant now, Nanoseconds interval);
+  void store_peer_within(Instant now, const Id& id, Nanoseconds interval);
   void store_due_peers(Instant now);
 
   Service<SessionControl> session_control_;
@@ -109,6 +113,8 @@ class Registrar final : Component, public RegisteredPeers {
   std::uint64_t epoch_;
   PeerTable peer_table_;
   std::map<Id, Sighting> sightings_;
+  std::set<Id> unsaved_sightings_;
+  std::set<Id> unsaved_peers_;
   KeyedTokenBucket<Id> update_limiter_{kUpdateRateLimit};
   std::optional<stun::BindingServer> stun_server_;
   std::optional<Instant> peers_due_;     // next peer list write

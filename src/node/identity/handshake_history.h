@@ -1,28 +1,37 @@
 // Persists WireGuard handshake timestamps (WireGuard paper, section 5.1). The last one sent
 // prevents a lockout after a clock rollback. The highest one accepted per peer prevents replay
 // across restarts. A crash may lose up to kStoreInterval of updates.
+//
+// Every entry changes with each rekey, so rows per peer would dirty the whole database. Changes are
+// instead appended to a journal, which a snapshot replaces once it has grown as large as one.
 #pragma once
 #include <map>
 #include <optional>
+#include <set>
 
 #include "base/bytes.h"
 #include "base/instant.h"
 #include "crypto/keys.h"
+#include "node/common/persistent_state.h"
 #include "proto/wireguard/timestamp.h"
 
 namespace ginnel::node {
 
 // When full, evicts the oldest timestamp, whose session is the least likely to still exist.
-inline constexpr std::size_t kHandshakeHistoryMax = 4096;
+inline constexpr std::size_t kHandshakeHistoryMax = 65'536;
 
 class HandshakeHistory {
  public:
   static constexpr Nanoseconds kStoreInterval = 10s;
 
-  // Format: version u8, last timestamp sent 12, then per peer, sorted by key: session key 32,
-  // highest timestamp 12. Returns nullopt if malformed.
-  static std::optional<HandshakeHistory> parse(ConstBytes bytes);
-  ByteVector write() const;
+  HandshakeHistory() = default;
+  explicit HandshakeHistory(const StoredRecords& rows);
+
+  // Applies a snapshot or a row of the journal. Format: version u8, last timestamp sent 12, then
+  // per peer: session key 32, highest timestamp 12 (zero to forget). Returns false if malformed.
+  bool read(ConstBytes row);
+  // Returns the rows to store, and to delete if they are empty.
+  StoredRecords take_unsaved();
 
   const wireguard::Timestamp& last_sent() const { return last_sent_; }
   // Returns zero for an unknown key.
@@ -32,9 +41,7 @@ class HandshakeHistory {
   void record_accepted(Instant now, const crypto::SessionPublic& key,
                        const wireguard::Timestamp& timestamp);
 
-  void forget(Instant now, const crypto::SessionPublic& key) {
-    if (max_accepted_.erase(key) > 0) mark_dirty(now);
-  }
+  void forget(Instant now, const crypto::SessionPublic& key) { record_accepted(now, key, {}); }
 
   // Returns true once when a write is due.
   bool take_due(Instant now);
@@ -43,10 +50,15 @@ class HandshakeHistory {
   std::optional<Instant> next_timeout() const { return due_; }
 
  private:
+  void set(const crypto::SessionPublic& key, const wireguard::Timestamp& timestamp);
   void mark_dirty(Instant now);
+  ByteVector write(const std::vector<crypto::SessionPublic>& keys) const;
 
   wireguard::Timestamp last_sent_;
   std::map<crypto::SessionPublic, wireguard::Timestamp> max_accepted_;
+  std::set<crypto::SessionPublic> unsaved_;
+  std::vector<std::string> journal_;  // the names of its rows
+  std::size_t journal_capacity_ = 0;  // entries until the next snapshot
   std::optional<Instant> due_;
   std::optional<Instant> stored_at_;
 };

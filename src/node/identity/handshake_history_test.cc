@@ -24,12 +24,11 @@ TEST(HandshakeHistory, RoundTrips) {
   history.record_sent(kNow, at(100));
   history.record_accepted(kNow, key_of(1), at(50));
   history.record_accepted(kNow, key_of(2), at(60));
-  const auto parsed = HandshakeHistory::parse(history.write());
-  ASSERT_TRUE(parsed);
-  EXPECT_EQ(parsed->last_sent(), at(100));
-  EXPECT_EQ(parsed->max_accepted(key_of(1)), at(50));
-  EXPECT_EQ(parsed->max_accepted(key_of(2)), at(60));
-  EXPECT_EQ(parsed->max_accepted(key_of(3)), wireguard::Timestamp{});
+  const HandshakeHistory parsed(history.take_unsaved());
+  EXPECT_EQ(parsed.last_sent(), at(100));
+  EXPECT_EQ(parsed.max_accepted(key_of(1)), at(50));
+  EXPECT_EQ(parsed.max_accepted(key_of(2)), at(60));
+  EXPECT_EQ(parsed.max_accepted(key_of(3)), wireguard::Timestamp{});
 }
 
 TEST(HandshakeHistory, LastSentIsMonotonic) {
@@ -68,20 +67,52 @@ TEST(HandshakeHistory, EvictsOldestWhenFull) {
   }
   EXPECT_EQ(history.max_accepted(key_of(9)), wireguard::Timestamp{});
   EXPECT_EQ(history.max_accepted(key_of(10)), at(1010));
-  EXPECT_TRUE(HandshakeHistory::parse(history.write()));
+  EXPECT_EQ(HandshakeHistory(history.take_unsaved()).max_accepted(key_of(10)), at(1010));
+}
+
+// Changes one of `peers` entries per write, restarts now and then, and returns the bytes per write.
+double run_history(std::uint32_t peers) {
+  constexpr int kWrites = 1000;
+  Rng rng = Rng::from_seed(1);
+  HandshakeHistory history;
+  for (std::uint32_t i = 0; i < peers; ++i) history.record_accepted(kNow, key_of(i), at(1));
+  StoredRecords disk = history.take_unsaved();
+  double written = 0;
+  for (int step = 1; step <= kWrites; ++step) {
+    const auto key = key_of(static_cast<std::uint32_t>(rng.below(peers)));
+    history.record_accepted(kNow, key, at(static_cast<std::int64_t>(1 + rng.below(1000))));
+    if (rng.chance(0.05)) history.forget(kNow, key);
+    history.record_sent(kNow, at(step));
+    for (const auto& [name, bytes] : history.take_unsaved()) {
+      written += static_cast<double>(bytes.size());
+      disk[name] = bytes;
+      if (bytes.empty()) disk.erase(name);
+    }
+    EXPECT_LE(disk.size(), 1 + peers / 16);
+    if (step % 70 != 0) continue;
+    const HandshakeHistory loaded(disk);
+    EXPECT_EQ(loaded.last_sent(), at(step));
+    for (std::uint32_t i = 0; i < peers; ++i)
+      EXPECT_EQ(loaded.max_accepted(key_of(i)), history.max_accepted(key_of(i)));
+    if (step == 490) history = loaded;
+  }
+  return written / kWrites;
+}
+
+TEST(HandshakeHistory, JournalKeepsEveryChangeAtTheSameCostForAnySize) {
+  EXPECT_LE(run_history(3000), 1.25 * run_history(100));
 }
 
 TEST(HandshakeHistory, RejectsMalformedData) {
   HandshakeHistory history;
   history.record_accepted(kNow, key_of(1), at(50));
-  ByteVector bytes = history.write();
+  ByteVector bytes = history.take_unsaved().at(kHandshakeRowPrefix);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     const bool at_entry_boundary = size == 1 + wireguard::kTimestampBytes;
-    EXPECT_EQ(HandshakeHistory::parse(ConstBytes(bytes).first(size)).has_value(),
-              at_entry_boundary);
+    EXPECT_EQ(HandshakeHistory().read(ConstBytes(bytes).first(size)), at_entry_boundary);
   }
   bytes[0] = std::byte{2};
-  EXPECT_FALSE(HandshakeHistory::parse(bytes));
+  EXPECT_FALSE(HandshakeHistory().read(bytes));
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ void Pins::put(Entry entry) {
   for (const Address& address : entry.addresses) addresses_.emplace(address, id);
   quota_.add(entry.provenance.invitation);
   if (entry.is_ephemeral) ephemeral_.insert(id);
+  if (entry.is_verified) unsaved_.insert(id);
   entries_.emplace(id, std::move(entry));
 }
 
@@ -44,6 +45,7 @@ void Pins::release(Id id) {
   for (const Address& address : node.mapped().addresses) addresses_.erase(address);
   quota_.remove(node.mapped().provenance.invitation);
   ephemeral_.erase(id);
+  if (node.mapped().is_verified) unsaved_.insert(id);
 }
 
 // Releases all old names first, since nodes may have swapped them.
@@ -79,23 +81,29 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
-ByteVector Pins::write() const {
-  std::vector<Entry> verified;
-  for (const auto& [id, entry] : entries_) {
-    if (entry.is_verified) verified.push_back(entry);
-  }
-  return records::encode(verified);
-}
-
-std::optional<Pins> Pins::parse(ConstBytes bytes) {
-  auto entries = records::decode<std::vector<Entry>>(bytes);
-  if (!entries) return std::nullopt;
-  Pins out;
-  for (Entry& entry : *entries) {
-    if (out.contains(entry.provenance.id) || out.holder_of_name(entry.name)) return std::nullopt;
-    out.put(std::move(entry));
+StoredRecords Pins::take_unsaved() {
+  StoredRecords out;
+  for (const Id& id : std::exchange(unsaved_, {})) {
+    const Entry* entry = find(id);
+    out[kPinRowPrefix + id.text()] =
+        entry && entry->is_verified ? records::encode(*entry) : ByteVector();
   }
   return out;
+}
+
+void Pins::load(const StoredRecords& rows) {
+  const auto is_pinned = [&](const Address& address) { return addresses_.contains(address); };
+  for (const auto& [name, bytes] : rows) {
+    auto entry = records::decode<Entry>(bytes);
+    if (!entry || contains(entry->provenance.id)) continue;
+    const Id id = entry->provenance.id;
+    if (holder_of_name(entry->name) || std::ranges::any_of(entry->addresses, is_pinned)) {
+      unsaved_.insert(id);
+      continue;
+    }
+    put(*std::move(entry));
+    unsaved_.erase(id);
+  }
 }
 
 }  // namespace ginnel::node

@@ -3,6 +3,7 @@
 // claims are rejected; pins are never evicted.
 #pragma once
 #include "base/per_peer_quota.h"
+#include "node/common/persistent_state.h"
 #include "node/identity/peer_record.h"
 #include "proto/records/authority.h"
 
@@ -61,9 +62,10 @@ class Pins {
   const std::set<Id>& ephemeral() const { return ephemeral_; }
   std::size_t size() const { return names_.size() + addresses_.size(); }
 
-  // parse() returns nullopt for corrupt data.
-  ByteVector write() const;
-  static std::optional<Pins> parse(ConstBytes bytes);
+  // Returns the rows that have changed since the last call. That of a released pin is empty.
+  StoredRecords take_unsaved();
+  // Ignores corrupt rows. Of two conflicting ones, which a restore can leave, the first stays.
+  void load(const StoredRecords& rows);
 
  private:
   void put(Entry entry);
@@ -72,6 +74,7 @@ class Pins {
   std::map<std::string, Id, std::less<>> names_;
   std::map<Address, Id> addresses_;
   std::set<Id> ephemeral_;
+  std::set<Id> unsaved_;
   PerPeerQuota<records::Hash> quota_{
       {.total = kPinnedNodesMax, .per_owner = kPinnedNodesPerInvitation}};
 };

@@ -84,14 +84,34 @@ TEST(Pins, OlderCertificateDoesNotMovePins) {
 TEST(Pins, RoundTripsAndRejectsTruncation) {
   Pins pins;
   ASSERT_TRUE(pins.claim(record(1, "bob", {kThree})));
-  const ByteVector bytes = pins.write();
-  const auto parsed = Pins::parse(bytes);
-  ASSERT_TRUE(parsed);
-  EXPECT_EQ(parsed->holder_of_name("bob"), Id(Role::kPeer, {1}));
-  EXPECT_EQ(parsed->holder_of(kThree), Id(Role::kPeer, {1}));
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    EXPECT_FALSE(Pins::parse(ConstBytes(bytes).first(i))) << i;
+  const StoredRecords rows = pins.take_unsaved();
+  Pins loaded;
+  loaded.load(rows);
+  EXPECT_EQ(loaded.holder_of_name("bob"), Id(Role::kPeer, {1}));
+  EXPECT_EQ(loaded.holder_of(kThree), Id(Role::kPeer, {1}));
+  EXPECT_TRUE(loaded.take_unsaved().empty());
+  const auto& [name, bytes] = *rows.begin();
+  for (std::size_t i = 1; i < bytes.size(); ++i) {
+    StoredRecords truncated{{name, to_vector(ConstBytes(bytes).first(i))}};
+    EXPECT_EQ(remove_invalid_records(truncated), std::vector{name}) << i;
   }
+}
+
+TEST(Pins, StoresOnlyChangesAndDropsConflictingRows) {
+  Pins pins;
+  ASSERT_TRUE(pins.claim(record(1, "bob", {kThree})));
+  StoredRecords backup = pins.take_unsaved();
+  pins.release(Id(Role::kPeer, {1}));
+  const StoredRecords released = pins.take_unsaved();
+  EXPECT_EQ(released, (StoredRecords{{backup.begin()->first, {}}}));
+  ASSERT_TRUE(pins.claim(record(2, "carol", {kThree})));
+  merge_into_backup(pins.take_unsaved(), backup);
+  ASSERT_EQ(backup.size(), 2u);
+
+  Pins restored;
+  restored.load(backup);
+  EXPECT_EQ(restored.size(), 2u);  // one name and one address
+  EXPECT_EQ(restored.take_unsaved(), (StoredRecords{{backup.rbegin()->first, {}}}));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The `peers` state file: nodes to dial after a restart.
+// Nodes to dial after a restart: a peer's `peers` row, or one of a hub's `registration/` rows.
 //
 // Format: version u8 = 1, then per node: session key 32, address 16, port u16be, is_relay u8,
 // chain length u16le, chain.

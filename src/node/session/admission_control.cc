@@ -150,14 +150,15 @@ std::optional<Rejection> AdmissionControl::check_wg_client_conflict(
 // Shared-secret networks do not persist pins: without revocation, a lost node would hold its name
 // forever.
 void AdmissionControl::schedule_store(Instant now) {
-  if (!hub_.uses_shared_secret() && !pins_due_) pins_due_ = now + kPinsStoreDelay;
+  if (hub_.uses_shared_secret()) return void(trust_.pins().take_unsaved());
+  if (!pins_due_) pins_due_ = now + kPinsStoreDelay;
 }
 
 void AdmissionControl::handle_timeout(Instant now) {
   if (!pins_due_ || *pins_due_ > now) return;
   pins_due_.reset();
-  out_.store("pins", trust_.pins().write());
-  hub_.store_sightings(now);
+  out_.store(trust_.pins().take_unsaved());
+  hub_.store_sightings();
 }
 
 std::optional<Instant> AdmissionControl::next_timeout() const {

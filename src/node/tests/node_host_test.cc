@@ -206,7 +206,8 @@ TEST_F(NodeHostTest, ReconnectsAfterClockStepsBack) {
   ASSERT_TRUE(wire_.run(3s, [&] { return is_registered(*before); }));
   run_for(1s);
   before->host->down = true;
-  const PersistentState stored{.handshakes = before->disk["handshakes"]};
+  const PersistentState stored{.handshakes =
+                                   PersistentState::from_records(before->disk).handshakes};
   clock_error_ = -200s;
   const auto after = start(std::move(config), std::move(identity), at, 6, stored);
   EXPECT_TRUE(wire_.run(3s, [&] { return is_registered(*after); }));
@@ -227,9 +228,10 @@ TEST_F(NodeHostTest, RejectsReplayedInitiationAfterRestart) {
   run_for(1s);
   ASSERT_FALSE(captured.empty());
   alice->host->down = hub_->host->down = true;
-  const auto restart = [&](const ByteVector& handshakes) {
+  const auto saved = PersistentState::from_records(hub_->disk);
+  const auto restart = [&](const StoredRecords& handshakes) {
     responses = 0;
-    const PersistentState stored{.pins = hub_->disk["pins"], .handshakes = handshakes};
+    const PersistentState stored{.pins = saved.pins, .handshakes = handshakes};
     const auto hub = start_hub(identity_, 2, stored);
     const ByteVector replay = captured;  // copy, since `tap` overwrites `captured`
     wire_.send(alice->host->endpoint, kHubEndpoint, replay);
@@ -237,7 +239,7 @@ TEST_F(NodeHostTest, RejectsReplayedInitiationAfterRestart) {
     hub->host->down = true;
     return responses;
   };
-  EXPECT_EQ(restart(hub_->disk["handshakes"]), 0);
+  EXPECT_EQ(restart(saved.handshakes), 0);
   EXPECT_EQ(restart({}), 1);  // control: no persisted history
 }
 

@@ -10,7 +10,9 @@ TEST_F(NodeTest, RemembersMovedHubAcrossRestart) {
   const Endpoint endpoint = next_endpoint();
   auto alice = start(config, identity.clone(), endpoint, 5);
   const auto is_registered = [&] { return alice->node->hub_client().has_online_hub(); };
-  ASSERT_TRUE(wire_.run(3s, [&] { return is_registered() && hub_->disk.contains("peers"); }));
+  ASSERT_TRUE(wire_.run(3s, [&] {
+    return is_registered() && !PersistentState::from_records(hub_->disk).registrations.empty();
+  }));
   hub_->host->down = true;
 
   const auto stored = PersistentState::from_records(hub_->disk);
@@ -25,7 +27,7 @@ TEST_F(NodeTest, RemembersMovedHubAcrossRestart) {
   ASSERT_TRUE(wire_.run(60s, [&] { return !sees_online(*hub_, "alice"); }));
   PersistentState saved;
   saved.hubs = alice->disk["hubs"];
-  saved.handshakes = alice->disk["handshakes"];
+  saved.handshakes = PersistentState::from_records(alice->disk).handshakes;
   const Endpoint elsewhere = next_endpoint();
   alice = start(config, identity.clone(), elsewhere, 6, saved);
   EXPECT_TRUE(wire_.run(10s, [&] { return sees_online(*hub_, "alice"); }));
@@ -46,7 +48,7 @@ class MovedHubTest : public NodeTest {
     Config config = hub_->config;
     config.hub->public_endpoint = kNewEndpoint;
     auto stored = PersistentState::from_records(hub_->disk);
-    stored.peers.clear();
+    stored.registrations.clear();
     hub_ = start(std::move(config), identity_.clone(), kNewEndpoint, 2, stored);
   }
   bool has_direct_path(TestNode& from, const std::string& to) {

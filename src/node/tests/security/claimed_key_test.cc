@@ -46,7 +46,7 @@ class ClaimedKey : public NodeTest {
   // Restarts the hub from its persisted state.
   void restart_hub() {
     PersistentState stored = PersistentState::from_records(hub_->disk);
-    stored.peers.clear();
+    stored.registrations.clear();
     hub_->host->down = true;
     previous_hub_ = hub_;
     hub_ = start_hub(identity_, 100, stored);

@@ -99,7 +99,7 @@ TEST_F(IncarnationTest, ReconnectsWithLowerEpoch) {
   ASSERT_TRUE(wire_.run(2s, [&] { return online(*first); }));
   run_for(11s);
   PersistentState stored;
-  stored.handshakes = first->disk["handshakes"];
+  stored.handshakes = PersistentState::from_records(first->disk).handshakes;
   first->host->down = true;
   const auto second = start(config_, alice_identity_.clone(), at_, 1, stored);
   EXPECT_TRUE(wire_.run(2s, [&] { return online(*second); }));
@@ -203,7 +203,9 @@ TEST_F(IncarnationTest, CloneWithoutHubGetsPeerSessionOnlyAfterOriginalDies) {
 // The clone contacts its cached peers.
 TEST_F(IncarnationTest, ClonedHubDoesNotCapturePeers) {
   const auto alice = start_alice(at_);
-  ASSERT_TRUE(wire_.run(2s, [&] { return online(*alice) && hub_->disk.contains("peers"); }));
+  ASSERT_TRUE(wire_.run(2s, [&] {
+    return online(*alice) && !PersistentState::from_records(hub_->disk).registrations.empty();
+  }));
   run_for(3s);
   PersistentState stored;
   stored.peers = hub_->disk["peers"];

@@ -165,7 +165,8 @@ RegisteredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socke
       const auto* request = std::get_if<node::StoreRequest>(&event);
       if (!request) return;
       hub.handle_stored(request->ticket);
-      if (request->name == "peers") out = parse_first_peer(request->bytes);
+      if (request->name.starts_with(node::kRegistrationRowPrefix))
+        out = parse_first_peer(request->bytes);
     });
     outbox.flush();
     std::this_thread::sleep_for(1ms);
