@@ -21,6 +21,7 @@ struct PeerRecord {
   SharedBytes chain;  // the encoded certificate
   bool is_ephemeral = false;
   bool is_name_approved = false;  // see Authority::is_name_approved()
+  bool is_retagged = false;       // an admin has changed its tags, or those of a predecessor
   bool is_verified = true;        // see AdmissionPolicy::admit_listed()
   std::vector<Id> former_ids;     // of the nodes that it replaced
 

@@ -73,6 +73,7 @@ PeerRecord TrustStore::describe(const records::Membership& membership) const {
   out.identity_key = membership.grant().enrollment.identity;
   out.addresses = {membership.grant().ipv4, membership.ipv6()};
   out.tags = authority_.tags_of(membership);
+  out.is_retagged = is_retagged(out.provenance);
   out.owner = authority_.tenure_of(out.provenance).owner.name;
   out.enrolled_at = membership.grant().enrolled_at;
   out.not_after = membership.not_after();
@@ -87,6 +88,22 @@ PeerRecord TrustStore::describe(const records::Certificate& certificate, SharedB
   out.serial = certificate.sequence;
   out.chain = std::move(chain);
   return out;
+}
+
+bool TrustStore::is_retagged(const records::Provenance& from) const {
+  const auto has_changes = [&](const Id& id) {
+    return !authority_.all<records::Tagging>(id).empty();
+  };
+  return has_changes(from.id) || std::ranges::any_of(from.predecessors, has_changes);
+}
+
+bool TrustStore::may_be_outdated(const PeerRecord& record) const {
+  const records::Provenance& from = record.provenance;
+  // Only the certificate has the tags that the changes apply to.
+  if (record.is_retagged || is_retagged(from)) return true;
+  return record.name != authority_.assigned_name(record.id).value_or(record.enrolled_name) ||
+         record.is_name_approved != authority_.is_name_approved(from) ||
+         record.owner != authority_.tenure_of(from).owner.name;
 }
 
 std::optional<PeerRecord> TrustStore::find_enrolled(const Id& id) const {

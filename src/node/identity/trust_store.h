@@ -44,6 +44,8 @@ class TrustStore {
   // Applies the current name and tags. Checks nothing.
   PeerRecord describe(const records::Membership& membership) const;
   PeerRecord describe(const records::Certificate& certificate, SharedBytes chain) const;
+  // Returns true if describe() may now yield another record. Does not parse the certificate.
+  bool may_be_outdated(const PeerRecord& record) const;
   // Describes a node that may be offline, from its lease. Ignores the expiry, but not a revocation.
   std::optional<PeerRecord> find_enrolled(const Id& id) const;
   // When the node loses access, unless an admin extends it. Far in the future if it has no end
@@ -57,6 +59,8 @@ class TrustStore {
   std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;
 
  private:
+  bool is_retagged(const records::Provenance& from) const;
+
   records::Authority authority_;
   Pins pins_;
 };

@@ -9,13 +9,8 @@ void Evictor::handle_trust_changed(Instant now) {
   (void)trust_.pins().claim(self_);
   std::vector<Id> removed;
   for (const auto& [id, peer] : directory_.peers()) {
-    PeerRecord record = trust_.describe(*trust_.parse(peer.record.chain), peer.record.chain);
-    record.is_verified = peer.record.is_verified;
-    if (record != peer.record) {
-      nodes_.set_record(record);
-      emit(PeerChanged{id});
-    }
-    const auto rejection = trust_.check(record, wall(now));
+    if (trust_.may_be_outdated(peer.record)) update_record(peer.record);
+    const auto rejection = trust_.check(peer.record, wall(now));
     if (rejection && rejection->code != RejectCode::kCertificateExpired) removed.push_back(id);
   }
   revalidate_sessions(now);
@@ -26,6 +21,14 @@ void Evictor::handle_trust_changed(Instant now) {
   }
   for (const auto& [id, peer] : directory_.peers()) admission_.track_end(peer.record);
   out_.forwarding_changed();
+}
+
+void Evictor::update_record(const PeerRecord& before) {
+  PeerRecord record = trust_.describe(*trust_.parse(before.chain), before.chain);
+  record.is_verified = before.is_verified;
+  if (record == before) return;
+  nodes_.set_record(record);
+  emit(PeerChanged{record.id});
 }
 
 void Evictor::revalidate_sessions(Instant now) {

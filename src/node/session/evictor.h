@@ -28,6 +28,7 @@ class Evictor : Component {
   void evict_disallowed(Instant now);
 
  private:
+  void update_record(const PeerRecord& before);
   void revalidate_sessions(Instant now);
   void send_final_rejection(Instant now, Session& session, wire::RejectCode code,
                             std::string_view text);
