@@ -125,9 +125,12 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
     if (out.size() < kPeerRelaysMax) add(id);
   }
   std::ranges::for_each(order, add);
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (online >= kPeersMin) break;
-    add(id);
+  // Each node takes its successors by Id, so that no peer is dialed by all.
+  const std::map<Id, Peer>& peers = directory_.peers();
+  auto next = peers.upper_bound(self_.id);
+  for (std::size_t i = 0; i < peers.size() && online < kPeersMin; ++i, ++next) {
+    if (next == peers.end()) next = peers.begin();
+    add(next->first);
   }
   return out;
 }

@@ -64,6 +64,20 @@ class WithoutHubsTest : public NodeTest {
   std::uint64_t epoch_ = 5;
 };
 
+TEST_F(WithoutHubsTest, NoMemberIsInEveryPeerCache) {
+  std::vector<Member> members;
+  while (members.size() < PeerCache::kPeersMin + 6)
+    members.push_back(join_and_start("m" + std::to_string(members.size())));
+  run(2 * PeerCache::kFirstRefreshDelay);
+  std::map<Endpoint, std::size_t> dialers;
+  for (const Member& member : members) {
+    for (const StoredPeer& peer : parse_stored_peers(member->disk["peers"]))
+      ++dialers[peer.endpoint];
+  }
+  EXPECT_EQ(dialers.size(), members.size());
+  for (const auto& [endpoint, count] : dialers) EXPECT_EQ(count, PeerCache::kPeersMin);
+}
+
 TEST_F(WithoutHubsTest, MembersThatNeverMetConnectAtNewAddresses) {
   Member &alice = add("alice"), &bob = add("bob");
   EXPECT_TRUE(beacons_.empty());
