@@ -59,7 +59,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       health_(state_.context()),
       routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
       connector_(state_.context()),
-      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
+      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_,
+                     sources_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
@@ -162,11 +163,11 @@ void Node::leave(Instant now) {
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
-  if (is_hub()) hub_.store_sightings(now);
+  if (is_hub()) hub_.store_all_sightings(now);
   peer_cache_.save();
   directory_client_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
-  if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
+  if (state_.handshakes.take_dirty()) state_.out.store(state_.handshakes.take_unsaved());
 }
 
 // --- Driver API
@@ -213,6 +214,7 @@ void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
+  state_.out.forwarding_changed();  // the source addresses
   hub_client_.refresh_endpoints(now);
   paths_.refresh_all(now);
 }

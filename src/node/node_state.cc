@@ -23,7 +23,6 @@ wireguard::Config device_config(const Config& config, const HandshakeHistory& hi
   wireguard::Config out;
   out.last_timestamp_sent = skip_unsaved(history.last_sent(), wall);
   out.rekey_after_time = config.rekey_after;
-  if (config.forwarding_threads) out.sweep_interval = 1s;
   if (config.rekey_after < out.reject_after_time / 2) {
     out.reject_after_time = std::max(3 * config.rekey_after / 2, config.rekey_after + 10s);
   }
@@ -42,11 +41,11 @@ NodeState::NodeState(Config node_config, LocalIdentity local_identity,
       out(config.forwarding_threads),
       directory(config.network_name, identity.network),
       trust(identity.network, identity.id(), identity.uses_shared_secret()),
-      handshakes(HandshakeHistory::parse(stored.handshakes).value_or(HandshakeHistory())),
+      handshakes(stored.handshakes),
       device(device_config(config, handshakes, wall), identity.session.clone(), rng.fork("wg"), now,
              wall),
       sessions(epoch) {
-  if (auto pins = Pins::parse(stored.pins)) trust.pins() = *std::move(pins);
+  trust.pins().load(stored.pins);
   trust.authority().load(stored.records);
   // The certificate may have expired, or the clock may be wrong. Renewal and the hub diagnosis
   // deal with that.

@@ -358,7 +358,6 @@ void DirectoryClient::evict(const Id& id) {
   if (!directory_.find(id)->record.is_verified) pins_.release(id);
   mutable_directory_.remove(id);
   emit(PeerChanged{id});
-  out_.forwarding_changed();
 }
 
 // --- Timers

@@ -302,7 +302,6 @@ void DirectoryClient::set_hub_entry(Instant now, const Id& hub, const Peer& peer
       opener_->ensure_session(now, id);
   }
   emit(PeerChanged{id});
-  out_.forwarding_changed();
 }
 
 void DirectoryClient::remove_hub_entry(Instant now, const Id& hub, const Id& id) {
@@ -318,7 +317,6 @@ void DirectoryClient::remove_hub_entry(Instant now, const Id& hub, const Id& id)
       opener_->ensure_session(now, id);
   }
   emit(PeerChanged{id});
-  out_.forwarding_changed();
 }
 
 std::pair<Id, const Listing*> DirectoryClient::find_online(const Id& id) const {
