@@ -25,10 +25,6 @@ class FlatSet {
     const auto it = std::ranges::lower_bound(items_, item);
     if (it != items_.end() && *it == item) items_.erase(it);
   }
-  // Removes the `count` smallest items and frees their memory.
-  void erase_first(std::size_t count) {
-    items_ = std::vector<T>(items_.begin() + static_cast<std::ptrdiff_t>(count), items_.end());
-  }
 
   auto begin() const { return items_.begin(); }
   auto end() const { return items_.end(); }

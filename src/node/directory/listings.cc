@@ -258,6 +258,7 @@ const Peer* DirectoryClient::admit(Instant now, const Id& hub, const Id& id,
   if (Session* session = find(id); session && session->key != record->session_key)
     session_control_->apply_key_rotation(now, *session, *record);
   mutable_directory_.set_record(*record);
+  out_.forwarding_changed(id);
   // The peer may have connected before its entry arrived. Bind that session now so that messages
   // need not wait for HELLO.
   const auto handle = device_.find_peer(record->session_key);
