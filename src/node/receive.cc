@@ -316,11 +316,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       return handle_stream_events(now, session);
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
-      if (const RegisteredNode* node = hub_.find_registered(*session.id)) {
-        const auto before = paths_.rtt(session);
+      if (const RegisteredNode* node = hub_.find_registered(*session.id))
         paths_.handle_link_reports(session, node->links);
-        link_repair_.handle_rtt_change(session, before, paths_.rtt(session));
-      }
       return;
     case FrameType::kRegistered:
       if (const auto message = state_.out.parsed(wire::parse_registered(body))) {

@@ -229,6 +229,7 @@ void Node::schedule_session(Instant now, Session& session) {
   observers_.review(now, session);
   port_searches_.review(now, session);
   trials_.review(now, session);
+  table_builder_.review(session);
   messaging_.update_peer_timeout(now, session);
   if (session.last_used > now - 1s && session.messages.has_unacknowledged()) {
     state_.idle.record_use(now);  // messages are in flight

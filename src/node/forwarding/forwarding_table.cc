@@ -52,6 +52,10 @@ bool ForwardingTableBuilder::is_reachable(const Peer& peer, const Session* sessi
          registered_->is_registered(peer.record.id);
 }
 
+bool ForwardingTableBuilder::needs_slow_path(const Session& session) const {
+  return link_repair_.needs_slow_path(session, paths_.rtt(session));
+}
+
 dataplane::Destination ForwardingTableBuilder::destination_to(const Session& session) const {
   dataplane::Destination out;
   out.peer = session.handle;
@@ -60,7 +64,7 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
   out.is_wg_client = session.has_mesh_access();
   out.mtu_bytes = paths_.mtu_to(session);
   out.mtu_is_known = paths_.mtu_is_known(session);
-  out.slow_path = link_repair_.needs_slow_path(session, paths_.rtt(session));
+  out.slow_path = needs_slow_path(session);
   if (!session.route || !session.has_key_pair || !(session.wg_client || session.is_ready()))
     return out;
   out.to = session.route->endpoint;
@@ -94,6 +98,13 @@ dataplane::Origin ForwardingTableBuilder::origin_of(const Session& session,
 }
 
 // --- Updates
+
+void ForwardingTableBuilder::review(const Session& session) {
+  const auto entries = session_entries_.find(session.handle);
+  if (entries != session_entries_.end() &&
+      entries->second.needs_slow_path != needs_slow_path(session))
+    out_.forwarding_changed(session.handle);
+}
 
 const dataplane::ForwardingTable& ForwardingTableBuilder::update(const ForwardingChanges& changes) {
   if (changes.is_all || !is_built_) {
@@ -163,10 +174,10 @@ void ForwardingTableBuilder::update_peer(const Id& id, std::set<Prefix>& stale) 
 // Adds the routes that lead to the session to `stale`.
 void ForwardingTableBuilder::update_session(wireguard::PeerHandle handle, std::set<Prefix>& stale) {
   if (const auto before = session_entries_.extract(handle)) {
-    const auto& [routes, origins, source] = before.mapped();
-    stale.insert(routes.begin(), routes.end());
-    for (const wireguard::ReceiverIndex index : origins) table_.erase_origin(index);
-    if (source) update_source(*source);
+    const SessionEntries& old = before.mapped();
+    stale.insert(old.routes.begin(), old.routes.end());
+    for (const wireguard::ReceiverIndex index : old.origins) table_.erase_origin(index);
+    if (old.source) update_source(*old.source);
   }
   const Session* session = find(handle);
   if (!session) return;
@@ -175,6 +186,7 @@ void ForwardingTableBuilder::update_session(wireguard::PeerHandle handle, std::s
     table_.set_origin(origin_of(*session, key_pair));
     entries.origins.push_back(key_pair->local_index());
   }
+  entries.needs_slow_path = needs_slow_path(*session);
   entries.source = session->udp_endpoint();
   if (entries.source) update_source(*entries.source);
 }

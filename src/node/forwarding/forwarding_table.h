@@ -29,6 +29,8 @@ class ForwardingTableBuilder : Component {
         sources_(sources) {}
 
   const dataplane::ForwardingTable& update(const ForwardingChanges& changes);
+  // Call after a session was active. Its RTT has too many sources for each to report a change.
+  void review(const Session& session);
   // Source address validation, with the table's precedence: local addresses are never allowed, then
   // certified addresses, then the longest WireGuard client prefix, then subnet routes.
   bool is_allowed_source(const Session& session, const Address& source) const;
@@ -43,6 +45,7 @@ class ForwardingTableBuilder : Component {
     std::set<Prefix> routes;
     std::vector<wireguard::ReceiverIndex> origins;
     std::optional<Endpoint> source;
+    bool needs_slow_path = false;
   };
 
   void rebuild();
@@ -55,6 +58,7 @@ class ForwardingTableBuilder : Component {
   void route_to(const Prefix& range, const Routers& routers);
   dataplane::Origin origin_of(const Session& session, wireguard::KeyPair* key_pair) const;
   bool is_reachable(const Peer& peer, const Session* session) const;
+  bool needs_slow_path(const Session& session) const;
   dataplane::Destination destination_to(const Session& session) const;
 
   Service<AdmissionPolicy> admission_;

@@ -240,6 +240,7 @@ Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>
     dialer.endpoint = dialer.endpoints.size();  // wraps to the first endpoint
     dialer.next = now;
     hub->has_key_pair = false;
+    out_.forwarding_changed(hub->handle);
     wake(*hub);
   }
   return {};

@@ -288,6 +288,7 @@ std::vector<Endpoint> HubClient::retire_key(Instant now, Session& session,
 void HubClient::handle_evicted(Instant now, Session& hub, const wire::Rejected& rejected) {
   if (!hub.hub.link) return;
   hub.hub.rejection = rejected.code;
+  out_.forwarding_changed(hub.handle);
   hub.hub.dialer->revocation_reason = rejected.text == kNodeWasRevoked ? "" : rejected.text;
   if (hub.is_to_online_hub()) mark_lost(now, hub);
   hub.hub.link->session_down();

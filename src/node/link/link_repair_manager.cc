@@ -348,12 +348,6 @@ void LinkRepairManager::handle_hello(Instant now, Session& session) {
   session.had_slow_handshake = now - session.key_pair_created >= kTunables.mode.high_rtt;
 }
 
-void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
-                                          std::optional<Nanoseconds> rtt) {
-  if (needs_slow_path(session, before) != needs_slow_path(session, rtt))
-    out_.forwarding_changed(session.handle);
-}
-
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {
   if (!session.link()) return;
   if (sessions_.egresses_over_tcp(session)) set_mode(now, session, {});

@@ -43,9 +43,6 @@ class LinkRepairManager : Component {
   void handle_route_change(Instant now, Session& session, bool is_validated);
   // Call before the HELLO is processed.
   static void handle_hello(Instant now, Session& session);
-  // A new RTT may change whether the path needs probing.
-  void handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
-                         std::optional<Nanoseconds> rtt);
   // Call when the peer restarts.
   void reset_session(Instant now, Session& session);
   // Gaps in the packet counter are not loss until `until`, because a probe took a faster path.

@@ -335,7 +335,8 @@ TEST_F(WgClientInteropTest, ForwardingTableHasClientPrefixesExceptLocalAddress) 
   EXPECT_FALSE(to->supports_frames);
   EXPECT_NE(to->key_pair, nullptr);
   EXPECT_EQ(to->to, kClientEndpoint);
-  EXPECT_EQ(table.route(*Address::parse("fd00:1::5")), to);
+  const auto* to_v6 = table.route(*Address::parse("fd00:1::5"));
+  EXPECT_TRUE(to_v6 && *to_v6 == *to);
   EXPECT_EQ(table.route(own_), nullptr);
 }
 
