@@ -382,6 +382,7 @@ void Node::records_changed(Instant now) {
       hub_client_.refresh_hubs(now);
     }
     if (changes.affects_trust || changes.has<records::Routes>()) routes_.refresh(now);
+    hub_.handle_records(now, changes);
     election_manager_.handle_records(now, changes.records);
   }
 }

@@ -5,6 +5,7 @@
 #include "node/common/route.h"
 #include "node/hub_server/registrar.h"
 #include "proto/records/codec.h"
+#include "proto/wire/identity.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
 
@@ -262,6 +263,17 @@ void Registrar::record_version(Instant now, const Id& id, std::string_view softw
 void Registrar::handle_goodbye(Instant now, const Id& id) {
   unregister(now, id);
   if (config_.hub) record_seen(now, id, now).has_stopped = true;
+}
+
+void Registrar::handle_records(Instant now, const RecordChanges& changes) {
+  for (const records::RecordPtr& record : changes.records) {
+    const auto* lease = record->get_if<records::Lease>();
+    if (!lease) continue;
+    const Id id = wire::derive_id(own_.network, lease->enrollment.role, lease->enrollment.identity);
+    if (!sightings_.contains(id) || has_lease(authority_, id)) continue;
+    unsaved_sightings_.insert(id);
+    observer_->registry_changed(now);
+  }
 }
 
 void Registrar::store_sightings() {

@@ -78,6 +78,8 @@ class Registrar final : Component, public RegisteredPeers {
   void advertise(Instant now);
   void record_version(Instant now, const Id& id, std::string_view software_version);
   void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
+  // Drops the sightings of nodes whose last lease is gone.
+  void handle_records(Instant now, const RecordChanges& changes);
   // Stores the sightings that have changed.
   void store_sightings();
   // Stores also when the registered nodes were last seen, and drops the sightings of former nodes.

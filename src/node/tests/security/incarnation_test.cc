@@ -208,7 +208,7 @@ TEST_F(IncarnationTest, ClonedHubDoesNotCapturePeers) {
   }));
   run_for(3s);
   PersistentState stored;
-  stored.peers = hub_->disk["peers"];
+  stored.registrations = PersistentState::from_records(hub_->disk).registrations;
   const Endpoint elsewhere{Address::v4(203, 0, 113, 77), kHubEndpoint.port};
   const auto copy =
       start(hub_->config, identity_.clone(), elsewhere, next_epoch({}, wall()), stored);
