@@ -17,6 +17,7 @@
 #include "io/clock.h"
 #include "io/linux/cores.h"
 #include "io/linux/privileges.h"
+#include "proto/records/codec.h"
 #include "runtime/config/ports.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/status/health.h"
@@ -25,6 +26,8 @@
 
 namespace ginnel::daemon {
 namespace {
+
+constexpr const char* kShortNamesRecord = "short-names";
 
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
@@ -282,6 +285,14 @@ void Daemon::open_names() {
   options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
+  if (const auto stored = store().get(kShortNamesRecord); stored && *stored) {
+    const auto names = records::decode<std::vector<std::string>>(**stored);
+    if (names) options.remembered.insert(names->begin(), names->end());
+  }
+  options.remember = [this](const ShortNames::NameSet& names) {
+    // After a failure, the next run checks the names again.
+    (void)store().put(kShortNamesRecord, records::encode(std::vector(names.begin(), names.end())));
+  };
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
   names_changed();
@@ -382,7 +393,7 @@ void Daemon::handle(const node::Event& event) {
       update_gateway();
     }
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
-      names_changed();
+      publish_name(changed->id);
       if (routes_) routes_->members_changed();
       if (const auto info = node().status().peer_info(io::now(), changed->id)) {
         emit_peer_events(*info);
@@ -485,10 +496,21 @@ void Daemon::publish_names() {
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
   NameTable::Sources sources = overlay_dns_.sources();
-  for (auto& [name, addresses] : sources.members) addresses = tun_->reachable(std::move(addresses));
+  for (auto& [name, member] : sources.members) member.addresses = tun_->reachable(member.addresses);
   std::erase_if(sources.overlay,
                 [&](const Prefix& range) { return tun_->reachable({range.address}).empty(); });
   names_->set(std::move(sources));
+}
+
+void Daemon::publish_name(const Id& peer) {
+  const auto changed = overlay_dns_.update_peer(peer);
+  if (!changed) return names_changed();
+  if (!names_) return;
+  for (const std::string& name : *changed) {
+    auto member = overlay_dns_.member(name);
+    if (member) member->addresses = tun_->reachable(member->addresses);
+    names_->set_member(name, std::move(member));
+  }
 }
 
 std::vector<Error> Daemon::split_dns_problems() const {

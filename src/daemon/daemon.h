@@ -123,6 +123,7 @@ class Daemon {
   Result<void, Error> activate_tun();
   void names_changed();
   void publish_names();
+  void publish_name(const Id& peer);
   void reload_on_signal();
 
   local_api::LineRing log_lines_;

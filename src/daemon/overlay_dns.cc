@@ -6,20 +6,43 @@
 
 namespace ginnel::daemon {
 
-namespace {
-
 // Hubs also know who holds the names of offline nodes, but publish only those of their peers.
-NameTable::Names collect_names(const node::Node& node) {
-  NameTable::Names out;
-  const auto add = [&](const std::string& name) {
-    if (const auto holder = node.holder_of(name)) out[name] = holder->addresses;
-  };
-  add(node.self().name);
-  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) add(peer.name);
-  return out;
+std::optional<NameTable::Member> OverlayDns::member(const std::string& name) const {
+  const node::Node& node = engine_.node();
+  const auto holder = node.holder_of(name);
+  if (!holder) return std::nullopt;
+  if (holder->id == node.self().id) return NameTable::Member{holder->addresses};
+  // In a shared-secret network, any member can sign for a name.
+  const bool has_admins = !node.authority().uses_shared_secret();
+  if (holder->id.is_nil()) return NameTable::Member{holder->addresses, !has_admins};
+  const node::Peer* peer = node.directory().find(holder->id);
+  if (!peer || !node.is_allowed(holder->id)) return std::nullopt;
+  return NameTable::Member{holder->addresses, !has_admins || !peer->record.is_name_approved};
 }
 
-}  // namespace
+void OverlayDns::invalidate() {
+  names_.reset();
+  peer_names_.clear();
+  for (const auto& [id, peer] : engine_.node().directory().peers())
+    peer_names_[id] = peer.record.name;
+}
+
+std::optional<std::set<std::string>> OverlayDns::update_peer(const Id& id) {
+  const node::Node& node = engine_.node();
+  const node::Peer* peer = node.directory().find(id);
+  const auto before = peer_names_.extract(id);
+  // The names of WireGuard clients come and go with their gateway.
+  const auto is_client = [&](const auto& entry) { return entry.second.gateway == id; };
+  if ((!peer || !before) && std::ranges::any_of(node.wg_clients().clients().all(), is_client))
+    return std::nullopt;
+  std::set<std::string> out;
+  if (before) out.insert(before.mapped());
+  if (peer) out.insert(peer_names_[id] = peer->record.name);
+  for (const std::string& name : out) {
+    if (names_) names_->set_member(name, member(name));
+  }
+  return out;
+}
 
 NameTable::Sources OverlayDns::sources() const {
   const node::Node& node = engine_.node();
@@ -27,8 +50,15 @@ NameTable::Sources OverlayDns::sources() const {
       runtime::hub_sources(engine_.config(), engine_.startup_state().identity.enrollment),
       node.authority());
   const auto proxy = engine_.proxy();
-  NameTable::Sources out{collect_names(node), node.dns(), node.local_endpoints().overlay(),
+  NameTable::Sources out{{},
+                         node.dns(),
+                         node.local_endpoints().overlay(),
                          underlay_names(hubs, proxy ? proxy->host_port : "")};
+  const auto add = [&](const std::string& name) {
+    if (auto found = member(name)) out.members[name] = *std::move(found);
+  };
+  add(node.self().name);
+  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) add(peer.name);
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);

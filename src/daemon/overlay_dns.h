@@ -18,8 +18,13 @@ class OverlayDns {
   NameTable::Sources sources() const;
   // Built on demand, and valid until invalidate(). Needs no TUN device.
   const NameTable& names() const;
-  // Call when members, the DNS settings or the configuration change.
-  void invalidate() { names_.reset(); }
+  // Call when WireGuard clients, the policy or the configuration change.
+  void invalidate();
+  // Call for PeerChanged. Returns the names that may now have another member(), or nullopt if
+  // invalidate() is needed.
+  std::optional<std::set<std::string>> update_peer(const Id& id);
+  // Returns nullopt if the name is not published.
+  std::optional<NameTable::Member> member(const std::string& name) const;
 
   // A ResolverFilter. The resolver needs a route, and the access rules must let `client` query it.
   bool may_forward(const Address& client, const Endpoint& resolver) const;
@@ -54,6 +59,7 @@ class OverlayDns {
   runtime::Engine& engine_;
   const std::unique_ptr<RouteManager>& routes_;
   mutable std::optional<NameTable> names_;
+  std::map<Id, std::string> peer_names_;             // as of the last update
   std::optional<SplitMonitor> monitor_;              // needs the engine to be open
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;

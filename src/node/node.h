@@ -186,6 +186,9 @@ class Node final : ChangeObserver,
   void handle_resume(Instant now);
   const LocalEndpoints& local_endpoints() const { return local_endpoints_; }
 
+  // Whether Config::allow permits this peer.
+  bool is_allowed(const Id& peer) const { return admission_.is_allowed(peer); }
+
   // --- Data plane API (Config::forwarding_threads)
   // In this mode handle_datagram() receives everything but data messages, with relay headers
   // stripped. KeyPairReleased is emitted once no future table references a key pair.

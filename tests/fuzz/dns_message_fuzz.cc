@@ -7,11 +7,11 @@ using namespace ginnel;
 
 static daemon::NameTable make_names() {
   daemon::NameTable::Sources sources{.overlay = {*Prefix::parse("10.66.0.0/16")}};
-  sources.members["bob"] = {*Address::parse("10.66.0.3"), *Address::parse("fd3a::3")};
+  sources.members["bob"].addresses = {*Address::parse("10.66.0.3"), *Address::parse("fd3a::3")};
   sources.settings.records["big"].resize(wire::DnsSettings::kAddressesMax);
   sources.settings.aliases["www"] = "bob";
   daemon::NameTable out("home", sources);
-  out.set_short_names({"bob"});
+  out.set_short_name("bob", true);
   return out;
 }
 

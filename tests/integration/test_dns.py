@@ -42,6 +42,7 @@ class CorporateDns:
     delay = 0.0
 
     def __init__(self):
+        self.queries = []
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("0.0.0.0", 53))
         threading.Thread(target=self.serve, daemon=True).start()
@@ -50,6 +51,7 @@ class CorporateDns:
         with contextlib.suppress(OSError):  # the test closes the socket
             while True:
                 query, client = self.socket.recvfrom(512)
+                self.queries.append(query)
                 time.sleep(self.delay)
                 self.socket.sendto(build_response(query), client)
 
@@ -58,10 +60,10 @@ def addresses_of(machine, name):
     return json.loads(machine.ginnel(name, "status", "--json"))["self"]["addresses"]
 
 
-def join(machine, name):
+def join(machine, name, *invite_options):
     token = os.path.join(machine.workdir, "token")
     with open(token, "w", encoding="utf-8") as file:
-        file.write(machine.ginnel("hub", "invite"))
+        file.write(machine.ginnel("hub", "invite", *invite_options))
     machine.ginnel(name, "join", "--no-tun", "--name", name, "--token-file", token)
     return machine.up(name)
 
@@ -107,6 +109,7 @@ def test_name_resolution(machine):
     hub = machine.up("hub")
     dns = CorporateDns()  # fails if the node occupies port 53
     peers = {name: join(machine, name) for name in ("alice", "intranet", "wpad")}
+    peers["payroll"] = join(machine, "payroll", "--name", "payroll")
     alice_addresses = addresses_of(machine, "alice")
     machine.eventually(lambda: resolve("alice") == sorted(alice_addresses), "alice resolves")
     machine.eventually(lambda: all(resolve(f"{name}.lab.ginnel.internal") ==
@@ -114,14 +117,19 @@ def test_name_resolution(machine):
                        "all fully qualified names resolve")
     assert resolve("intranet") == ["192.0.2.80"], "a peer must not shadow a corporate host"
     assert resolve("wpad") == [], "a peer must not hijack proxy discovery"
+    assert resolve("payroll") == sorted(addresses_of(machine, "payroll"))
+    assert not any(b"payroll" in query for query in dns.queries), "an assigned name needs no check"
     assert hosts().startswith(HOSTS + "# ginnel S"), "the block must follow the existing entries"
 
     machine.ginnel("hub", "config", "set", "dns.names", "off")
     assert machine.ginnel("hub", "config", "reload") == "changed dns.names"
     assert hosts() == HOSTS
+    dns.queries.clear()
     machine.ginnel("hub", "config", "set", "dns.names", "auto")
     hub.send_signal(signal.SIGHUP)
-    machine.eventually(lambda: resolve("alice") == sorted(alice_addresses), "SIGHUP enables names again")
+    machine.eventually(lambda: "alice" in hosts().split(), "SIGHUP enables names again")
+    assert resolve("alice") == sorted(alice_addresses)
+    assert not any(b"alice" in query for query in dns.queries), "a name is checked only once"
 
     machine.ginnel("hub", "down")
     assert hosts() == HOSTS, "`down` must restore the file"

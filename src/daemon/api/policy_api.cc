@@ -20,7 +20,7 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
     return settings.records.contains(name) || settings.aliases.contains(name);
   };
   std::vector<std::string> out;
-  for (const auto& [name, addresses] : sources.members) {
+  for (const auto& [name, member] : sources.members) {
     if (is_defined(name)) out.push_back(name + " hides the member of the same name");
   }
   for (const std::string& name : sources.underlay_names) {

@@ -102,6 +102,11 @@ void DnsServer::handle_datagram(const io::Received& received) {
     ++drops_.malformed;
     return;
   }
+  if (!is_prepared(*query)) {
+    if (Exchange* exchange = start_exchange(received.from))
+      exchange->waiting = to_vector(received.bytes);
+    return;
+  }
   Decision decision = decide(received.from.address, *query);
   if (decision.resolvers.empty()) {
     send(received.from, dns::write_response(*query, decision.response, dns::Transport::kUdp));
@@ -125,8 +130,8 @@ void DnsServer::accept() {
 }
 
 void DnsServer::handle_connection(Exchange& exchange) {
-  // While a query is forwarded, only errors are reported.
-  if (exchange.upstream) return close_exchange(exchange);
+  // While a query is forwarded or waiting, only errors are reported.
+  if (exchange.upstream || !exchange.waiting.empty()) return close_exchange(exchange);
   DnsSocket& connection = *exchange.connection;
   const auto request = connection.poll(dns::kQueryBytesMax);
   if (!request && request.error() == DnsSocket::Pending::kClosed) return close_exchange(exchange);
@@ -137,11 +142,29 @@ void DnsServer::handle_connection(Exchange& exchange) {
     return close_exchange(exchange);
   }
   exchange.deadline = io::now() + kIdleTimeout;
-  Decision decision = decide(exchange.client.address, *query);
-  if (decision.resolvers.empty())
-    return respond(exchange, dns::write_response(*query, decision.response, dns::Transport::kTcp));
   loop_.set_interest(connection.fd(), {});
-  forward(exchange, *query, *request, std::move(decision.resolvers));
+  if (is_prepared(*query)) return answer(exchange, *query, *request);
+  exchange.waiting = to_vector(*request);
+}
+
+bool DnsServer::is_prepared(const dns::Query& query) const {
+  return !options_.prepare || options_.prepare(query.name);
+}
+
+void DnsServer::resume() {
+  for (auto next = exchanges_.begin(); next != exchanges_.end();) {
+    Exchange& exchange = *next++;
+    const auto query = dns::parse_query(exchange.waiting);
+    if (query && is_prepared(*query)) answer(exchange, *query, std::exchange(exchange.waiting, {}));
+  }
+}
+
+void DnsServer::answer(Exchange& exchange, const dns::Query& query, ConstBytes request) {
+  Decision decision = decide(exchange.client.address, query);
+  if (!decision.resolvers.empty())
+    return forward(exchange, query, request, std::move(decision.resolvers));
+  const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
+  respond(exchange, dns::write_response(query, decision.response, transport));
 }
 
 // Uses the client's transport, so that the client handles truncation.

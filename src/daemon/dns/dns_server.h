@@ -24,6 +24,9 @@ struct DnsServerOptions {
   std::function<bool(const Address&)> may_recurse{};
   // If set, called with the name of each forwarded query to which no resolver responded.
   std::function<void(const std::string&)> on_no_response{};
+  // If set, called before `names` is asked for a name. If it returns false, the query waits for
+  // DnsServer::resume().
+  std::function<bool(const std::string&)> prepare{};
 };
 
 // Reads the servers from a file in the format of resolv.conf(5).
@@ -31,7 +34,7 @@ std::vector<Endpoint> read_resolv_conf(const char* path);
 
 class DnsServer {
  public:
-  // Limits on TCP connections and forwarded UDP queries together. More are dropped.
+  // Limits on TCP connections and unanswered UDP queries together. More are dropped.
   static constexpr std::size_t kExchangesMax = 256;
   static constexpr std::ptrdiff_t kExchangesPerClientMax = 64;
 
@@ -48,16 +51,20 @@ class DnsServer {
   ~DnsServer();
   DnsServer(const DnsServer&) = delete;
 
+  // Retries the queries that are waiting; see DnsServerOptions::prepare.
+  void resume();
+
   const Endpoint& local() const { return socket_->local(); }
   const Drops& drops() const { return drops_; }
 
  private:
-  // A forwarded UDP query, or a TCP connection, which handles one query at a time.
+  // A forwarded or waiting UDP query, or a TCP connection, which handles one query at a time.
   struct Exchange {
     Endpoint client;
     Instant deadline;
     std::optional<DnsSocket> connection{};
     std::unique_ptr<UpstreamQuery> upstream{};
+    ByteVector waiting{};  // the request
   };
   struct Decision {
     dns::Response response{};  // applies if there are no resolvers
@@ -72,6 +79,8 @@ class DnsServer {
   void accept();
   bool admit(const Address& source);
   void handle_connection(Exchange& exchange);
+  bool is_prepared(const dns::Query& query) const;
+  void answer(Exchange& exchange, const dns::Query& query, ConstBytes request);
   void forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
                std::vector<Endpoint> resolvers);
   void respond(Exchange& exchange, ConstBytes response);

@@ -37,7 +37,12 @@ class DnsServerTest : public ::testing::TestWithParam<Transport> {
                             .names = [table]() -> const NameTable& { return table; },
                             .is_client = [](const Address&) { return true; },
                             .may_forward = [this](const auto&...) { return may_forward_; },
-                            .host_resolvers = [this] { return std::vector{office_->local()}; }})
+                            .host_resolvers = [this] { return std::vector{office_->local()}; },
+                            .prepare =
+                                [this](const auto&) {
+                                  ++preparations_;
+                                  return is_prepared_;
+                                }})
         .value();
   }
   DnsSocket connect() { return DnsSocket::connect(server_->local(), GetParam()); }
@@ -62,6 +67,8 @@ class DnsServerTest : public ::testing::TestWithParam<Transport> {
   std::unique_ptr<io::EventLoop> loop_ = io::EventLoop::make().value();
   std::unique_ptr<DnsServer> office_, server_;
   bool may_forward_ = true;
+  bool is_prepared_ = true;
+  int preparations_ = 0;
 };
 class DnsServerUdpTest : public DnsServerTest {};
 class DnsServerTcpTest : public DnsServerTest {};
@@ -72,6 +79,23 @@ INSTANTIATE_TEST_SUITE_P(, DnsServerTcpTest, ::testing::Values(Transport::kTcp))
 TEST_P(DnsServerTest, AnswersAndForwards) {
   EXPECT_TRUE(ask(kOwnQuery).ends_with("0a420003"));
   EXPECT_TRUE(ask(kCorpQuery).ends_with("0a010009"));
+}
+
+TEST_P(DnsServerTest, QueryWaitsUntilItsNameIsPrepared) {
+  is_prepared_ = false;
+  DnsSocket client = connect();
+  client.queue(from_hex(kOwnQuery).value());
+  while (preparations_ == 0) {
+    ASSERT_FALSE(client.poll(dns::kMessageBytesMax));
+    loop_->run_once(1ms);
+  }
+  server_->resume();
+  loop_->run_once(1ms);
+  EXPECT_FALSE(client.poll(dns::kMessageBytesMax));
+  is_prepared_ = true;
+  server_->resume();
+  EXPECT_TRUE(receive(client).ends_with("0a420003"));
+  EXPECT_TRUE(ask(client, kCorpQuery).ends_with("0a010009"));
 }
 
 TEST_P(DnsServerTest, SplitDomainNeverFallsBackToHostResolvers) {

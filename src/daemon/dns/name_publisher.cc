@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/peer_spec.h"
+#include "base/token_bucket.h"
 #include "daemon/dns/hosts_text.h"
 #include "io/clock.h"
 #include "io/file.h"
@@ -17,6 +18,8 @@ constexpr Nanoseconds kDebounceDelay = 200ms;
 constexpr Nanoseconds kRestartGrace = 5s;
 // Periodic fallback in case the D-Bus connection has failed.
 constexpr Nanoseconds kReconcileInterval = 60s;
+// Each write of /etc/hosts covers all names.
+constexpr TokenBucket kPublishLimit{16, 2s};
 // The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
 constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.conf";
 
@@ -38,8 +41,14 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       options_(options),
       notify_(std::move(notify)),
       reconciler_("peer names"),
-      short_names_(loop, [this] { publish(); }),
       table_(options.network, {}),
+      short_names_(
+          loop,
+          [this] {
+            if (server_) server_->resume();
+            schedule_publish();
+          },
+          std::bind_front(query_resolver, table_.search_domain()), options.remembered),
       probe_(loop,
              [this] {
                if (!resolved_was_down_) schedule_reconcile();
@@ -47,6 +56,10 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       settings_probe_(loop, [] {}) {
   probe_.set_names({{options.name + "." + table_.domain(), options.addresses}});
   alarm_ = loop_.add_alarm([this] { reconcile(); });
+  publish_alarm_ = loop_.add_alarm([this] {
+    kPublishLimit.try_consume(io::now(), publish_bucket_);
+    publish();
+  });
   open_resolved();
   if (!resolved_) open_hosts();
   loop_.set(alarm_, io::now() + kReconcileInterval);
@@ -56,6 +69,7 @@ NamePublisher::~NamePublisher() {
   if (resolved_) loop_.unwatch(resolved_->fd());
   if (hosts_watch_) loop_.unwatch(hosts_watch_->fd());
   loop_.remove(alarm_);
+  loop_.remove(publish_alarm_);
 }
 
 void NamePublisher::open_resolved() {
@@ -71,7 +85,8 @@ void NamePublisher::open_resolved() {
                               .is_client = [own](const Address& source) { return source == own; },
                               .may_forward = options_.may_forward,
                               .host_resolvers = [] { return read_resolv_conf(kUplinkResolvConf); },
-                              .on_no_response = options_.on_no_response});
+                              .on_no_response = options_.on_no_response,
+                              .prepare = std::bind_front(&NamePublisher::prepare, this)});
   if (!server) return warn(server.error());
   if (const auto done = set_link(*resolved, **server); !done) return warn(done.error());
   resolved_ = std::move(resolved);
@@ -103,8 +118,6 @@ void NamePublisher::set(NameTable::Sources sources) {
   if (hosts_ && !split_domains_.empty() && !had_split_domains)
     spdlog::warn("names: {}", kNoSplitDnsInHosts);
   const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
-  names_ = table_.names();
-  std::erase_if(names_, [](const auto& entry) { return wire::is_absolute_name(entry.first); });
   if (resolved_ && table_.routing_domains() != before.routing_domains()) {
     warn_on_error(set_link(*resolved_, *server_));
     schedule_reconcile();
@@ -112,21 +125,54 @@ void NamePublisher::set(NameTable::Sources sources) {
   publish();
 }
 
+void NamePublisher::set_member(const std::string& name, std::optional<NameTable::Member> member) {
+  if (table_.set_member(name, std::move(member))) schedule_publish();
+}
+
 bool NamePublisher::is_published(std::string_view name) {
-  if (!short_names_.is_checked(name)) return false;
-  publish();  // apply any lookups that just completed
+  publish();  // applies what is scheduled, and starts the checks for it
+  if (hosts_ && short_names_.is_pending(name)) return false;
   if (name.empty()) return true;
   const bool is_written = !hosts_ || (written_ && write_error_.empty());
-  return names_.contains(name) && is_written && is_intact();
+  return table_.names().contains(name) && is_written && is_intact();
+}
+
+void NamePublisher::schedule_publish() {
+  loop_.set(publish_alarm_, std::max(io::now(), kPublishLimit.next_allowed(publish_bucket_)));
 }
 
 void NamePublisher::publish() {
-  std::set<std::string> short_names = short_names_.available(names_);
-  for (const std::string& taken : names_in_hosts(read_system_file(kHostsPath), short_names))
-    short_names.erase(taken);
-  table_.set_short_names(short_names);
-  if (hosts_) write_hosts(short_names);
+  if (hosts_) write_hosts(select_short_names());
   settings_probe_.set_names(table_.check_names(resolved_ != nullptr));
+}
+
+// Decides on a short name when systemd-resolved asks for it.
+bool NamePublisher::prepare(const std::string& name) {
+  const auto label = table_.short_label(name);
+  if (!label) return true;
+  const bool is_in_hosts = !names_in_hosts(read_system_file(kHostsPath), {*label}).empty();
+  const std::optional<bool> is_available =
+      is_in_hosts ? false : short_names_.check(*label, table_.names().at(*label));
+  table_.set_short_name(*label, is_available.value_or(false));
+  return is_available.has_value();
+}
+
+ShortNames::NameSet NamePublisher::select_short_names() {
+  const bool had_all_checked = short_names_.unchecked() == 0;
+  ShortNames::NameSet out = short_names_.select(table_);
+  if (had_all_checked && short_names_.unchecked() > 0) {
+    spdlog::warn(
+        "names: more than {} members have chosen their own names, so new ones resolve only as "
+        "NAME.{}; install systemd-resolved, or assign names with `ginnel invite --name`",
+        ShortNames::kSelfChosenMax, table_.domain());
+  }
+  if (!short_names_.is_pending() && options_.remembered != short_names_.remembered()) {
+    options_.remembered = short_names_.remembered();
+    options_.remember(options_.remembered);
+  }
+  for (const std::string& taken : names_in_hosts(read_system_file(kHostsPath), out))
+    out.erase(taken);
+  return out;
 }
 
 // A reverse lookup returns the first line with the address.

@@ -29,6 +29,9 @@ struct NamePublisherOptions {
   std::string name;  // of this node
   ResolverFilter may_forward;
   std::function<void(const std::string&)> on_no_response;  // see DnsServerOptions
+  // Keep ShortNames::remembered() across restarts.
+  ShortNames::NameSet remembered;
+  std::function<void(const ShortNames::NameSet&)> remember;
 };
 
 class NamePublisher {
@@ -40,6 +43,7 @@ class NamePublisher {
   NamePublisher(const NamePublisher&) = delete;
 
   void set(NameTable::Sources sources);
+  void set_member(const std::string& name, std::optional<NameTable::Member> member);
   bool uses_hosts_file() const { return hosts_.has_value(); }
   // Returns true once `name` resolves, also in its short form unless that is taken. If `name` is
   // empty, returns true once all short forms have been checked.
@@ -63,6 +67,9 @@ class NamePublisher {
   void open_hosts();
   Result<void, Error> set_link(SplitDns& resolved, const DnsServer& server) const;
   void publish();
+  void schedule_publish();
+  bool prepare(const std::string& name);
+  ShortNames::NameSet select_short_names();
   void write_hosts(const std::set<std::string>& short_names);
   void handle_write_result(const Result<void, Error>& done);
   void schedule_reconcile();
@@ -74,11 +81,10 @@ class NamePublisher {
   NamePublisherOptions options_;
   Notify notify_;
   Reconciler reconciler_;
-  ShortNames short_names_;
   NameTable table_;
+  ShortNames short_names_;
   ResolverProbe probe_;  // for this node's name
   ResolverProbe settings_probe_;
-  NameTable::Names names_;  // the candidates for short names
   decltype(wire::DnsSettings::split) split_domains_;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_
   std::unique_ptr<SplitDns> resolved_;  // null when using /etc/hosts
@@ -89,6 +95,8 @@ class NamePublisher {
   std::string write_error_;
   io::Alarm alarm_;
   bool reconcile_pending_ = false;
+  io::Alarm publish_alarm_;
+  Instant publish_bucket_;
 };
 
 }  // namespace ginnel::daemon

@@ -48,15 +48,8 @@ NameTable::NameTable(std::string_view network, Sources sources)
   for (const Prefix& range : sources.overlay) {
     for (std::string& zone : reverse_zones(range)) reverse_zones_.push_back(std::move(zone));
   }
-  for (auto& [member, own] : sources.members) {
-    // Members choose their names, so they must not displace the administrator's.
-    const std::string name = wire::canonical_dns_name(member);
-    if (settings_.records.contains(name) || settings_.aliases.contains(name)) continue;
-    if (!wire::is_valid_name(name)) continue;
-    for (const Address& address : own) pointers_.try_emplace(reverse_name(address), name);
-    names_[name] = std::move(own);
-  }
   add_records();
+  for (auto& [name, member] : sources.members) set_member(name, std::move(member));
   add_aliases();
   for (const auto& [domain, resolvers] : settings_.split) {
     // The address is for documentation (RFC 5737). Reverse zones have no addresses.
@@ -65,12 +58,61 @@ NameTable::NameTable(std::string_view network, Sources sources)
   }
 }
 
+bool NameTable::set_member(const std::string& member_name, std::optional<Member> member) {
+  // Members choose their names, so they must not displace the administrator's.
+  const std::string name = wire::canonical_dns_name(member_name);
+  if (settings_.records.contains(name) || settings_.aliases.contains(name)) return false;
+  if (!wire::is_valid_name(name)) return false;
+  const auto before = names_.find(name);
+  if (before == names_.end() && !member) return false;
+  if (before != names_.end()) {
+    const bool is_same = member && member->addresses == before->second &&
+                         member->is_self_chosen == self_chosen_.contains(name);
+    if (is_same) return false;
+    remove_member(name);
+  }
+  if (!member) return true;
+  for (const Address& address : member->addresses) pointers_[reverse_name(address)] = name;
+  if (member->is_self_chosen) self_chosen_.insert(name);
+  for (const auto& [alias, target] : settings_.aliases) {
+    if (target == name) names_[alias] = member->addresses;
+  }
+  names_[name] = std::move(member->addresses);
+  return true;
+}
+
+void NameTable::remove_member(const std::string& name) {
+  for (const Address& address : names_.at(name)) {
+    if (is_primary_name(name, address)) pointers_.erase(reverse_name(address));
+  }
+  for (const auto& [alias, target] : settings_.aliases) {
+    if (target == name) names_.erase(alias);
+  }
+  names_.erase(name);
+  self_chosen_.erase(name);
+  short_names_.erase(name);
+  add_records();  // one of them may have the same address
+}
+
+void NameTable::set_short_name(const std::string& label, bool is_available) {
+  short_names_.erase(label);
+  if (is_available) short_names_.insert(label);
+}
+
+std::optional<std::string> NameTable::short_label(const std::string& name) const {
+  std::string label = name.substr(0, name.find('.'));
+  if (parent_domain(name) != search_domain() || !names_.contains(label)) return std::nullopt;
+  return label;
+}
+
 NameTable::Names NameTable::check_names(bool includes_split) const {
   Names out = includes_split ? split_checks_ : Names();
-  for (const auto& [name, own] : names_) {
-    const bool is_custom = settings_.records.contains(name) || settings_.aliases.contains(name);
-    if (is_custom && !own.empty()) out[full_name(name)] = own;
-  }
+  const auto add = [&](const std::string& name) {
+    const auto found = names_.find(name);
+    if (found != names_.end() && !found->second.empty()) out[full_name(name)] = found->second;
+  };
+  for (const auto& [name, own] : settings_.records) add(name);
+  for (const auto& [name, target] : settings_.aliases) add(name);
   return out;
 }
 

@@ -16,8 +16,12 @@ class NameTable {
   // The limit of systemd-resolved is 256 per link, including the search domain.
   static constexpr std::size_t kRoutingDomainsMax = 255;
 
+  struct Member {
+    std::vector<Address> addresses;
+    bool is_self_chosen = false;  // no admin has assigned the name
+  };
   struct Sources {
-    Names members{};
+    wire::DnsSettings::ByName<Member> members{};
     wire::DnsSettings settings{};
     std::vector<Prefix> overlay{};
     // The node needs these to connect, so the settings do not apply to them.
@@ -26,8 +30,10 @@ class NameTable {
 
   NameTable(std::string_view network, Sources sources);
 
-  // These names also resolve under search_domain().
-  void set_short_names(std::set<std::string> labels) { short_names_ = std::move(labels); }
+  // Adds, replaces or, given nullopt, removes a member. Returns true if names() has changed.
+  bool set_member(const std::string& member_name, std::optional<Member> member);
+  // Sets whether a key of names() also resolves under search_domain().
+  void set_short_name(const std::string& label, bool is_available);
 
   // "home.ginnel.internal"
   const std::string& domain() const { return domain_; }
@@ -40,6 +46,10 @@ class NameTable {
 
   // Members, records, and the aliases whose target exists.
   const Names& names() const { return names_; }
+  // The keys of names() that members have chosen for themselves.
+  const std::set<std::string>& self_chosen() const { return self_chosen_; }
+  // If `name` is a key of names() under search_domain(), returns that key.
+  std::optional<std::string> short_label(const std::string& name) const;
   // Accepts what a user would type: a short or full name in any case. Empty if it is unknown.
   std::vector<Address> addresses(std::string_view name) const;
   // Returns true if a reverse lookup of `address` yields this key of names().
@@ -54,6 +64,7 @@ class NameTable {
   std::vector<Endpoint> split_resolvers(const std::string& name) const;
 
  private:
+  void remove_member(const std::string& name);
   void add_records();
   void add_aliases();
   std::string full_name(const std::string& name) const;
@@ -66,6 +77,7 @@ class NameTable {
   Names names_;
   Names split_checks_;
   std::set<std::string> underlay_names_;
+  std::set<std::string> self_chosen_;
   std::set<std::string> short_names_;
   std::vector<std::string> reverse_zones_;       // of the overlay
   std::map<std::string, std::string> pointers_;  // from reverse names to keys of names_

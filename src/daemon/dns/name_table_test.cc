@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/rng.h"
+
 namespace ginnel::daemon {
 namespace {
 
@@ -9,9 +11,9 @@ NameTable::Sources test_sources() {
   NameTable::Sources out{
       .overlay = {*Prefix::parse("10.66.0.0/23"), *Prefix::parse("fd3a:12::/32")},
       .underlay_names = {"VPN.corp.example"}};
-  out.members = {{"Bob", {Address::v4(10, 66, 0, 3)}},
-                 {"wpad", {Address::v4(10, 66, 0, 4)}},
-                 {"wiki", {Address::v4(10, 66, 0, 5)}}};
+  out.members = {{"Bob", {{Address::v4(10, 66, 0, 3)}}},
+                 {"wpad", {{Address::v4(10, 66, 0, 4)}}},
+                 {"wiki", {{Address::v4(10, 66, 0, 5)}}}};
   out.settings.records = {
       {"git.corp.example", {Address::v4(10, 1, 0, 8), Address::v4(192, 0, 2, 1)}},
       {"vpn.corp.example", {Address::v4(10, 66, 0, 1)}}};
@@ -23,7 +25,7 @@ NameTable::Sources test_sources() {
 
 dns::Response resolve_name(const std::string& name) {
   NameTable names("Home", test_sources());
-  names.set_short_names({"bob"});
+  names.set_short_name("bob", true);
   return names.lookup(name).value_or(dns::Response{dns::Rcode::kRefused});
 }
 
@@ -31,6 +33,34 @@ TEST(NameTable, ResolvesKnownName) {
   const auto response = resolve_name("bob.home.ginnel.internal");
   EXPECT_EQ(response.rcode, dns::Rcode::kNoError);
   EXPECT_EQ(response.addresses, std::vector{Address::v4(10, 66, 0, 3)});
+}
+
+TEST(NameTable, ChangingMembersEqualsRebuilding) {
+  const std::vector<std::string> members{"bob", "gone", "wiki", "wpad"};
+  NameTable::Sources sources = test_sources();
+  sources.members.clear();
+  sources.settings.records["printer"] = {Address::v4(10, 66, 0, 2)};
+  NameTable table("Home", sources);
+  Rng rng = Rng::from_seed(1);
+  for (int step = 0; step < 300; ++step) {
+    const std::size_t index = rng.below(members.size());
+    const Address address =
+        Address::v4(10, 66, 0, static_cast<std::uint8_t>(2 * index + rng.below(2)));
+    std::optional<NameTable::Member> member;
+    if (rng.chance(0.7)) member = NameTable::Member{{address}, rng.chance(0.5)};
+    sources.members.erase(members[index]);
+    if (member) sources.members[members[index]] = *member;
+    table.set_member(members[index], member);
+    EXPECT_FALSE(table.set_member(members[index], member));
+
+    const NameTable rebuilt("Home", sources);
+    ASSERT_EQ(table.names(), rebuilt.names());
+    ASSERT_EQ(table.self_chosen(), rebuilt.self_chosen());
+    for (int host = 0; host < 8; ++host) {
+      const std::string reverse = std::to_string(host) + ".0.66.10.in-addr.arpa";
+      ASSERT_EQ(table.lookup(reverse)->pointer, rebuilt.lookup(reverse)->pointer);
+    }
+  }
 }
 
 TEST(NameTable, UnknownNameIsNxDomain) {

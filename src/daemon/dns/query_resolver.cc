@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <set>
 
 #include "daemon/dns/short_names.h"
@@ -16,6 +15,8 @@ namespace {
 // Per server; resolv.conf lists at most three.
 constexpr int kServerTimeoutSeconds = 1;
 constexpr std::size_t kResponseBytesMax = 4096;
+
+bool is_ginnel_name(const std::string& name) { return name.ends_with(".ginnel.internal"); }
 
 class Resolver {
  public:
@@ -28,11 +29,16 @@ class Resolver {
   }
   Resolver(const Resolver&) = delete;
 
-  // The name itself and with each search domain appended (resolv.conf(5)).
-  std::set<std::string> candidates(const std::string& name) const {
+  // The name itself and with each search domain appended (resolv.conf(5)). Of two ginnel networks,
+  // the earlier one in the list keeps a name, so that their servers never wait for each other.
+  std::set<std::string> candidates(const std::string& name, const std::string& own_domain) const {
     std::set<std::string> out{name};
-    for (const char* const* domain = state_.dnsrch; *domain != nullptr; ++domain) {
-      if (std::strcmp(*domain, ".") != 0 && **domain != '\0') out.insert(name + "." + *domain);
+    bool is_past_own = false;
+    for (const char* const* next = state_.dnsrch; *next != nullptr; ++next) {
+      const std::string domain = *next;
+      is_past_own = is_past_own || domain == own_domain;
+      if (is_past_own && is_ginnel_name(domain)) continue;
+      if (!domain.empty() && domain != ".") out.insert(name + "." + domain);
     }
     return out;
   }
@@ -75,14 +81,15 @@ NameStatus Resolver::query(const std::string& name, ns_type type, const std::vec
 
 }  // namespace
 
-NameStatus query_resolver(const std::string& name, const std::vector<Address>& own) {
+NameStatus query_resolver(const std::string& own_domain, const std::string& name,
+                          const std::vector<Address>& own) {
   Resolver resolver;
   if (!resolver.ready()) return NameStatus::kUnknown;
-  for (const std::string& candidate : resolver.candidates(name)) {
+  for (const std::string& candidate : resolver.candidates(name, own_domain)) {
     for (const ns_type type : {ns_t_a, ns_t_aaaa}) {
       const NameStatus status = resolver.query(candidate, type, own);
-      const bool is_ginnel_domain = candidate.ends_with(".ginnel.internal");
-      if (status == NameStatus::kInUse && is_ginnel_domain) return NameStatus::kOtherNetwork;
+      if (status == NameStatus::kInUse && is_ginnel_name(candidate))
+        return NameStatus::kOtherNetwork;
       if (status != NameStatus::kUnused) return status;
     }
   }

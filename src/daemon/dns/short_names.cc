@@ -2,19 +2,16 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <condition_variable>
-#include <map>
 #include <mutex>
 #include <thread>
 
+#include "io/clock.h"
 #include "io/signals_blocked.h"
 
 namespace ginnel::daemon {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 bool is_own_host_name(std::string_view name) {
   std::array<char, 256> own{};
@@ -23,118 +20,137 @@ bool is_own_host_name(std::string_view name) {
   return host.substr(0, host.find('.')) == name;
 }
 
+bool may_be_short_name(const std::string& name) {
+  return !wire::is_absolute_name(name) && !is_reserved_name(name) && !is_own_host_name(name);
+}
+
+bool is_free(NameStatus status) {
+  return status == NameStatus::kUnused || status == NameStatus::kUnknown;
+}
+
 }  // namespace
 
 struct ShortNames::Shared {
-  struct Entry {
-    bool is_free() const { return status == NameStatus::kUnused || status == NameStatus::kUnknown; }
-
-    std::vector<Address> own;
-    NameStatus status = NameStatus::kInUse;  // until checked
-    Clock::time_point due{};                 // next check
-  };
   Lookup lookup;  // immutable
+  io::EventLoop* loop = nullptr;
   std::mutex mutex;
   std::condition_variable wake;
   // The mutex guards the members below.
-  io::EventLoop* loop = nullptr;  // null once the owner is destroyed
-  std::function<void()> changed;
-  std::map<std::string, Entry> entries;
-
-  // The entry due next, or end().
-  auto next() {
-    return std::ranges::min_element(entries, {},
-                                    [](const auto& entry) { return entry.second.due; });
-  }
+  ShortNames* owner = nullptr;  // null once it is destroyed
+  NameTable::Names queue;
 };
 
-ShortNames::ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup)
-    : shared_(std::make_shared<Shared>()) {
+ShortNames::ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup,
+                       NameSet remembered)
+    : changed_(std::move(changed)),
+      remembered_(std::move(remembered)),
+      shared_(std::make_shared<Shared>()) {
   shared_->lookup = std::move(lookup);
   shared_->loop = &loop;
-  shared_->changed = std::move(changed);
+  shared_->owner = this;
   const io::SignalsBlocked blocked;
   std::thread([shared = shared_] { run(shared); }).detach();
 }
 
 ShortNames::~ShortNames() {
   const std::lock_guard lock(shared_->mutex);
-  shared_->loop = nullptr;
+  shared_->owner = nullptr;
   shared_->wake.notify_all();
 }
 
-std::set<std::string> ShortNames::available(const NameTable::Names& names) {
-  std::set<std::string> out;
-  const std::lock_guard lock(shared_->mutex);
-  std::erase_if(shared_->entries, [&](const auto& entry) { return !names.contains(entry.first); });
-  for (const auto& [name, addresses] : names) {
-    if (is_reserved_name(name) || is_own_host_name(name)) continue;
-    Shared::Entry& entry = shared_->entries[name];
-    entry.own = addresses;
-    if (entry.is_free()) out.insert(name);
+std::optional<bool> ShortNames::check(const std::string& name, const std::vector<Address>& own) {
+  if (!may_be_short_name(name)) return false;
+  const Instant now = io::now();
+  std::erase_if(checked_, [&](const auto& entry) { return entry.second.expires_at <= now; });
+  if (const auto found = checked_.find(name); found != checked_.end())
+    return is_free(found->second.status);
+  start_check(name, own);
+  return std::nullopt;
+}
+
+ShortNames::NameSet ShortNames::select(const NameTable& table) {
+  const auto is_absent = [&](const std::string& name) { return !table.names().contains(name); };
+  if (remembered_.size() > kRememberedMax) std::erase_if(remembered_, is_absent);
+  if (checked_.size() > kRememberedMax)
+    std::erase_if(checked_, [&](const auto& entry) { return is_absent(entry.first); });
+  const bool may_check = table.self_chosen().size() <= kSelfChosenMax;
+  unchecked_ = 0;
+  NameSet out;
+  for (const auto& [name, own] : table.names()) {
+    if (!may_be_short_name(name)) continue;
+    if (!table.self_chosen().contains(name) || select_self_chosen(name, own, may_check))
+      out.insert(name);
   }
+  return out;
+}
+
+bool ShortNames::select_self_chosen(const std::string& name, const std::vector<Address>& own,
+                                    bool may_check) {
+  if (remembered_.contains(name)) return true;
+  const auto found = checked_.find(name);
+  if (found == checked_.end()) {
+    if (may_check) start_check(name, own);
+    unchecked_ += !may_check;
+    return false;
+  }
+  switch (found->second.status) {
+    case NameStatus::kUnused: remembered_.insert(name); return true;
+    case NameStatus::kUnknown:
+      if (found->second.expires_at <= io::now()) start_check(name, own);
+      return true;
+    case NameStatus::kInUse:
+    case NameStatus::kOtherNetwork: break;  // until the next run, since a captive portal does this
+  }
+  return false;
+}
+
+bool ShortNames::is_pending(std::string_view name) const {
+  return name.empty() ? !pending_.empty() : pending_.contains(std::string(name));
+}
+
+ShortNames::NameSet ShortNames::claimed_by_other_networks() const {
+  NameSet out;
+  for (const auto& [name, result] : checked_) {
+    if (result.status == NameStatus::kOtherNetwork) out.insert(name);
+  }
+  return out;
+}
+
+void ShortNames::start_check(const std::string& name, const std::vector<Address>& own) {
+  if (!pending_.insert(name).second) return;
+  const std::lock_guard lock(shared_->mutex);
+  shared_->queue[name] = own;
   shared_->wake.notify_all();
-  return out;
 }
 
-std::set<std::string> ShortNames::claimed_by_other_networks() const {
-  std::set<std::string> out;
-  const std::lock_guard lock(shared_->mutex);
-  for (const auto& [name, entry] : shared_->entries) {
-    if (entry.status == NameStatus::kOtherNetwork) out.insert(name);
+void ShortNames::handle_results(const std::map<std::string, NameStatus>& results) {
+  for (const auto& [name, status] : results) {
+    const Nanoseconds lifetime = status == NameStatus::kUnknown ? kRetryInterval : kRecheckInterval;
+    checked_.insert_or_assign(name, Checked{status, io::now() + lifetime});
+    pending_.erase(name);
   }
-  return out;
-}
-
-bool ShortNames::is_checked(std::string_view name) const {
-  const std::lock_guard lock(shared_->mutex);
-  return std::ranges::none_of(shared_->entries, [&](const auto& entry) {
-    return (name.empty() || entry.first == name) && entry.second.due == Clock::time_point{};
-  });
+  changed_();
 }
 
 void ShortNames::run(const std::shared_ptr<Shared>& shared) {
   std::unique_lock lock(shared->mutex);
-  bool dirty = false;
-  while (shared->loop) {
-    const auto next = shared->next();
-    const bool due = next != shared->entries.end() && next->second.due <= Clock::now();
-    if (!due) {
-      // Notify once per batch of lookups.
-      if (std::exchange(dirty, false)) {
-        shared->loop->post([weak = std::weak_ptr(shared)] {
-          const auto alive = weak.lock();
-          if (alive && alive->loop) alive->changed();
-        });
-      }
-      if (next == shared->entries.end()) {
-        shared->wake.wait(lock);
-      } else {
-        // A copy, because the entry may be erased during the wait.
-        const auto deadline = next->second.due;
-        shared->wake.wait_until(lock, deadline);
-      }
-      continue;
-    }
-    const std::string name = next->first;
-    const std::vector<Address> own = next->second.own;
+  while (true) {
+    shared->wake.wait(lock, [&] { return !shared->owner || !shared->queue.empty(); });
+    if (!shared->owner) return;
+    const auto next = shared->queue.extract(shared->queue.begin());
     lock.unlock();
-    const NameStatus status = shared->lookup(name, own);
+    const NameStatus status = shared->lookup(next.key(), next.mapped());
     lock.lock();
-    const auto set = [&](Shared::Entry& entry) {
-      // The first network to claim a short name keeps it.
-      const bool keep_claim = entry.is_free() && status == NameStatus::kOtherNetwork;
-      dirty = dirty || (!keep_claim && entry.status != status);
-      if (!keep_claim) entry.status = status;
-      entry.due =
-          Clock::now() + (status == NameStatus::kUnknown ? kRetryInterval : kRecheckInterval);
-    };
-    if (const auto it = shared->entries.find(name); it != shared->entries.end()) set(it->second);
-    if (status != NameStatus::kUnknown) continue;
-    // DNS is down and each lookup takes seconds, so skip the other names.
-    for (auto& entry : shared->entries) {
-      if (entry.second.due <= Clock::now()) set(entry.second);
+    if (!shared->owner) return;
+    std::map<std::string, NameStatus> results{{next.key(), status}};
+    if (status == NameStatus::kUnknown) {
+      // DNS is down and each lookup takes seconds, so skip the other names.
+      for (const auto& [name, own] : std::exchange(shared->queue, {})) results[name] = status;
     }
+    // Only the loop's thread changes `owner`.
+    shared->loop->post_unbounded([shared, results = std::move(results)] {
+      if (shared->owner) shared->owner->handle_results(results);
+    });
   }
 }
 

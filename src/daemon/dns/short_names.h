@@ -1,13 +1,14 @@
 // Decides which peers also get a short name on this host (`bob` for `bob.home.ginnel.internal`).
-// Peer names are chosen by other people, so they must never shadow an existing name.
+// Peer names are chosen by other people, so they must not shadow an existing name. But a check
+// reveals the name to the host's DNS servers, which may be a café's.
 //
-// Excluded are reserved names (`localhost`, `wpad`), the local hostname, and names that already
-// resolve, for example in corporate DNS. A background thread checks each name every
-// kRecheckInterval. If no DNS server responds, the name counts as available.
+// Reserved names (`localhost`, `wpad`) and the local hostname are always excluded. A background
+// thread checks other names. If no DNS server responds, a name counts as available for the moment.
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -25,32 +26,60 @@ enum class NameStatus : std::uint8_t {
   kOtherNetwork,  // a peer of another ginnel network on this host
   kUnknown,       // no server responded
 };
-// Looks `name` up using the servers and search domains in /etc/resolv.conf. `own` lists its overlay
-// addresses. Blocks for a few seconds at most.
-NameStatus query_resolver(const std::string& name, const std::vector<Address>& own);
+// Looks `name` up using the servers and search domains in /etc/resolv.conf, except `own_domain`.
+// `own` lists its overlay addresses. Blocks for a few seconds at most.
+NameStatus query_resolver(const std::string& own_domain, const std::string& name,
+                          const std::vector<Address>& own);
 
 class ShortNames {
  public:
   using Lookup = std::function<NameStatus(const std::string&, const std::vector<Address>&)>;
+  using NameSet = std::set<std::string>;
+  // How long check() relies on a result, and on the lack of one.
   static constexpr Nanoseconds kRecheckInterval = 600s;
   static constexpr Nanoseconds kRetryInterval = 60s;
+  // While more members than this have chosen their own names, select() checks no new ones.
+  static constexpr std::size_t kSelfChosenMax = 32;
+  // Beyond this, the names of absent members are forgotten.
+  static constexpr std::size_t kRememberedMax = 256;
 
-  // Calls `changed` when the result of available() may have changed.
-  ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup = query_resolver);
+  // `remembered` is that of an earlier run. Calls `changed` when checks have completed.
+  ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup,
+             NameSet remembered = {});
   ~ShortNames();
   ShortNames(const ShortNames&) = delete;
 
-  // Returns the names with no known conflict, and schedules checks for new ones, which are excluded
-  // until then.
-  std::set<std::string> available(const NameTable::Names& names);
-  // Returns true if `name` (or every name, if empty) has been looked up.
-  bool is_checked(std::string_view name = {}) const;
-  std::set<std::string> claimed_by_other_networks() const;
+  // For a name that a program is looking up, and thereby sends to the DNS servers anyway. Returns
+  // whether it is available, or nullopt while it is being checked.
+  std::optional<bool> check(const std::string& name, const std::vector<Address>& own);
+  // For /etc/hosts, which needs all names in advance. Trusts those that an admin has assigned. The
+  // others are checked once, and excluded until then.
+  NameSet select(const NameTable& table);
+
+  // Returns true while `name` (or any name, if empty) is being checked.
+  bool is_pending(std::string_view name = {}) const;
+  // The names that select() has found to be unused, and does not check again.
+  const NameSet& remembered() const { return remembered_; }
+  // The number of names that the last select() has excluded because of kSelfChosenMax.
+  std::size_t unchecked() const { return unchecked_; }
+  NameSet claimed_by_other_networks() const;
 
  private:
+  struct Checked {
+    NameStatus status;
+    Instant expires_at;
+  };
   struct Shared;
   static void run(const std::shared_ptr<Shared>& shared);
+  void start_check(const std::string& name, const std::vector<Address>& own);
+  void handle_results(const std::map<std::string, NameStatus>& results);
+  bool select_self_chosen(const std::string& name, const std::vector<Address>& own, bool may_check);
 
+  std::function<void()> changed_;
+  std::map<std::string, Checked> checked_;
+  NameSet pending_;
+  NameSet remembered_;
+  std::size_t unchecked_ = 0;
   std::shared_ptr<Shared> shared_;  // shared with the thread
 };
 

@@ -7,73 +7,104 @@
 namespace ginnel::daemon {
 namespace {
 
+using NameSet = ShortNames::NameSet;
+
 const Address kBob = Address::v4(10, 66, 0, 3);
 
 class ShortNamesTest : public ::testing::Test {
  protected:
-  // Runs the loop until exactly the expected names are available.
-  void expect_available(ShortNames& names, const NameTable::Names& peers,
-                        const std::set<std::string>& expected) {
-    for (int i = 0; i < 1000 && names.available(peers) != expected; ++i) loop_->run_once(10ms);
-    EXPECT_EQ(names.available(peers), expected);
+  void start(NameSet remembered = {}) {
+    const auto lookup = [this](const std::string& name, const auto&) {
+      is_blocked_.wait(true);
+      ++lookups_;
+      return name == "intranet" ? NameStatus::kInUse : status_.load();
+    };
+    names_.emplace(*loop_, [this] { ++changes_; }, lookup, std::move(remembered));
   }
+  void SetUp() override { start(); }
+  void add(const std::string& name, bool is_self_chosen = true) {
+    table_.set_member(name, NameTable::Member{{kBob}, is_self_chosen});
+  }
+  void finish_checks() {
+    while (names_->is_pending()) loop_->run_once(10ms);
+  }
+  NameSet select() {
+    (void)names_->select(table_);
+    finish_checks();
+    return names_->select(table_);
+  }
+  bool check(const std::string& name) {
+    (void)names_->check(name, {kBob});
+    finish_checks();
+    return names_->check(name, {kBob}).value();
+  }
+
   std::unique_ptr<io::EventLoop> loop_ = io::EventLoop::make().value();
+  std::atomic<NameStatus> status_{NameStatus::kUnused};
+  std::atomic<bool> is_blocked_{false};
+  std::atomic<int> lookups_{0};
+  int changes_ = 0;
+  NameTable table_{"home", {}};
+  std::optional<ShortNames> names_;
 };
 
 TEST_F(ShortNamesTest, NeverShadowsExistingName) {
-  std::atomic<int> changes{0};
-  ShortNames names(
-      *loop_, [&] { ++changes; },
-      [](const std::string& name, const auto&) {
-        return name == "intranet" ? NameStatus::kInUse : NameStatus::kUnused;
-      });
-  const NameTable::Names peers{{"bob", {kBob}}, {"intranet", {kBob}}};
-  EXPECT_TRUE(names.available(peers).empty());  // not checked yet
-  expect_available(names, peers, {"bob"});
-  for (int i = 0; i < 1000 && changes == 0; ++i) loop_->run_once(10ms);
-  EXPECT_GT(changes, 0);
+  add("bob");
+  add("intranet");
+  EXPECT_TRUE(names_->select(table_).empty());  // not checked yet
+  // `up` and `wait --peer bob` rely on this to return only once bob resolves.
+  EXPECT_TRUE(names_->is_pending("bob"));
+  EXPECT_EQ(select(), NameSet{"bob"});
+  EXPECT_GT(changes_, 0);
 }
 
-// `up` and `wait --peer bob` rely on this to return only once bob resolves.
-TEST_F(ShortNamesTest, IsCheckedAfterLookupCompletes) {
-  std::atomic<bool> unblocked{false};
-  ShortNames names(
-      *loop_, [] {},
-      [&](const auto&, const auto&) {
-        unblocked.wait(false);
-        return NameStatus::kUnused;
-      });
-  (void)names.available({{"bob", {kBob}}});
-  EXPECT_FALSE(names.is_checked());
-  unblocked = true;
-  unblocked.notify_all();
-  for (int i = 0; i < 1000 && !names.is_checked(); ++i) loop_->run_once(10ms);
-  EXPECT_TRUE(names.is_checked());
-  EXPECT_EQ(names.available({{"bob", {kBob}}}).size(), 1u);
+TEST_F(ShortNamesTest, ChecksOnlyTheNameThatIsLookedUp) {
+  EXPECT_EQ(names_->check("bob", {kBob}), std::nullopt);
+  EXPECT_TRUE(check("bob"));
+  EXPECT_TRUE(check("bob"));
+  EXPECT_EQ(lookups_, 1);
+  EXPECT_FALSE(check("intranet"));
+}
+
+TEST_F(ShortNamesTest, ChecksSelfChosenNameOnceEvenAcrossRestarts) {
+  add("bob");
+  add("db", false);
+  EXPECT_EQ(select(), (NameSet{"bob", "db"}));
+  start(names_->remembered());
+  EXPECT_EQ(select(), (NameSet{"bob", "db"}));
+  EXPECT_EQ(lookups_, 1);
+}
+
+TEST_F(ShortNamesTest, LargeNetworkKeepsItsNamesAndRevealsNoMore) {
+  for (int i = 0; i < 200; ++i) {
+    add("node" + std::to_string(i));
+    add("server" + std::to_string(i), false);
+    (void)select();
+  }
+  EXPECT_EQ(lookups_, static_cast<int>(ShortNames::kSelfChosenMax));
+  start(names_->remembered());
+  EXPECT_EQ(select().size(), 200 + ShortNames::kSelfChosenMax);
+  EXPECT_EQ(names_->unchecked(), 200 - ShortNames::kSelfChosenMax);
+  EXPECT_EQ(lookups_, static_cast<int>(ShortNames::kSelfChosenMax));
 }
 
 // Two networks cannot share a short name, because systemd-resolved queries the servers of both.
 TEST_F(ShortNamesTest, ReportsNameClaimedByOtherNetwork) {
-  ShortNames names(
-      *loop_, [] {},
-      [](const std::string& name, const auto&) {
-        return name == "bob" ? NameStatus::kOtherNetwork : NameStatus::kUnused;
-      });
-  expect_available(names, {{"alice", {kBob}}, {"bob", {kBob}}}, {"alice"});
-  EXPECT_EQ(names.claimed_by_other_networks(), std::set<std::string>{"bob"});
+  status_ = NameStatus::kOtherNetwork;
+  EXPECT_FALSE(check("bob"));
+  EXPECT_EQ(names_->claimed_by_other_networks(), NameSet{"bob"});
 }
 
 TEST_F(ShortNamesTest, DeadResolverIsQueriedOnceAndBlocksNothing) {
-  std::atomic<int> lookups{0};
-  ShortNames names(
-      *loop_, [] {},
-      [&](const std::string&, const auto&) {
-        ++lookups;
-        return NameStatus::kUnknown;
-      });
-  const NameTable::Names peers{{"alice", {kBob}}, {"bob", {kBob}}, {"carol", {kBob}}};
-  expect_available(names, peers, {"alice", "bob", "carol"});
-  EXPECT_EQ(lookups, 1);
+  status_ = NameStatus::kUnknown;
+  is_blocked_ = true;
+  for (const char* name : {"alice", "bob", "carol"}) add(name);
+  (void)names_->select(table_);
+  is_blocked_ = false;
+  is_blocked_.notify_all();
+  EXPECT_EQ(select(), (NameSet{"alice", "bob", "carol"}));
+  EXPECT_EQ(lookups_, 1);
+  EXPECT_TRUE(names_->remembered().empty());
 }
 
 TEST_F(ShortNamesTest, ExcludesReservedNames) {
@@ -81,8 +112,10 @@ TEST_F(ShortNamesTest, ExcludesReservedNames) {
     EXPECT_TRUE(is_reserved_name(name)) << name;
   for (const char* name : {"bob", "wpad2", "local-host"})
     EXPECT_FALSE(is_reserved_name(name)) << name;
-  ShortNames names(*loop_, [] {}, [](const auto&, const auto&) { return NameStatus::kUnused; });
-  expect_available(names, {{"bob", {kBob}}, {"wpad", {kBob}}}, {"bob"});
+  add("wpad", false);
+  EXPECT_TRUE(select().empty());
+  EXPECT_FALSE(check("wpad"));
+  EXPECT_EQ(lookups_, 0);
 }
 
 }  // namespace

@@ -163,8 +163,10 @@ Session* PeerCache::open_session(Instant now, ConstBytes chain) {
   Session* session = find(record->id);
   if (session && session->key != record->session_key)
     session_control_->apply_key_rotation(now, *session, *record);
-  if (!known || record->is_newer_than(known->record)) mutable_directory_.set_record(*record);
-  out_.forwarding_changed(record->id);
+  if (!known || record->is_newer_than(known->record)) {
+    mutable_directory_.set_record(*record);
+    emit(PeerChanged{record->id});
+  }
   return session ? session : session_control_->create_session(now, record->session_key);
 }
 
