@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "base/internet.h"
 #include "base/rng.h"
 #include "proto/acl/testing/rules.h"
@@ -38,6 +40,37 @@ TEST_F(FilterTest, ServerCanReplyButNotInitiate) {
   EXPECT_FALSE(in(ip(kPeer, kLocal, kTcp, tcp(22, 80, kSynFlag))));
   EXPECT_FALSE(in(ip(kPeer, kLocal, kTcp, tcp(22, 80, 0xff - kAckFlag))));
   EXPECT_FALSE(in(ip(kPeer, kLocal, kTcp, tcp(23, 80, kAckFlag))));
+}
+
+TEST_F(FilterTest, ChangingNodesEqualsRebuilding) {
+  const Policy policy{{rule("alice", "us", "tcp/22")}, {}};
+  const auto address_of = [](std::uint64_t n) {
+    return Address::v4(10, 66, 0, static_cast<std::uint8_t>(1 + n));
+  };
+  std::map<Id, Principal> nodes;
+  const auto rebuild = [&] {
+    std::vector<Principal> all{{{}, "us", {}, {kLocal}}};
+    for (const auto& [id, node] : nodes) all.push_back(node);
+    return Filter(policy, all, flows);
+  };
+  Filter updated = rebuild();
+  Rng rng = Rng::from_seed(1);
+  for (int step = 0; step < 500; ++step) {
+    const Id id(Role::kPeer, {static_cast<std::uint8_t>(1 + rng.below(4))});
+    std::optional<Principal> node;
+    if (rng.chance(0.7))
+      node = Principal{id, rng.chance(0.5) ? "alice" : "bob", {}, {address_of(rng.below(12))}};
+    nodes.erase(id);
+    if (node) nodes[id] = *node;
+    const Filter expected = rebuild();
+    if (!updated.set_node(id, node)) updated = expected;
+    for (std::uint64_t n = 0; n < 12; ++n) {
+      const ByteVector syn = ip(address_of(n), kLocal, kTcp, tcp(4000, 22, kSynFlag));
+      ASSERT_EQ(updated.principal_at(address_of(n)), expected.principal_at(address_of(n)));
+      ASSERT_EQ(updated.evaluate(now, Direction::kIn, syn).allowed,
+                expected.evaluate(now, Direction::kIn, syn).allowed);
+    }
+  }
 }
 
 TEST_F(FilterTest, AllowsUdpRepliesUntilIdleTimeout) {
