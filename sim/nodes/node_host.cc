@@ -284,7 +284,7 @@ void NodeHost::handle(Instant now, node::Event event) {
     setup_.identity.chain = request->bytes;
   } else {
     disk_[request->name] = request->bytes;
-    stored_bytes_ += request->name.size() + request->bytes.size();
+    stored_bytes_[request->name.substr(0, request->name.find('/'))] += request->bytes.size();
   }
   stored_tickets_.push_back(request->ticket);
 }

@@ -82,8 +82,8 @@ class NodeHost final : public Host {
   const Id& id() const { return id_; }
   // Cumulative across restarts.
   std::uint64_t received_bytes() const { return received_bytes_; }
-  // Likewise, counting the names of the rows as well.
-  std::uint64_t stored_bytes() const { return stored_bytes_; }
+  // Likewise, by the part of the row's name before any slash.
+  const std::map<std::string, std::uint64_t>& stored_bytes() const { return stored_bytes_; }
   // Deletes the stored rows whose names start with `prefix`. The machine must be down.
   void erase(std::string_view prefix) {
     std::erase_if(disk_, [&](const auto& row) { return row.first.starts_with(prefix); });
@@ -113,7 +113,7 @@ class NodeHost final : public Host {
   int starts_ = 0;
   std::uint16_t port_ = 0;  // persistent; 0 until chosen
   std::uint64_t received_bytes_ = 0;
-  std::uint64_t stored_bytes_ = 0;
+  std::map<std::string, std::uint64_t> stored_bytes_;
 
   Machine* machine_ = nullptr;  // set by start
   std::unique_ptr<node::Joiner> joiner_;

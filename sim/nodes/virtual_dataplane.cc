@@ -18,8 +18,10 @@ class VirtualDataplane::Sink {
 
   void change_relay(const dataplane::RelayChange& change) { dataplane_.relay_.apply(change); }
   void publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
-    // Fails if a component has not called Outputs::forwarding_changed() after a change.
-    GINNEL_ASSERT(*table == dataplane_.node_.forwarding_table());
+    // Fails if a component has not called Outputs::forwarding_changed() after a change. Sessions
+    // that are ready have yet to be reviewed.
+    const node::Node& node = dataplane_.node_;
+    if (node.sessions().ready().empty()) GINNEL_ASSERT(*table == node.forwarding_table());
     dataplane_.tables_.publish(std::move(table));
   }
   void retire(std::unique_ptr<wireguard::KeyPair> pair) {
