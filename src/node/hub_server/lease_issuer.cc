@@ -424,7 +424,12 @@ void LeaseIssuer::renew(Instant now, Session& session, const Membership& present
 void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
   if (!is_enabled()) return;
   records_.merge(presented.list());
-  if (const auto own = own_lease(presented); own && !assigns_the_same(*own, presented))
+  const auto own = own_lease(presented);
+  if (own && !assigns_the_same(*own, presented)) return void(extend(now, presented));
+  // Admins retire a node that has no lease, and a stolen hub could withdraw all that it has signed.
+  if (!is_established_ || presented.id().is_hub() || presented.terms().is_ephemeral) return;
+  const Wall token_end = records::to_wall(presented.terms().expiry);
+  if ((own ? own->not_after() : token_end + presented.lifetime()) <= wall(now))
     extend(now, presented);
 }
 
