@@ -5,7 +5,6 @@ import { tag } from "./components.js";
 import { duration } from "./format.js";
 
 const POLL_INTERVAL_MS = 10000;
-const RECORDS_MAX = 200;
 const FORBIDDEN = 403;
 
 const header = (title, note) => h("header", {}, h("h2", {}, title), h("p", {}, note));
@@ -24,9 +23,9 @@ const recordItem = (record) => h("li", { "data-key": record.id },
   h("p", {}, h("b", {}, record.admin), " ", record.what, record.void && tag("void"), record.changes.map(changeLine)),
   record.time && h("time", { title: record.time }, timeText(record.time)));
 
-const auditCard = ({ records }) => [
-  header("Audit log", records.length > RECORDS_MAX ? `the newest ${RECORDS_MAX}; see “ginnel audit”` : "newest first"),
-  h("ol", { class: "list", tabindex: 0, "aria-label": "Audit log" }, records.slice(-RECORDS_MAX).reverse().map(recordItem)),
+const auditCard = ({ records, truncated }) => [
+  header("Audit log", truncated ? `the newest ${records.length}; see “ginnel audit --all”` : "newest first"),
+  h("ol", { class: "list", tabindex: 0, "aria-label": "Audit log" }, [...records].reverse().map(recordItem)),
 ];
 
 async function poll(name, card) {

@@ -188,15 +188,22 @@ Outcome run_admin_ls(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_audit(Context& context, const Arguments& arguments) {
-  const char* target = arguments.has("--all") ? "/v1/audit/all" : "/v1/audit";
+  // A thief can backdate records, so the search for those of one key covers the whole log.
+  const std::string admin = arguments.get("--admin");
+  const bool shows_all = arguments.has("--all");
+  const char* target = shows_all || !admin.empty() ? "/v1/audit/all" : "/v1/audit";
   auto log = fetch<doc::AuditLog>(context, arguments, {"GET", target});
   if (!log) return Fail(log.error());
-  if (const std::string admin = arguments.get("--admin"); !admin.empty()) {
+  if (!admin.empty()) {
     std::erase_if(log->records, [&](const doc::AuditRecord& record) {
-      return record.admin != admin && record.fingerprint != admin;
+      return (record.admin != admin && record.fingerprint != admin) ||
+             (record.is_void && !shows_all);
     });
   }
-  const auto render = [](const doc::AuditLog& shown) { return records_table(shown.records); };
+  const auto render = [](const doc::AuditLog& shown) {
+    return records_table(shown.records) +
+           (shown.truncated ? "`ginnel audit --all` also shows the earlier entries\n" : "");
+  };
   return to_outcome(print_response<doc::AuditLog>(context, arguments, doc::encode(*log), render));
 }
 
@@ -266,8 +273,7 @@ Command audit_command() {
                              .value = "NAME",
                              .description = "only the key with this name or fingerprint"},
                             {.name = "--all",
-                             .description =
-                                 "add this node's void records, and mark the last it signed"}}}},
+                             .description = "more than the last 200 entries, and void records"}}}},
       .exits = {1, 3, 4},
       .run = run_audit,
       .notes =

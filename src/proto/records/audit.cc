@@ -36,12 +36,12 @@ std::map<Hash, Membership> collect_enrollments(const Authority& authority, Wall 
     const Membership next = *authority.membership_of(lease);
     // Hubs discard such leases at different times.
     if (next.terms().is_ephemeral && next.not_after() <= wall) continue;
-    Membership& kept = out.emplace(next.provenance().enrollment, next).first->second;
+    Membership& kept = out.emplace(hash_of(next.grant().enrollment), next).first->second;
     if (rank(next) < rank(kept)) kept = next;
   }
   for (const RecordPtr& departure : authority.all<Departure>()) {
     const Membership last = *parse_certificate(departure->as<Departure>().certificate);
-    out.insert_or_assign(last.provenance().enrollment, last);
+    out.insert_or_assign(hash_of(last.grant().enrollment), last);
   }
   return out;
 }
@@ -69,9 +69,12 @@ void add_reverts(const Authority& authority, Wall wall, std::vector<AuditEvent>&
 
 // Every hub counts each ephemeral enrollment that it sees, so the highest count is the total.
 void add_use_counts(const Authority& authority, std::vector<AuditEvent>& out) {
-  for (const RecordPtr& token : authority.all<Invitation>()) {
-    const std::vector<RecordPtr> counts = authority.all<UseCount>(token->hash);
-    if (counts.empty() || !token->as<Invitation>().is_ephemeral) continue;
+  std::map<Hash, std::vector<RecordPtr>> by_token;
+  for (const RecordPtr& record : authority.all<UseCount>())
+    by_token[record->as<UseCount>().invitation].push_back(record);
+  for (const auto& [hash, counts] : by_token) {
+    const RecordPtr token = authority.set().get(hash);
+    if (!token->as<Invitation>().is_ephemeral) continue;
     const RecordPtr highest = std::ranges::max(counts, {}, [](const RecordPtr& record) {
       return std::pair(record->as<UseCount>().count, ~record->version);
     });
@@ -89,7 +92,7 @@ std::vector<AuditEvent> collect_events(const Authority& authority, Wall wall, Au
     const Record& record = *entry.record;
     if (!record.is_administrative() || record.get_if<KeptRecords>()) continue;
     const bool stands = authority.stands(record);
-    if (stands) versions[entry.subject].insert(record.version);
+    if (stands && !record.get_if<Invitation>()) versions[entry.subject].insert(record.version);
     if (stands || scope == AuditScope::kWithVoid)
       out.push_back({record.version, record.body.index(), hash, entry.record});
   }
@@ -216,21 +219,22 @@ class AuditReplay {
     } else {
       values_[id] = values_[terms.predecessors.back()];
     }
-    set_tenure(id, authority_.inherited_tenure(x.provenance()));
+    const Tenure tenure = authority_.inherited_tenure(x.provenance());
+    set_tenure(id, tenure);
     set(id, "name", x.enrolled_name());
     set(id, "state", "member");
     for (const auto& [field, value] : earlier) {
       if (value) set(id, field, value);
     }
-    live_[id] = {x.invitation->hash, authority_.inherited_tenure(x.provenance()).owner};
+    live_[id] = {x.invitation->hash, tenure.owner};
     for (const Id& former : terms.predecessors) live_.erase(former);
     entry_.changes = {{"id", {}, id.text()}};
     if (!terms.predecessors.empty()) entry_.changes[0].before = terms.predecessors.back().text();
     return "join " + name_of(id) + " with " + short_id(x.invitation->hash) +
            (terms.is_ephemeral ? " (ephemeral)" : "");
   }
-  std::string describe(const Departure& x) {
-    const Id id = parse_certificate(x.certificate)->id();
+  std::string describe(const Departure&) {
+    const Id id = authority_.peer_id(entry_.record->signer);
     set(id, "state", "left");
     live_.erase(id);
     return "leave " + name_of(id);
@@ -253,7 +257,6 @@ class AuditReplay {
     set_tenure(entry_.id, x.tenure);
     if (x.ipv4) set(entry_.id, "address", x.ipv4->text());
     set(entry_.id, "token expiry", date_value(x.expiry));
-    values_[entry_.id]["state"] = "issued";
     const std::string role = x.role == Role::kHub ? "hub" : x.is_ephemeral ? "ephemeral" : "peer";
     return "invite " + role + (x.name.empty() ? "" : " " + x.name) +
            (x.predecessors.empty() ? "" : " (replacement)") +
@@ -268,6 +271,7 @@ class AuditReplay {
     return "wg export " + x.name + " via " + name_of(x.gateway);
   }
   std::string describe(const Cancellation& x) {
+    values_[x.invitation].emplace("state", "issued");
     set(x.invitation, "state", "canceled");
     if (x.revokes_nodes && !entry_.is_void)
       std::erase_if(live_, [&](const auto& node) { return node.second.origin == x.invitation; });
@@ -376,33 +380,58 @@ class AuditReplay {
   AuditEntry entry_;  // the one being described
 };
 
-void mark_forks(std::vector<AuditEntry>& log) {
-  std::map<std::pair<Key, std::optional<Hash>>, AuditEntry*> successors;
-  for (AuditEntry& entry : log) {
-    if (!entry.record || entry.record->signer_type() != SignerType::kAdmin) continue;
-    AuditEntry*& other = successors[{entry.record->signer, entry.record->previous}];
-    if (other) other->is_fork = entry.is_fork = true;
-    other = &entry;
+// The other branch may begin with an event that is not in `log`.
+void mark_forks(const std::vector<AuditEvent>& events, std::vector<AuditEntry>& log) {
+  const auto is_chained = [](const RecordPtr& record) {
+    return record && record->signer_type() == SignerType::kAdmin;
+  };
+  std::map<std::pair<std::optional<Hash>, Key>, int> successors;
+  for (const AuditEntry& entry : log) {
+    if (is_chained(entry.record)) successors[{entry.record->previous, entry.record->signer}] = 0;
   }
+  for (const AuditEvent& event : events) {
+    if (!is_chained(event.record) || event.kind == kRevertKind) continue;
+    const auto found = successors.find({event.record->previous, event.record->signer});
+    if (found != successors.end()) ++found->second;
+  }
+  for (AuditEntry& entry : log) {
+    entry.is_fork = is_chained(entry.record) &&
+                    successors.at({entry.record->previous, entry.record->signer}) > 1;
+  }
+}
+
+// The positions of the last `limit` events, not counting the excess of ephemeral enrollments.
+std::set<std::size_t> choose_shown(const std::vector<AuditEvent>& events, std::size_t limit) {
+  std::map<Hash, std::size_t> enrollments;  // by invitation
+  std::set<std::size_t> out;
+  for (std::size_t i = events.size(); i > 0 && out.size() < limit; --i) {
+    const std::optional<Membership>& joined = events[i - 1].enrollment;
+    if (!joined || !joined->terms().is_ephemeral ||
+        ++enrollments[joined->invitation->hash] <= kAuditedEphemeralsMax)
+      out.insert(i - 1);
+  }
+  return out;
 }
 
 }  // namespace
 
-std::vector<AuditEntry> audit_log(const Authority& authority, Wall wall, AuditScope scope) {
+std::vector<AuditEntry> audit_log(const Authority& authority, Wall wall, AuditScope scope,
+                                  std::size_t limit) {
   const std::vector<AuditEvent> events = collect_events(authority, wall, scope);
+  const std::set<std::size_t> shown = choose_shown(events, limit);
   AuditReplay replay(authority, events);
-  std::map<Hash, std::size_t> remaining;  // enrollments, by invitation
-  for (const AuditEvent& event : events) {
-    if (event.enrollment) ++remaining[event.enrollment->invitation->hash];
-  }
   std::vector<AuditEntry> out;
-  for (const AuditEvent& event : events) {
-    AuditEntry entry = replay.apply(event);
-    if (!event.enrollment || !event.enrollment->terms().is_ephemeral ||
-        --remaining[event.enrollment->invitation->hash] < kAuditedEphemeralsMax)
-      out.push_back(std::move(entry));
+  for (std::size_t i = 0; i < events.size(); ++i) {
+    // No other entry depends on those of tokens, which are the most numerous.
+    const bool is_token =
+        events[i].kind == kind_of<Invitation>() || events[i].kind == kind_of<UseCount>();
+    if (shown.contains(i)) {
+      out.push_back(replay.apply(events[i]));
+    } else if (!is_token) {
+      replay.apply(events[i]);
+    }
   }
-  mark_forks(out);
+  mark_forks(events, out);
   return out;
 }
 

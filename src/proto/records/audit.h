@@ -34,10 +34,11 @@ enum class AuditScope : std::uint8_t {
 /// more entry has their total.
 inline constexpr std::size_t kAuditedEphemeralsMax = 100;
 
-/// Oldest first. `wall` decides whether the last trial and ephemeral leases have ended.
-/// Void records have no effect on the old values of later entries.
+/// The last `limit` entries, oldest first. `wall` decides whether the last trial and ephemeral
+/// leases have ended. Void records have no effect on the old values of later entries.
 std::vector<AuditEntry> audit_log(const Authority& authority, Wall wall,
-                                  AuditScope scope = AuditScope::kStanding);
+                                  AuditScope scope = AuditScope::kStanding,
+                                  std::size_t limit = SIZE_MAX);
 
 /// The name of an admin key, its fingerprint if it has none, or "(root)".
 std::string signer_name(const Authority& authority, const Key& key);

@@ -114,6 +114,10 @@ Id Authority::hub_id(const Key& identity) const {
   return wire::derive_id(network_, Role::kHub, identity);
 }
 
+Id Authority::peer_id(const Key& identity) const {
+  return wire::derive_id(network_, Role::kPeer, identity);
+}
+
 std::optional<Membership> Authority::membership_of(const RecordPtr& lease) const {
   const RecordPtr invitation = set_.get(lease->as<Lease>().enrollment.invitation);
   const auto admin = invitation ? admins_.find(invitation->signer) : admins_.end();

@@ -94,6 +94,7 @@ class Authority {
   const std::map<Id, Membership>& hubs() const { return hubs_; }
   bool is_hub(const Id& id) const { return hubs_.contains(id); }
   Id hub_id(const Key& identity) const;
+  Id peer_id(const Key& identity) const;
   // Returns nullopt if the invitation or appointment is missing.
   std::optional<Membership> membership_of(const RecordPtr& lease) const;
   // The enrollments under an invitation that any hub has leased.

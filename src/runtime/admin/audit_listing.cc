@@ -23,10 +23,14 @@ doc::AuditRecord audit_row(const records::AuditEntry& entry) {
 
 namespace {
 
-Result<doc::AuditLog, Error> audit_listing(node::Node& node, records::AuditScope scope) {
+// The full log has all of them.
+constexpr std::size_t kListedEntriesMax = 200;
+
+Result<doc::AuditLog, Error> audit_listing(node::Node& node, records::AuditScope scope,
+                                           std::size_t limit) {
   if (auto allowed = check_history(node, "the audit log"); !allowed) return Fail(allowed.error());
   doc::AuditLog out;
-  for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall(), scope)) {
+  for (const auto& entry : records::audit_log(node.authority(), io::wall(), scope, limit)) {
     out.records.push_back(audit_row(entry));
     if (scope == records::AuditScope::kWithVoid)
       out.records.back().head = node.admin_signer().head() == entry.id;
@@ -37,11 +41,16 @@ Result<doc::AuditLog, Error> audit_listing(node::Node& node, records::AuditScope
 }  // namespace
 
 Result<doc::AuditLog, Error> list_audit(node::Node& node) {
-  return audit_listing(node, records::AuditScope::kStanding);
+  auto out = audit_listing(node, records::AuditScope::kStanding, kListedEntriesMax + 1);
+  if (out && out->records.size() > kListedEntriesMax) {
+    out->records.erase(out->records.begin());
+    out->truncated = true;
+  }
+  return out;
 }
 
 Result<doc::AuditLog, Error> list_full_audit(node::Node& node) {
-  return audit_listing(node, records::AuditScope::kWithVoid);
+  return audit_listing(node, records::AuditScope::kWithVoid, SIZE_MAX);
 }
 
 }  // namespace ginnel::admin

@@ -270,7 +270,8 @@ struct AuditRecord {
 
 struct AuditLog {
   std::vector<AuditRecord> records;
-  GINNEL_FIELDS(records)
+  bool truncated = false;  // there are earlier ones
+  GINNEL_FIELDS(records, truncated)
 };
 
 struct RemoveKeyRequest {
