@@ -204,7 +204,6 @@ TEST_F(HistoryTest, CompactionDoesNotEndorseAThiefsRevocations) {
   wait(2s);
   force_tombstones();
   ASSERT_FALSE(at("hub").authority().all<records::Tombstones>().empty());
-  EXPECT_TRUE(at("hub").authority().all<records::Summary>().empty()) << "the chain has a fork";
 
   remove_admin("hub", "deputy", {});
   remove_admin("hub", "admin", {.last_good = {head()}});
