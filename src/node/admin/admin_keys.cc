@@ -133,19 +133,20 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
                       "this one has them all",
                       "ginnel hubs; or name them with --last-good"});
 
-  std::vector<RecordPtr> all = history();
-  std::erase_if(all, [&](const RecordPtr& record) { return record->signer != *key; });
+  std::vector<RecordPtr> all;  // ordered by hash
+  for (const auto& [hash, entry] : authority_.set().entries()) {
+    if (entry.record->signer == *key) all.push_back(entry.record);
+  }
   std::set<records::Hash> kept;
   for (const auto* ids : {&options.last_good, &options.keep}) {
     for (const std::string& id : *ids) {
-      const auto matches = [&](const RecordPtr& record) {
-        return records::short_id(record->hash) == id;
-      };
-      if (std::ranges::count_if(all, matches) != 1)
+      const auto id_of = [](const RecordPtr& record) { return records::short_id(record->hash); };
+      const auto found = std::ranges::lower_bound(all, id, {}, id_of);
+      if (std::ranges::upper_bound(all, id, {}, id_of) - found != 1)
         return Fail(Error{Errc::kUsage, id + " does not identify a record of " + std::string(admin),
                           "ginnel audit; if several keys have had that name, use a fingerprint "
                           "from `ginnel admin ls`"});
-      const records::Hash& hash = (*std::ranges::find_if(all, matches))->hash;
+      const records::Hash& hash = (*found)->hash;
       kept.insert(hash);
       if (ids == &options.last_good) kept.merge(records::chain_of(authority_.set(), hash));
     }
@@ -154,21 +155,18 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     if (options.keep_all && authority_.stands(*record)) kept.insert(record->hash);
   }
 
-  // What only a thief's tombstones and summaries have made obsolete is needed again. The thief
-  // may have another key.
-  const records::Authority after = authority_.after_removal(*key, kept);
-  const records::TombstoneIndex trusted =
-      records_.collector().trusted_tombstones(after.all<records::Tombstones>(), clock_.wall, kept);
-  const records::Horizon horizon(after, trusted, after.all<records::Summary>(), clock_.wall);
+  // What only a thief's records have made obsolete is needed again. The thief may have another key.
+  const records::Horizon horizon(
+      authority_, records_.collector().trusted_records(*key, kept, clock_.wall), clock_.wall);
   RemovalPlan out{*key, {}, {}};
-  for (const RecordPtr& record : horizon.retained(*key, kept))
+  for (const RecordPtr& record : horizon.retained(*key))
     (kept.contains(record->hash) ? out.kept : out.voided).push_back(record);
-  // A fork stops the summaries, so its branches can be too long to keep whole.
+  // The branches of a fork can be too long to keep whole.
   if (out.kept.size() > records::kKeptRecordsMax)
     std::erase_if(out.kept, [&](const RecordPtr& record) { return horizon.is_obsolete(*record); });
   if (out.kept.size() > records::kKeptRecordsMax)
     return Fail(Error{Errc::kUsage, "cannot keep more records than one machine would have signed",
-                      "find the fork with `ginnel audit`, and use --last-good"});
+                      "find the fork with `ginnel audit --all`, and use --last-good"});
   return out;
 }
 
@@ -195,10 +193,7 @@ Result<void, Error> AdminKeys::publish(Instant now, std::span<const RecordPtr> l
   };
   if (list.empty() || !std::ranges::all_of(list, is_genuine))
     return Fail(Error{Errc::kUsage, "these are not records of this network's root key", ""});
-  for (const RecordPtr& record : list) {
-    if (const auto done = signer_.publish(now, record); !done) return Fail(done.error());
-  }
-  return {};
+  return signer_.publish(now, list);
 }
 
 }  // namespace ginnel::node

@@ -1,6 +1,7 @@
 #include "node/admin/admin_signer.h"
 
 #include "proto/records/codec.h"
+#include "proto/records/compaction.h"
 
 namespace ginnel::node {
 namespace {
@@ -12,7 +13,7 @@ constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3
 
 // A key with a fork cannot be rotated.
 constexpr const char* kForkRemedy =
-    "review `ginnel audit`, then run `ginnel admin remove` and `ginnel admin add`";
+    "review `ginnel audit --all`, then run `ginnel admin remove` and `ginnel admin add`";
 
 Error limit_error(bool has_fork) {
   return {Errc::kDenied, "this key has reached its limit of records",
@@ -103,64 +104,68 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
   return append(now, std::move(body), replaced ? replaced->version : 0);
 }
 
-// This is part of signing, because the key is unlocked only during a command. If it fails, the next
-// attempt covers the same records.
+// If signing fails, the next attempt covers the same records.
 void AdminSigner::compact(Instant now) {
-  const records::Key key = public_key();
   const records::Collector& collector = records_.collector();
-  std::set<records::Hash> chain;
-  records::TombstoneIndex trusted;
+  std::vector<records::Lapse> former = collector.settled_lapses(wall(now));
+  // An absence is only the hubs' word, and a stolen one could withhold a node's leases.
+  if (!records_.is_synced_with_two_hubs())
+    std::erase_if(former, [](const records::Lapse& lapse) { return lapse.is_absence; });
+
+  std::optional<records::Compactor> chain;
   const auto read_chain = [&] {
-    chain = records::chain_of(authority_.set(), head_.value_or(records::Hash()));
-    trusted = collector.trusted_tombstones(authority_.all<records::Tombstones>(), wall(now), chain);
+    chain.emplace(authority_, collector, public_key(), last_signed(), wall(now));
+  };
+  const auto sign_all = [&](auto bodies) {
+    for (auto& body : bodies) (void)append(now, std::move(body), 0);
+    if (!bodies.empty()) read_chain();
   };
   read_chain();
-  if (const std::optional<records::Hash> before = head_) {
-    for (auto& body :
-         records::plan_tombstones(authority_, key, *head_, trusted, collector, wall(now)))
-      (void)append(now, std::move(body), 0);
-    for (auto& body : records::plan_summary(authority_, key, *head_, trusted, wall(now)))
-      (void)append(now, std::move(body), 0);
-    if (head_ != before) read_chain();
-  }
+  sign_all(chain->plan_tombstones(former));
+  sign_all(chain->plan_summary());
+
   // Records that others have signed or replayed must not block a revocation.
-  const records::Horizon horizon(authority_, trusted, authority_.all<records::Summary>(),
-                                 wall(now));
-  std::vector<records::RecordPtr> kept = horizon.retained(key, chain);
-  has_fork_ = std::erase_if(kept, [&](const auto& x) { return !chain.contains(x->hash); }) > 0;
-  kept_estimate_ = kept.size();
-  if (has_fork_)
+  kept_estimate_ = chain->length();
+  if (!std::exchange(has_fork_, chain->has_fork()) && has_fork_)
     out_.notice(Notice::Level::kWarning, "",
-                std::string("the admin key's history is no longer collected, because the key was "
+                std::string("the admin key has records that this node has not signed, so it was "
                             "copied or this node was restored from a backup; ") +
                     kForkRemedy);
-  next_compaction_ = authority_.set().additions() + records::kCompactionBatch;
+  // The work is proportional to the set, so the interval is too.
+  next_compaction_ = authority_.set().additions() +
+                     std::max(records::kCompactionBatch, authority_.set().entries().size() / 16);
+}
+
+// The head is local, so that this chain never comes to include a thief's records.
+records::RecordPtr AdminSigner::last_signed() const {
+  const records::RecordPtr record = head_ ? authority_.set().get(*head_) : nullptr;
+  return record && record->signer == public_key() ? record : nullptr;
 }
 
 Result<records::RecordPtr, Error> AdminSigner::append(Instant now, records::Body body,
                                                       std::uint64_t after_version) {
-  // The head is local, so that this chain never comes to include a thief's records.
-  records::RecordPtr previous = head_ ? authority_.set().get(*head_) : nullptr;
-  if (previous && previous->signer != public_key()) previous = nullptr;
+  const records::RecordPtr previous = last_signed();
   const records::Header header{
       records::next_version(wall(now), std::max(previous ? previous->version : 0, after_version)),
       records::to_seconds(wall(now)), previous ? head_ : std::nullopt};
-  auto record =
-      publish(now, records::sign_record(*own_.admin_key, own_.network, header, std::move(body)));
-  if (!record) return record;
-  head_ = (*record)->hash;
+  const records::RecordPtr record =
+      records::sign_record(*own_.admin_key, own_.network, header, std::move(body));
+  if (!record) return Fail(invalid_record_error());
+  if (const auto done = publish(now, {&record, 1}); !done) return Fail(done.error());
+  head_ = record->hash;
   ++kept_estimate_;
   out_.store("admin-head", records::encode(*head_));
   return record;
 }
 
-Result<records::RecordPtr, Error> AdminSigner::publish(Instant now,
-                                                       const records::RecordPtr& record) {
-  if (!record) return Fail(invalid_record_error());
-  records_.publish(now, record);
-  if (!authority_.set().find(record->hash)) return Fail(limit_error(has_fork_));
+Result<void, Error> AdminSigner::publish(Instant now, std::span<const records::RecordPtr> list) {
+  const bool is_stored = std::ranges::all_of(list, [&](const records::RecordPtr& record) {
+    records_.publish(now, record);
+    return authority_.set().find(record->hash) != nullptr;
+  });
   observer_->records_changed(now);
-  return record;
+  if (!is_stored) return Fail(limit_error(has_fork_));
+  return {};
 }
 
 }  // namespace ginnel::node

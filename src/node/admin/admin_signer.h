@@ -36,8 +36,10 @@ class AdminSigner : Component {
   // once. Errors: kUsage (a field is invalid), kDenied (see the text).
   Result<records::RecordPtr, Error> sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced = nullptr);
-  // The same for a record that is signed already.
-  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
+  // The same for records that are signed already.
+  Result<void, Error> publish(Instant now, std::span<const records::RecordPtr> list);
+  // Requires check(). sign() calls this whenever enough records have accumulated.
+  void compact(Instant now);
   // Requires check(). For an approval that is not a record; `input` must have a label of its own.
   crypto::Signature sign_bytes(ConstBytes input) const {
     return crypto::sign(*own_.admin_key, input);
@@ -46,7 +48,7 @@ class AdminSigner : Component {
  private:
   std::string holders_hint() const;
   records::Key public_key() const { return crypto::derive_public_key(*own_.admin_key); }
-  void compact(Instant now);
+  records::RecordPtr last_signed() const;
   Result<records::RecordPtr, Error> append(Instant now, records::Body body,
                                            std::uint64_t after_version);
 

@@ -24,26 +24,58 @@ class HistoryTest : public AdministeredNetwork {
     return node;
   }
 
-  // A third each are revoked, leave, or are tagged and then retired.
+  // A quarter each are revoked, leave, are tagged and then retired, or stay switched off.
+  // The first one is the gateway of a WireGuard client.
   void churn_machines(int count) {
     std::vector<LocalIdentity> nodes;
     for (int i = 0; i < count; ++i)
       nodes.push_back(enroll_offline(invite(), "machine-" + std::to_string(serial_)));
     wait(1s);
-    for (const LocalIdentity& node : nodes) {
-      const std::string id = node.id().text();
-      switch (++former_machines_ % 3) {
+    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+    ASSERT_TRUE(admin().add_wg_client(
+        now(), {"phone-" + std::to_string(serial_), key, nodes.front().id()}));
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      const std::string id = nodes[i].id().text();
+      ++former_machines_;
+      switch (i % 4) {
         case 0: ASSERT_TRUE(admin().revoke(now(), id)); break;
-        case 1:
-          at("hub").replication().publish(now(),
-                                          sign(node.identity, records::Departure{node.chain}));
-          break;
-        default:
+        case 1: leave(nodes[i]); break;
+        case 2:
           ASSERT_TRUE(admin().tag(now(), id, {{"state", "old"}}, {}));
           ASSERT_TRUE(admin().revoke(now(), id, {.retires_name = false, .is_unlisted = true}));
+          break;
+        default:
+          if (i == 3) ASSERT_TRUE(admin().tag(now(), id, {{"state", "lost"}}, {}));
       }
     }
     wait(1s);
+  }
+
+  void leave(const LocalIdentity& node) {
+    at("hub").replication().publish(now(), sign(node.identity, records::Departure{node.chain}));
+  }
+
+  // Each of these supersedes the one of the period before.
+  void change_settings(int period) {
+    const std::string number = std::to_string(period);
+    ASSERT_TRUE(admin().tag(now(), "web", {{"build", number}, {"slot", number}}, {}));
+    ASSERT_TRUE(admin().tag(now(), "web", {}, {"slot"}));
+    ASSERT_TRUE(admin().rename(now(), "web", "web"));
+    ASSERT_TRUE(admin().set_ownership(
+        now(), admin().plan_ownership(now(), "web", {.owner = "team-" + number}).value()));
+    ASSERT_TRUE(admin().readmit(now(), "web"));
+    records::Policy policy{only_from("*")};
+    policy.rules.push_back(only_from("build=" + number).front());
+    ASSERT_TRUE(admin().apply_policy(now(), policy, 60s));
+    ASSERT_TRUE(admin().confirm_policy(now()));
+  }
+
+  void retire_other_hubs() {
+    for (const char* hub : {"hub-b", "hub-c"}) {
+      ASSERT_TRUE(admin().revoke(now(), id_of(hub).text(), {.is_retirement = true}));
+      wait(2s);
+      stop(hub);
+    }
   }
 
   void run_jobs(int count) {
@@ -62,9 +94,14 @@ class HistoryTest : public AdministeredNetwork {
   void age(int periods, int machines_per_period, int jobs_per_period, Nanoseconds period) {
     for (int i = 0; i < periods; ++i) {
       ASSERT_NO_FATAL_FAILURE(churn_machines(machines_per_period));
+      ASSERT_NO_FATAL_FAILURE(change_settings(i));
       run_jobs(jobs_per_period);
       pass(period);
     }
+  }
+
+  void pass_days(int days) {
+    for (; days > 0; days -= 40) pass(std::min(days, 40) * 24h);
   }
 
   // Makes the admin sign tombstones for whatever it may.
@@ -75,6 +112,7 @@ class HistoryTest : public AdministeredNetwork {
     }
     wait(2s);
   }
+  bool has_tombstone(const Id& id) { return at("hub").authority().tombstones().contains(id); }
 
   records::RecordSet::Usage stored(const std::string& name) {
     records::RecordSet::Usage out;
@@ -87,38 +125,79 @@ class HistoryTest : public AdministeredNetwork {
   }
   std::string head() { return records::short_id(*at("admin").admin_signer().head()); }
 
+  static void print_cost(const char* what, const std::function<void()>& work) {
+    const std::clock_t start = std::clock();
+    work();
+    std::cout << what << ": " << (std::clock() - start) * 1000 / CLOCKS_PER_SEC << " ms of CPU\n";
+  }
+  void print_command_costs();
   void expect_cost_to_follow_live_nodes(int periods, int machines, int jobs, Nanoseconds period);
 
   std::uint32_t serial_ = 0;
   std::size_t former_machines_ = 0;
 };
 
+// On the admin's node alone. Now and then, a command includes a compaction.
+void HistoryTest::print_command_costs() {
+  const std::string name = "spare-" + std::to_string(serial_);
+  enroll_offline(invite(), name);
+  wait(1s);
+  print_cost("compaction", [&] { at("admin").admin_signer().compact(now()); });
+  print_cost("invite", [&] { invite(); });
+  print_cost("tag", [&] { EXPECT_TRUE(admin().tag(now(), name, {{"a", "1"}}, {})); });
+  print_cost("readmit", [&] { EXPECT_TRUE(admin().readmit(now(), name)); });
+  print_cost("revoke", [&] { EXPECT_TRUE(admin().revoke(now(), name)); });
+  print_cost("policy apply",
+             [&] { EXPECT_TRUE(admin().apply_policy(now(), {only_from("*")}, 0s)); });
+  print_cost("members", [&] { at("admin").registry().members(); });
+  print_cost("audit", [&] {
+    records::audit_log(at("admin").authority(), wall(), records::AuditScope::kStanding, 200);
+  });
+  print_cost("audit --all", [&] { records::audit_log(at("admin").authority(), wall()); });
+  wait(2s);
+}
+
 void HistoryTest::expect_cost_to_follow_live_nodes(int periods, int machines, int jobs,
                                                    Nanoseconds period) {
-  stop("hub-b");
-  stop("hub-c");
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
   ASSERT_TRUE(add("db", invite({.tags = {{"role", "ops"}}}), "hub"));
+  ASSERT_TRUE(add("web", invite(), "hub"));
   const std::string mallory_token = invite();
   const LocalIdentity mallory = enroll_offline(mallory_token, "mallory");
   wait(2s);
   ASSERT_TRUE(admin().revoke(now(), "mallory") && admin().tag(now(), "db", {}, {"role"}));
   const std::string old_token = invite({.ttl = 6 * 365 * 24h});
+  std::cout << "In a new network\n";
+  print_command_costs();
+  const std::uint64_t first_period = records::to_seconds(wall());
   ASSERT_NO_FATAL_FAILURE(age(periods, machines, jobs, period));
 
   // A hub has the records of the retention period, and of the batch before and after it. A token
-  // takes up to four: the invitation, a lease, and the records that tag and remove its node.
-  const auto retained_periods = static_cast<std::size_t>(records::kHistoryRetention / period + 3);
-  const std::size_t recent = retained_periods * static_cast<std::size_t>(4 * machines + 2 * jobs);
+  // takes up to four: the invitation, a lease, and the records that tag and remove its node. One
+  // whose node is switched off takes two, until the lease and then the absence have run out.
+  const auto periods_in = [&](Nanoseconds time) { return static_cast<int>(time / period + 3); };
+  const auto recent = static_cast<std::size_t>(
+      periods_in(records::kHistoryRetention) * (4 * machines + 2 * jobs) +
+      periods_in(records::kLeaseLifetime + records::kAbsenceMax) * machines / 2);
   const std::size_t tombstones = at("hub").authority().all<records::Tombstones>().size();
   EXPECT_LT(stored("hub").count, recent + tombstones + 6 * records::kCompactionBatch);
   EXPECT_LT(stored("admin").count, recent + tombstones + 6 * records::kCompactionBatch);
   EXPECT_FALSE(at("hub").registry().find(mallory.id()));
+  for (const char* name : {"hub", "admin", "db"}) {
+    for (const auto& [hash, entry] : at(name).authority().set().entries()) {
+      const records::Record& record = *entry.record;
+      const bool is_early = first_period < record.time && record.time < first_period + 3600;
+      EXPECT_FALSE(is_early && !record.get_if<records::Tombstones>())
+          << name << " still has a " << record.kind_name();
+    }
+  }
 
-  const std::clock_t start = std::clock();
-  ASSERT_TRUE(add("newcomer", old_token, "hub"));
-  ASSERT_TRUE(wire_.run(30s, [&] { return at("newcomer").replication().is_synced_with_a_hub(); }));
-  std::cout << "join, with the hub's part: " << (std::clock() - start) * 1000 / CLOCKS_PER_SEC
-            << " ms of CPU\n";
+  std::cout << "In the aged network\n";
+  print_cost("join, with the hub's part", [&] {
+    ASSERT_TRUE(add("newcomer", old_token, "hub"));
+    ASSERT_TRUE(
+        wire_.run(30s, [&] { return at("newcomer").replication().is_synced_with_a_hub(); }));
+  });
   for (const char* name : {"newcomer", "db", "hub"})
     std::cout << name << ": " << stored(name).count << " records, " << stored(name).bytes
               << " bytes\n";
@@ -126,13 +205,17 @@ void HistoryTest::expect_cost_to_follow_live_nodes(int periods, int machines, in
     EXPECT_LT(stored(peer).count, former_machines_ / 64 + 2 * records::kCompactionBatch) << peer;
     EXPECT_LT(stored(peer).bytes, former_machines_ * 48 + records::kCompactionBatch * 1024) << peer;
   }
+  ASSERT_TRUE(reaches("web", "newcomer"));
+  EXPECT_EQ(at("newcomer").directory().find(id_of("web"))->record.tags,
+            (NodeTags{{"build", std::to_string(periods - 1)}}));
+  print_command_costs();
 
   // The key is rotated for the first time, and the oldest decisions still hold.
   const std::string last_good = head();
   const auto plan = at("hub").admin_keys().plan_removal("admin", {.last_good = {last_good}});
   EXPECT_TRUE(plan.value().voided.empty());
   EXPECT_FALSE(add("mallory", invite(), "hub", "namesake"));
-  remove_admin("hub", "admin", {.last_good = {last_good}});
+  print_cost("admin remove", [&] { remove_admin("hub", "admin", {.last_good = {last_good}}); });
   wait(5s);
   restart("db");
   wait(5s);
@@ -149,6 +232,160 @@ TEST_F(HistoryTest, CostFollowsLiveNodes) {
 // Run by `./dev nightly aging`.
 TEST_F(HistoryTest, DISABLED_CostFollowsLiveNodesForFiveYears) {
   expect_cost_to_follow_live_nodes(250, 80, 320, 176h);
+}
+
+TEST_F(HistoryTest, NodeIsRetiredOnlyAfterAYearOfAbsence) {
+  ASSERT_TRUE(add("laptop", invite()) && add("lost", invite()));
+  wait(2s);
+  stop("laptop");
+  stop("lost");
+  pass_days(440);
+  force_tombstones();
+  ASSERT_TRUE(admin().readmit(now(), "laptop"));
+  pass_days(60);
+
+  // One hub's word is not enough.
+  const auto is_retired = [&](const char* name) {
+    force_tombstones();
+    return has_tombstone(id_of(name));
+  };
+  stop("hub-b");
+  stop("hub-c");
+  wait(5min);
+  EXPECT_FALSE(is_retired("lost"));
+  restart("hub-b");
+  wait(5min);
+  EXPECT_TRUE(is_retired("lost"));
+  EXPECT_TRUE(std::ranges::any_of(
+      records::audit_log(at("hub").authority(), wall()),
+      [](const records::AuditEntry& x) { return x.what.starts_with("revoke lost and compact"); }));
+  EXPECT_FALSE(add("lost", invite(), "hub", "namesake"));
+
+  restart("laptop");
+  wait(1min);
+  EXPECT_TRUE(reaches("laptop", "admin"));
+}
+
+TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
+  ASSERT_TRUE(add("alice", invite()));
+  for (int i = 0; i < 6; ++i) {
+    pass(40 * 24h);
+    const records::Certificate certificate = *records::parse_certificate(at("alice").self().chain);
+    records::Lease lease = certificate.grant();
+    lease.expiry = 1;
+    for (const char* hub : {"hub", "hub-b", "hub-c"}) {
+      if (id_of(hub) == certificate.provenance().issuer)
+        ASSERT_TRUE(at(hub).replication().sign(now(), id_of("alice"), lease));
+    }
+    wait(5s);
+    ASSERT_GT(at("admin").registry().find(id_of("alice"))->not_after, wall()) << i;
+  }
+}
+
+TEST_F(HistoryTest, ClientsThatHaveLostAccessGetTombstonesAndKeepTheirNames) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const Id offboarded = add_client("phone", "hub", "admin", {.owner = "carol"}).value().id;
+  const Id ended =
+      add_client("guest", "hub", "admin", {.end = records::to_seconds(wall() + 1h)}).value().id;
+  const Id live = add_client("tablet").value().id;
+  ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::Offboarding{{"carol", 0}}));
+  pass_days(160);
+  force_tombstones();
+  EXPECT_TRUE(has_tombstone(offboarded));
+  EXPECT_FALSE(has_tombstone(ended));
+  pass_days(280);
+  force_tombstones();
+  EXPECT_TRUE(has_tombstone(ended));
+  EXPECT_FALSE(has_tombstone(live));
+  EXPECT_FALSE(at("hub").authority().current<records::WgClient>(offboarded));
+  EXPECT_TRUE(at("hub").registry().is_retired("phone"));
+}
+
+TEST_F(HistoryTest, DeparturesUnderAReusableTokenAreCompactedWithoutACommand) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const std::string token = invite({.ttl = 365 * 24h, .uses = 1000});
+  for (std::size_t i = 0; i < records::kCompactionBatch; ++i)
+    leave(enroll_offline(token, "machine-" + std::to_string(i)));
+  wait(2s);
+  at("admin").admin_signer().compact(now());
+  ASSERT_TRUE(add("newcomer", token, "hub"));
+  ASSERT_TRUE(reaches("newcomer", "admin"));
+  EXPECT_TRUE(at("newcomer").authority().all<records::Departure>().empty());
+}
+
+TEST_F(HistoryTest, OwnersLastPolicyOutlastsAThiefsLaterOnes) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const records::Policy first{only_from("a=1")}, second{only_from("a=2")}, last{only_from("a=3")};
+  for (const records::Policy& policy : {first, second, last, last})
+    ASSERT_TRUE(admin().apply_policy(now(), policy, 0s));
+  force_tombstones();
+  force_tombstones();
+  pass_days(160);
+  EXPECT_EQ(at("hub").authority().all<records::Policy>().size(), 2u) << "for a rollback";
+
+  for (const char* selector : {"b=1", "b=2"}) {
+    inject("hub",
+           sign(*machines_["admin"]->identity.admin_key, records::Policy{only_from(selector)}));
+    wait(2s);
+  }
+  for (int i = 0; i < 2; ++i) {
+    pass_days(160);
+    force_tombstones();
+  }
+  remove_admin("hub", "admin", {.last_good = {head()}});
+  EXPECT_EQ(at("hub").authority().current<records::Policy>()->as<records::Policy>(), last);
+}
+
+TEST_F(HistoryTest, WithheldEnrollmentDoesNotStopTheSummaries) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const LocalIdentity late = force_enrollment("hub", invite(), "late", Address::v4(10, 66, 9, 9));
+  const records::Certificate certificate = *records::parse_certificate(late.chain);
+  pass(2h);
+  force_tombstones();
+  pass_days(160);
+  ASSERT_FALSE(at("admin").authority().set().find(certificate.invitation->hash));
+
+  at("hub").replication().merge(certificate.list());
+  wait(2s);
+  ASSERT_TRUE(at("admin").authority().set().find(certificate.invitation->hash));
+  force_tombstones();
+  const std::size_t before = stored("hub").count;
+  pass_days(160);
+  EXPECT_LT(stored("hub").count + records::kCompactionBatch, before);
+  const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
+  ASSERT_EQ(plan.value().voided.size(), 1u) << "the fork still shows";
+  EXPECT_EQ(plan->voided.front()->hash, certificate.invitation->hash);
+}
+
+TEST_F(HistoryTest, BranchFromBeforeARestoreCanStillBeKept) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  invite();
+  wait(2s);
+  const StoredRecords backup = machines_["admin"]->disk;
+  ASSERT_TRUE(add("db", invite(), "hub"));
+  force_tombstones();
+  const RecordPtr summary = at("hub").authority().current<records::Summary>();
+  ASSERT_TRUE(summary);
+  restart("admin", backup);
+  wait(1min);
+  force_tombstones();
+  force_tombstones();
+  ASSERT_NE(at("hub").authority().current<records::Summary>(), summary);
+  pass_days(160);
+
+  remove_admin("hub", "admin", {.last_good = {head(), records::short_id(summary->hash)}});
+  wait(5s);
+  EXPECT_TRUE(reaches("db", "admin"));
+}
+
+TEST_F(HistoryTest, RecordsOfARemovedKeyAreCollected) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  for (std::size_t i = 0; i < records::kCompactionBatch; ++i) invite();
+  wait(2s);
+  remove_admin("hub", "admin", {.last_good = {head()}});
+  pass_days(160);
+  EXPECT_LT(at("hub").authority().all<records::Invitation>().size(), 10u);
+  EXPECT_TRUE(reaches("admin", "hub"));
 }
 
 TEST_F(HistoryTest, StolenHubCannotReviveANodeWhoseRevocationIsCompacted) {
@@ -180,7 +417,7 @@ TEST_F(HistoryTest, RemovalUndoesAThiefsBackdatedCompaction) {
   const std::string last_good = head();
   stop("mallory");
   for (records::Body body : std::vector<records::Body>{
-           records::Tombstones{{id_of("mallory"), id_of("alice")}, {}, {revocation->version}},
+           records::Tombstones{{id_of("mallory"), id_of("alice")}, {}, {{revocation->version, {}}}},
            records::Summary{UINT64_MAX}})
     inject("hub", records::sign_record(*machines_["admin"]->identity.admin_key, identity_.network,
                                        {revocation->version + 1, 1, revocation->hash}, body));

@@ -139,11 +139,18 @@ void RecordService::handle_stored(std::uint64_t ticket) {
 
 // --- Completeness
 
-bool RecordService::is_synced_with_a_hub() const {
-  return std::ranges::any_of(authority_.hubs(), [&](const auto& hub) {
-    const Session* session = find(hub.first);
-    return session && session->has_key_pair && replicator_.is_synced(hub.first);
-  });
+std::size_t RecordService::count_synced_hubs() const {
+  std::size_t count = 0;
+  for (const auto& [id, membership] : authority_.hubs()) {
+    const Session* session = find(id);
+    if (session && session->has_key_pair && replicator_.is_synced(id)) ++count;
+  }
+  return count;
+}
+
+bool RecordService::is_synced_with_two_hubs() const {
+  const std::size_t others = authority_.hubs().size() - authority_.hubs().count(self_.id);
+  return count_synced_hubs() >= std::min<std::size_t>(others, 2);
 }
 
 bool RecordService::is_up_to_date() const {

@@ -58,8 +58,11 @@ class RecordService : Component {
     return authority_.set().digest(records::Audience::kEveryone);
   }
   const records::Collector& collector() const { return collector_; }
-  bool is_synced_with_a_hub() const;
-  // The same, except that a network's only hub, which may have been restored, relies on a peer.
+  bool is_synced_with_a_hub() const { return count_synced_hubs() > 0; }
+  // With two other hubs, or with all if there are fewer.
+  bool is_synced_with_two_hubs() const;
+  // Like is_synced_with_a_hub(), except that a network's only hub, which may have been restored,
+  // relies on a peer.
   bool is_up_to_date() const;
   // Whether a hub has confirmed every administrative record that this node has published.
   bool is_delivered() const { return undelivered_.empty(); }
@@ -100,6 +103,7 @@ class RecordService : Component {
  private:
   void commit(const Id& source);
   void log(const records::Record& record);
+  std::size_t count_synced_hubs() const;
   void update_completeness();
   bool is_worth_syncing(const Session& session) const;
   std::vector<records::RecordPtr> proof() const;

@@ -41,7 +41,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Ownership{Id(Role::kPeer, other.id().uuid()), Owner{"mallory"}, 1},
       Offboarding{{"mallory"}},
       WgClient{theirs.session, me.id(), theirs.name, theirs.grant().ipv4},
-      Tombstones{{Id(Role::kPeer, other.id().uuid())}, {theirs.name}, {rng_.u64()}},
+      Tombstones{{Id(Role::kPeer, other.id().uuid())}, {theirs.name}, {{rng_.u64(), {}}}},
       Summary{rng_.u64(), {theirs.invitation->hash}},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},

@@ -11,6 +11,31 @@ Tenure apply_ownerships(std::vector<RecordPtr> changes, Tenure tenure) {
   return tenure;
 }
 
+// The records that can take access away; a confirmation does if it is of a replacement. Every node
+// keeps each of them, or its version in a tombstone, so a count reveals a gap.
+constexpr std::array kCountedKinds = {
+    kind_of<Removal>(),    kind_of<Cancellation>(), kind_of<Confirmation>(),
+    kind_of<Revocation>(), kind_of<Tagging>(),      kind_of<Naming>(),
+    kind_of<Ownership>(),  kind_of<Offboarding>(),  kind_of<Tombstones>()};
+
+Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted, const TombstoneIndex& tombstones,
+                           const RecordPtr& policy) {
+  std::map<Key, Watermark> marks;
+  for (const RecordPtr& record : counted) {
+    Watermark& mark = marks[record->signer];
+    mark.version = std::max(mark.version, record->version);
+    ++mark.count;
+  }
+  if (policy) marks[policy->signer].policy_version = policy->version;
+  Checkpoint out;
+  for (auto& [signer, mark] : marks) {
+    mark.signer = wire::key_hash(signer);
+    mark.count += tombstones.count_listed(mark);
+    out.push_back(mark);
+  }
+  return out;
+}
+
 }  // namespace
 
 // --- Derived state
@@ -19,6 +44,7 @@ Tenure apply_ownerships(std::vector<RecordPtr> changes, Tenure tenure) {
 void Authority::rebuild() {
   confirmations_.clear();
   for (const RecordPtr& record : all<Confirmation>()) {
+    if (tombstones_.replaces(*record)) continue;
     for (const Hash& enrollment : record->as<Confirmation>().enrollments) {
       RecordPtr& latest = confirmations_[enrollment];
       if (!latest || latest->time < record->time) latest = record;
@@ -58,12 +84,12 @@ void Authority::rebuild_admins() {
       admin.kept.insert(hashes.begin(), hashes.end());
     }
   }
-  rebuild_tombstones();
-}
-
-void Authority::rebuild_tombstones() {
-  tombstones_ = {};
-  for (const RecordPtr& record : all<Tombstones>()) tombstones_.add(*record);
+  std::vector<RecordPtr> standing;
+  for (const auto& [hash, entry] : set_.entries()) {
+    if (entry.record->is_administrative() && stands(*entry.record))
+      standing.push_back(entry.record);
+  }
+  tombstones_ = TombstoneIndex(std::move(standing));
 }
 
 // The least fixed point, so that hubs cannot vouch for each other in a cycle. A hub's later leases
@@ -258,44 +284,15 @@ Owner Authority::current_owner(const std::string& name) const {
   return out;
 }
 
-Authority Authority::after_removal(const Key& admin, const std::set<Hash>& kept) const {
-  Authority out = *this;
-  Admin& removed = out.admins_.at(admin);
-  if (!removed.removal) removed.removal = removed.appointment;  // only its presence matters
-  removed.kept = kept;
-  out.rebuild_tombstones();
-  return out;
-}
-
 // --- Checkpoints
 
-// The records that take access away. Every node keeps each of them, or its version in a tombstone,
-// so a count reveals a gap.
+// Those that are listed count through their tombstones.
 std::vector<RecordPtr> Authority::counted_records() const {
   std::vector<RecordPtr> out;
-  for (const auto& list :
-       {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(), all<Naming>(),
-        all<Ownership>(), all<Offboarding>(), all<Tombstones>()}) {
-    out.insert(out.end(), list.begin(), list.end());
-  }
-  std::erase_if(out, [&](const RecordPtr& record) { return tombstones_.replaces(*record); });
-  return out;
-}
-
-Checkpoint Authority::make_checkpoint(const std::vector<RecordPtr>& counted) const {
-  std::map<Key, Watermark> marks;
-  for (const RecordPtr& record : counted) {
-    Watermark& mark = marks[record->signer];
-    mark.version = std::max(mark.version, record->version);
-    ++mark.count;
-  }
-  if (const RecordPtr policy = current<Policy>())
-    marks[policy->signer].policy_version = policy->version;
-  Checkpoint out;
-  for (auto& [signer, mark] : marks) {
-    mark.signer = wire::key_hash(signer);
-    mark.count += tombstones_.count_replaced(mark);
-    out.push_back(mark);
+  for (const std::size_t kind : kCountedKinds) {
+    for (const RecordPtr& record : set_.select(kind)) {
+      if (stands(*record) && !tombstones_.lists(*record)) out.push_back(record);
+    }
   }
   return out;
 }
@@ -305,14 +302,23 @@ Checkpoint Authority::checkpoint() const {
   std::erase_if(counted, [&](const RecordPtr& record) {
     return record->signer_type() == SignerType::kAdmin && !is_admin(record->signer);
   });
-  return make_checkpoint(counted);
+  return make_checkpoint(counted, tombstones_, current<Policy>());
 }
 
 Checkpoint Authority::checkpoint_after_removal(const Key& admin, const std::set<Hash>& kept) const {
-  const Authority after = after_removal(admin, kept);
-  std::vector<RecordPtr> counted = after.counted_records();
-  std::erase_if(counted, [&](const RecordPtr& record) { return record->signer != admin; });
-  return after.make_checkpoint(counted);
+  std::vector<RecordPtr> counted;
+  for (const std::size_t kind : kCountedKinds) {
+    for (const RecordPtr& record : set_.select(kind)) {
+      if (kept.contains(record->hash)) counted.push_back(record);
+    }
+  }
+  const TombstoneIndex tombstones(counted);
+  std::erase_if(counted, [&](const RecordPtr& record) { return tombstones.lists(*record); });
+  std::vector<RecordPtr> policies = set_.select(kind_of<Policy>());
+  std::erase_if(policies, [&](const RecordPtr& record) {
+    return record->signer == admin ? !kept.contains(record->hash) : !stands(*record);
+  });
+  return make_checkpoint(counted, tombstones, newest(policies));
 }
 
 bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const {
@@ -320,7 +326,7 @@ bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>&
   const auto count = std::ranges::count_if(counted, [&](const RecordPtr& record) {
     return record->version <= mark.version && wire::key_hash(record->signer) == mark.signer;
   });
-  return std::cmp_greater_equal(count + tombstones_.count_replaced(mark), mark.count) &&
+  return std::cmp_greater_equal(count + tombstones_.count_listed(mark), mark.count) &&
          (policy ? policy->version : 0) >= mark.policy_version;
 }
 

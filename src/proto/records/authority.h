@@ -105,7 +105,7 @@ class Authority {
   Verdict check(const Provenance& provenance) const;
   // Whether this Id has been revoked or replaced, or has left.
   bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
-  // Of all standing Tombstones.
+  // Of all standing records.
   const TombstoneIndex& tombstones() const { return tombstones_; }
   // The newest Confirmation of an enrollment, or null.
   RecordPtr confirmation_of(const Hash& enrollment) const;
@@ -135,10 +135,6 @@ class Authority {
   // Until the key-value store is first moved, the founding hub's invitation names its location.
   std::optional<StoreLocation> store_location() const;
 
-  // A copy in which only the `kept` records and tombstones of `admin` stand. Its hubs and audiences
-  // are not updated.
-  Authority after_removal(const Key& admin, const std::set<Hash>& kept) const;
-
   // --- Checkpoints
   // For an invitation. Removed admin keys are covered by the checkpoints of their removals.
   Checkpoint checkpoint() const;
@@ -155,13 +151,12 @@ class Authority {
   bool is_vouched_for(const Provenance& provenance) const;
   void rebuild();
   void rebuild_admins();
-  void rebuild_tombstones();
   void rebuild_hubs(const std::vector<Membership>& candidates);
   std::vector<RecordPtr> counted_records() const;
-  Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted) const;
   bool has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const;
 
   // record_types.cc
+  bool uses_replaced_confirmation() const;
   bool is_or_was_hub(const Id& id) const;
   bool may_lease(const Record& record) const;
   std::optional<Certificate> signer_certificate(const Record& record) const;
@@ -172,7 +167,7 @@ class Authority {
   bool concerns_everyone(const Invitation& invitation) const;
   Audience audience_of(const Record& record) const;
   void update_audiences();
-  void update_audiences(std::size_t kind);
+  void update_audiences(const std::vector<RecordPtr>& same_kind);
   bool has_quota(const RecordSet::Entry& entry) const;
 
   crypto::NetworkPublic network_;

@@ -58,7 +58,7 @@ class RecordsTest : public ::testing::Test {
       const SigningKey& admin = pick(admins);
       const Membership member = pick(members_);
       SigningKey key = new_key();
-      switch (rng_.below(14)) {
+      switch (rng_.below(15)) {
         case 0:
           enroll(admin, pick(hubs), key, Role::kHub);
           hubs.push_back(std::move(key));
@@ -79,8 +79,18 @@ class RecordsTest : public ::testing::Test {
         case 11: sign(admin, Offboarding{any_owner()}); break;
         case 12:
           if (!member.id().is_hub())
-            sign(admin, Tombstones{{member.id()}, {}, {pick(signed_)->version}});
+            sign(admin, Tombstones{{member.id()}, {}, {{pick(signed_)->version, {}}}});
           break;
+        case 13: {
+          const auto body = [&](const char* value) {
+            return i % 2 == 0 ? Body(Tagging{member.id(), {{"n", value}}})
+                              : Body(Confirmation{{member.provenance().enrollment}});
+          };
+          const std::uint64_t a = sign(admin, body("a"))->version;
+          const std::uint64_t b = sign(admin, body("b"))->version;
+          if (a != b) sign(admin, Tombstones{{}, {}, {{std::min(a, b), {std::max(a, b)}}}});
+          break;
+        }
         default:
           KeptRecords kept;
           for (const RecordPtr& record : signed_) {
@@ -255,8 +265,9 @@ TEST_F(RecordsTest, ExhaustedQuotaBlocksNeitherAnotherKeyNorAKeptRecord) {
 TEST_F(RecordsTest, CheckpointRevealsEachWithheldRestriction) {
   const SigningKey admin = new_key();
   appoint(admin);
-  for (const Body& body : std::vector<Body>{Revocation{peer_}, Tagging{peer_, {}, {"a"}},
-                                            Naming{peer_, "b"}, Cancellation{{}, true}, Policy{}})
+  for (const Body& body :
+       std::vector<Body>{Revocation{peer_}, Tagging{peer_, {}, {"a"}}, Naming{peer_, "b"},
+                         Cancellation{{}, true}, Confirmation{{Hash{1}}}, Policy{}})
     sign(admin, body);
   const Authority complete = receive_in_random_order(peer_);
   EXPECT_TRUE(complete.has_reached(complete.checkpoint()));
@@ -277,7 +288,7 @@ TEST_F(RecordsTest, TombstonesCountInCheckpointsExactlyLikeTheRecordsThatTheyRep
   const Id former = any_id(Role::kPeer, 3);
   const RecordPtr tagging = sign_as(1, Tagging{peer_, {}, {"a"}}),
                   revocation = sign_as(2, Revocation{former}),
-                  tombstones = sign_as(3, Tombstones{{former}, {}, {2}});
+                  tombstones = sign_as(3, Tombstones{{former}, {}, {{2, {}}}});
   const auto holding = [&](std::vector<RecordPtr> list) {
     list.push_back(appointments_[public_key(admin)]);
     Authority out(network_, peer_);
@@ -291,6 +302,49 @@ TEST_F(RecordsTest, TombstonesCountInCheckpointsExactlyLikeTheRecordsThatTheyRep
     EXPECT_FALSE(holding({revocation, tombstones}).has_reached(checkpoint));
   }
   EXPECT_TRUE(holding({tombstones}).is_revoked(former));
+}
+
+// Whatever a hub delivers, a node that reaches the checkpoint knows that the tag was removed.
+TEST_F(RecordsTest, SupersededChangeCountsOnlyWithItsSuccessor) {
+  const SigningKey admin = new_key();
+  appoint(admin);
+  std::vector<RecordPtr> all;
+  for (const Body& body :
+       std::vector<Body>{Tagging{peer_, {}, {"role"}}, Tagging{peer_, {{"role", "dev"}}},
+                         Tombstones{{}, {}, {{1, {2}}}}, Tagging{peer_, {{"role", "qa"}}},
+                         Tombstones{{}, {}, {{2, {4}}}}})
+    all.push_back(sign_record(admin, network_, {all.size() + 1}, body));
+  const Checkpoint checkpoint{{wire::key_hash(public_key(admin)), 1, 1, 0}};
+  const NodeTags invited{{"role", "ops"}};
+  for (int run = 0; run < 100; ++run) {
+    Authority node(network_, peer_);
+    node.insert(appointments_[public_key(admin)]);
+    bool had_reached = false;
+    for (int i = 0; i < 8; ++i) {
+      node.insert(pick(all));
+      Collector(node).collect(Wall{});
+      const bool has_reached = node.has_reached(checkpoint);
+      ASSERT_TRUE(has_reached ? node.retag(peer_, invited) != invited : !had_reached) << run;
+      had_reached = has_reached;
+    }
+    for (const RecordPtr& record : all) node.insert(record);
+    Collector(node).collect(Wall{});
+    ASSERT_EQ(node.all<Tagging>(), std::vector{all[3]}) << run;
+    ASSERT_TRUE(node.has_reached(checkpoint)) << run;
+  }
+}
+
+TEST_F(RecordsTest, ShortAuditLogIsTheEndOfTheFullOne) {
+  for (int run = 0; run < 10; ++run) {
+    signed_.clear();
+    members_.clear();
+    sign_random_history();
+    Authority authority(network_, hub_);
+    authority.load(signed_);
+    const std::vector<AuditEntry> full = audit_log(authority, Wall{}, AuditScope::kWithVoid);
+    ASSERT_EQ(audit_log(authority, Wall{}, AuditScope::kWithVoid, 20),
+              std::vector(full.end() - 20, full.end()));
+  }
 }
 
 TEST_F(RecordsTest, ReplayedHistoryDoesNotBlockARevocation) {

@@ -229,14 +229,22 @@ struct WgClient {
   }
 };
 
-// What remains of former peers and WireGuard clients. See retention.h.
+// What remains of former peers and WireGuard clients, and of superseded changes. See retention.h.
 struct Tombstones {
   static constexpr std::size_t kEntriesMax = 512;  // of each list
-  std::vector<Id> ids{};                           // revoked
-  std::vector<std::string> names{};                // retired
-  // Of the signer's records that this one replaces. Checkpoints go on counting them.
-  std::vector<std::uint64_t> versions{};
-  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.versions); }
+  // One of the signer's records. Checkpoints go on counting it.
+  struct Replaced {
+    std::uint64_t version = 0;
+    // The later records that supersede it. Without them the entry has no effect, or a hub could
+    // undo a change by withholding them.
+    std::vector<std::uint64_t> successors{};
+    static auto fields(auto& x) { return std::tie(x.version, x.successors); }
+  };
+
+  std::vector<Id> ids{};             // revoked
+  std::vector<std::string> names{};  // retired
+  std::vector<Replaced> replaced{};
+  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.replaced); }
 };
 
 // Keeps the signer's chain connected once its obsolete records up to `through` are collected.

@@ -65,9 +65,12 @@ struct LimitCheck {
            std::max(x.current.generation, x.successor.value_or(x.current).generation) <=
                StoreAddress::kGenerationMax;
   }
+  bool operator()(const Tombstones::Replaced& x) const {
+    return x.successors.empty() || x.version < std::ranges::min(x.successors);
+  }
   bool operator()(const Tombstones& x) const {
-    return std::max({x.ids.size(), x.names.size(), x.versions.size()}) <= Tombstones::kEntriesMax &&
-           std::ranges::none_of(x.ids, &Id::is_hub);
+    return std::max({x.ids.size(), x.names.size(), x.replaced.size()}) <= Tombstones::kEntriesMax &&
+           std::ranges::none_of(x.ids, &Id::is_hub) && std::ranges::all_of(x.replaced, *this);
   }
   bool operator()(const Summary& x) const { return x.ancestors.size() <= Summary::kAncestorsMax; }
   bool operator()(const Lease& x) const {

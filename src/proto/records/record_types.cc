@@ -26,13 +26,22 @@ const ByteVector& embedded_certificate(const Record& record) {
 
 auto precedence_of(const RecordPtr& record) { return std::tuple(record->version, record->hash); }
 
-// Whether the record can change what Authority::rebuild() derives.
+// Whether the record can change what Authority::rebuild_admins() derives. The parts of a removal
+// precede it, unless one was lost from the disk.
+bool affects_admins(const RecordSet& set, const Record& record) {
+  if (!record.get_if<KeptRecords>()) return record.signer_type() == SignerType::kRoot;
+  return std::ranges::any_of(set.select(kind_of<Removal>()), [&](const RecordPtr& removal) {
+    return std::ranges::count(removal->as<Removal>().kept, record.hash) > 0;
+  });
+}
+
+// Whether an admin's or a hub's record can change what Authority::rebuild() derives.
 bool affects_authority(const RecordSet::Entry& entry) {
   const Record& record = *entry.record;
   if (const auto* revocation = record.get_if<Revocation>()) return revocation->id.is_hub();
   if (const auto* cancellation = record.get_if<Cancellation>()) return cancellation->revokes_nodes;
   return entry.audience == Audience::kEveryone &&
-         is_any_of<Appointment, KeptRecords, Removal, Invitation, Confirmation, Lease>(record);
+         is_any_of<Invitation, Confirmation, Lease>(record);
 }
 
 }  // namespace
@@ -51,14 +60,28 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
 
   if (replaced) set_.erase(replaced->hash);
   set_.add(entry);
-  if (record->signer_type() == SignerType::kRoot) rebuild_admins();
-  if (affects_authority(entry)) rebuild();
-  if (record->get_if<Tombstones>()) {
-    tombstones_.add(*record);
+  const bool has_compacted = tombstones_.add(*record);
+  if (affects_admins(set_, *record)) {
+    rebuild_admins();
+    rebuild();
+  } else if (affects_authority(entry) || (has_compacted && uses_replaced_confirmation())) {
+    rebuild();
+  } else if (has_compacted) {
     update_audiences();
+  } else if (is_setting(*record)) {
+    update_audiences(set_.select(kind_of<Policy>()));
+    update_audiences(set_.select(kind_of<PendingPolicy>()));
+  } else if (replaceable_subject(*record)) {
+    update_audiences(set_.select(record->body.index(), entry.subject));
   }
-  if (is_setting(*record)) update_audiences(record->body.index());
   return replaced ? Insertion::kReplaced : Insertion::kAdded;
+}
+
+bool Authority::uses_replaced_confirmation() const {
+  return std::ranges::any_of(set_.select(kind_of<Confirmation>()), [&](const RecordPtr& record) {
+    return set_.find(record->hash)->audience == Audience::kEveryone &&
+           tombstones_.replaces(*record);
+  });
 }
 
 // A restore merges two databases, which can leave several versions of a record.
@@ -191,8 +214,11 @@ RecordPtr Authority::find_predecessor(const RecordSet::Entry& entry) const {
 
 // --- Audience
 
+// A policy also ends the trials before it.
 RecordPtr Authority::current_setting(std::size_t kind) const {
-  return kind == kind_of<Policy>() ? current<Policy>() : current<PendingPolicy>();
+  std::vector<RecordPtr> list = all<Policy>();
+  if (kind == kind_of<PendingPolicy>()) append_new(list, {current<PendingPolicy>()});
+  return newest(list);
 }
 
 // A successor's lease is what keeps its predecessors out, until they have tombstones.
@@ -218,23 +244,24 @@ Audience Authority::audience_of(const Record& record) const {
   }
   if (record.get_if<Routes>()) return Audience::kViaHubs;
   if (is_any_of<Vote, Summary, UseCount>(record)) return Audience::kHistory;
-  if (record.get_if<Departure>())
-    return everyone_if(
-        !tombstones_.contains(wire::derive_id(network_, Role::kPeer, record.signer)));
+  if (record.get_if<Departure>()) return everyone_if(!tombstones_.contains(peer_id(record.signer)));
   if (const auto* client = record.get_if<WgClient>())
     return everyone_if(!tombstones_.contains(id_of(*client, network_)));
   return everyone_if(!tombstones_.replaces(record));
 }
 
 void Authority::update_audiences() {
-  for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind) update_audiences(kind);
+  for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind)
+    update_audiences(set_.select(kind));
 }
 
 // Void records stay, because the root may correct a removal, and a revoked hub may be restored.
-void Authority::update_audiences(std::size_t kind) {
+void Authority::update_audiences(const std::vector<RecordPtr>& same_kind) {
+  if (same_kind.empty()) return;
   const bool has_history = scope_of(self_) == Audience::kHistory;
-  const RecordPtr latest = current_setting(kind);
-  for (const RecordPtr& record : set_.select(kind)) {
+  const Record& first = *same_kind.front();
+  const RecordPtr latest = is_setting(first) ? current_setting(first.body.index()) : nullptr;
+  for (const RecordPtr& record : same_kind) {
     const bool is_superseded = is_setting(*record) && record != latest && stands(*record);
     set_.set_audience(record->hash, is_superseded ? Audience::kHistory : audience_of(*record));
     if (is_superseded && !has_history) set_.erase(record->hash);

@@ -13,139 +13,113 @@ struct Arrival {
   static auto fields(auto& x) { return std::tie(x.record, x.time); }
 };
 
-Id peer_id(const Authority& authority, const Key& identity) {
-  return wire::derive_id(authority.network(), Role::kPeer, identity);
-}
-
-Hash verdict_key(const Id& id, Verdict verdict) {
-  return hash_of(encode(id, static_cast<std::uint32_t>(verdict)));
-}
-
-// The records of `admin` in the set, including void ones.
-std::vector<RecordPtr> records_of(const Authority& authority, const Key& admin) {
+// The records that can make others obsolete.
+std::vector<RecordPtr> standing_decisions(const Authority& authority) {
   std::vector<RecordPtr> out;
-  for (const auto& [hash, entry] : authority.set().entries()) {
-    if (entry.record->signer == admin) out.push_back(entry.record);
+  for (std::size_t kind = kind_of<Removal>(); kind < kind_of<Lease>(); ++kind) {
+    if (kind != kind_of<Invitation>())
+      std::ranges::copy(authority.set().select(kind), std::back_inserter(out));
   }
+  std::erase_if(out, [&](const RecordPtr& record) { return !authority.stands(*record); });
   return out;
 }
 
-// Finds the former nodes, and the records of one chain that their tombstones can replace.
-class TombstonePlanner {
- public:
-  TombstonePlanner(const Authority& authority, const TombstoneIndex& trusted, Wall wall)
-      : authority_(authority),
-        trusted_(trusted),
-        horizon_(authority, trusted, {}, wall),
-        wall_(wall) {
-    // Problems with an admin key are reported through its node.
-    for (const RecordPtr& record : authority.all<Appointment>())
-      spared_.insert(record->as<Appointment>().holder);
-    for (const RecordPtr& record : authority.all<Invitation>()) note_succession(*record);
-  }
+RecordPtr previous_policy(const Authority& authority) {
+  std::vector<RecordPtr> policies = authority.all<Policy>();
+  const RecordPtr current = Authority::newest(policies);
+  std::erase_if(policies, [&](const RecordPtr& record) {
+    return record->as<Policy>() == current->as<Policy>();
+  });
+  return Authority::newest(policies);
+}
 
-  // A tombstone survives the removal of another key, so it must not endorse a thief's revocation.
-  // It therefore rests on this chain, on the node's own signature, or on the passing of time.
-  void find_former_nodes(const std::vector<RecordPtr>& chain, const Collector& collector) {
-    for (const RecordPtr& record : chain) {
-      if (const auto* revocation = record->get_if<Revocation>()) former_.insert(revocation->id);
+std::optional<Lapse> lapse_of(const Authority& authority, const Member& member, Wall wall) {
+  Lapse out{.id = member.id, .not_before = member.membership.invitation->time};
+  switch (member.verdict) {
+    case Verdict::kValid:
+    case Verdict::kUnconfirmed: out.retired_name = member.name; [[fallthrough]];
+    case Verdict::kAdminRemoved: {
+      if (wall < member.not_after || member.membership.terms().is_ephemeral) return std::nullopt;
+      // Any new lease or readmission starts the absence again.
+      const RecordPtr readmission =
+          authority.confirmation_of(hash_of(member.membership.grant().enrollment));
+      out.is_absence = true;
+      out.key = hash_of(
+          encode(member.id, to_seconds(member.not_after), readmission ? readmission->version : 0));
+      return out;
     }
-    for (const RecordPtr& record : authority_.all<Departure>()) {
-      const Id id = peer_id(authority_, record->signer);
-      if (!authority_.tombstones().contains(id)) add_node(id, "");
-    }
-    for (const Member& member : Registry(authority_, {}).members()) {
-      if (!collector.is_settled(member.id, member.verdict, wall_)) continue;
-      if (wall_ < member.not_after + kHistoryRetention) continue;
-      const bool retires_name =
-          member.verdict == Verdict::kInvitationRevoked || member.verdict == Verdict::kOffboarded;
-      add_node(member.id, retires_name ? member.name : "");
-    }
+    case Verdict::kInvitationRevoked:
+    case Verdict::kOffboarded: out.retired_name = member.name; break;
+    // Their own records say what becomes of the name.
+    case Verdict::kReplaced:
+    case Verdict::kLeft:
+    case Verdict::kRevoked: break;
   }
+  out.key = hash_of(encode(member.id, static_cast<std::uint32_t>(member.verdict)));
+  return out;
+}
 
-  void replace_if_possible(const Record& record) {
-    if (authority_.tombstones().replaces(record)) return;
-    if (const auto* cancellation = record.get_if<Cancellation>()) {
-      const RecordPtr invitation = authority_.set().get(cancellation->invitation);
-      const bool is_over = !invitation || horizon_.is_obsolete(*invitation);
-      if (is_over && !cancellation->revokes_nodes) entries_.push_back({.version = record.version});
-      return;
-    }
-    const std::optional<Id> id = replaceable_subject(record);
-    if (!id || !may_have_tombstone(*id)) return;
-    if (!former_.contains(*id) && !trusted_.contains(*id)) return;
-    const auto* revocation = record.get_if<Revocation>();
-    if (!revocation && inherited_.contains(*id)) return;
-    const bool retires_name = revocation && revocation->retires_name;
-    entries_.push_back({id, retires_name ? revocation->name : "", record.version});
-  }
+std::optional<Lapse> lapse_of(const Authority& authority, const WgClientState& client, Wall wall) {
+  if (authority.tombstones().contains(client.id)) return std::nullopt;
+  if (!client.is_revoked && wall < end_of(client.tenure)) return std::nullopt;
+  return Lapse{.id = client.id,
+               .retired_name = authority.is_revoked(client.id) ? "" : client.name,
+               .is_absence = !client.is_revoked,
+               .key = hash_of(encode(client.id, client.is_revoked, client.tenure.end)),
+               .not_before = client.record->time};
+}
 
-  // Each version is in the same record as its Id, so that a hub cannot deliver one alone.
-  std::vector<Tombstones> finish() {
-    if (entries_.size() < kCompactionBatch) return {};
-    std::ranges::stable_sort(entries_, {}, &Entry::id);
-    std::vector<Tombstones> out;
-    for (std::size_t i = 0; i < entries_.size(); ++i) {
-      if (i % Tombstones::kEntriesMax == 0) out.emplace_back();
-      auto& [ids, names, versions] = out.back();
-      const auto& [id, name, version] = entries_[i];
-      if (id && (ids.empty() || ids.back() != *id)) ids.push_back(*id);
-      if (!name.empty()) names.push_back(name);
-      if (version) versions.push_back(*version);
-    }
-    return out;
-  }
-
- private:
-  struct Entry {
-    std::optional<Id> id{};
-    std::string retired_name{};
-    std::optional<std::uint64_t> version{};
+std::vector<Lapse> find_lapses(const Authority& authority, Wall wall) {
+  std::vector<Lapse> out;
+  std::set<Id> known;
+  const auto add = [&](const auto& device) {
+    known.insert(device.id);
+    if (auto lapse = lapse_of(authority, device, wall)) out.push_back(*std::move(lapse));
   };
-
-  void note_succession(const Record& invitation) {
-    const Invitation& terms = invitation.as<Invitation>();
-    if (terms.predecessors.empty() || horizon_.is_obsolete(invitation)) return;
-    inherited_.insert(terms.predecessors.begin(), terms.predecessors.end());
-    if (wall_ < to_wall(terms.expiry)) spared_.insert(terms.predecessors.back());
-    // A successor's lease keeps its predecessors out, until they have tombstones.
-    if (std::ranges::all_of(terms.predecessors,
-                            [&](const Id& id) { return trusted_.contains(id); }))
-      return;
-    for (const RecordPtr& lease : authority_.set().leases_under(invitation.hash))
-      spared_.insert(peer_id(authority_, lease->as<Lease>().enrollment.identity));
+  for (const Member& member : Registry(authority, {}).members()) add(member);
+  for (const WgClientState& client : wg_clients(authority)) add(client);
+  // The changes to an ephemeral node outlast its leases.
+  for (const RecordPtr& record : standing_decisions(authority)) {
+    const std::optional<Id> id = replaceable_subject(*record);
+    if (id && !authority.tombstones().contains(*id) && known.insert(*id).second)
+      out.push_back({*id, "", true, hash_of(encode(*id)), record->time});
   }
-
-  // Other nodes rely on the leases of a revoked hub.
-  bool may_have_tombstone(const Id& id) const { return !id.is_hub() && !spared_.contains(id); }
-
-  void add_node(const Id& id, const std::string& retired_name) {
-    if (!may_have_tombstone(id)) return;
-    former_.insert(id);
-    entries_.push_back({id, retired_name});
-  }
-
-  const Authority& authority_;
-  const TombstoneIndex& trusted_;
-  Horizon horizon_;
-  Wall wall_;
-  std::set<Id> spared_;     // their records stay as they are
-  std::set<Id> inherited_;  // a successor has their tags, owner and end date
-  std::set<Id> former_;
-  std::vector<Entry> entries_;
-};
+  return out;
+}
 
 }  // namespace
 
 // --- What is obsolete
 
-Horizon::Horizon(const Authority& authority, const TombstoneIndex& tombstones,
-                 const std::vector<RecordPtr>& summaries, Wall wall)
-    : authority_(authority), tombstones_(tombstones), wall_(wall) {
-  for (const RecordPtr& record : summaries) {
-    std::uint64_t& through = summarized_[record->signer];
-    through = std::max(through, record->as<Summary>().through);
+Horizon::Horizon(const Authority& authority, const std::vector<RecordPtr>& trusted, Wall wall)
+    : authority_(authority),
+      tombstones_(trusted),
+      previous_policy_(previous_policy(authority)),
+      wall_(wall) {
+  for (const RecordPtr& record : trusted) {
+    if (const auto* summary = record->get_if<Summary>()) {
+      std::uint64_t& through = summarized_[record->signer].through;
+      through = std::max(through, summary->through);
+    } else if (const auto* removal = record->get_if<Removal>()) {
+      const Authority::Admin& admin = authority.admins().at(removal->admin);
+      if (record == admin.removal && admin.kept.size() >= kCompactionBatch)
+        removed_.insert(removal->admin);
+    }
   }
+  for (const RecordPtr& record : trusted) {
+    const auto* summary = record->get_if<Summary>();
+    if (!summary) continue;
+    auto& [through, listed] = summarized_[record->signer];
+    if (summary->through == through)
+      listed.insert(summary->ancestors.begin(), summary->ancestors.end());
+  }
+}
+
+// Whether its signer's last summary covers the record without listing it.
+bool Horizon::is_dropped(const Record& record) const {
+  const auto last = summarized_.find(record.signer);
+  return last != summarized_.end() && record.version <= last->second.through &&
+         !last->second.listed.contains(record.hash);
 }
 
 // Whether the token can no longer be redeemed, and peers do not store its leases.
@@ -158,7 +132,7 @@ bool Horizon::is_over(const Hash& invitation) const {
 }
 
 bool Horizon::has_tombstone(const Key& identity) const {
-  return tombstones_.contains(peer_id(authority_, identity));
+  return tombstones_.contains(authority_.peer_id(identity));
 }
 
 bool Horizon::is_obsolete(const Record& record) const {
@@ -174,36 +148,37 @@ bool Horizon::is_obsolete(const Record& record) const {
   if (record.get_if<Departure>()) return has_tombstone(record.signer);
   if (const auto* client = record.get_if<WgClient>())
     return tombstones_.contains(id_of(*client, authority_.network()));
+  // Peers have dropped these without a tombstone, and no checkpoint counts them.
+  if (record.get_if<Policy>() || record.get_if<PendingPolicy>() || record.get_if<Vote>())
+    return &record != previous_policy_.get() && tombstones_.supersedes(record);
   return record.get_if<Summary>() || tombstones_.replaces(record);
 }
 
 bool Horizon::is_collectible(const Record& record) const {
-  if (record.signer_type() == SignerType::kAdmin) {
-    const auto through = summarized_.find(record.signer);
-    if (through == summarized_.end() || through->second < record.version) return false;
-  }
-  return is_obsolete(record);
+  const bool is_link = record.signer_type() == SignerType::kAdmin && !is_dropped(record) &&
+                       !removed_.contains(record.signer);
+  return !is_link && is_obsolete(record);
 }
 
-std::vector<RecordPtr> Horizon::retained(const Key& admin, const std::set<Hash>& chain) const {
-  std::vector<RecordPtr> out = records_of(authority_, admin);
+bool Horizon::anchors_branch(const Record& record) const {
+  const auto* summary = record.get_if<Summary>();
+  return summary && std::ranges::any_of(summary->ancestors, [&](const Hash& hash) {
+           const RecordPtr ancestor = authority_.set().get(hash);
+           return ancestor && is_dropped(*ancestor) && !is_obsolete(*ancestor);
+         });
+}
+
+std::vector<RecordPtr> Horizon::retained(const Key& admin) const {
+  std::vector<RecordPtr> out;
+  for (const auto& [hash, entry] : authority_.set().entries()) {
+    const Record& record = *entry.record;
+    if (record.signer != admin || is_collectible(record)) continue;
+    const auto* terms = record.get_if<Invitation>();
+    const bool is_replay = terms && terms->is_ephemeral && is_dropped(record) && is_over(hash);
+    if (!is_replay) out.push_back(entry.record);
+  }
   std::ranges::stable_sort(out, {}, [](const RecordPtr& record) {
     return std::pair(record->version, record->body.index());
-  });
-  std::uint64_t through = 0;
-  std::set<Hash> listed;
-  for (const RecordPtr& record : out) {
-    const auto* summary = record->get_if<Summary>();
-    if (!summary || !chain.contains(record->hash)) continue;
-    if (std::exchange(through, summary->through) != summary->through) listed.clear();
-    listed.insert(summary->ancestors.begin(), summary->ancestors.end());
-  }
-  std::erase_if(out, [&](const RecordPtr& record) {
-    const auto* terms = record->get_if<Invitation>();
-    const bool is_dropped =
-        through != 0 && record->version <= through && !listed.contains(record->hash);
-    return (is_dropped && terms && terms->is_ephemeral && is_over(record->hash)) ||
-           is_collectible(*record);
   });
   return out;
 }
@@ -225,38 +200,46 @@ ByteVector Collector::write() const {
 // The record's own time protects against a clock that is not set yet.
 bool Collector::note_arrivals(Wall wall, bool has_admin_key) {
   std::map<Hash, std::uint64_t> next;
-  const auto note = [&](const Hash& key, const Record& record) {
+  const auto note = [&](const Hash& key, std::uint64_t not_before) {
     const auto known = held_since_.find(key);
-    next[key] =
-        known != held_since_.end() ? known->second : std::max(to_seconds(wall), record.time);
+    next[key] = known != held_since_.end() ? known->second : std::max(to_seconds(wall), not_before);
   };
-  for (const auto& list : {authority_.all<Tombstones>(), authority_.all<Summary>()}) {
-    for (const RecordPtr& record : list) note(record->hash, *record);
-  }
+  for (const RecordPtr& record : standing_decisions(authority_)) note(record->hash, record->time);
   if (has_admin_key) {
-    for (const Member& member : Registry(authority_, {}).members()) {
-      if (member.verdict >= Verdict::kInvitationRevoked)
-        note(verdict_key(member.id, member.verdict), *member.membership.invitation);
-    }
+    for (const Lapse& lapse : find_lapses(authority_, wall)) note(lapse.key, lapse.not_before);
   }
   return std::exchange(held_since_, next) != next;
 }
 
-bool Collector::is_settled(const Id& id, Verdict verdict, Wall wall) const {
-  return is_settled(verdict_key(id, verdict), wall);
-}
-
-bool Collector::is_settled(const Hash& key, Wall wall) const {
+bool Collector::has_lasted(const Hash& key, std::chrono::seconds duration, Wall wall) const {
   const auto since = held_since_.find(key);
-  return since != held_since_.end() && to_wall(since->second) + kHistoryRetention <= wall;
+  return since != held_since_.end() && to_wall(since->second) + duration <= wall;
 }
 
-TombstoneIndex Collector::trusted_tombstones(const std::vector<RecordPtr>& standing, Wall wall,
-                                             const std::set<Hash>& own_chain) const {
-  TombstoneIndex out;
-  for (const RecordPtr& record : standing) {
-    if (is_settled(record->hash, wall) || own_chain.contains(record->hash)) out.add(*record);
+std::vector<RecordPtr> Collector::settled_records(Wall wall) const {
+  std::vector<RecordPtr> out = standing_decisions(authority_);
+  std::erase_if(out, [&](const RecordPtr& record) {
+    return !has_lasted(record->hash, kHistoryRetention, wall);
+  });
+  return out;
+}
+
+std::vector<RecordPtr> Collector::trusted_records(const Key& admin, const std::set<Hash>& chain,
+                                                  Wall wall) const {
+  std::vector<RecordPtr> out = settled_records(wall);
+  std::erase_if(out, [&](const RecordPtr& record) { return record->signer == admin; });
+  for (const Hash& hash : chain) {
+    RecordPtr record = authority_.set().get(hash);
+    if (record && record->signer == admin) out.push_back(std::move(record));
   }
+  return out;
+}
+
+std::vector<Lapse> Collector::settled_lapses(Wall wall) const {
+  std::vector<Lapse> out = find_lapses(authority_, wall);
+  std::erase_if(out, [&](const Lapse& lapse) {
+    return !has_lasted(lapse.key, lapse.is_absence ? kAbsenceMax : kHistoryRetention, wall);
+  });
   return out;
 }
 
@@ -290,22 +273,18 @@ bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
 bool Collector::collect(Wall wall, bool has_admin_key) {
   const bool has_history = authority_.own_scope() == Audience::kHistory;
   const bool has_changed = has_history && note_arrivals(wall, has_admin_key);
-  const TombstoneIndex tombstones = trusted_tombstones(authority_.all<Tombstones>(), wall, {});
-  std::vector<RecordPtr> summaries = authority_.all<Summary>();
-  std::erase_if(summaries,
-                [&](const RecordPtr& record) { return !is_settled(record->hash, wall); });
-  const Horizon horizon(authority_, tombstones, summaries, wall);
+  const Horizon horizon(authority_, settled_records(wall), wall);
+  const auto is_history = [&](const RecordSet::Entry& entry) {
+    if (!has_history) return entry.audience == Audience::kHistory;
+    return horizon.is_collectible(*entry.record) && !horizon.anchors_branch(*entry.record);
+  };
   std::vector<Hash> unneeded;
   for (const auto& [hash, entry] : authority_.set().entries()) {
-    const bool is_history =
-        has_history ? horizon.is_collectible(*entry.record) : entry.audience == Audience::kHistory;
-    if (is_history || has_expired(entry, wall)) unneeded.push_back(hash);
+    if (is_history(entry) || has_expired(entry, wall)) unneeded.push_back(hash);
   }
   for (const Hash& hash : unneeded) authority_.discard(hash);
   return has_changed;
 }
-
-// --- Compaction
 
 std::set<Hash> chain_of(const RecordSet& set, const Hash& last) {
   std::set<Hash> out;
@@ -315,43 +294,6 @@ std::set<Hash> chain_of(const RecordSet& set, const Hash& last) {
     if (const auto* summary = record->get_if<Summary>())
       out.insert(summary->ancestors.begin(), summary->ancestors.end());
     record = record->previous ? set.get(*record->previous) : nullptr;
-  }
-  return out;
-}
-
-std::vector<Tombstones> plan_tombstones(const Authority& authority, const Key& admin,
-                                        const Hash& head, const TombstoneIndex& trusted,
-                                        const Collector& collector, Wall wall) {
-  const std::set<Hash> ancestors = chain_of(authority.set(), head);
-  std::vector<RecordPtr> chain = records_of(authority, admin);
-  std::erase_if(chain, [&](const RecordPtr& record) { return !ancestors.contains(record->hash); });
-  TombstonePlanner planner(authority, trusted, wall);
-  planner.find_former_nodes(chain, collector);
-  for (const RecordPtr& record : chain) planner.replace_if_possible(*record);
-  return planner.finish();
-}
-
-std::vector<Summary> plan_summary(const Authority& authority, const Key& admin, const Hash& head,
-                                  const TombstoneIndex& trusted, Wall wall) {
-  const Horizon horizon(authority, trusted, authority.all<Summary>(), wall);
-  const std::set<Hash> ancestors = chain_of(authority.set(), head);
-  std::vector<Hash> needed;
-  std::size_t gain = 0;
-  for (const RecordPtr& record : horizon.retained(admin, ancestors)) {
-    // The key was copied, or its machine was restored. The removal will need both branches whole.
-    if (!ancestors.contains(record->hash)) return {};
-    if (horizon.is_obsolete(*record)) {
-      ++gain;
-    } else {
-      needed.push_back(record->hash);
-    }
-  }
-  // Each summary repeats the whole list.
-  if (gain < std::max(kCompactionBatch, needed.size() / 8)) return {};
-  std::vector<Summary> out{{authority.set().get(head)->version}};
-  for (const Hash& hash : needed) {
-    if (out.back().ancestors.size() == Summary::kAncestorsMax) out.push_back({out.back().through});
-    out.back().ancestors.push_back(hash);
   }
   return out;
 }

@@ -64,7 +64,9 @@ struct Samples {
                         Address::v4(10, 66, 0, 9),
                         {{"role", "ops"}},
                         {{"anna", 1}, kTime + 86400}});
-    add(admin, Tombstones{{Id(Role::kPeer, {2})}, {"eve"}, {kTime * 1'000'000 - 1}});
+    add(admin,
+        Tombstones{
+            {Id(Role::kPeer, {2})}, {"eve"}, {{kTime * 1'000'000 - 2, {kTime * 1'000'000 - 1}}}});
     add(admin, Summary{kTime * 1'000'000 + 1, {direct->hash}});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
