@@ -51,10 +51,6 @@ std::optional<SigningKeyFile> read_appointed_key(runtime::Engine& engine) {
   return *std::move(next);
 }
 
-bool knows_all_records(node::Node& node, const std::string& admin) {
-  return node.admin_keys().plan_removal(admin, {.keep_all = true}).has_value();
-}
-
 // A set that lacks the voided records has the same members as one with the removal.
 records::Authority authority_after(const node::Node& node, const node::RemovalPlan& plan) {
   const std::set<records::RecordPtr> voided(plan.voided.begin(), plan.voided.end());
@@ -154,7 +150,7 @@ Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
         Error{Errc::kDenied, "cannot rotate: this node has no admin key", "ginnel admin add"});
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
   const std::string name = admin_key_row(node, old->public_key()).name;
-  if (!knows_all_records(node, fingerprint))
+  if (!node.replication().is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot rotate: no other node has confirmed that this one has all records",
                       "ginnel hubs"});
@@ -170,7 +166,7 @@ Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
     return Fail(Error{Errc::kDenied,
                       "cannot rotate: the key has signed records outside this machine's chain, so "
                       "it was copied or this node was restored from a backup",
-                      "review `ginnel audit`, then run `ginnel admin remove " + name +
+                      "review `ginnel audit --all`, then run `ginnel admin remove " + name +
                           "` and `ginnel admin add`"});
 
   const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
@@ -187,7 +183,10 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
       request.name,
       {.keep_all = request.keep_all, .last_good = request.last_good, .keep = request.keep});
   if (!plan) return Fail(plan.error());
-  const records::Authority after = authority_after(node, *plan);
+  std::optional<records::Authority> changed;
+  if (!plan->voided.empty() || !node.authority().is_admin(plan->admin))
+    changed = authority_after(node, *plan);
+  const records::Authority& after = changed ? *changed : node.authority();
   if (after.hubs().empty())
     return Fail(
         Error{Errc::kUsage,
@@ -196,10 +195,11 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
   doc::KeyRemoval out{
       .kept = plan->kept.size(),
       .lose_access = lost_members(node.registry().members(), {after, node.self().identity_key}),
-      .synced = knows_all_records(node, request.name)};
-  const std::set voided(plan->voided.begin(), plan->voided.end());
-  for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall())) {
-    if (voided.contains(entry.record)) out.voided.push_back(audit_row(entry));
+      .synced = node.replication().is_up_to_date()};
+  if (const std::set voided(plan->voided.begin(), plan->voided.end()); !voided.empty()) {
+    for (const records::AuditEntry& entry : records::audit_log(node.authority(), io::wall())) {
+      if (voided.contains(entry.record)) out.voided.push_back(audit_row(entry));
+    }
   }
   out.key = admin_key_row(node, plan->admin);
   add_follow_ups(node, after, out);
