@@ -14,14 +14,37 @@ constexpr Nanoseconds kRetryTimeout = 5s;
 constexpr Nanoseconds kRootDeliveryTimeout = 30s;
 constexpr Nanoseconds kInspectTimeout = 8s;
 constexpr Nanoseconds kTransferTimeout = 25s;
+constexpr Nanoseconds kCompactionInterval = 1h;
 
 }  // namespace
 
 AdminApi::AdminApi(runtime::Engine& engine)
-    : engine_(engine), node_(engine.node()), alarm_(engine.loop().add_alarm([this] {
+    : engine_(engine),
+      node_(engine.node()),
+      alarm_(engine.loop().add_alarm([this] {
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
-      })) {
+      })),
+      compaction_alarm_(engine.loop().add_alarm([this] { compact(); })) {
   update_key_files(engine_);
+  engine_.loop().set(compaction_alarm_, io::now() + kCompactionInterval);
+}
+
+AdminApi::~AdminApi() {
+  engine_.loop().remove(alarm_);
+  engine_.loop().remove(compaction_alarm_);
+}
+
+// Reusable tokens add history without any command. A key with a passphrase has to wait for one.
+void AdminApi::compact() {
+  engine_.loop().set(compaction_alarm_, io::now() + kCompactionInterval);
+  const auto key = active_admin_key(engine_);
+  if (!key || key->is_encrypted()) return;
+  const Step step = [this] {
+    const auto allowed = node_.admin_signer().check("compact the history");
+    if (allowed) node_.admin_signer().compact(io::now());
+    return to_response(allowed);
+  };
+  run({}, step, [](const Response&) {});
 }
 
 void AdminApi::publish(const json& body, const Done& done) {

@@ -44,7 +44,7 @@ class AdminApi {
 
   // `engine` must be open and must outlive this object.
   explicit AdminApi(runtime::Engine& engine);
-  ~AdminApi() { engine_.loop().remove(alarm_); }
+  ~AdminApi();
   AdminApi(const AdminApi&) = delete;
   AdminApi& operator=(const AdminApi&) = delete;
 
@@ -108,6 +108,7 @@ class AdminApi {
     };
   }
 
+  void compact();
   void start(Job job);
   void resume(Job job);
   // Returns nullopt if the job has to wait.
@@ -116,7 +117,7 @@ class AdminApi {
 
   runtime::Engine& engine_;
   node::Node& node_;
-  const io::Alarm alarm_;
+  const io::Alarm alarm_, compaction_alarm_;
   std::list<Job> waiting_;
   std::map<std::uint64_t, Done> transfers_;  // by call
   std::uint64_t last_transfer_ = 0;
