@@ -100,7 +100,7 @@ TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
   const std::string token = invite();
   ASSERT_TRUE(add("alice", token, "hub-b") && add("bob", invite(), "hub-b"));
   ASSERT_TRUE(reaches("alice", "bob"));
-  force_join("hub-b", token, "intruder", "intruder", kSpareAddress);
+  force_join("hub-b", token, "intruder", "intruder", kSpareAddress, /*names_sponsor=*/false);
   // Honest hubs renew the intruder, but do not vouch for it.
   for (int i = 0; i < 3; ++i) {
     skip_ahead(35 * 24h);
@@ -118,6 +118,31 @@ TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
   ASSERT_TRUE(admin().readmit(now(), "intruder"));
   wait(90s);
   EXPECT_TRUE(reaches("intruder", "bob"));
+}
+
+TEST_F(AdministrationTest, RenewingAtOneHubAfterAnotherDoesNotLaunderANode) {
+  const std::string token = invite();
+  ASSERT_TRUE(add("bob", token));
+  wait(2s);
+  force_join("hub-b", token, "vouched", "vouched", kSpareAddress, /*names_sponsor=*/false);
+  force_join("hub-b", token, "sponsored", "sponsored", Address::v4(10, 66, 200, 201));
+  for (const std::string renewer : {"hub-c", "hub"}) {
+    wait(2s);
+    for (const char* hub : {"hub", "hub-b", "hub-c"}) machines_[hub]->host->down = hub != renewer;
+    wait(2min);
+    skip_ahead(35 * 24h);
+    wait(70s);
+    EXPECT_EQ(at("vouched").self().provenance.issuer, id_of(renewer));
+  }
+  ASSERT_TRUE(admin().revoke(now(), "hub-b"));
+  wait(1s);
+  EXPECT_FALSE(reaches("vouched", "bob"));
+  EXPECT_FALSE(reaches("sponsored", "bob"));
+
+  ASSERT_TRUE(admin().readmit(now(), "sponsored"));
+  wait(3min);
+  EXPECT_EQ(at("sponsored").self().provenance.issuer, id_of("hub"));
+  EXPECT_TRUE(reaches("sponsored", "bob"));
 }
 
 TEST_F(AdministrationTest, RetiringEveryOriginalHubChangesNoAccess) {
@@ -155,7 +180,7 @@ TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
   const std::string unused = invite();
   ASSERT_TRUE(add("db", invite()));
   skip_ahead(2h);
-  force_join("hub", unused, "intruder", "intruder", kSpareAddress);
+  force_join("hub", unused, "intruder", "intruder", kSpareAddress, /*names_sponsor=*/false);
   wait(2s);
   ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
   wait(5s);

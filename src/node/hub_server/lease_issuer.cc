@@ -334,11 +334,14 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
 
 // --- Renewal
 
-// A stolen hub could name an honest one, so a sponsor counts only if its own lease shows it.
-Id LeaseIssuer::sponsor_for(const Membership& base) const {
+// A stolen hub can name any sponsor, and an honest one that renews has seen nothing itself, so only
+// a hub that vouches will do. Returns nullopt if there is none.
+std::optional<Id> LeaseIssuer::sponsor_for(const Membership& base) const {
   const records::Provenance from = base.provenance();
-  return from.sponsor && registry_.vouchers_of(base).contains(*from.sponsor) ? *from.sponsor
-                                                                             : from.issuer;
+  if (!from.sponsor) return from.issuer;
+  if (const std::set<Id> hubs = registry_.vouchers_of(base); !hubs.empty()) return *hubs.begin();
+  // A peer is never in good standing as a hub, so the lease then depends on the confirmation alone.
+  return authority_.confirmation_of(from.enrollment) ? std::optional(from.id) : std::nullopt;
 }
 
 // Whether a lease is so recent that signing another would gain nothing.
@@ -351,22 +354,23 @@ bool LeaseIssuer::is_fresh(Instant now, const Membership& lease) const {
 std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
   records::Lease lease = base.grant();
   lease.expiry = records::to_seconds(wall(now) + base.lifetime());
-  lease.sponsor = sponsor_for(base);
-  lease.is_inherited = false;
 
   const auto own = own_lease(base);
-  if (!own) {
-    // A lease to a hub would keep it in good standing, whatever its sponsor.
-    if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) return base;
-    return sign(now, lease);
+  if (own) {
+    // What this hub has seen for itself prevails over the other's word.
+    lease.enrolled_at = own->grant().enrolled_at;
+    lease.contestable_until = own->grant().contestable_until;
+  } else if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) {
+    return base;  // a lease to a hub would keep it in good standing, whatever its sponsor
   }
-  // What this hub has seen for itself prevails over the other's word.
-  lease.enrolled_at = own->grant().enrolled_at;
-  lease.contestable_until = own->grant().contestable_until;
-  if (authority_.check(own->provenance()) == Verdict::kValid) {
+  if (own && authority_.check(own->provenance()) == Verdict::kValid) {
     if (assigns_the_same(*own, base) && is_fresh(now, *own)) return own;
     lease.sponsor = own->grant().sponsor;
     lease.is_inherited = own->grant().is_inherited;
+  } else {
+    lease.sponsor = sponsor_for(base);
+    lease.is_inherited = false;
+    if (!lease.sponsor) return base;
   }
   return sign(now, lease);
 }
@@ -553,7 +557,7 @@ void LeaseIssuer::establish(Instant now) {
     records::Lease lease = member.membership.grant();
     lease.sponsor = sponsor_for(member.membership);
     lease.is_inherited = true;
-    sign(now, lease);
+    if (lease.sponsor) sign(now, lease);
   }
   for (const records::RecordPtr& record : authority_.all<records::UseCount>()) {
     const auto& uses = record->as<records::UseCount>();

@@ -97,7 +97,7 @@ class LeaseIssuer : Component {
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
 
   // --- Renewal
-  Id sponsor_for(const records::Membership& base) const;
+  std::optional<Id> sponsor_for(const records::Membership& base) const;
   std::vector<records::Membership> usable_leases(const records::Membership& presented) const;
   bool is_renewable(Instant now, const records::Membership& lease) const;
   bool is_fresh(Instant now, const records::Membership& lease) const;

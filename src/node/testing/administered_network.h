@@ -147,7 +147,8 @@ class AdministeredNetwork : public NodeTest {
   }
   // Makes a stolen hub honor a token whatever its state, with a backdated lease.
   LocalIdentity force_enrollment(const std::string& hub, const std::string& token_text,
-                                 const std::string& name, const Address& ipv4) {
+                                 const std::string& name, const Address& ipv4,
+                                 bool names_sponsor = true) {
     const wire::Token token = *wire::parse_token(token_text);
     const std::vector<records::RecordPtr> list = records::parse_records(token.records);
     LocalIdentity identity = make_identity(token.role, identity_.network, rng_);
@@ -159,15 +160,15 @@ class AdministeredNetwork : public NodeTest {
             .enrolled_at = 1,
             .expiry = records::kSecondsMax,
             .contestable_until = records::kSecondsMax,
-            .sponsor = id_of("hub")});
+            .sponsor = names_sponsor ? std::optional(id_of("hub")) : std::nullopt});
     identity.chain = records::sign_certificate(
         {{list[0], list[1], lease}, crypto::derive_public_key(identity.session), 1, name},
         identity.identity);
     return identity;
   }
   void force_join(const std::string& hub, const std::string& token, const std::string& label,
-                  const std::string& name, const Address& ipv4) {
-    LocalIdentity identity = force_enrollment(hub, token, name, ipv4);
+                  const std::string& name, const Address& ipv4, bool names_sponsor = true) {
+    LocalIdentity identity = force_enrollment(hub, token, name, ipv4, names_sponsor);
     inject(hub, records::parse_certificate(identity.chain)->lease);
     launch(label, std::move(identity));
   }
