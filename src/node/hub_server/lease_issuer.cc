@@ -124,16 +124,22 @@ LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest&
   if (!suits_known_identity(request.terms, member))
     return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
   if (!changes_terms(request)) return repeat_lease(now, member);
-  if (member.not_after <= wall(now)) return admit(now, request, member);
+  if (member.not_after <= wall(now)) return enroll_again(now, request);
   return refusal(RejectCode::kNotAllowed,
                  "a token cannot change a member's address, tags, name, owner or end date; use "
                  "`ginnel nodes set`");
 }
 
+// Only an admin's record changes the owner or end date of an identity.
 LeaseIssuer::Admission LeaseIssuer::enroll_again(Instant now, const JoinRequest& request) {
-  if (!suits_known_identity(request.terms, *request.known))
+  const records::Member& member = *request.known;
+  if (!suits_known_identity(request.terms, member))
     return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
-  return admit(now, request, request.known);
+  if (!request.has_redeemed_token() &&
+      request.terms.tenure != authority_.tenure_of(member.membership.provenance()))
+    return refusal(RejectCode::kNotAllowed,
+                   "this token has another owner or end date, and requires a new identity");
+  return admit(now, request, member);
 }
 
 // The token copies the predecessor's name and tenure, and must not undo a later change of them.
@@ -154,9 +160,6 @@ LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& requ
 // predecessor or its own earlier membership.
 LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
                                           const std::optional<records::Member>& former) {
-  if (!keeps_tenure(request))
-    return refusal(RejectCode::kNotAllowed,
-                   "this token has another owner or end date, and requires a new identity");
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
   if (may_take_over(now, request)) reclaimer_->reclaim_if_stopped(now, request.enrollment.name);
   const auto has_suffix = choose_suffix(now, request);
@@ -190,19 +193,6 @@ bool LeaseIssuer::changes_terms(const JoinRequest& request) const {
   if (!terms.tags.empty() && terms.tags != wire::to_tags(authority_.tags_of(present))) return true;
   return terms.tenure != records::Tenure() &&
          terms.tenure != authority_.tenure_of(present.provenance());
-}
-
-// Whether a new enrollment would have the token's owner and end, or else the present ones.
-// Ownership records apply to an Id, so they would override the token.
-bool LeaseIssuer::keeps_tenure(const JoinRequest& request) const {
-  if (request.has_redeemed_token()) return true;
-  const records::Tenure& invited = request.terms.tenure;
-  records::Tenure expected = request.known
-                                 ? authority_.tenure_of(request.known->membership.provenance())
-                                 : authority_.tenure_of(request.id);
-  if (!invited.owner.name.empty()) expected.owner = invited.owner;
-  if (invited.end != 0) expected.end = invited.end;
-  return authority_.tenure_of(request.id, invited) == expected;
 }
 
 bool LeaseIssuer::reaches_all_hubs() const {

@@ -80,7 +80,6 @@ class LeaseIssuer : Component {
   Admission admit(Instant now, const JoinRequest& request,
                   const std::optional<records::Member>& former);
   bool changes_terms(const JoinRequest& request) const;
-  bool keeps_tenure(const JoinRequest& request) const;
   bool reaches_all_hubs() const;
 
   // --- Names and addresses

@@ -495,6 +495,7 @@ TEST_F(LifecycleTest, JoiningAgainNeitherDropsNorIgnoresAnOwner) {
         .has_value();
   };
   EXPECT_FALSE(rejoins({}));
+  EXPECT_FALSE(rejoins({"ben"}));
   ASSERT_TRUE(admin().set_ownership(wire_.now(), {identity.id(), records::Owner{"ben"}}));
   EXPECT_FALSE(rejoins({"ann"}));
   EXPECT_TRUE(rejoins({"ben"}));
