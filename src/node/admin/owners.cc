@@ -112,10 +112,8 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   const auto removed = former_admin_keys(owner);
 
   std::vector<records::Body> bodies{records::Offboarding{*last}};
-  for (const records::RecordPtr& token : authority_.all<records::Invitation>()) {
-    if (keys.contains(token->signer) &&
-        registry_.state_of(*token, wall(now)) == records::InvitationState::kOpen)
-      bodies.emplace_back(records::Cancellation{token->hash});
+  for (const records::RecordPtr& token : registry_.open_invitations(wall(now))) {
+    if (keys.contains(token->signer)) bodies.emplace_back(records::Cancellation{token->hash});
   }
   for (const records::Member& member : registry_.members()) {
     if (authority_.is_revoked(member.id) ||

@@ -204,12 +204,17 @@ bool LeaseIssuer::reaches_all_hubs() const {
   return true;
 }
 
+std::uint32_t LeaseIssuer::own_use_count(const records::Hash& invitation) const {
+  for (const records::RecordPtr& record : authority_.all<records::UseCount>(invitation)) {
+    if (record->signer == self_.identity_key) return record->as<records::UseCount>().count;
+  }
+  return 0;
+}
+
 void LeaseIssuer::count_use(Instant now, const Membership& membership) {
   if (!membership.terms().is_ephemeral) return;
-  records::UseCount next{membership.invitation->hash, 1};
-  for (const records::RecordPtr& record : authority_.all<records::UseCount>(next.invitation)) {
-    if (record->signer == self_.identity_key) next.count += record->as<records::UseCount>().count;
-  }
+  const records::Hash& invitation = membership.invitation->hash;
+  const records::UseCount next{invitation, own_use_count(invitation) + 1};
   records_.sign(now, next.invitation, next);
 }
 
@@ -428,14 +433,17 @@ void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
 bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const {
   const Membership& membership = member.membership;
   if (member.not_after <= wall(now)) return false;
-  const auto state = registry_.state_of(*membership.invitation, wall(now), self_.identity_key);
-  if (state != records::InvitationState::kOpen) return false;
-  if (is_overused(membership)) return false;
-  if (!has_quota_for(membership.invitation->hash)) return false;
+  const records::Hash& invitation = membership.invitation->hash;
+  const auto state = registry_.state_of(*membership.invitation, wall(now));
+  if (state != records::InvitationState::kOpen && state != records::InvitationState::kUsed)
+    return false;
+  // The uses include this one. Of an overused token's nodes, this hub cannot tell which are
+  // genuine.
+  if (is_overused(membership) || own_use_count(invitation) >= membership.terms().uses) return false;
+  if (!has_quota_for(invitation)) return false;
   return !membership.terms().name.empty() || !registry_.is_retired(member.name, member.id);
 }
 
-// This hub cannot tell which nodes of an overused token are genuine.
 bool LeaseIssuer::is_overused(const Membership& membership) const {
   return registry_.uses_of(membership.invitation->hash) > membership.terms().uses;
 }
@@ -551,8 +559,7 @@ void LeaseIssuer::establish(Instant now) {
   }
   for (const records::RecordPtr& record : authority_.all<records::UseCount>()) {
     const auto& uses = record->as<records::UseCount>();
-    if (uses.count > registry_.uses_of(uses.invitation, self_.identity_key))
-      records_.sign(now, uses.invitation, uses);
+    if (uses.count > own_use_count(uses.invitation)) records_.sign(now, uses.invitation, uses);
   }
   sign(now, authority_.hubs().at(self_.id).grant());
 }

@@ -69,6 +69,7 @@ class LeaseIssuer : Component {
   std::optional<records::Membership> sign(Instant now, records::Lease lease);
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;
+  std::uint32_t own_use_count(const records::Hash& invitation) const;
 
   // --- Enrollment
   Join classify(const JoinRequest& request) const;

@@ -100,6 +100,12 @@ class RecordsTest : public ::testing::Test {
         std::swap(signed_[i - 1], signed_[rng_.below(i)]);
       for (const RecordPtr& record : signed_) out.insert(record);
     } while (!out.take_changes().empty());
+    for (const RecordPtr& invitation : out.all<Invitation>()) {
+      std::set<Key> nodes;
+      for (const RecordPtr& lease : out.set().leases_under(invitation->hash))
+        nodes.insert(lease->as<Lease>().enrollment.identity);
+      EXPECT_EQ(out.set().nodes_under(invitation->hash), nodes.size());
+    }
     return out;
   }
 

@@ -39,8 +39,20 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
   return out;
 }
 
+// Requires that `entry` is not in the index. A node counts once, however many leases it has.
+void RecordSet::count_node(const Entry& entry, int change) {
+  const auto* lease = entry.record->get_if<Lease>();
+  if (!lease) return;
+  const Hash& invitation = lease->enrollment.invitation;
+  for (const RecordPtr& other : select(kind_of<Lease>(), entry.subject)) {
+    if (other->as<Lease>().enrollment.invitation == invitation) return;
+  }
+  if ((node_counts_[invitation] += change) == 0) node_counts_.erase(invitation);
+}
+
 void RecordSet::add(Entry entry) {
   const RecordPtr record = entry.record;
+  count_node(entry, 1);
   for (const IndexKey& key : index_keys(entry)) index_.insert(key);
   ++additions_;
   Usage& usage = usage_[entry.account];
@@ -56,6 +68,7 @@ void RecordSet::erase(Hash hash) {
   if (!node) return;
   const Entry& entry = node.mapped();
   for (const IndexKey& key : index_keys(entry)) index_.erase(key);
+  count_node(entry, -1);
   Usage& usage = usage_[entry.account];
   usage.bytes -= entry.record->bytes.size();
   if (--usage.count == 0) usage_.erase(entry.account);
@@ -103,6 +116,11 @@ std::vector<RecordPtr> RecordSet::select(std::size_t kind, const Subject& subjec
 
 std::vector<RecordPtr> RecordSet::leases_under(const Hash& invitation) const {
   return select(kByInvitation, invitation);
+}
+
+std::size_t RecordSet::nodes_under(const Hash& invitation) const {
+  const auto found = node_counts_.find(invitation);
+  return found == node_counts_.end() ? 0 : static_cast<std::size_t>(found->second);
 }
 
 std::vector<RecordPtr> RecordSet::leases_enrolled_as(std::string_view name) const {

@@ -61,6 +61,7 @@ class RecordSet {
   std::vector<RecordPtr> select(std::size_t kind, const Subject& subject) const;
   // These include void records too.
   std::vector<RecordPtr> leases_under(const Hash& invitation) const;
+  std::size_t nodes_under(const Hash& invitation) const;
   std::vector<RecordPtr> leases_enrolled_as(std::string_view name) const;
   // The leases and invitations that assign an address.
   std::vector<RecordPtr> assignments_of(const Address& address) const;
@@ -83,11 +84,13 @@ class RecordSet {
   };
 
   static std::vector<IndexKey> index_keys(const Entry& entry);
+  void count_node(const Entry& entry, int change);
   void invalidate_digests(Audience changed);
 
   std::map<Hash, Entry> entries_;
   std::set<IndexKey> index_;
   std::map<Subject, Usage> usage_;
+  std::map<Hash, int> node_counts_;  // by invitation
   std::uint64_t additions_ = 0;
   std::vector<Change> changes_;
   mutable std::map<Audience, SetDigest> digests_;

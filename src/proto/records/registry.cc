@@ -106,33 +106,29 @@ bool Registry::is_reserved(std::string_view name, Wall wall) const {
 }
 
 // Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
-std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
-  std::set<Key> nodes;
-  for (const RecordPtr& record : authority_.set().leases_under(invitation)) {
-    const Lease& lease = record->as<Lease>();
-    if (hub && (record->signer != *hub || lease.sponsor)) continue;
-    nodes.insert(lease.enrollment.identity);
-  }
-  std::size_t out = nodes.size();
+std::size_t Registry::uses_of(const Hash& invitation) const {
+  std::size_t out = authority_.set().nodes_under(invitation);
   // A count is only a hub's word, so it is ignored where the leases are kept.
   const RecordPtr terms = authority_.current<Invitation>(invitation);
   if (!terms || !terms->as<Invitation>().is_ephemeral) return out;
-  for (const RecordPtr& record : authority_.all<UseCount>(invitation)) {
-    if (!hub || record->signer == *hub)
-      out = std::max<std::size_t>(out, record->as<UseCount>().count);
-  }
+  for (const RecordPtr& record : authority_.all<UseCount>(invitation))
+    out = std::max<std::size_t>(out, record->as<UseCount>().count);
   return out;
 }
 
-InvitationState Registry::state_of(const Record& invitation, Wall wall,
-                                   const std::optional<Key>& hub) const {
+InvitationState Registry::state_of(const Record& invitation, Wall wall) const {
   const Invitation& terms = invitation.as<Invitation>();
   if (!authority_.stands(invitation) || authority_.current<Cancellation>(invitation.hash) ||
       authority_.is_offboarded(terms.tenure.owner))
     return InvitationState::kCanceled;
   if (to_wall(terms.expiry) <= wall) return InvitationState::kExpired;
-  return uses_of(invitation.hash, hub) < terms.uses ? InvitationState::kOpen
-                                                    : InvitationState::kUsed;
+  return uses_of(invitation.hash) < terms.uses ? InvitationState::kOpen : InvitationState::kUsed;
+}
+
+std::vector<RecordPtr> Registry::open_invitations(Wall wall) const {
+  std::vector<RecordPtr> out = authority_.all<Invitation>();
+  std::erase_if(out, [&](const RecordPtr& record) { return !is_open(*record, wall); });
+  return out;
 }
 
 std::set<Hash> Registry::overused_invitations(Wall wall) const {

@@ -35,10 +35,13 @@ class Registry {
   // Whether a policy that may be in effect relies on the name, so that only an admin can assign it.
   bool is_reserved(std::string_view name, Wall wall) const;
 
-  // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
-  std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;
-  InvitationState state_of(const Record& invitation, Wall wall,
-                           const std::optional<Key>& hub = std::nullopt) const;
+  // The number of nodes that any hub has leased to.
+  std::size_t uses_of(const Hash& invitation) const;
+  InvitationState state_of(const Record& invitation, Wall wall) const;
+  bool is_open(const Record& invitation, Wall wall) const {
+    return state_of(invitation, wall) == InvitationState::kOpen;
+  }
+  std::vector<RecordPtr> open_invitations(Wall wall) const;
   // The invitations that are not canceled, and whose current members exceed their uses.
   std::set<Hash> overused_invitations(Wall wall) const;
 

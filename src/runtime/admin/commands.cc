@@ -29,7 +29,7 @@ std::optional<doc::OpenToken> open_token_of(const records::Registry& registry, c
   const auto member = registry.find(id);
   if (!member) return {};
   const records::Record& invitation = *member->membership.invitation;
-  if (registry.state_of(invitation, io::wall()) != records::InvitationState::kOpen) return {};
+  if (!registry.is_open(invitation, io::wall())) return {};
   return doc::OpenToken{
       .id = records::short_id(invitation.hash),
       .left = member->membership.terms().uses - registry.uses_of(invitation.hash)};
@@ -52,9 +52,8 @@ std::vector<std::string> keys_of_former_members(const node::Node& node) {
 std::set<std::string> open_tokens(const node::Node& node,
                                   const std::optional<std::string>& owner = {}) {
   std::set<std::string> tokens;
-  for (const records::RecordPtr& record : node.authority().all<records::Invitation>()) {
-    if ((!owner || record->as<records::Invitation>().tenure.owner.name == *owner) &&
-        node.registry().state_of(*record, io::wall()) == records::InvitationState::kOpen)
+  for (const records::RecordPtr& record : node.registry().open_invitations(io::wall())) {
+    if (!owner || record->as<records::Invitation>().tenure.owner.name == *owner)
       tokens.insert(records::short_id(record->hash));
   }
   return tokens;

@@ -72,10 +72,8 @@ records::Authority authority_after(const node::Node& node, const node::RemovalPl
 // Finds what the removal leaves for the operator to do.
 void add_follow_ups(const node::Node& node, const records::Authority& after, doc::KeyRemoval& out) {
   const records::Registry registry(after, node.self().identity_key);
-  for (const records::RecordPtr& record : after.all<records::Invitation>()) {
-    if (registry.state_of(*record, io::wall()) == records::InvitationState::kOpen)
-      out.open_tokens.push_back(records::short_id(record->hash));
-  }
+  for (const records::RecordPtr& record : registry.open_invitations(io::wall()))
+    out.open_tokens.push_back(records::short_id(record->hash));
   std::map<std::string, int> holders;
   for (const records::Member& member : registry.members()) {
     if (member.verdict != records::Verdict::kValid || member.membership.terms().is_ephemeral)
