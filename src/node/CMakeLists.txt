@@ -64,9 +64,10 @@ ginnel_module(node_gossip
 
 # What all components share.
 ginnel_module(node_core
-  SOURCES common/route.cc core/directory.cc core/events.cc identity/bootstrap.cc identity/epoch.cc
-    identity/handshake_history.cc identity/joiner.cc identity/pins.cc identity/stored_peers.cc
-    identity/trust_store.cc session_state/hello_exchange.cc session_state/hub_link.cc
+  SOURCES common/route.cc core/address_pool.cc core/directory.cc core/events.cc
+    identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
+    identity/pins.cc identity/stored_peers.cc identity/trust_store.cc
+    session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
   DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane ginnel_kcp
     ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records ginnel_relay ginnel_stun

@@ -5,8 +5,8 @@
 #pragma once
 #include "node/acl/network_rules.h"
 #include "node/admin/admin_signer.h"
+#include "node/core/address_pool.h"
 #include "node/master/election_manager.h"
-#include "proto/records/registry.h"
 #include "proto/wire/token.h"
 
 namespace ginnel::node {
@@ -56,6 +56,7 @@ class Administration : Component {
         trust_(trust),
         authority_(trust.authority()),
         registry_(trust.authority(), context.self.identity_key),
+        addresses_(context, trust),
         records_(records),
         signer_(signer),
         rules_(rules),
@@ -151,7 +152,6 @@ class Administration : Component {
   Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
   Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);
   Result<void, Error> check_new_client(const records::WgClient& client) const;
-  std::optional<Address> allocate_client_address(const Id& id) const;
   Result<Id, Error> revoke_client(Instant now, const records::WgClientState& client,
                                   const RevokeOptions& options);
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;
@@ -166,7 +166,7 @@ class Administration : Component {
                                  const std::vector<std::string>& del);
   Result<void, Error> add_predecessor(Instant now, std::string_view peer,
                                       records::Invitation& terms) const;
-  Result<void, Error> check_address(const InviteOptions& options) const;
+  Result<void, Error> check_address(Instant now, const InviteOptions& options) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;
@@ -174,6 +174,7 @@ class Administration : Component {
   const TrustStore& trust_;
   const records::Authority& authority_;
   records::Registry registry_;
+  AddressPool addresses_;
   RecordService& records_;
   AdminSigner& signer_;
   const NetworkRules& rules_;

@@ -64,7 +64,7 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   return {};
 }
 
-Result<void, Error> Administration::check_address(const InviteOptions& options) const {
+Result<void, Error> Administration::check_address(Instant now, const InviteOptions& options) const {
   const auto fail = [&](const std::string& reason, const char* hint) {
     return Fail(Error{Errc::kUsage, "cannot invite: " + reason, hint});
   };
@@ -75,28 +75,21 @@ Result<void, Error> Administration::check_address(const InviteOptions& options) 
   if (!wire::is_assignable(address, config_.overlay_v4))
     return fail(address.text() + " is not a host address in " + config_.overlay_v4.text(),
                 "choose one in that range that does not end in 0 or 255");
-  if (names_->clients().holds(address))
-    return fail(address.text() + " belongs to a WireGuard client", "choose another address");
-  for (const records::Member& member : registry_.members()) {
-    // Whether an ephemeral node still has its address is for the hub to say.
-    if (member.verdict > records::Verdict::kUnconfirmed || member.membership.terms().is_ephemeral)
-      continue;
-    if (member.membership.grant().ipv4 == address)
-      return fail(address.text() + " belongs to " + member.name,
-                  "choose another address, or use --replace");
-  }
-  for (const records::RecordPtr& record : authority_.set().assignments_of(address)) {
-    if (record->get_if<records::Invitation>() &&
-        registry_.state_of(*record, clock_.wall) == records::InvitationState::kOpen)
-      return fail(address.text() + " is reserved for the token " + records::short_id(record->hash),
-                  "choose another address, or run `ginnel invite --cancel ID`");
-  }
-  return {};
+  // An ephemeral node may be gone by the time the token is used, so the hub decides.
+  const Id pinned = trust_.pins().holder_of(address).value_or(Id());
+  const AddressUse use =
+      addresses_.use_of(now, address, trust_.pins().ephemeral().contains(pinned) ? pinned : Id());
+  if (use.state <= AddressUse::kReleased) return {};
+  if (use.state == AddressUse::kPromised)
+    return fail(address.text() + " is reserved for " + use.holder,
+                "choose another address, or run `ginnel invite --cancel ID`");
+  return fail(address.text() + " belongs to " + use.holder,
+              "choose another address, or use --replace");
 }
 
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
   if (auto allowed = signer_.check("invite"); !allowed) return Fail(allowed.error());
-  if (auto checked = check_address(options); !checked) return Fail(checked.error());
+  if (auto checked = check_address(now, options); !checked) return Fail(checked.error());
   const records::RecordPtr appointment = signer_.appointment();
   const auto ttl = static_cast<std::uint64_t>(std::max(options.ttl, 0s).count());
   wire::Token token{

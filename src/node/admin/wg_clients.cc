@@ -1,6 +1,5 @@
 #include "base/peer_spec.h"
 #include "node/admin/administration.h"
-#include "node/identity/bootstrap.h"
 
 namespace ginnel::node {
 
@@ -60,33 +59,6 @@ Result<void, Error> Administration::check_new_client(const records::WgClient& cl
   return reject(Errc::kUsage, "a gateway serves at most 64 clients", "use another gateway");
 }
 
-// Firewalls may still trust the address of a former member or client, so that is a last resort.
-std::optional<Address> Administration::allocate_client_address(const Id& id) const {
-  std::set<Address> current, former;
-  for (const records::Member& member : registry_.members()) {
-    const bool may_return =
-        member.verdict <= records::Verdict::kUnconfirmed && !member.membership.terms().is_ephemeral;
-    (may_return ? current : former).insert(member.membership.grant().ipv4);
-  }
-  for (const records::WgClientState& client : records::wg_clients(authority_))
-    (client.is_revoked ? former : current).insert(client.addresses.front());
-  for (const records::RecordPtr& record : authority_.all<records::Invitation>()) {
-    const std::optional<Address>& fixed = record->as<records::Invitation>().ipv4;
-    if (fixed && registry_.state_of(*record, clock_.wall) == records::InvitationState::kOpen)
-      current.insert(*fixed);
-  }
-  const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
-  const auto is_free = [&](const Address& address) {
-    return !current.contains(address) && !trust_.pins().holder_of(address) &&
-           !any_covers(local_clients, Prefix::host(address));
-  };
-  const auto is_unused = [&](const Address& address) {
-    return is_free(address) && !former.contains(address);
-  };
-  const auto unused = find_free_address(id, config_.overlay_v4, is_unused);
-  return unused ? unused : find_free_address(id, config_.overlay_v4, is_free);
-}
-
 // Like a token that is bound to a name, this may assign one that is reserved or retired.
 Result<records::WgClientState, Error> Administration::add_wg_client(
     Instant now, const WgClientOptions& options) {
@@ -100,7 +72,7 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
   const auto ownership = plan_ownership(now, id, options.tenure);
   if (!ownership) return Fail(ownership.error());
   client.tenure = ownership->applied_to({});
-  const auto address = allocate_client_address(id);
+  const auto address = addresses_.allocate(now, id);
   if (!address)
     return Fail(Error{Errc::kAddressInUse, "no free address in " + config_.overlay_v4.text(), ""});
   client.ipv4 = *address;

@@ -1,7 +1,5 @@
 #include "node/hub_server/lease_issuer.h"
 
-#include "node/identity/bootstrap.h"
-
 namespace ginnel::node {
 namespace {
 
@@ -277,10 +275,9 @@ bool LeaseIssuer::may_take_over(Instant now, const JoinRequest& request) const {
 
 Result<Address, Rejection> LeaseIssuer::choose_address(
     Instant now, const JoinRequest& request, const std::optional<records::Member>& former) const {
-  const Id heir_of = former ? former->id : request.id;
   const auto is_available = [&](const Address& address) {
-    if (names_->clients().holds(address)) return false;
-    return trust_.pins().holder_of(address).value_or(heir_of) == heir_of;
+    return addresses_.use_of(now, address, former ? former->id : request.id).state !=
+           AddressUse::kTaken;
   };
   if (const auto& fixed = request.terms.ipv4) {
     if (is_available(*fixed)) return *fixed;
@@ -294,37 +291,14 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
                                             "; run `ginnel revoke NAME` to release an unused one");
 }
 
-// Whether an open invitation has the address.
-bool LeaseIssuer::is_promised(Instant now, const Address& address) const {
-  return std::ranges::any_of(
-      authority_.set().assignments_of(address), [&](const records::RecordPtr& record) {
-        return record->get_if<records::Invitation>() &&
-               registry_.state_of(*record, wall(now)) == records::InvitationState::kOpen;
-      });
-}
-
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
-// address that a firewall trusts. For the same reason, former members' addresses are a last resort.
+// address that a firewall trusts.
 std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) const {
   const std::uint32_t first =
       Reader(crypto::blake2s_256(
                  {bytes_of("ginnel addr choice v2"), own_.identity.bytes(), bytes_of(id.text())}))
           .u32le();
-  const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
-  const auto is_free = [&](const Address& address) {
-    return !trust_.pins().holder_of(address) && !names_->clients().holds(address) &&
-           !any_covers(local_clients, Prefix::host(address)) && !is_promised(now, address);
-  };
-  const auto is_live_lease = [&](const records::RecordPtr& record) {
-    const auto* lease = record->get_if<records::Lease>();
-    return lease && wall(now) < records::to_wall(lease->expiry);
-  };
-  const auto is_unused = [&](const Address& address) {
-    return is_free(address) &&
-           std::ranges::none_of(authority_.set().assignments_of(address), is_live_lease);
-  };
-  const auto unused = find_free_address(id, config_.overlay_v4, is_unused, first);
-  return unused ? unused : find_free_address(id, config_.overlay_v4, is_free, first);
+  return addresses_.allocate(now, id, first);
 }
 
 // --- Renewal

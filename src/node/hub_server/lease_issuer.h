@@ -3,8 +3,8 @@
 // Every hub signs a lease of its own for each enrollment that it sees within the invitation's uses
 // and lifetime. A node therefore does not depend on the hub that enrolled it.
 #pragma once
+#include "node/core/address_pool.h"
 #include "node/replication/record_service.h"
-#include "proto/records/registry.h"
 
 namespace ginnel::node {
 
@@ -20,7 +20,8 @@ class LeaseIssuer : Component {
         trust_(trust),
         authority_(trust.authority()),
         records_(records),
-        registry_(trust.authority(), context.self.identity_key) {}
+        registry_(trust.authority(), context.self.identity_key),
+        addresses_(context, trust) {}
 
   bool is_enabled() const { return config_.hub && !own_.uses_shared_secret(); }
   const records::Registry& registry() const { return registry_; }
@@ -93,7 +94,6 @@ class LeaseIssuer : Component {
   bool may_take_over(Instant now, const JoinRequest& request) const;
   Result<Address, Rejection> choose_address(Instant now, const JoinRequest& request,
                                             const std::optional<records::Member>& former) const;
-  bool is_promised(Instant now, const Address& address) const;
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
 
   // --- Renewal
@@ -129,6 +129,7 @@ class LeaseIssuer : Component {
   const records::Authority& authority_;
   RecordService& records_;
   records::Registry registry_;
+  AddressPool addresses_;
   bool is_established_ = false;
   Instant next_conflict_warning_;
 };

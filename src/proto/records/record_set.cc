@@ -36,6 +36,8 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
   }
   if (const auto* terms = record.get_if<Invitation>(); terms && terms->ipv4)
     out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  if (const auto* client = record.get_if<WgClient>())
+    out.push_back({kByAddress, hash_of(client->ipv4.wire()), entry.record});
   return out;
 }
 
