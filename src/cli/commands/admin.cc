@@ -24,7 +24,10 @@ std::string open_token_line(const doc::OpenToken& token) {
 std::string dependents_text(const doc::Revoked& revoked) {
   std::string out = names_line(revoked.unconfirmed,
                                "no other hub vouches for these nodes, which are now unconfirmed");
-  if (!out.empty()) out += "confirm each one that you recognize with `ginnel nodes readmit NAME`\n";
+  if (!out.empty())
+    out +=
+        "confirm those that you recognize with `ginnel nodes readmit NAME`, or all with `ginnel "
+        "revoke --retire HUB`\n";
   if (!revoked.hubs.empty())
     out +=
         "existing tokens still list that hub and none that was added later; replace long-lived "

@@ -6,9 +6,6 @@ namespace ginnel::node {
 
 using records::Verdict;
 
-// A younger hub may have been added because of the theft, and have inherited the thief's nodes.
-constexpr Nanoseconds kInheritanceAge = 24h;
-
 Result<void, Error> Administration::sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced) {
   const auto record = signer_.sign(now, std::move(body), replaced);
@@ -72,28 +69,25 @@ bool Administration::is_name_in_use(const std::string& name, const Id& except) c
 // --- Revocation
 
 // Whether an admin or one of `hubs` answers for the enrollment.
-bool Administration::is_supported(Instant now, const records::Membership& membership,
+bool Administration::is_supported(const records::Membership& membership,
                                   const std::set<Id>& hubs) const {
   const records::Provenance from = membership.provenance();
   if (from.id == self_.id || authority_.confirmation_of(from.enrollment)) return true;
   return std::ranges::any_of(
       registry_.leases_of(membership), [&](const records::Membership& lease) {
         const records::Provenance other = lease.provenance();
-        if (other.is_direct || !hubs.contains(other.issuer)) return other.is_direct;
-        const Wall invited = records::to_wall(authority_.hubs().at(other.issuer).invitation->time);
-        return !other.sponsor ||
-               (lease.grant().is_inherited && invited + kInheritanceAge < wall(now));
+        return other.is_direct || (!other.sponsor && hubs.contains(other.issuer));
       });
 }
 
 // A hub that the thief enrolled must not vouch for the thief's nodes.
-std::set<Id> Administration::hubs_independent_of(Instant now, const Id& stolen) const {
+std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
   std::map<Id, records::Membership> others = authority_.hubs();
   others.erase(stolen);
   const auto close = [&](std::set<Id> trusted) {
     for (std::size_t round = 0; round < others.size(); ++round) {
       for (const auto& [id, membership] : others) {
-        if (is_supported(now, membership, trusted)) trusted.insert(id);
+        if (is_supported(membership, trusted)) trusted.insert(id);
       }
     }
     return trusted;
@@ -117,7 +111,7 @@ std::set<Id> Administration::hubs_independent_of(Instant now, const Id& stolen) 
 // their own, which are part of their proofs.
 Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
                                                        bool is_retirement) {
-  std::set<Id> others = hubs_independent_of(now, hub);
+  std::set<Id> others = hubs_independent_of(hub);
   for (const auto& [id, membership] : authority_.hubs()) {
     if (is_retirement && id != hub) others.insert(id);
   }
@@ -144,7 +138,7 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
     const bool is_former_successor =
         member.verdict > Verdict::kAdminRemoved && !membership.terms().predecessors.empty();
     if (!member.id.is_hub() && (is_current || is_former_successor) &&
-        (is_retirement || is_supported(now, membership, others)))
+        (is_retirement || is_supported(membership, others)))
       peers.insert(membership.provenance().enrollment);
   }
   for (const auto* group : {&hubs, &peers}) {

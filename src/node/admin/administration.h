@@ -157,9 +157,8 @@ class Administration : Component {
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
-  bool is_supported(Instant now, const records::Membership& membership,
-                    const std::set<Id>& hubs) const;
-  std::set<Id> hubs_independent_of(Instant now, const Id& stolen) const;
+  bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
+  std::set<Id> hubs_independent_of(const Id& stolen) const;
   Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,

@@ -184,6 +184,8 @@ TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
   wait(2s);
   ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
   wait(5s);
+  skip_ahead(7 * 24h);  // the theft goes unnoticed
+  wait(5s);
   ASSERT_TRUE(admin().revoke(now(), "hub"));
   wait(5s);
   EXPECT_FALSE(reaches("intruder", "admin"));

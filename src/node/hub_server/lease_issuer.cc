@@ -335,10 +335,8 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
   if (own && authority_.check(own->provenance()) == Verdict::kValid) {
     if (assigns_the_same(*own, base) && is_fresh(now, *own)) return own;
     lease.sponsor = own->grant().sponsor;
-    lease.is_inherited = own->grant().is_inherited;
   } else {
     lease.sponsor = sponsor_for(base);
-    lease.is_inherited = false;
     if (!lease.sponsor) return base;
   }
   return sign(now, lease);
@@ -411,15 +409,11 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
   const auto state = registry_.state_of(*membership.invitation, wall(now));
   if (state != records::InvitationState::kOpen && state != records::InvitationState::kUsed)
     return false;
-  // The uses include this one. Of an overused token's nodes, this hub cannot tell which are
-  // genuine.
-  if (is_overused(membership) || own_use_count(invitation) >= membership.terms().uses) return false;
+  // The uses include this one. If there are too many, this hub cannot tell which are genuine.
+  const std::uint32_t limit = membership.terms().uses;
+  if (registry_.uses_of(invitation) > limit || own_use_count(invitation) >= limit) return false;
   if (!has_quota_for(invitation)) return false;
   return !membership.terms().name.empty() || !registry_.is_retired(member.name, member.id);
-}
-
-bool LeaseIssuer::is_overused(const Membership& membership) const {
-  return registry_.uses_of(membership.invitation->hash) > membership.terms().uses;
 }
 
 // Returns true if another node had to yield.
@@ -451,7 +445,6 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
 void LeaseIssuer::vouch(Instant now, const Membership& membership) {
   records::Lease lease = membership.grant();
   lease.sponsor.reset();
-  lease.is_inherited = false;
   lease.expiry =
       records::to_seconds(std::min(membership.not_after(), wall(now) + membership.lifetime()));
   lease.contestable_until =
@@ -494,48 +487,18 @@ bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
   return has_displaced;
 }
 
-// A hub's lease to itself marks that it has run establish().
-std::set<Id> LeaseIssuer::established_hubs() const {
-  std::set<Id> out;
-  for (const auto& [id, hub] : authority_.hubs()) {
-    for (const Membership& lease : registry_.leases_of(hub)) {
-      if (lease.provenance().issuer == id) out.insert(id);
-    }
-  }
-  return out;
-}
-
-bool LeaseIssuer::may_inherit(const records::Member& member,
-                              const std::set<Id>& earlier_hubs) const {
-  // A lease to a hub would keep it in good standing, whatever its sponsor.
-  if (member.id.is_hub()) return false;
-  if (member.verdict != Verdict::kValid || is_overused(member.membership)) return false;
-  std::set<Id> supporters;
-  for (const Membership& other : registry_.leases_of(member.membership)) {
-    if (!other.grant().sponsor || other.grant().is_inherited)
-      supporters.insert(other.provenance().issuer);
-  }
-  return std::ranges::includes(supporters, earlier_hubs);
-}
-
+// A retired hub's counts no longer stand. This hub's lease to itself marks that it has copied them.
 void LeaseIssuer::establish(Instant now) {
   if (is_established_ || !is_enabled()) return;
   if (!authority_.is_hub(self_.id) || !records_.is_synced_with_a_hub()) return;
   is_established_ = true;
-  const std::set<Id> earlier = established_hubs();
-  if (earlier.contains(self_.id)) return;
-  for (const records::Member& member : registry_.members()) {
-    if (own_lease(member.membership) || !may_inherit(member, earlier)) continue;
-    records::Lease lease = member.membership.grant();
-    lease.sponsor = sponsor_for(member.membership);
-    lease.is_inherited = true;
-    if (lease.sponsor) sign(now, lease);
-  }
+  const Membership own = authority_.hubs().at(self_.id);
+  if (own_lease(own)) return;
   for (const records::RecordPtr& record : authority_.all<records::UseCount>()) {
     const auto& uses = record->as<records::UseCount>();
     if (uses.count > own_use_count(uses.invitation)) records_.sign(now, uses.invitation, uses);
   }
-  sign(now, authority_.hubs().at(self_.id).grant());
+  sign(now, own.grant());
 }
 
 // --- Conflicts

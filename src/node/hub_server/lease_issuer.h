@@ -41,7 +41,7 @@ class LeaseIssuer : Component {
   void handle_admitted(Instant now, const records::Membership& presented);
   // Pins and countersigns what other hubs have leased. Returns true if a node lost a conflict.
   bool handle_records(Instant now, const RecordChanges& changes);
-  // Once, after a new hub's first sync, inherits the nodes that all the earlier hubs vouch for.
+  // Once, after a new hub's first sync, copies the other hubs' counts of ephemeral uses.
   void establish(Instant now);
 
  private:
@@ -105,13 +105,10 @@ class LeaseIssuer : Component {
 
   // --- Other hubs' leases
   bool saw_in_time(Instant now, const records::Member& member) const;
-  bool is_overused(const records::Membership& membership) const;
   void vouch(Instant now, const records::Membership& membership);
   bool review(Instant now, const records::Member& member);
   std::vector<records::Member> newly_leased(const RecordChanges& changes) const;
   void release_unsupported_pins(const std::vector<records::Member>& members);
-  std::set<Id> established_hubs() const;
-  bool may_inherit(const records::Member& member, const std::set<Id>& earlier_hubs) const;
 
   // --- Conflicts
   bool yields_to(Instant now, const records::Membership& holder,

@@ -274,10 +274,9 @@ struct Lease {
   // Set if the signer did not see the enrollment within the invitation's uses and lifetime, and
   // relies on this hub instead.
   std::optional<Id> sponsor{};
-  bool is_inherited = false;  // the node was a member before the signer became a hub
   static auto fields(auto& x) {
     return std::tie(x.enrollment, x.ipv4, x.has_suffix, x.enrolled_at, x.expiry,
-                    x.contestable_until, x.sponsor, x.is_inherited);
+                    x.contestable_until, x.sponsor);
   }
 };
 

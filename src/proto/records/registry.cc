@@ -17,10 +17,10 @@ std::optional<Member> Registry::find(const Id& id) const {
     const auto agreement = std::ranges::count_if(candidates, [&](const Member& other) {
       return assigns_the_same(other.membership, candidate.membership);
     });
-    return std::tuple(
-        -static_cast<int>(candidate.verdict), candidate.membership.invitation->version,
-        authority_.is_hub(authority_.hub_id(lease.signer)), !lease.as<Lease>().is_inherited,
-        lease.signer == preferred_hub_, agreement, lease.version);
+    return std::tuple(-static_cast<int>(candidate.verdict),
+                      candidate.membership.invitation->version,
+                      authority_.is_hub(authority_.hub_id(lease.signer)),
+                      lease.signer == preferred_hub_, agreement, lease.version);
   });
   best.name = authority_.name_of(best.membership);
   for (const Member& other : candidates) {
