@@ -148,16 +148,19 @@ def test_replacement_keeps_addresses_and_permissions(hub):
     assert is_allowed
 
 
-def test_replacing_a_gateway_warns_about_its_clients(hub):
+def test_clients_of_a_replaced_gateway_can_be_exported_again(hub):
     old = start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
     assert wait_until(lambda: hub.call(*EXPORT, "phone", "--via", "db").returncode == 0)
     hub.run(*EXPORT, "tablet")
+    address = hub.run("ip", "phone").split()[0]
     invited = hub.call("invite", "--replace", old.status()["self"]["id"])
     assert "WireGuard client phone" in invited.stderr and "tablet" not in invited.stderr
     old.shut_down()
     start_peer(hub.program, hub.workdir, "reinstalled", invited.stdout)
     assert not hub.call("invite", "--replace", "db").stderr
-    assert wait_until(lambda: hub.call(*EXPORT, "phone", "--via", "db").returncode == 0)
+    assert "orphaned" in hub.run("nodes")
+    assert wait_until(lambda: f"Address = {address}/32" in hub.call(*EXPORT, "phone", "--via", "db", "--replace").stdout)
+    assert "orphaned" not in hub.run("nodes") and "wg export phone --replace via db" in hub.run("audit")
 
 
 def test_open_token_holds_its_address_in_a_full_range(ginnel, workdir):

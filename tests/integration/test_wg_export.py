@@ -16,7 +16,11 @@ PREFIX = "ginnel: wg export: WireGuard client "
 # (arguments, exit code, stderr) on a hub named `hub` that already has the client `phone` with KEY.
 ERRORS = [
     ("export phone", 1,
-     PREFIX + "phone cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
+     PREFIX + "phone cannot be added: name already in use [E_NAME_TAKEN]\n"
+     "  -> to give that client a new key or gateway, add --replace\n"),
+    ("export hub --replace", 5,
+     "ginnel: wg export: no WireGuard client is named hub [E_UNKNOWN_PEER]\n"
+     "  -> run `ginnel nodes` to list clients\n"),
     ("export hub", 1,
      PREFIX + "hub cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
     (f"export tablet --public-key {KEY}", 1,

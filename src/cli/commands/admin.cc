@@ -32,7 +32,8 @@ std::string dependents_text(const doc::Revoked& revoked) {
     out +=
         "existing tokens still list that hub and none that was added later; replace long-lived "
         "ones\n";
-  out += names_line(revoked.wg_clients, "these WireGuard clients lost access");
+  out += names_line(revoked.wg_clients,
+                    "these WireGuard clients need `ginnel wg export NAME --replace --via NODE`");
   for (const std::string& name : revoked.admin_keys)
     out += "warning: it holds an admin key, which stays valid until `ginnel admin remove " + name +
            "`\n";
@@ -60,7 +61,7 @@ std::string revoked_text(const doc::Revoked& revoked) {
 std::string offboarded_text(const doc::Offboarded& result) {
   std::string out = "offboarded " + result.owner + "\n" +
                     names_line(result.nodes, "revoked nodes") +
-                    names_line(result.wg_clients, "revoked WireGuard clients") +
+                    names_line(result.wg_clients, "WireGuard clients that lost access") +
                     names_line(result.tokens, "canceled tokens");
   for (const std::string& id : result.open_tokens)
     out +=
@@ -184,8 +185,8 @@ std::vector<Command> admin_commands() {
        .notes =
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
            "command warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. "
-           "Reusing its name takes `ginnel invite --name NAME`. Revoking a gateway also revokes "
-           "its WireGuard clients. Revoking a hub leaves the nodes that no other hub vouches for "
+           "Reusing its name takes `ginnel invite --name NAME`. Revoking a hub leaves the nodes "
+           "that no other hub vouches for "
            "unconfirmed. In a shared-secret network, a gateway revokes its own WireGuard clients.",
        .standalone = {"--owner"}},
   };

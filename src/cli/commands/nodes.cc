@@ -10,8 +10,8 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired", "ended",
-                                            "unconfirmed", "revoked", "left"};
+constexpr std::string_view kNodeStates[] = {"online",   "offline",     "expired", "ended",
+                                            "orphaned", "unconfirmed", "revoked", "left"};
 
 struct NodeFilter {
   std::string name;                 // a shell pattern; empty matches all

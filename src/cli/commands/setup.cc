@@ -204,8 +204,8 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   if (!created) return Fail(created.error());
   for (const std::string& name : created->wg_clients)
     print_note(context, arguments,
-               "using this token revokes the WireGuard client " + name +
-                   "; afterward, repeat its `ginnel wg export`");
+               "after the replacement, the WireGuard client " + name + " needs `ginnel wg export " +
+                   name + " --replace --via NODE`");
   return 0;
 }
 

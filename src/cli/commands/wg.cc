@@ -106,6 +106,7 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
                                .endpoint = arguments.get("--endpoint"),
                                .tags = arguments.all("--tag"),
                                .exit = arguments.has("--exit"),
+                               .replace = arguments.has("--replace"),
                                .tenure = *tenure};
   if (arguments.has("--via")) request.via = arguments.get("--via");
   const auto response = doc::decode_response<doc::WgExport>(
@@ -129,6 +130,8 @@ std::vector<Command> wg_commands() {
                               .value = "NODE",
                               .description = "gateway node for the client",
                               .default_value = "this node"},
+                             {.name = "--replace",
+                              .description = "give an existing client a new key or gateway"},
                              {.name = "--qr",
                               .description = "print a QR code for the WireGuard app"},
                              {.name = "--exit",

@@ -136,7 +136,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
   if (!client) return responder.fail(client.error());
   const OnSettings on_settings = [=, this](const Settings& settings) {
     if (!settings) return responder.fail(settings.error());
-    sign_client(call.credentials, *client, *settings, admin::respond_to(responder));
+    sign_client(call, *client, *settings, admin::respond_to(responder));
   };
   if (client->gateway == node.self().id)
     return on_settings(gateway_settings(daemon_, call.request));
@@ -147,17 +147,18 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
 }
 
 // Nothing from the gateway's settings is signed, and its key comes from its certificate.
-void WgClientApi::sign_client(const doc::Credentials& credentials,
-                              const node::WgClientOptions& client, const doc::WgExport& settings,
-                              const admin::AdminApi::Done& done) {
+void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& client,
+                              const doc::WgExport& settings, const admin::AdminApi::Done& done) {
   node::Node& node = daemon_.node();
+  const bool replaces = call.request.replace;
   const auto sign = [=, this, &node]() -> admin::Response {
     if (daemon_.disk_error()) return Fail(*daemon_.disk_error());
     const node::Peer* peer = node.directory().find(client.gateway);
     if (!peer && client.gateway != node.self().id)
       return Fail(Error{Errc::kUnknownPeer, "the gateway is no longer a member", "ginnel peers"});
     const node::PeerRecord gateway = peer ? peer->record : node.self();
-    const auto added = node.admin().add_wg_client(io::now(), client);
+    const auto added = replaces ? node.admin().rebind_wg_client(io::now(), client)
+                                : node.admin().add_wg_client(io::now(), client);
     if (!added) return Fail(added.error());
     doc::WgExport out = settings;
     out.name = client.name;
@@ -170,8 +171,8 @@ void WgClientApi::sign_client(const doc::Credentials& credentials,
     return doc::encode(out);
   };
   // Storing or delivering the record can fail after it was signed.
-  const bool existed = node.clients().find(client.name) != nullptr;
-  daemon_.admin().run(credentials, sign, [=, &node](const admin::Response& response) {
+  const bool existed = node.clients().holder_of_name(client.name).has_value();
+  daemon_.admin().run(call.credentials, sign, [=, &node](const admin::Response& response) {
     if (response || existed || !node.clients().find(client.name)) return done(response);
     done(Fail(Error{response.error().code, response.error().text,
                     "then run `ginnel revoke " + client.name + "`, and export it again"}));

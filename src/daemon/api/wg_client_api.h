@@ -23,7 +23,7 @@ class WgClientApi {
   using Settings = Result<doc::WgExport, Error>;  // the part that depends only on the gateway
   using OnSettings = std::function<void(const Settings&)>;
 
-  void sign_client(const doc::Credentials& credentials, const node::WgClientOptions& client,
+  void sign_client(const ExportCall& call, const node::WgClientOptions& client,
                    const doc::WgExport& settings, const admin::AdminApi::Done& done);
   Settings read_reply(const node::RequestCompleted& completed) const;
   Settings serve(const Id& from, ConstBytes request) const;

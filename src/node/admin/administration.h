@@ -91,6 +91,10 @@ class Administration : Component {
   // --- WireGuard clients (wg_clients.cc). In a shared-secret network, a gateway adds and revokes
   // its own. Errors: kUsage, kNameTaken, kExists and kRevoked (the key), kAddressInUse.
   Result<records::WgClientState, Error> add_wg_client(Instant now, const WgClientOptions& options);
+  // Gives the client with that name another key or gateway. Also fails with kUnknownPeer and
+  // kSharedSecret.
+  Result<records::WgClientState, Error> rebind_wg_client(Instant now,
+                                                         const WgClientOptions& options);
 
   // --- Owners and end dates (owners.cc)
   // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
@@ -151,7 +155,7 @@ class Administration : Component {
   std::optional<records::WgClientState> find_client(std::string_view peer) const;
   Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
   Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);
-  Result<void, Error> check_new_client(const records::WgClient& client) const;
+  Result<void, Error> check_binding(const WgClientOptions& client, const Id& except) const;
   Result<Id, Error> revoke_client(Instant now, const records::WgClientState& client,
                                   const RevokeOptions& options);
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;

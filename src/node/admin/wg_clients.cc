@@ -2,6 +2,15 @@
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
+namespace {
+
+constexpr const char* kSeePeers = "run `ginnel peers` to see names and addresses in use";
+
+auto client_error(Errc code, const std::string& name, const char* reason, const char* hint) {
+  return Fail(Error{code, "WireGuard client " + name + " cannot be added: " + reason, hint});
+}
+
+}  // namespace
 
 // Finds a client that is not revoked. One that has lost its name to an older one needs its Id.
 std::optional<records::WgClientState> Administration::find_client(std::string_view peer) const {
@@ -30,16 +39,12 @@ Result<void, Error> Administration::sign_for_client(Instant now, const Id& id, r
   return {};
 }
 
-Result<void, Error> Administration::check_new_client(const records::WgClient& client) const {
+// Checks the key and the gateway against the nodes, and against all clients but `except`.
+Result<void, Error> Administration::check_binding(const WgClientOptions& client,
+                                                  const Id& except) const {
   const auto reject = [&](Errc code, const char* reason, const char* hint) {
-    return Fail(
-        Error{code, "WireGuard client " + client.name + " cannot be added: " + reason, hint});
+    return client_error(code, client.name, reason, hint);
   };
-  const char* const see_peers = "run `ginnel peers` to see names and addresses in use";
-  if (is_name_in_use(client.name, Id()))
-    return reject(Errc::kNameTaken, "name already in use", see_peers);
-  if (!wire::are_valid_tags(client.tags))
-    return reject(Errc::kUsage, "too many tags", "use at most 16 tags and 256 bytes");
   // The multiplier is irrelevant, because a weak key yields zero with any.
   if (!crypto::x25519(crypto::SessionSecret(client.key.bytes()), client.key))
     return reject(Errc::kUsage, "weak key", "generate a new key");
@@ -48,12 +53,15 @@ Result<void, Error> Administration::check_new_client(const records::WgClient& cl
 
   std::size_t served = 0;
   for (const records::WgClientState& other : records::wg_clients(authority_)) {
-    if (other.gateway != client.gateway) continue;
-    if (other.key == client.key) {
+    if (other.id == except) continue;
+    // A client keeps the Id of its first key and gateway.
+    const auto& first = other.record->as<records::WgClient>();
+    if ((other.key == client.key && other.gateway == client.gateway) ||
+        (first.key == client.key && first.gateway == client.gateway)) {
       return other.is_revoked ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
-                              : reject(Errc::kExists, "key already in use", see_peers);
+                              : reject(Errc::kExists, "key already in use", kSeePeers);
     }
-    if (!other.is_revoked) ++served;
+    if (other.gateway == client.gateway && !other.is_revoked) ++served;
   }
   if (served < wire::kWgClientsMax) return {};
   return reject(Errc::kUsage, "a gateway serves at most 64 clients", "use another gateway");
@@ -64,10 +72,18 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
     Instant now, const WgClientOptions& options) {
   if (auto allowed = check_client_signer("add a WireGuard client", options.gateway); !allowed)
     return Fail(allowed.error());
+  if (is_name_in_use(options.name, Id()))
+    return client_error(Errc::kNameTaken, options.name, "name already in use",
+                        find_client(options.name) && !authority_.uses_shared_secret()
+                            ? "to give that client a new key or gateway, add --replace"
+                            : kSeePeers);
+  if (!wire::are_valid_tags(options.tags))
+    return client_error(Errc::kUsage, options.name, "too many tags",
+                        "use at most 16 tags and 256 bytes");
+  if (auto checked = check_binding(options, Id()); !checked) return Fail(checked.error());
+
   records::WgClient client{
       .key = options.key, .gateway = options.gateway, .name = options.name, .tags = options.tags};
-  if (auto checked = check_new_client(client); !checked) return Fail(checked.error());
-
   const Id id = records::id_of(client, trust_.network());
   const auto ownership = plan_ownership(now, id, options.tenure);
   if (!ownership) return Fail(ownership.error());
@@ -79,7 +95,26 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
 
   if (auto done = sign_for_client(now, id, std::move(client)); !done) return Fail(done.error());
   if (auto added = find_client(id.text())) return *std::move(added);
-  return Fail(Error{Errc::kRevoked, "the client or its gateway was revoked", "generate a new key"});
+  return Fail(Error{Errc::kRevoked, "the client was revoked", "generate a new key"});
+}
+
+Result<records::WgClientState, Error> Administration::rebind_wg_client(
+    Instant now, const WgClientOptions& options) {
+  if (auto allowed = signer_.check("replace a WireGuard client"); !allowed)
+    return Fail(allowed.error());
+  const auto client = find_client(options.name);
+  if (!client)
+    return Fail(Error{Errc::kUnknownPeer, "no WireGuard client is named " + options.name,
+                      "run `ginnel nodes` to list clients"});
+  if (!options.tags.empty() || !options.tenure.empty())
+    return Fail(Error{Errc::kUsage, "--replace keeps the client's tags, owner and end date",
+                      "change them with `ginnel nodes set`"});
+  if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
+  if (auto done = sign(now, records::Rebinding{client->id, options.key, options.gateway},
+                       authority_.current<records::Rebinding>(client->id));
+      !done)
+    return Fail(done.error());
+  return find_client(client->id.text()).value();
 }
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,

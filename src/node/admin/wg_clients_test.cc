@@ -101,15 +101,52 @@ TEST_F(NamesTest, OlderOfTwoConcurrentClientsHoldsTheName) {
   EXPECT_EQ(addresses_at("hub", "phone"), second.addresses);
 }
 
-TEST_F(NamesTest, OnlyAnAdminReassignsTheNameOfAClientThatLostItsGateway) {
+TEST_F(NamesTest, ClientKeepsEverythingButItsKeyWhenItsGatewayIsGone) {
   ASSERT_TRUE(add("gw", invite()));
-  ASSERT_TRUE(add_client("phone", "gw"));
-  EXPECT_EQ(add_client("phone").error().code, Errc::kNameTaken);
+  const auto phone = add_client("phone", "gw", "admin", {"ann"}).value();
+  ASSERT_TRUE(admin().tag(now(), "phone", {{"role", "ops"}}, {}));
   EXPECT_EQ(add_client("gw").error().code, Errc::kNameTaken);
+  const auto expect_rebinding = [&](const std::string& gateway) {
+    wait(3s);
+    EXPECT_FALSE(at("hub").routes().has_route(phone.addresses[0]));
+    EXPECT_FALSE(add("phone", invite()));
+    EXPECT_EQ(add_client("phone").error().code, Errc::kNameTaken);
+    EXPECT_FALSE(admin().invite(now(), {.ipv4 = phone.addresses[0]}));
+
+    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+    const auto moved = admin().rebind_wg_client(now(), {"phone", key, id_of(gateway)}).value();
+    wait(3s);
+    EXPECT_EQ(moved.tags, (NodeTags{{"role", "ops"}}));
+    EXPECT_EQ(moved.tenure.owner.name, "ann");
+    EXPECT_EQ(addresses_at("hub", "phone"), phone.addresses);
+    EXPECT_EQ(at("hub").routes().next_hop(now(), phone.addresses[0]), id_of(gateway));
+    ASSERT_TRUE(at(gateway).wg_clients().has("phone"));
+    EXPECT_EQ(at(gateway).wg_clients().find_name("phone")->wg_client->key, key);
+  };
+  ASSERT_TRUE(add("gw", invite({.replace = "gw"}), "", "successor"));
+  expect_rebinding("successor");
   ASSERT_TRUE(admin().revoke(now(), "gw"));
+  expect_rebinding("hub-b");
+}
+
+TEST_F(NamesTest, RebindingClosesTheOldTunnelAndRevivesNoClient) {
+  const auto phone = add_client("phone").value(), tablet = add_client("tablet").value();
+  const auto rebind = [&](const crypto::SessionPublic& key) {
+    return admin().rebind_wg_client(now(), {"phone", key, id_of("hub")}).has_value();
+  };
+  const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+  EXPECT_FALSE(rebind(tablet.key));
+  ASSERT_TRUE(rebind(key));
   wait(3s);
-  EXPECT_FALSE(add("phone", invite()));
-  EXPECT_TRUE(add_client("phone"));
+  EXPECT_EQ(at("hub").wg_clients().find_name("phone")->wg_client->key, key);
+  EXPECT_FALSE(admin().add_wg_client(now(), {"other", phone.key, id_of("hub")}));
+
+  inject("hub", sign(machines_["hub"]->identity.identity,
+                     records::Rebinding{tablet.id, phone.key, id_of("hub-b")}));
+  ASSERT_TRUE(admin().revoke(now(), "phone"));
+  EXPECT_FALSE(rebind(phone.key));
+  wait(3s);
+  EXPECT_TRUE(at("hub").wg_clients().has("tablet") && !at("hub").wg_clients().has("phone"));
 }
 
 }  // namespace

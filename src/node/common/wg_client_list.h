@@ -12,12 +12,12 @@ class WgClientList {
 
   // The first client with a name keeps it, and later ones are ignored. The first with an address
   // keeps that, and later ones have only their other address.
-  void add(Client client, bool has_ended) {
+  void add(Client client, bool is_suspended) {
     if (!names_.emplace(client.name, client.id).second) return;
     std::erase_if(client.addresses, [&](const Address& address) {
       return !addresses_.emplace(address, client.id).second;
     });
-    if (!has_ended) all_.emplace(client.name, client);
+    if (!is_suspended) all_.emplace(client.name, client);
   }
 
   // The clients that have access.
@@ -26,7 +26,7 @@ class WgClientList {
     const auto found = all_.find(name);
     return found == all_.end() ? nullptr : &found->second;
   }
-  // These include clients that have ended, because an admin can extend them.
+  // These include clients that have ended or lost their gateway, because an admin can restore them.
   std::optional<Id> holder_of_name(std::string_view name) const {
     const auto found = names_.find(name);
     return found == names_.end() ? std::nullopt : std::optional(found->second);

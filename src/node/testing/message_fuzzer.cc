@@ -43,6 +43,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       WgClient{theirs.session, me.id(), theirs.name, theirs.grant().ipv4},
       Tombstones{{Id(Role::kPeer, other.id().uuid())}, {theirs.name}, {rng_.u64()}},
       Summary{rng_.u64(), {theirs.invitation->hash}},
+      Rebinding{other.id(), theirs.session, me.id()},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},

@@ -74,7 +74,7 @@ void WgClientManager::reconcile(Instant now) {
     const Wall end = records::end_of(client.tenure);
     const bool has_ended = end <= wall(now);
     if (client.tenure.end != 0 && !has_ended) next_end_ = std::min(end, next_end_.value_or(end));
-    list.add(std::move(client), has_ended);
+    list.add(client, has_ended || client.is_orphaned);
   }
   std::swap(list, clients_);
   update_tunnels(now);

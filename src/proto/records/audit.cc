@@ -267,6 +267,9 @@ class AuditReplay {
     if (!entry_.is_void) live_[id] = {entry_.id, x.tenure.owner};
     return "wg export " + x.name + " via " + name_of(x.gateway);
   }
+  std::string describe(const Rebinding& x) {
+    return "wg export " + name_of(x.id) + " --replace via " + name_of(x.gateway);
+  }
   std::string describe(const Cancellation& x) {
     set(x.invitation, "state", "canceled");
     if (x.revokes_nodes && !entry_.is_void)

@@ -271,7 +271,7 @@ std::vector<RecordPtr> Authority::counted_records() const {
   std::vector<RecordPtr> out;
   for (const auto& list :
        {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(), all<Naming>(),
-        all<Ownership>(), all<Offboarding>(), all<Tombstones>()}) {
+        all<Ownership>(), all<Offboarding>(), all<Rebinding>(), all<Tombstones>()}) {
     out.insert(out.end(), list.begin(), list.end());
   }
   std::erase_if(out, [&](const RecordPtr& record) { return tombstones_.replaces(*record); });

@@ -247,6 +247,14 @@ struct Summary {
   static auto fields(auto& x) { return std::tie(x.through, x.ancestors); }
 };
 
+// Gives a WireGuard client another key or gateway. It keeps its Id, and so everything else.
+struct Rebinding {
+  Id id;
+  crypto::SessionPublic key{};
+  Id gateway{};
+  static auto fields(auto& x) { return std::tie(x.id, x.key, x.gateway); }
+};
+
 // --- Signed by a hub
 
 // A redemption of a token, which only the joiner can produce.
@@ -314,7 +322,7 @@ struct Departure {
 using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                           Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery,
                           StoreLocation, Ownership, Offboarding, WgClient, Tombstones, Summary,
-                          Lease, UseCount, HubInfo, Routes, Departure>;
+                          Rebinding, Lease, UseCount, HubInfo, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

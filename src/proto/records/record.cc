@@ -18,10 +18,11 @@ struct detail::WireCodec<wire::RouteAdvertisement> {
 namespace {
 
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
-    "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
-    "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
-    "recovery",    "store",   "ownership", "offboarding", "client",       "tombstones",
-    "summary",     "lease",   "uses",      "hub",         "routes",       "departure"};
+    "appointment",  "kept",       "removal",    "invitation", "cancellation",
+    "confirmation", "revocation", "tagging",    "naming",     "policy",
+    "pending",      "vote",       "recovery",   "store",      "ownership",
+    "offboarding",  "client",     "tombstones", "summary",    "rebinding",
+    "lease",        "uses",       "hub",        "routes",     "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 

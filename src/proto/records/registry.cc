@@ -73,7 +73,7 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
     const Revocation& revocation = record->as<Revocation>();
     if (revocation.retires_name && revocation.name == name) return true;
   }
-  // A client can lose access through its gateway or owner, without a revocation of its own.
+  // A client can lose access through its owner, without a revocation of its own.
   for (const RecordPtr& record : authority_.all<WgClient>()) {
     const WgClient& client = record->as<WgClient>();
     if (client.name == name && !authority_.is_revoked(id_of(client, authority_.network())))

@@ -7,6 +7,7 @@ std::optional<Id> replaceable_subject(const Record& record) {
   if (const auto* tagging = record.get_if<Tagging>()) return tagging->id;
   if (const auto* naming = record.get_if<Naming>()) return naming->id;
   if (const auto* ownership = record.get_if<Ownership>()) return ownership->id;
+  if (const auto* rebinding = record.get_if<Rebinding>()) return rebinding->id;
   return std::nullopt;
 }
 

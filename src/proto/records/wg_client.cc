@@ -12,8 +12,7 @@ bool is_client_revoked(const WgClientState& client, const Authority& authority) 
     return std::ranges::count(authority.all<Revocation>(client.id), client.record->signer,
                               &Record::signer) > 0;
   }
-  return authority.is_revoked(client.id) || authority.is_revoked(client.gateway) ||
-         authority.is_offboarded(client.tenure.owner);
+  return authority.is_revoked(client.id) || authority.is_offboarded(client.tenure.owner);
 }
 
 }  // namespace
@@ -40,6 +39,11 @@ std::vector<WgClientState> wg_clients(const Authority& authority) {
                          .addresses = {terms.ipv4, wire::overlay_ipv6(authority.network(), id)},
                          .tags = authority.retag(id, tags),
                          .tenure = authority.tenure_of(id, terms.tenure)};
+    if (const RecordPtr change = authority.current<Rebinding>(id)) {
+      client.key = change->as<Rebinding>().key;
+      client.gateway = change->as<Rebinding>().gateway;
+    }
+    client.is_orphaned = authority.is_revoked(client.gateway);
     client.is_revoked = is_client_revoked(client, authority);
     out.push_back(std::move(client));
   }

@@ -16,7 +16,8 @@ struct WgClientState {
   std::vector<Address> addresses;  // IPv4 first
   NodeTags tags;
   Tenure tenure;
-  bool is_revoked = false;  // itself, or through its owner or gateway
+  bool is_revoked = false;   // itself, or through its owner
+  bool is_orphaned = false;  // its gateway was revoked or replaced, or has left
   friend bool operator==(const WgClientState&, const WgClientState&) = default;
 };
 

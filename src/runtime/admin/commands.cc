@@ -206,7 +206,7 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
     return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
   doc::NewToken out{.token = *token, .expires = rfc3339(records::to_wall(parsed->expiry_seconds))};
   if (request.replace.empty()) return out;
-  // A client is configured with its gateway's key, so it cannot follow a replacement.
+  // A client is configured with its gateway's key, so it must be exported again.
   const auto replaced = node.admin().resolve(io::now(), request.replace);
   for (const records::WgClientState& client : records::wg_clients(node.authority())) {
     if (replaced && client.gateway == *replaced && !client.is_revoked)
@@ -239,7 +239,7 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
   const auto members = registry.members();
   std::set<Id> clients;
   for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
-    if (!entry.is_revoked) clients.insert(entry.id);
+    if (!entry.is_revoked && !entry.is_orphaned) clients.insert(entry.id);
   }
   std::set<std::string> tokens = open_tokens(node);
   std::set<std::string> other_tokens;
@@ -254,7 +254,8 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
   }
   std::set<std::string> lost_clients;
   for (const records::WgClientState& entry : records::wg_clients(node.authority())) {
-    if (entry.is_revoked && clients.contains(entry.id)) lost_clients.insert(entry.name);
+    if ((entry.is_revoked || entry.is_orphaned) && clients.contains(entry.id))
+      lost_clients.insert(entry.name);
   }
   return doc::Offboarded{.owner = owner,
                          .incomplete = done ? "" : done.error().text + "; " + done.error().hint,

@@ -22,6 +22,7 @@ std::string_view wg_client_state(const node::Node& node, const records::WgClient
   if (node.clients().holder_of_name(client.name).value_or(client.id) != client.id)
     return "conflict";
   if (records::end_of(client.tenure) <= io::wall()) return "ended";
+  if (client.is_orphaned) return "orphaned";
   if (const node::Session* tunnel = node.wg_clients().tunnel_of(client))
     return node::WgClientManager::is_online(io::now(), *tunnel) ? "online" : "offline";
   const node::Peer* gateway = node.directory().find(client.gateway);

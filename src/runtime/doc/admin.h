@@ -52,7 +52,7 @@ struct InviteRequest {
 struct NewToken {
   std::string token;
   std::string expires;
-  std::vector<std::string> wg_clients;  // revoked with the gateway that the token replaces
+  std::vector<std::string> wg_clients;  // of the gateway that the token replaces
   GINNEL_FIELDS(token, expires, omit_empty(wg_clients))
 };
 

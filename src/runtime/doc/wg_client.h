@@ -11,8 +11,10 @@ struct WgExportRequest {
   std::string endpoint;            // "HOST:PORT", or empty to detect it
   std::vector<std::string> tags;   // "key=value"
   bool exit = false;               // route all of the client's traffic through the tunnel
+  bool replace = false;            // the key and gateway of an existing client
   TenureChange tenure;
-  GINNEL_FIELDS(name, public_key, via, or_null(endpoint), tags, exit, flatten(tenure))
+  GINNEL_FIELDS(name, public_key, via, or_null(endpoint), tags, exit, omit_empty(replace),
+                flatten(tenure))
 };
 
 struct WgGateway {

@@ -66,6 +66,8 @@ struct Samples {
                         {{"anna", 1}, kTime + 86400}});
     add(admin, Tombstones{{Id(Role::kPeer, {2})}, {"eve"}, {kTime * 1'000'000 - 1}});
     add(admin, Summary{kTime * 1'000'000 + 1, {direct->hash}});
+    add(admin, Rebinding{Id(Role::kPeer, {3}),
+                         derive_public_key(secret<crypto::SessionSecret>(0x36)), hub_id});
     add(hub, UseCount{invitation->hash, 1});
     add(hub, HubInfo{derive_public_key(secret<crypto::SessionSecret>(0x23)),
                      {{host, 7700}},
