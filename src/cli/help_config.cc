@@ -235,7 +235,9 @@ std::string config_help() {
       "first: flags, environment, this file, settings from the network, and the\n"
       "defaults shown below.\n\n";
   for (const config::Key& key : config::keys()) out += key_lines(key);
-  out += "\n[[wireguard.peer]] adds a WireGuard client that reaches only this node:\n";
+  out +=
+      "\n[[wireguard.peer]] adds a WireGuard client that reaches only this node.\nFor one that "
+      "reaches the network, use `ginnel wg export --public-key`.\n";
   for (const config::Key& key : config::wireguard_peer_keys()) out += key_lines(key);
   return out + std::string(kAllowHelp);
 }
