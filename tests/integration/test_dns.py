@@ -61,7 +61,7 @@ def addresses_of(machine, name):
 def join(machine, name):
     token = os.path.join(machine.workdir, "token")
     with open(token, "w", encoding="utf-8") as file:
-        file.write(machine.ginnel("hub", "invite"))
+        file.write(machine.ginnel("hub", "invite", "--name", name))
     machine.ginnel(name, "join", "--no-tun", "--name", name, "--token-file", token)
     return machine.up(name)
 

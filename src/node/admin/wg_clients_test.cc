@@ -28,6 +28,21 @@ TEST_F(NamesTest, MemberCannotTakeAVacantNameThroughAClient) {
   for (const char* node : {"staff", "hub", "job"}) EXPECT_FALSE(at(node).holder_of("db")) << node;
 }
 
+TEST_F(NamesTest, OnlyABoundTokenGetsAPromisedOrSpecialName) {
+  const std::string bound = invite({.name = "nas"}), canceled = invite({.name = "web"}),
+                    jobs = invite({.uses = 9, .is_ephemeral = true});
+  ASSERT_TRUE(admin().cancel_invite(now(), invitation_id(canceled)));
+  wait(1s);
+  for (const char* name : {"nas", "wpad"}) {
+    EXPECT_FALSE(add(name, invite())) << name;
+    ASSERT_TRUE(add(name, jobs, "", "job"));
+    EXPECT_EQ(at("job").self().name, records::with_suffix(name, id_of("job")));
+  }
+  EXPECT_TRUE(add("nas", bound));
+  EXPECT_TRUE(add("wpad", invite({.name = "wpad"})));
+  EXPECT_TRUE(add("web", invite()));
+}
+
 TEST_F(NamesTest, HubCannotImpersonateANodeThroughAClient) {
   ASSERT_TRUE(add("db", invite({.name = "db"})));
   ASSERT_TRUE(add("newcomer", invite(), "hub-b"));

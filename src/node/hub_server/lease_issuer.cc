@@ -1,5 +1,7 @@
 #include "node/hub_server/lease_issuer.h"
 
+#include "base/reserved_name.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -232,6 +234,11 @@ bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const 
   if (terms.name == name) return false;
   if (authority_.assigned_name(id) == name) return false;
   if (trust_.pins().holder_of_name(name) == id) return false;
+  // WireGuard clients would find a name such as wpad through their search domain.
+  if (is_reserved_name(name)) return true;
+  for (const records::RecordPtr& token : authority_.set().invitations_bound_to(name)) {
+    if (registry_.is_open(*token, wall(now))) return true;
+  }
   return registry_.is_reserved(name, wall(now));
 }
 
@@ -246,9 +253,8 @@ std::optional<Rejection> LeaseIssuer::check_name(Instant now, const std::string&
                   : "the name belonged to a revoked node and needs a token that is bound to it"};
   }
   if (!needs_bound_token(now, name, id, terms)) return std::nullopt;
-  return Rejection{
-      RejectCode::kNameTaken,
-      "the policy relies on the name, which needs a token from `ginnel invite --name`"};
+  return Rejection{RejectCode::kNameTaken,
+                   "the name is reserved, and needs a token from `ginnel invite --name`"};
 }
 
 // Returns whether the name needs a suffix, which only an ephemeral node accepts.

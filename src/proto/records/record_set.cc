@@ -9,6 +9,7 @@ namespace {
 enum SecondaryIndex : std::size_t {
   kByInvitation = std::variant_size_v<Body>,
   kByName,
+  kByBoundName,
   kByAddress
 };
 
@@ -34,8 +35,10 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
     out.push_back({kByName, hash_of(bytes_of(lease->enrollment.name)), entry.record});
     out.push_back({kByAddress, hash_of(lease->ipv4.wire()), entry.record});
   }
-  if (const auto* terms = record.get_if<Invitation>(); terms && terms->ipv4)
-    out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  const auto* terms = record.get_if<Invitation>();
+  if (terms && terms->ipv4) out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  if (terms && !terms->name.empty())
+    out.push_back({kByBoundName, hash_of(bytes_of(terms->name)), entry.record});
   if (const auto* client = record.get_if<WgClient>())
     out.push_back({kByAddress, hash_of(client->ipv4.wire()), entry.record});
   return out;
@@ -127,6 +130,10 @@ std::size_t RecordSet::nodes_under(const Hash& invitation) const {
 
 std::vector<RecordPtr> RecordSet::leases_enrolled_as(std::string_view name) const {
   return select(kByName, hash_of(bytes_of(name)));
+}
+
+std::vector<RecordPtr> RecordSet::invitations_bound_to(std::string_view name) const {
+  return select(kByBoundName, hash_of(bytes_of(name)));
 }
 
 std::vector<RecordPtr> RecordSet::assignments_of(const Address& address) const {
