@@ -630,7 +630,8 @@ TEST_F(CommandTest, InitPrintsOnlyId) {
 TEST_F(CommandTest, LeaveForgetErasesKeysWithoutDaemon) {
   ASSERT_EQ(ginnel({"init", "--hub"}).exit, 0);
   EXPECT_EQ(ginnel({"leave"}).exit, 0);
-  EXPECT_TRUE(std::filesystem::exists(dir_ / "state"));
+  EXPECT_THAT(ginnel({"leave", "--forget"}).err, HasSubstr("root key"));
+  EXPECT_TRUE(std::filesystem::remove(dir_ / "state/root.key"));
   EXPECT_EQ(ginnel({"leave", "--forget"}).exit, 0);
   EXPECT_FALSE(std::filesystem::exists(dir_ / "state"));
 }
@@ -639,10 +640,12 @@ TEST_F(CommandTest, LeaveForgetRemovesHubsWrittenByJoin) {
   const std::string key = "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=@";
   ASSERT_EQ(ginnel({"init", "--hub"}).exit, 0);
   ASSERT_EQ(ginnel({"config", "set", "network.hubs", key + "a:1," + key + "b:1"}).exit, 0);
+  std::filesystem::remove(dir_ / "state/root.key");
   EXPECT_EQ(ginnel({"leave", "--forget"}).exit, 0);
   EXPECT_EQ(ginnel({"config", "get", "network.hubs"}).out, "\n");
   ASSERT_EQ(ginnel({"init", "--hub"}).exit, 0);
   ASSERT_EQ(ginnel({"config", "set", "network.hubs", "my-hub:1"}).exit, 0);
+  std::filesystem::remove(dir_ / "state/root.key");
   EXPECT_EQ(ginnel({"leave", "--forget"}).exit, 0);
   EXPECT_THAT(ginnel({"config", "get", "network.hubs"}).out, HasSubstr("my-hub:1"));
 }

@@ -342,6 +342,14 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   return text;
 }
 
+Result<void, Error> check_no_root_key(const store::StatePaths& paths) {
+  const auto path = paths.state / store::kRootKeyFile;
+  if (std::error_code ignored; !std::filesystem::exists(path, ignored)) return {};
+  return Fail(Error{Errc::kConflict,
+                    "this would erase the network's root key, which cannot be replaced",
+                    "keep it with `ginnel admin move-root FILE`, or delete " + path.string()});
+}
+
 bool holds_store_data(const store::StatePaths& paths) {
   const auto own = require_identity(paths);
   const auto state = own ? store::StateStore::open(paths.state) : Fail(own.error());

@@ -63,6 +63,8 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
 // Returns the rows of the key-value store in an export. Restoring the node does not restore them,
 // since that takes a new generation. Errors: kUsage (it has none), kKeyUnreadable, kVersion.
 Result<kv::Entries, Error> read_exported_store(std::string_view text);
+// Call before erasing a state directory. Fails with kConflict if it has the root key.
+Result<void, Error> check_no_root_key(const store::StatePaths& paths);
 // Whether the state directory has the current key-value store of its network, with keys in it.
 bool holds_store_data(const store::StatePaths& paths);
 // Writes an export atomically. Overwrites only a previous export. Errors: kExists, kFile,

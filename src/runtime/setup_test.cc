@@ -194,6 +194,8 @@ TEST_F(Setup, FailedJoinPreservesOldIdentity) {
   options.hub = options.new_identity = true;
   options.timeout = 1ms;
   const auto before = load_startup_state(paths_, no_environment).value().identity.identity.clone();
+  EXPECT_THAT(join_node(options).error().text, HasSubstr("root key"));
+  std::filesystem::remove(paths_.state / "root.key");
   EXPECT_EQ(join_node(options).error().code, Errc::kHubUnreachable);
   EXPECT_EQ(load_startup_state(paths_, no_environment).value().identity.identity, before);
 }

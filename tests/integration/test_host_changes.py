@@ -98,6 +98,7 @@ def check_cleanup_after_crash(machine, host):
         host.process.wait()
         assert "# ginnel" in hosts(), "expected stale entries after SIGKILL"
         if cleanup == "leave --forget":
+            os.remove(os.path.join(machine.workdir, "hub", "state", "root.key"))
             machine.ginnel("hub", "leave", "--forget")
             assert hosts() == HOSTS, f"{cleanup} must remove the stale entries"
             host = Host(machine)

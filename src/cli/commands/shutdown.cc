@@ -159,6 +159,8 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kConflict, "leave: this hub holds the network's key-value store",
                       "keep it with `ginnel kv move HUB`, or discard it by deleting " +
                           (paths.state / "kv-*").string()});
+  if (auto checked = runtime::check_no_root_key(paths); forget && !checked)
+    return Fail(checked.error());
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
   if (!left) return Fail(left.error());

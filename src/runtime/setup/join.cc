@@ -10,6 +10,7 @@
 #include "runtime/config_file.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/hub_sources.h"
+#include "runtime/keys.h"
 #include "runtime/redeem.h"
 #include "runtime/setup/join_attempt.h"
 #include "runtime/startup_state.h"
@@ -145,6 +146,8 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
                       "ginnel up --token-file FILE"});
   }
   if (auto unused = check_no_ephemeral_daemon(options.paths); !unused) return Fail(unused.error());
+  if (auto checked = check_no_root_key(options.paths); existing.identity && !checked)
+    return Fail(checked.error());
   auto identity = new_identity(token, load_pending_keys(options.paths));
   if (!identity) return Fail(identity.error());
   auto name = choose_node_name(options.name, existing.config);
