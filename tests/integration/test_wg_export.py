@@ -88,6 +88,15 @@ def test_peer_entry(hub, phone):
     assert sent.returncode == 5 and "supports only IP traffic" in sent.stderr, sent.stderr.strip()
 
 
+def test_rotating_the_gateways_key_needs_confirmation(hub, phone):
+    before = hub.run("key", "ls").split()[-1]
+    assert "would lose access: phone" in hub.call("key", "rotate").stderr
+    assert hub.run("key", "ls").split()[-1] == before
+    hub.run("key", "rotate", "--yes")
+    after = hub.run("key", "ls").split()[-1]
+    assert after != before and f"PublicKey = {after}" in wg(hub, f"export phone --replace --public-key {KEY}").stdout
+
+
 def test_errors(hub, phone):
     for line, code, text in ERRORS:
         result = wg(hub, line)

@@ -33,8 +33,9 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_key_rotate(Context& context, const Arguments& arguments) {
+  const doc::RotateKeyRequest request{arguments.has("--yes")};
   return show<doc::RotatedSessionKey>(
-      context, arguments, {"POST", "/v1/key/rotate"},
+      context, arguments, {"POST", "/v1/key/rotate", doc::encode_request(request)},
       [](const auto& key) { return "session key " + key.fingerprint + " of " + key.id + "\n"; });
 }
 
@@ -95,6 +96,9 @@ std::vector<Command> node_key_commands() {
       {.name = "key rotate",
        .summary = "Rotate this node's session key without dropping sessions",
        .examples = {"ginnel key rotate", "ginnel key rotate --dir /tmp/a"},
+       .groups = {{.title = "Confirmation",
+                   .flags = {{.name = "--yes",
+                              .description = "even if WireGuard clients have the old key"}}}},
        .exits = {1, 3, 4, 6},
        .run = run_key_rotate},
   };

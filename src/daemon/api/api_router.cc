@@ -186,7 +186,14 @@ void ApiRouter::leave(const Responder& responder) {
 }
 
 // Responds once the new key is certified, persisted and in use.
-void ApiRouter::rotate_key(const Responder& responder) {
+void ApiRouter::rotate_key(const doc::RotateKeyRequest& request, const Responder& responder) {
+  std::string clients;
+  for (const auto& [handle, session] : daemon_.node().sessions().wg_clients())
+    clients += (clients.empty() ? "" : ", ") + session->wg_client->name;
+  if (!clients.empty() && !request.yes)
+    return responder.fail(
+        {Errc::kConflict, "key rotate: these WireGuard clients would lose access: " + clients,
+         "add --yes, then set their peer's PublicKey to the one in `ginnel key ls`"});
   const auto entropy = io::entropy();
   if (!entropy) return responder.fail(entropy.error());
   Rng rng(*entropy);

@@ -76,7 +76,7 @@ class ApiRouter {
   void reload(const Responder& responder);
   void leave(const Responder& responder);
   void web_ui_link(const Responder& responder);
-  void rotate_key(const Responder& responder);
+  void rotate_key(const doc::RotateKeyRequest& request, const Responder& responder);
   void on_key_rotated(const node::KeyRotated& rotated);
   void forget(const Responder& responder);
   void on_deregistered(const node::Deregistered& ended);

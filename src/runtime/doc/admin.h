@@ -214,6 +214,11 @@ struct Offboarded {
 
 // ---- keys and the audit log ----
 
+struct RotateKeyRequest {
+  bool yes = false;  // even if WireGuard clients are configured with the present key
+  GINNEL_FIELDS(yes)
+};
+
 struct RotatedSessionKey {
   std::string id;
   std::string fingerprint;
