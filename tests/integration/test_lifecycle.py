@@ -163,6 +163,16 @@ def test_clients_of_a_replaced_gateway_can_be_exported_again(hub):
     assert "orphaned" not in hub.run("nodes") and "wg export phone --replace via db" in hub.run("audit")
 
 
+def test_warnings_name_only_the_node_concerned(hub):
+    laptop = start_peer(hub.program, hub.workdir, "laptop", hub.run("invite"))
+    start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
+    laptop.run("admin", "add", "--root-key", f"{hub.dir}/state/root.key")
+    assert "the name db is in use" in hub.call("invite", "--name", "db").stderr
+    assert wait_until(lambda: "admin key laptop" in hub.call("invite", "--replace", "laptop").stderr)
+    assert "holds an admin key" in hub.run("revoke", "laptop")
+    assert "admin key" not in hub.run("revoke", "db")
+
+
 def test_open_token_holds_its_address_in_a_full_range(ginnel, workdir):
     hub, address = Daemon(ginnel, f"{workdir}/hub"), f"127.0.0.1:{free_port()}"
     hub.run("init", "--hub", "--listen", address, "--public", address, "--cidr", "10.9.0.0/30")

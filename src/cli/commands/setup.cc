@@ -202,10 +202,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
       context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
       [](const auto& shown) { return shown.token + "\n"; });
   if (!created) return Fail(created.error());
-  for (const std::string& name : created->wg_clients)
-    print_note(context, arguments,
-               "after the replacement, the WireGuard client " + name + " needs `ginnel wg export " +
-                   name + " --replace --via NODE`");
+  for (const std::string& warning : created->warnings) print_note(context, arguments, warning);
   return 0;
 }
 

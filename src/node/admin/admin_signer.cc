@@ -51,7 +51,7 @@ std::string AdminSigner::holders_hint() const {
     if (admin.removal) continue;
     const auto& appointed = admin.appointment->as<records::Appointment>();
     const Peer* holder = directory_.find(appointed.holder);
-    if (appointed.holder != self_.id)
+    if (appointed.holder != self_.id && !authority_.is_revoked(appointed.holder))
       names += (names.empty() ? "" : " or ") + (holder ? holder->record.name : appointed.name);
   }
   return (names.empty() ? "" : "run this on " + names + ", or ") +

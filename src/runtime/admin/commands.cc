@@ -35,17 +35,31 @@ std::optional<doc::OpenToken> open_token_of(const records::Registry& registry, c
       .left = member->membership.terms().uses - registry.uses_of(invitation.hash)};
 }
 
-// The names of the admin keys that are still valid although their holders are not.
-std::vector<std::string> keys_of_former_members(const node::Node& node) {
+std::vector<std::string> admin_keys_of(const node::Node& node, const Id& holder) {
   std::vector<std::string> out;
   for (const auto& [key, entry] : node.authority().admins()) {
     if (entry.removal) continue;
     const auto& appointed = entry.appointment->as<records::Appointment>();
-    const auto holder = node.registry().find(appointed.holder);
-    if (holder ? holder->verdict != records::Verdict::kValid
-               : node.authority().is_revoked(appointed.holder))
-      out.push_back(appointed.name);
+    if (appointed.holder == holder) out.push_back(appointed.name);
   }
+  return out;
+}
+
+// What the new node will not get, or will take away.
+std::vector<std::string> token_warnings(node::Node& node, const doc::InviteRequest& request) {
+  if (!request.name.empty() && !request.ephemeral && node.holder_of(request.name))
+    return {"the name " + request.name + " is in use; to reinstall that node, use --replace"};
+  if (request.replace.empty()) return {};
+  const Id replaced = node.admin().resolve(io::now(), request.replace).value_or(Id());
+  std::vector<std::string> out;
+  for (const auto& [name, client] : node.clients().all()) {
+    if (client.gateway == replaced)
+      out.push_back("after the replacement, the WireGuard client " + name +
+                    " needs `ginnel wg export " + name + " --replace --via NODE`");
+  }
+  for (const std::string& name : admin_keys_of(node, replaced))
+    out.push_back("the new node does not get the admin key " + name +
+                  "; adding another takes the root key");
   return out;
 }
 
@@ -104,7 +118,7 @@ Result<doc::Revoked, Error> revoke_with(node::Node& node, const std::string& pee
   for (const auto& [name, client] : clients.all()) {
     if (is_lost(client.gateway)) out.wg_clients.push_back(name);
   }
-  out.admin_keys = keys_of_former_members(node);
+  out.admin_keys = admin_keys_of(node, *id);
   out.still_owned = still_owned(node, *id);
   return out;
 }
@@ -204,15 +218,9 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const auto parsed = wire::parse_token(*token);
   if (!parsed)
     return Fail(Error{Errc::kUsage, "cannot invite: the token is too long", "use fewer tags"});
-  doc::NewToken out{.token = *token, .expires = rfc3339(records::to_wall(parsed->expiry_seconds))};
-  if (request.replace.empty()) return out;
-  // A client is configured with its gateway's key, so it must be exported again.
-  const auto replaced = node.admin().resolve(io::now(), request.replace);
-  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
-    if (replaced && client.gateway == *replaced && !client.is_revoked)
-      out.wg_clients.push_back(client.name);
-  }
-  return out;
+  return doc::NewToken{.token = *token,
+                       .expires = rfc3339(records::to_wall(parsed->expiry_seconds)),
+                       .warnings = token_warnings(node, request)};
 }
 
 Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,

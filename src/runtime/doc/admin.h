@@ -52,8 +52,8 @@ struct InviteRequest {
 struct NewToken {
   std::string token;
   std::string expires;
-  std::vector<std::string> wg_clients;  // of the gateway that the token replaces
-  GINNEL_FIELDS(token, expires, omit_empty(wg_clients))
+  std::vector<std::string> warnings;
+  GINNEL_FIELDS(token, expires, omit_empty(warnings))
 };
 
 struct CancelInviteRequest {
