@@ -22,12 +22,14 @@ std::string_view wg_client_state(const node::Node& node, const records::WgClient
   if (node.clients().holder_of_name(client.name).value_or(client.id) != client.id)
     return "conflict";
   if (records::end_of(client.tenure) <= io::wall()) return "ended";
-  if (client.is_orphaned) return "orphaned";
+  // A gateway can also lose access through its token, owner or admin key.
+  const auto member = node.registry().find(client.gateway);
+  if (client.is_orphaned || (member && member->verdict > Verdict::kUnconfirmed)) return "orphaned";
   if (const node::Session* tunnel = node.wg_clients().tunnel_of(client))
     return node::WgClientManager::is_online(io::now(), *tunnel) ? "online" : "offline";
-  const node::Peer* gateway = node.directory().find(client.gateway);
-  return gateway && gateway->is_online() && node.routes().is_reported_online(client) ? "online"
-                                                                                     : "offline";
+  const auto gateway = node.status().peer_info(io::now(), client.gateway);
+  const bool is_reachable = gateway && gateway->state == PeerState::kOnline;
+  return is_reachable && node.routes().is_reported_online(client) ? "online" : "offline";
 }
 
 doc::NodeRow wg_client_row(const node::Node& node, const records::WgClientState& client) {
