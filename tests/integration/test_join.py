@@ -124,6 +124,12 @@ def test_name_from_token_overrides_flag(hub, workdir):
     check_name("fixed", "--name", "another", token=hub.run("invite"))
 
 
+def test_name_from_token_needs_no_host_name(hub, workdir):
+    join = [hub.program, "--dir", os.path.join(workdir, "image"), "join", "--token-file", "-", "--no-tun"]
+    subprocess.run(["unshare", "--uts", "sh", "-c", 'echo localhost > /proc/sys/kernel/hostname && exec "$@"', "sh", *join],
+                   input=hub.run("invite", "--name", "db"), text=True, check=True, timeout=60)
+
+
 def test_join_is_idempotent(hub, workdir):
     """`join && up` succeeds on an enrolled node, regardless of the state of its token."""
     node, token = Daemon(hub.program, os.path.join(workdir, "server")), hub.run("invite")

@@ -81,6 +81,16 @@ bool may_be_enrolled(const Error& error) {
          error.code == Errc::kDenied || error.code == Errc::kClock;
 }
 
+// A token that is bound to a name works even on a host whose own name is unusable.
+Result<std::string, Error> name_for(const wire::Token& token, const JoinOptions& options,
+                                    const config::Config& config) {
+  for (const records::RecordPtr& record : records::parse_records(token.records)) {
+    const auto* terms = record->get_if<records::Invitation>();
+    if (terms && !terms->name.empty()) return terms->name;
+  }
+  return choose_node_name(options.name, config);
+}
+
 Result<Identity, Error> new_identity(const wire::Token& token,
                                      std::optional<store::JoinKeys> pending) {
   auto rng = kernel_rng();
@@ -150,7 +160,7 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
     return Fail(checked.error());
   auto identity = new_identity(token, load_pending_keys(options.paths));
   if (!identity) return Fail(identity.error());
-  auto name = choose_node_name(options.name, existing.config);
+  auto name = name_for(token, options, existing.config);
   if (!name) return Fail(name.error());
   identity->enrollment.name = *std::move(name);
   identity->enrollment.hubs = hubs_from_token(token);
@@ -291,7 +301,7 @@ Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
     return Fail(Error{Errc::kUsage, "join: the token is not for an ephemeral node", "ginnel join"});
   auto identity = new_identity(*token, std::nullopt);
   if (!identity) return Fail(identity.error());
-  auto name = choose_node_name(options.name, existing->config);
+  auto name = name_for(*token, options, existing->config);
   if (!name) return Fail(name.error());
   identity->enrollment.name = *std::move(name);
   if (auto redeemed = redeem(*token, options, existing->config, *identity); !redeemed)
