@@ -93,7 +93,7 @@ Error to_error(const Response& response) {
               "read it again, and retry"};
     case Status::kFenced:
       return {Errc::kFenced, "the key was written with a newer fencing token",
-              "acquire the lock again"};
+              "acquire the lock again; if that does not help, see `ginnel kv put --reset-fence`"};
     case Status::kNotFound: return {Errc::kUnknownKey, "no such key", "ginnel kv ls"};
     case Status::kReusedId:
       return {Errc::kUsage, "the request id was already used for a different write",
