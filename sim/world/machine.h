@@ -3,6 +3,7 @@
 //   machine.bind(kSocket, 7700);            // datagrams for port 7700 arrive with this path
 //   machine.bind(PathId{5}, Machine::kAnyPort);
 #pragma once
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -10,6 +11,7 @@
 
 #include "base/core.h"
 #include "base/rng.h"
+#include "sim/world/fabric.h"
 #include "sim/world/host.h"
 #include "sim/world/ids.h"
 #include "sim/world/starvation.h"
@@ -60,6 +62,13 @@ class Machine {
  private:
   friend class World;  // the World starts, stops and connects machines
 
+  struct Cpu {
+    enum class Phase : std::uint8_t { kIdle, kReceive, kTimers, kSend };
+    CpuCosts costs;
+    Phase next = Phase::kIdle;
+    std::deque<Delivery> socket{};
+  };
+
   MachineId id_;
   std::string name_;
   const Topology& topology_;
@@ -71,6 +80,7 @@ class Machine {
   bool is_up_ = false;
   bool is_suspended_ = false;
   Starvation starvation_;
+  std::optional<Cpu> cpu_;  // unset if work takes no time
   Nanoseconds wall_offset_{0};
   std::optional<Instant> wake_at_;  // the time of the valid kWake event; others are ignored
   Instant last_timeout_{-1};

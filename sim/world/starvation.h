@@ -1,6 +1,7 @@
 // Models a host that is short of CPU time. Packets wait in the kernel while the process is paused.
 #pragma once
 #include <algorithm>
+#include <functional>
 
 #include "base/instant.h"
 
@@ -26,6 +27,17 @@ struct Starvation {
     const std::int64_t ticks = (deadline.ns + timer_tick.count() - 1) / timer_tick.count();
     return runs_at(Instant{} + ticks * timer_tick);
   }
+};
+
+// Makes work take virtual time. The host then runs in turns, like the engine's event loop: it reads
+// its socket, runs its timers and sends, while further datagrams wait.
+struct CpuCosts {
+  static constexpr std::size_t kDatagramsPerTurn = 512;
+  static constexpr std::size_t kSocketDatagramsMax = 8192;  // further ones are dropped
+
+  Nanoseconds datagram{0};  // received or sent
+  Nanoseconds operation{0};
+  std::function<std::uint64_t()> count_operations;  // of all machines so far
 };
 
 }  // namespace ginnel::sim

@@ -34,6 +34,7 @@ class World::Batch final : public SendBatch {
   }
 
   bool is_full() const { return is_full_; }
+  std::size_t sent() const { return sent_; }
   std::vector<TooBig> too_big;
 
  private:
@@ -152,6 +153,44 @@ void World::poke(MachineId id) {
 }
 
 void World::drain_host(Machine& m) {
+  if (!m.cpu_) return void(send_output(m));
+  if (m.cpu_->next != Machine::Cpu::Phase::kIdle) return;
+  m.cpu_->next = Machine::Cpu::Phase::kReceive;
+  call_at(now_, [&m](World& world) { world.run_phase(m); });
+}
+
+// The next phase starts when the work of this one has been paid for.
+void World::run_phase(Machine& m) {
+  using enum Machine::Cpu::Phase;
+  Machine::Cpu& cpu = *m.cpu_;
+  const std::uint64_t operations_before = cpu.costs.count_operations();
+  std::size_t datagrams = 0;
+  switch (cpu.next) {
+    case kReceive:
+      for (; !cpu.socket.empty() && datagrams < CpuCosts::kDatagramsPerTurn; ++datagrams) {
+        receive(m, cpu.socket.front());
+        cpu.socket.pop_front();
+      }
+      cpu.next = kTimers;
+      break;
+    case kTimers:
+      if (m.is_running()) run_timers(m);
+      cpu.next = kSend;
+      break;
+    case kSend:
+      if (m.is_running()) datagrams = send_output(m);
+      cpu.next = kReceive;
+      if (datagrams == 0 && cpu.socket.empty()) return void(cpu.next = kIdle);
+      break;
+    case kIdle: GINNEL_ASSERT(false);
+  }
+  const std::uint64_t operations = cpu.costs.count_operations() - operations_before;
+  const Nanoseconds cost = cpu.costs.datagram * static_cast<std::int64_t>(datagrams) +
+                           cpu.costs.operation * static_cast<std::int64_t>(operations);
+  call_at(m.starvation_.runs_at(now_ + cost), [&m](World& world) { world.run_phase(m); });
+}
+
+std::size_t World::send_output(Machine& m) {
   Batch batch(*this, m);
   m.host_->drain(clock(m.id()), batch);
   if (!batch.too_big.empty()) {
@@ -160,6 +199,7 @@ void World::drain_host(Machine& m) {
     m.host_->drain(clock(m.id()), batch);
   }
   arm_timer(m, batch.is_full());
+  return batch.sent();
 }
 
 void World::arm_timer(Machine& m, bool socket_full) {
@@ -176,27 +216,41 @@ void World::arm_timer(Machine& m, bool socket_full) {
 void World::wake(Machine& m) {
   if (!m.is_running() || m.wake_at_ != now_) return;
   m.wake_at_.reset();
-  const auto due = m.host_->next_timeout();
-  if (due && *due <= now_) {
-    m.consecutive_timeouts_ = m.last_timeout_ == now_ ? m.consecutive_timeouts_ + 1 : 1;
-    m.last_timeout_ = now_;
-    GINNEL_ASSERT(m.consecutive_timeouts_ <= kConsecutiveTimeoutsMax);
-    trace_.add({.at = now_, .kind = TraceKind::kTimeout, .subject = m.id().value()});
-    m.host_->handle_timeout(clock(m.id()));
-  }
+  if (!m.cpu_) run_timers(m);
   drain_host(m);
+}
+
+void World::run_timers(Machine& m) {
+  const auto due = m.host_->next_timeout();
+  if (!due || *due > now_) return;
+  m.consecutive_timeouts_ = m.last_timeout_ == now_ ? m.consecutive_timeouts_ + 1 : 1;
+  m.last_timeout_ = now_;
+  GINNEL_ASSERT(m.consecutive_timeouts_ <= kConsecutiveTimeoutsMax);
+  trace_.add({.at = now_, .kind = TraceKind::kTimeout, .subject = m.id().value()});
+  m.host_->handle_timeout(clock(m.id()));
 }
 
 void World::deliver(const Delivery& delivery) {
   if (const Instant at = runs_at(delivery.machine); at > now_)
     return call_at(at, [delivery](World& world) { world.deliver(delivery); });
   Machine& m = machine(delivery.machine);
+  if (!m.cpu_ || !m.is_running()) {
+    if (!receive(m, delivery)) return;
+  } else if (m.cpu_->socket.size() < CpuCosts::kSocketDatagramsMax) {
+    m.cpu_->socket.push_back(delivery);
+  } else {
+    fabric_.drop(now_, delivery.packet, DropReason::kQueueFull);
+  }
+  drain_host(m);
+}
+
+bool World::receive(Machine& m, const Delivery& delivery) {
   Packet& packet = fabric_.packet(delivery.packet);
   const auto path = m.path_of(packet.target.port);
   if (!m.is_running() || !path) {
     fabric_.drop(now_, delivery.packet,
                  m.is_running() ? DropReason::kNoSocket : DropReason::kMachineDown);
-    return;
+    return false;
   }
   trace_.add({now_, TraceKind::kDeliver, m.id().value(), packet.bytes.size(), packet.source,
               packet.target});
@@ -204,7 +258,7 @@ void World::deliver(const Delivery& delivery) {
   const Arrival arrival{*path, packet.target, packet.source, packet.ttl, packet.ecn};
   m.host_->handle_datagram(clock(m.id()), arrival, packet.bytes);
   fabric_.release(delivery.packet);
-  drain_host(m);
+  return true;
 }
 
 void World::call_at(Instant at, Callback call) {

@@ -53,6 +53,7 @@ class World {
   void suspend(MachineId machine);
   void resume(MachineId machine);  // no-op unless suspended
   void starve(MachineId id, const Starvation& starvation) { machine(id).starvation_ = starvation; }
+  void limit_cpu(MachineId id, CpuCosts costs) { machine(id).cpu_ = {std::move(costs)}; }
   // Returns the end of the machine's current pause, or now().
   Instant runs_at(MachineId id) const { return machine(id).starvation_.runs_at(now_); }
   void jump_wall(MachineId machine, Nanoseconds offset);
@@ -106,9 +107,15 @@ class World {
   class Batch;  // the SendBatch of one drain
 
   void deliver(const Delivery& delivery);
+  // Returns false if the datagram was dropped.
+  bool receive(Machine& machine, const Delivery& delivery);
   void wake(Machine& machine);
-  // Sends the host's output and rearms its timer.
+  void run_timers(Machine& machine);
+  // Sends the host's output and rearms its timer, in the next turn if its CPU is limited.
   void drain_host(Machine& machine);
+  // Returns the number of datagrams.
+  std::size_t send_output(Machine& machine);
+  void run_phase(Machine& machine);
   void arm_timer(Machine& machine, bool socket_full);
   void network_changed(Machine& machine);
 

@@ -8,6 +8,7 @@ endif()
 
 # For simulations only: memoizes the public-key operations of the program it is linked into.
 add_library(ginnel_crypto_memo OBJECT EXCLUDE_FROM_ALL testing/memo.cc)
+target_link_libraries(ginnel_crypto_memo PRIVATE ginnel_base)
 foreach(function scalarmult_curve25519 scalarmult_curve25519_base sign_ed25519_verify_detached)
   target_link_options(ginnel_crypto_memo INTERFACE LINKER:--wrap=crypto_${function})
 endforeach()

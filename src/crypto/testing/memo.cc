@@ -1,6 +1,8 @@
 // Memoizes libsodium's public-key operations in simulations, via the linker's --wrap. Both
 // ends of a handshake derive the same secret and all nodes verify the same signatures. Results are
 // unchanged, so runs stay reproducible.
+#include "crypto/testing/memo.h"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -38,7 +40,11 @@ Memo<Key> public_keys;     // by secret key
 Memo<Key> shared_secrets;  // by unordered pair of public keys
 Memo<int> verified;        // by signature, key and message
 
+std::uint64_t operations = 0;
+
 }  // namespace
+
+std::uint64_t ginnel::crypto::testing::public_key_operations() { return operations; }
 
 extern "C" {
 
@@ -50,6 +56,7 @@ int __real_crypto_sign_ed25519_verify_detached(const unsigned char* signature,
                                                unsigned long long size, const unsigned char* key);
 
 int __wrap_crypto_scalarmult_curve25519_base(unsigned char* out, const unsigned char* secret) {
+  ++operations;
   const std::string cache_key = bytes_at(secret);
   if (const Key* cached = public_keys.find(cache_key)) {
     std::ranges::copy(*cached, out);
@@ -64,6 +71,7 @@ int __wrap_crypto_scalarmult_curve25519_base(unsigned char* out, const unsigned 
 
 int __wrap_crypto_scalarmult_curve25519(unsigned char* out, const unsigned char* secret,
                                         const unsigned char* peer_public) {
+  ++operations;
   const Key* own_public = public_keys.find(bytes_at(secret));
   if (!own_public) return __real_crypto_scalarmult_curve25519(out, secret, peer_public);
   const auto [lower, higher] = std::minmax({bytes_at(own_public->data()), bytes_at(peer_public)});
@@ -83,6 +91,7 @@ int __wrap_crypto_sign_ed25519_verify_detached(const unsigned char* signature,
                                                const unsigned char* message,
                                                unsigned long long size, const unsigned char* key) {
   constexpr std::size_t kSignatureBytes = 64;
+  ++operations;
   const std::string cache_key = bytes_at(signature, kSignatureBytes) + bytes_at(key) +
                                 bytes_at(message, static_cast<std::size_t>(size));
   if (const int* cached = verified.find(cache_key)) return *cached;
