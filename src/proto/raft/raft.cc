@@ -245,7 +245,11 @@ void Raft::handle_timeout(Instant now) {
     persist_retry_at_ = now + state_.election_timeout;
     persist();
   }
+  if (now < next_tick()) return;
+  // While this process was stalled, it could neither hear the others nor ask them.
+  election_deadline_ = election_deadline_ + (now - next_tick());
   if (role_ == RaftRole::kLeader) return tick_leader(now);
+  tick_at_ = now + follower_timeout() / 2;
   if (now < election_deadline_) return;
   if (!is_persisted()) return reset_election_timer(now);
   update_term(now, std::min(std::exchange(witness_term_, 0), term() + kWitnessTermStep));
@@ -257,7 +261,11 @@ std::optional<Instant> Raft::next_timeout() const {
   const bool is_idle =
       is_leader ? config().members.size() == 1 : !self_.is_hub() && !config().find(self_);
   if (is_idle) return persist_retry_at_;
-  return earlier(persist_retry_at_, is_leader ? heartbeat_deadline_ : election_deadline_);
+  return earlier(persist_retry_at_, next_tick());
+}
+
+Instant Raft::next_tick() const {
+  return role_ == RaftRole::kLeader ? tick_at_ : std::min(tick_at_, election_deadline_);
 }
 
 void Raft::become_follower(Instant now) {
@@ -275,10 +283,15 @@ void Raft::update_term(Instant now, Term next) {
   become_follower(now);
 }
 
-// Randomized to avoid split votes (§3.4). Uses our own timeout if longer, since our links may be
-// slower than the leader's.
+// Uses our own timeout if longer, since our links may be slower than the leader's.
+Nanoseconds Raft::follower_timeout() const {
+  return std::max(state_.election_timeout, desired_timeout_);
+}
+
+// Randomized to avoid split votes (§3.4).
 void Raft::reset_election_timer(Instant now) {
-  const Nanoseconds timeout = std::max(state_.election_timeout, desired_timeout_);
+  const Nanoseconds timeout = follower_timeout();
+  tick_at_ = now + timeout / 2;
   election_deadline_ = now + timeout + rng_.between(0ns, timeout);
 }
 
@@ -322,9 +335,7 @@ bool Raft::promotable() const {
 }
 
 // Without a leader, every member contacts all others at least twice in this time.
-Nanoseconds Raft::probe_window() const {
-  return 4 * std::max(state_.election_timeout, desired_timeout_);
-}
+Nanoseconds Raft::probe_window() const { return 4 * follower_timeout(); }
 
 bool Raft::responds(Instant now, const Id& member) const {
   return member == self_ ||

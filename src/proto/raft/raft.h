@@ -119,10 +119,12 @@ class Raft {
   bool is_sole_voter() const {
     return config().has_quorum([&](const Id& id) { return id == self_; });
   }
+  Nanoseconds follower_timeout() const;
   Nanoseconds probe_window() const;
   bool is_probing(Instant now) const { return now < probing_since_ + probe_window(); }
   bool responds(Instant now, const Id& member) const;
 
+  Instant next_tick() const;
   void become_follower(Instant now);
   void update_term(Instant now, Term next);
   void reset_election_timer(Instant now);
@@ -160,7 +162,7 @@ class Raft {
   Instant election_deadline_;
   QuorumCertificate candidacy_;          // collects votes and pre-votes
   std::uint64_t committed_version_ = 0;  // by the current leader; 0 if none
-  Instant heartbeat_deadline_;
+  Instant tick_at_;                      // a leader's next heartbeat, or a check for stalls
   std::map<Id, Progress> progress_;
 };
 

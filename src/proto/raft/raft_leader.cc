@@ -23,9 +23,10 @@ void Raft::issue(Instant now, QuorumCertificate next) {
 }
 
 void Raft::tick_leader(Instant now) {
-  if (now < heartbeat_deadline_) return;
-  // CheckQuorum (§6.2).
-  if (now >= election_deadline_ && !is_master(now) && !is_sole_voter()) return become_follower(now);
+  // CheckQuorum (§6.2). Without its lease a leader is not Master, so it can safely wait for late
+  // acknowledgments, which saves an election.
+  if (is_master(now) || is_sole_voter()) election_deadline_ = now + desired_timeout_;
+  if (now >= election_deadline_) return become_follower(now);
   const bool must_admit = std::ranges::any_of(progress_, [&](const auto& entry) {
     return entry.second.admission_version > config().version;
   });
@@ -42,7 +43,7 @@ void Raft::broadcast_heartbeat(Instant now) {
                    static_cast<std::uint16_t>(desired_timeout_ / 1ms), committed_version_,
                    committed_version_ >= progress.admission_version ? progress.nonce : 0});
   }
-  probing_since_ = heartbeat_deadline_ = now + desired_timeout_ / kHeartbeatsPerTimeout;
+  probing_since_ = tick_at_ = now + desired_timeout_ / kHeartbeatsPerTimeout;
 }
 
 // §3.8: a member that has lost its state must rejoin through a reconfiguration. It is admitted once
