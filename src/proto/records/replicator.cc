@@ -6,7 +6,8 @@ namespace ginnel::records {
 namespace {
 
 constexpr std::size_t kHashesPerMessage = 512;
-constexpr std::size_t kTransferBytes = std::size_t{16} << 10;
+// The receiver verifies a whole message before it turns to anything else.
+constexpr std::size_t kTransferBytes = std::size_t{4} << 10;
 // Bounds what a peer can make this node queue. The next sync fetches the rest.
 constexpr std::size_t kQueuedHashesMax = 65'536;
 // A SYNC is short, but elicits an inventory.
