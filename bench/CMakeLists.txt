@@ -11,6 +11,6 @@ target_link_libraries(messaging_bench PRIVATE ginnel::ginnel PkgConfig::GINNEL_N
 set_target_properties(messaging_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY
   ${PROJECT_BINARY_DIR}/bench)
 
-if(TARGET fleet_worker)
-  set_target_properties(fleet_worker PROPERTIES EXCLUDE_FROM_ALL OFF)
+if(TARGET kv_worker)
+  set_target_properties(kv_worker PROPERTIES EXCLUDE_FROM_ALL OFF)
 endif()

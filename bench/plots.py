@@ -1,4 +1,4 @@
-"""Draws the plot of the main results."""
+"""Draws the plots of the main results."""
 from matplotlib import rc_context
 from matplotlib.figure import Figure
 
@@ -29,6 +29,25 @@ def draw_summary(results, caption, path):
         axes.invert_yaxis()
         axes.spines[["top", "right", "bottom"]].set_visible(False)
     figure.supxlabel(caption, fontsize=9, color="dimgray")
+    save_svg(figure, path)
+
+
+def draw_fleet(panels, path):
+    """`panels` maps a title to lines, and each line's name to its (nodes, value) points."""
+    figure = Figure(figsize=(11, 5.2), layout="constrained")
+    styles = {"Ginnel": (OURS, "o"), "Ginnel, three hubs": (OURS, "^"), "Nebula": (OTHERS, "s")}
+    legend = {}
+    for axes, (title, lines) in zip(figure.subplots(2, 4).flat, panels.items()):
+        for name, points in lines.items():
+            legend[name], = axes.plot(*zip(*points), color=styles[name][0], marker=styles[name][1])
+        axes.set_title(title, loc="left", fontsize=10, fontweight="bold")
+        axes.set(xscale="log", xlabel="nodes", ylim=(0, 1.1 * axes.get_ylim()[1]))
+        axes.spines[["top", "right"]].set_visible(False)
+    figure.axes[0].legend(legend.values(), legend.keys(), frameon=False, fontsize=9)
+    save_svg(figure, path)
+
+
+def save_svg(figure, path):
     # A fixed salt and no date make the file reproducible.
     with rc_context({"svg.hashsalt": "ginnel"}):
         figure.savefig(path, metadata={"Date": None})

@@ -41,9 +41,13 @@ target_link_libraries(sim_throughput PRIVATE ginnel_sim_world)
 
 add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
 target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
-# For bench/scale/fleet.py.
-add_executable(fleet_worker EXCLUDE_FROM_ALL ../bench/scale/fleet_worker.cc)
-target_link_libraries(fleet_worker PRIVATE ginnel_backends)
+# For bench/scale.
+if(NOT WIN32)
+  add_executable(fleet_generator ../bench/scale/fleet_generator.cc)
+  target_link_libraries(fleet_generator PRIVATE ginnel_runtime_engine)
+endif()
+add_executable(kv_worker EXCLUDE_FROM_ALL ../bench/scale/kv_worker.cc)
+target_link_libraries(kv_worker PRIVATE ginnel_backends)
 
 # Large gossip clusters, and the experiments from the Lifeguard paper.
 ginnel_module(sim_gossip

@@ -1,156 +1,137 @@
-#!/usr/bin/env python3
-"""Measures three hub daemons with many embedded nodes on loopback.
+#!/usr/bin/python3
+"""Measures what a hub and a node cost as the network grows.
 
-Run it in a new network namespace: unshare -n bench/scale/fleet.py
+The hubs have one core to themselves. On another, fleet_generator runs the crowd, and five daemons
+serve as probes. Run it in a new network namespace: unshare -n bench/scale/fleet.py
 """
 import contextlib
-import json
 import os
-import re
-import resource
-import select
-import subprocess
+import shutil
+import statistics
 import sys
 import tempfile
 import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))
-from reporting import argument_parser, parse_options, save, table  # noqa: E402
+from networks import PROBE_PREFIX, PROBES, Ginnel, Nebula, seconds_for  # noqa: E402
+from reporting import argument_parser, parse_options, save, table, verdict  # noqa: E402
+from testbed import TrafficCounter, cpu_seconds, kill, prepare_host, resident_megabytes  # noqa: E402
 
-HUBS = 3
-JOIN_BATCH = 10
-TIMEOUT_SECONDS = 120
-COLUMNS = ["All enrolled", "All see every member", "Peak hub memory", "Master killed: all reach a new peer",
-           "Hub restarted: all registered"]
-
-
-class Node:
-    def __init__(self, ginnel, directory, name):
-        self.ginnel, self.name, self.dir = ginnel, name, os.path.join(directory, name)
-        self.process = None
-
-    def run(self, *args):
-        return subprocess.run([self.ginnel, "--dir", self.dir, *args], capture_output=True,
-                              text=True, check=True).stdout
-
-    def start(self):
-        with open(self.dir + ".log", "a", encoding="utf-8") as log:
-            self.process = subprocess.Popen([self.ginnel, "--dir", self.dir, "up", "--foreground"],
-                                            stdout=log, stderr=log)
-
-    def kill(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
+# key: (heading, decimal places)
+FIGURES = {"join": ("All joined, s", 1), "probe_start": ("Probe restart, kB", 1),
+           "probe_traffic": ("Probe idle, B/s", 0), "probe_memory": ("Probe memory, MB", 1),
+           "hub_memory": ("Hub memory, MB", 0), "hub_cpu": ("Hub idle CPU, % of a core", 1),
+           "first_contact": ("First contact, ms", 1), "restart": ("All back after a hub restart, s", 1),
+           "elections": ("Elections", 0)}
+ONE_HUB, THREE_HUBS = "Ginnel", "Ginnel, three hubs"
+# (network, nodes, figure, highest value)
+LIMITS = [(ONE_HUB, 1000, "join", 60), (ONE_HUB, 10_000, "hub_memory", 400), (ONE_HUB, 10_000, "hub_cpu", 25),
+          (ONE_HUB, 10_000, "restart", 60), (THREE_HUBS, 3000, "elections", 0)]
+PROBE_GROWTH_MAX = 1.25  # from 500 to 10,000 nodes
 
 
-def start_hubs(ginnel, directory, stack, count=HUBS):
-    hubs = [Node(ginnel, directory, f"hub{number}") for number in range(count)]
-    for number, hub in enumerate(hubs):
-        address = f"127.0.0.{number + 1}:{7700 + 10 * number}"
-        flags = ["--hub", "--name", hub.name, "--listen", address, "--public", address]
-        if number == 0:
-            hub.run("init", *flags)
-        else:
-            token = Path(directory, "token")
-            token.write_text(hubs[0].run("invite", "--hub"), encoding="ascii")
-            hub.run("join", *flags, "--token-file", token)
-        hub.run("config", "set", "tun.enable", "no")
-        stack.callback(hub.kill)
-        hub.start()
-        hub.run("wait", "--timeout", "20")
-    return hubs
+def measure(network, options):
+    """Yields (key of FIGURES, value). Values are means over the probes, and maxima over the hubs."""
+    yield "join", seconds_for(network.join)
+    network.add_probes()
+    time.sleep(options.start_seconds)
+    for probe in network.probes:
+        kill(probe)
+    traffic = TrafficCounter(PROBE_PREFIX)
+    network.start_probes()
+    time.sleep(options.start_seconds)
+    yield "probe_start", traffic.bytes() / PROBES / 1000
+
+    time.sleep(options.settle_seconds)
+    traffic, cpu_before = TrafficCounter(PROBE_PREFIX), list(map(cpu_seconds, network.hubs))
+    time.sleep(options.idle_seconds)
+    yield "probe_traffic", traffic.bytes() / PROBES / options.idle_seconds
+    cpu = max(cpu_seconds(hub) - before for hub, before in zip(network.hubs, cpu_before))
+    yield "hub_cpu", 100 * cpu / options.idle_seconds
+    yield "hub_memory", max(map(resident_megabytes, network.hubs))
+    yield "probe_memory", statistics.mean(map(resident_megabytes, network.probes))
+
+    delays = network.first_contact_seconds()
+    yield "first_contact", delays and 1000 * statistics.median(delays)
+    yield "restart", seconds_for(network.restart_hub)
+    yield "elections", network.elections()
 
 
-def start_workers(build, count, nodes, directory, token, stack):
-    bounds = [nodes * index // count for index in range(count + 1)]
-    for first, end in zip(bounds, bounds[1:]):
-        worker = stack.enter_context(subprocess.Popen(
-            [f"{build}/fleet_worker", directory, str(first), str(end - first)], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={**os.environ, "GINNEL_TOKEN": token}))
-        stack.callback(worker.kill)
-        yield worker
-
-
-def execute(workers, text, deadline=None):
-    """Runs a command on all workers, and returns their replies."""
-    deadline = deadline or time.monotonic() + TIMEOUT_SECONDS
-    for worker in workers:
-        print(text, file=worker.stdin, flush=True)
-    replies = []
-    for worker in workers:
-        if not select.select([worker.stdout], [], [], max(deadline - time.monotonic(), 0))[0]:
-            raise TimeoutError(text)
-        if not (reply := worker.stdout.readline()):
-            sys.exit(f"{text}: a worker failed")
-        replies.append(reply)
-    return replies
-
-
-def peak_memory(hubs):
-    statuses = (Path(f"/proc/{hub.process.pid}/status").read_text(encoding="ascii") for hub in hubs)
-    kib = max(int(re.search(r"VmHWM:\s+(\d+)", status).group(1)) for status in statuses)
-    return f"{kib * 1024 / 1e6:.0f} MB"
-
-
-def measure(hubs, workers, nodes, limit):
-    """Yields the values of COLUMNS, up to the first phase that exceeds `limit` seconds."""
-    has_timed_out = False
-
-    def time_until(since, *commands):
-        nonlocal has_timed_out
-        try:
-            for text in commands:
-                if not has_timed_out:
-                    execute(workers, text, since + limit)
-        except TimeoutError:
-            has_timed_out = True
-        return f"**over {limit} s**" if has_timed_out else f"{time.monotonic() - since:.1f} s"
-
-    start = time.monotonic()
-    yield time_until(start, f"join {JOIN_BATCH}")
-    yield time_until(start, f"hubs {HUBS}", f"members {nodes + HUBS}")
-    yield ("at least " if has_timed_out else "") + peak_memory(hubs)
-    if has_timed_out:
-        return
-    name = json.loads(hubs[0].run("master", "--json"))["name"]
-    master = next(hub for hub in hubs if hub.name == name)
-    master.kill()
-    yield time_until(time.monotonic(), f"request {nodes}")
-    if has_timed_out:
-        return
-    execute(workers, f"hubs {HUBS - 1}")
-    master.start()
-    yield time_until(time.monotonic(), f"hubs {HUBS}")
-
-
-def run_fleet(options, nodes):
+def run(kind, options, nodes, hubs):
+    """Returns the figures, and why they are missing if they are."""
     with contextlib.ExitStack() as stack:
-        # In memory, since the nodes would otherwise wait for each other's writes to one disk.
-        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-fleet-", dir="/dev/shm"))
-        hubs = start_hubs(f"{options.build}/ginnel", directory, stack)
-        token = hubs[0].run("invite", "--uses", str(nodes)).strip()
-        workers = list(start_workers(options.build, options.workers, nodes, directory, token, stack))
-        cells = list(measure(hubs, workers, nodes, options.limit))
-    return [f"{nodes:,}", *cells, *["-"] * (len(COLUMNS) - len(cells))]
+        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="fleet-", dir=options.dir))
+        network = kind(options, nodes, hubs, directory, stack)
+        try:
+            figures = dict(measure(network, options))
+            problem = network.generator_problem()
+        except TimeoutError as error:
+            problem = f"{error} took over {options.limit} s"
+    print(f"{kind.__name__}, {hubs} hubs, {nodes} nodes: {problem or figures}", file=sys.stderr)
+    return ({}, problem) if problem else ({key: value for key, value in figures.items() if value is not None}, None)
 
 
-def prepare_host():
-    if subprocess.check_output(["ip", "link", "show", "up"]):
-        sys.exit("run this in a new network namespace")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+def format_figure(figures, key):
+    return f"{figures[key]:,.{FIGURES[key][1]}f}" if key in figures else "-"
+
+
+def target_rows(results):
+    for name, nodes, key, limit in LIMITS:
+        if key in (figures := results.get((name, nodes), {})):
+            yield [f"{name}, {nodes:,} nodes", FIGURES[key][0], format_figure(figures, key),
+                   f"{limit}: {verdict(figures[key] <= limit)}"]
+    small, large = (results.get((ONE_HUB, nodes)) for nodes in (500, 10_000))
+    for key in ("probe_start", "probe_traffic", "probe_memory") if small and large else ():
+        growth = large[key] / small[key]
+        yield ["10,000 nodes against 500", FIGURES[key][0], f"{growth:.2f}",
+               f"{PROBE_GROWTH_MAX}: {verdict(growth <= PROBE_GROWTH_MAX)}"]
+
+
+def parse_arguments():
+    parser = argument_parser(__doc__)
+    add = parser.add_argument
+    add("--nodes", type=int, nargs="*", default=[100, 500, 1000, 3000, 10_000], help="sizes with one hub")
+    add("--three-hubs", type=int, nargs="*", default=[3000], help="sizes with three hubs")
+    add("--nebula", type=int, nargs="*", default=[100, 250], help="sizes for Nebula, which must be in PATH")
+    add("--dir", default="/var/tmp", help="a directory on the disk that the daemons use")
+    add("--start-seconds", type=float, default=10, help="how long a probe's start is taken to last")
+    add("--settle-seconds", type=float, default=60, help="until every node counts as idle")
+    add("--idle-seconds", type=float, default=240, help="the default covers two rekey periods")
+    add("--limit", type=int, default=300, help="seconds after which a phase fails")
+    add("--lag-max", type=int, default=500, help="ms; a later heartbeat would be retransmitted")
+    add("--plot", type=Path, help="draw the costs against the size into this SVG file")
+    options = parse_options(parser, nodes=[12], three_hubs=[12], nebula=[6] if shutil.which("nebula") else [],
+                            start_seconds=1, settle_seconds=0, idle_seconds=2, lag_max=60_000)
+    cores = sorted(os.sched_getaffinity(0))
+    if len(cores) < 2 and not options.quick:
+        parser.error("this benchmark needs two cores")
+    options.hub_cores, options.other_cores = cores[:1], cores[-1:]
+    return options
 
 
 def main():
-    parser = argument_parser(__doc__)
-    parser.add_argument("--nodes", type=int, nargs="+", default=[250, 500, 1000])
-    parser.add_argument("--workers", type=int, default=4, help="processes that share the nodes")
-    parser.add_argument("--limit", type=int, default=100, help="seconds after which a phase is abandoned")
-    options = parse_options(parser, nodes=[12])
+    options = parse_arguments()
     prepare_host()
-    save(options, table(["Nodes", *COLUMNS], [run_fleet(options, nodes) for nodes in options.nodes]))
+    os.sched_setaffinity(0, options.other_cores)
+    results, problems, plotted = {}, [], {}
+    for name, kind, hubs, sizes in [(ONE_HUB, Ginnel, 1, options.nodes), (THREE_HUBS, Ginnel, 3, options.three_hubs),
+                                    ("Nebula", Nebula, 1, options.nebula)]:
+        for nodes in sizes:
+            results[name, nodes], problem = run(kind, options, nodes, hubs)
+            if problem:
+                problems.append(f"**Rejected:** {name} with {nodes:,} nodes, because {problem}.")
+            for key, value in results[name, nodes].items():
+                plotted.setdefault(FIGURES[key][0], {}).setdefault(name, []).append((nodes, value))
+    plotted.pop(FIGURES["elections"][0], None)
+    rows = [[name, f"{nodes:,}", *(format_figure(figures, key) for key in FIGURES)]
+            for (name, nodes), figures in results.items()]
+    save(options, "![Cost against the size of the network](fleet.svg)",
+         table(["Network", "Nodes", *(heading for heading, _ in FIGURES.values())], rows), *problems,
+         table(["Run", "Figure", "Result", "Target"], list(target_rows(results))), plotted=plotted)
+    if options.plot:
+        from plots import draw_fleet  # only the plot needs matplotlib
+        draw_fleet(plotted, options.plot)
 
 
 if __name__ == "__main__":

@@ -15,10 +15,11 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))
-from fleet import JOIN_BATCH, execute, prepare_host, start_hubs, start_workers  # noqa: E402
 from reporting import argument_parser, parse_options, ratio, save, spread, table, verdict  # noqa: E402
+from testbed import execute, prepare_host, start_hubs, start_worker  # noqa: E402
 
-VALUE_BYTES = 100  # as in fleet_worker.cc
+JOIN_BATCH = 10
+VALUE_BYTES = 100  # as in kv_worker.cc
 UPDATES = 20
 
 
@@ -28,7 +29,9 @@ def start_network(options, nodes, processes, stack):
                     for parent in (options.dir, "/dev/shm"))
     hub, = start_hubs(f"{options.build}/ginnel", disk, stack, count=1)
     token = hub.run("invite", "--uses", str(nodes)).strip()
-    workers = list(start_workers(options.build, processes, nodes, memory, token, stack))
+    bounds = [nodes * index // processes for index in range(processes + 1)]
+    workers = [start_worker([options.build / "kv_worker", memory, str(first), str(end - first)], token, stack)
+               for first, end in zip(bounds, bounds[1:])]
     for text in (f"join {JOIN_BATCH}", "hubs 1", f"members {nodes + 1}"):
         execute(workers, text)
     return workers

@@ -1,12 +1,11 @@
-// Runs many embedded nodes on one thread, for fleet.py and kv.py.
+// Runs many embedded nodes on one thread, for kv.py.
 //
-// usage: GINNEL_TOKEN=... fleet_worker DIRECTORY FIRST COUNT
+// usage: GINNEL_TOKEN=... kv_worker DIRECTORY FIRST COUNT
 //
 // Reads one command at a time from standard input, and prints a line when it has completed:
 //   join N      enrolls and starts the nodes, N at a time
 //   hubs N      waits until every node has exactly N hubs online
 //   members N   waits until every node sees N live members
-//   request N   has every node make a request to another of the N nodes
 //   write N     has every node put keys, one at a time, for N seconds; prints the number of commits
 //   watch 0     has every node watch one key
 //   put N       starts to set that key to N
@@ -27,7 +26,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kNodesPerResponder = 10;
 constexpr unsigned kKeys = 10'000;
 constexpr std::size_t kValueBytes = 100;
 
@@ -36,7 +34,7 @@ std::string name_of(int number) { return "n" + std::to_string(number); }
 template <class T>
 void exit_on_error(const ginnel::Result<T, ginnel::Error>& result) {
   if (result) return;
-  std::cerr << "fleet_worker: " << result.error().text << '\n';
+  std::cerr << "kv_worker: " << result.error().text << '\n';
   _exit(1);
 }
 
@@ -77,19 +75,6 @@ class Fleet {
       return std::ranges::count(node.members(), ginnel::MemberState::kAlive,
                                 &ginnel::MemberInfo::state) == count;
     });
-  }
-  void request(int total) {
-    int pending = count_, number = first_;
-    for (ginnel::Node& node : nodes_) {
-      const int responder =
-          (number++ + total / 2) % total / kNodesPerResponder * kNodesPerResponder;
-      node.request(name_of(responder), "echo", std::span<const std::byte>(), 60s,
-                   [&](const ginnel::Result<ginnel::Message, ginnel::Error>& reply) {
-                     exit_on_error(reply);
-                     --pending;
-                   });
-    }
-    while (pending > 0) turn();
   }
   int write(std::chrono::seconds duration) {
     const auto deadline = std::chrono::steady_clock::now() + duration;
@@ -146,12 +131,8 @@ class Fleet {
   }
 
   void add(ginnel::Node joined) {
-    const auto number = first_ + std::ssize(nodes_);
     ginnel::Node& node = nodes_.emplace_back(std::move(joined));
     fds_.push_back({node.fd(), POLLIN, 0});
-    if (number % kNodesPerResponder != 0) return;
-    responders_.push_back(
-        node.on_request("echo", [](const ginnel::Request& call) { (void)call.reply("ok"); }));
   }
   // A check takes time in proportion to the network, so the nodes run between checks.
   void wait_for_each(const std::function<bool(const ginnel::Node&)>& condition) {
@@ -167,7 +148,7 @@ class Fleet {
   std::string directory_;
   int first_, count_;
   std::deque<ginnel::Node> nodes_;
-  std::vector<ginnel::Subscription> responders_, watches_;
+  std::vector<ginnel::Subscription> watches_;
   int synced_ = 0;
   std::map<int, int> seen_;  // the number of watches that have reported each value
   std::vector<pollfd> fds_{{STDIN_FILENO, POLLIN, 0}};
@@ -186,7 +167,6 @@ int main(int argc, char** argv) {
     if (command == "join") fleet.join(number);
     if (command == "hubs") fleet.wait_for_hubs(number);
     if (command == "members") fleet.wait_for_members(number);
-    if (command == "request") fleet.request(number);
     if (command == "write") std::cout << fleet.write(std::chrono::seconds(number));
     if (command == "watch") fleet.watch();
     if (command == "put") fleet.put(number);
