@@ -23,6 +23,9 @@ ginnel_module(sim_nodes
     chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc mesh/idle_test.cc
     scale/hub_scale_test.cc)
 
+ginnel_test(sim_overload_test SOURCES scale/overload_test.cc
+  DEPS ginnel::sim_nodes ginnel_crypto_memo)
+
 # The public simulator (include/ginnel/sim.h), for testing applications.
 add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
 add_library(ginnel::sim ALIAS ginnel_sim)

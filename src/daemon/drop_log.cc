@@ -32,6 +32,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"fragment", "its fragments were incomplete or too many"},
     {"stream_packet", "its stream was reset or unknown, or had no space in its window"},
     {"stun", "the STUN request was invalid, or its source sent too many"},
+    {"overload", "more nodes were connecting at once than this node can queue; they retry"},
     {"path_probe", "the path probe was invalid or over a limit, or hole punching is disabled"},
     {"socket_full", "the UDP send buffer was full"},
     {"receive_buffer_full", "the UDP receive buffer was full"},
@@ -110,6 +111,7 @@ std::string_view drop_reason(node::DropReason drop) {
     case kStun: return "stun";
     case kPathProbe: return "path_probe";
     case kTooBig: return "too_big";
+    case kOverload: return "overload";
     case kCount: break;
   }
   return "";

@@ -6,6 +6,7 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc node.cc node_state.cc peer_resolver.cc
     persistent_state.cc receive.cc timers.cc session/admission_control.cc session/authorization.cc
+    session/backlog.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
     session/packet_builder.cc session/session_manager.cc port_search/port_search_manager.cc
     port_search/trial_manager.cc
@@ -112,7 +113,7 @@ ginnel_test(node_test
     identity/handshake_history_test.cc identity/pins_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/path_manager_test.cc port_search/port_search_manager_test.cc routes/route_manager_test.cc
-    session/authorization_test.cc session_state/hello_exchange_test.cc
+    session/authorization_test.cc session/backlog_test.cc session_state/hello_exchange_test.cc
     session_state/hub_link_test.cc session_state/ip_mode_test.cc
     session_state/message_duplicator_test.cc session_state/peer_link_test.cc
     session_state/peer_timeout_test.cc session_state/session_table_test.cc status/link_map_test.cc

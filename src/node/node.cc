@@ -50,7 +50,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                         epoch),
       locks_(state_.context(), state_.identity, election_manager_, state_.rng.fork("locks")),
       admission_(state_.context(), state_.trust, state_.directory, records_, leases_, hub_,
-                 hub_client_),
+                 hub_client_, backlog_),
       certificate_(state_.context(), state_.identity, state_.self, state_.trust, records_),
       deregistration_(state_.context(), state_.identity, records_),
       cluster_(state_.context(), state_.identity, state_.trust),
@@ -102,6 +102,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   admin_signer_.start(stored);
   if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
+  run_backlog(now);
   if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
@@ -159,7 +160,9 @@ void Node::deregister(Instant now) {
 void Node::leave(Instant now) {
   has_left_ = true;
   for (const auto& [handle, session] : state_.sessions.all()) {
-    if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
+    if (!session->is_ready()) continue;
+    (void)state_.sessions.push_frame(*session, wire::Goodbye{});
+    state_.sessions.expedite(*session, Urgency::kFrames);  // there may be no further turn
   }
   if (is_hub()) hub_.store_sightings(now);
   peer_cache_.save();
@@ -300,6 +303,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
   if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
+    backlog_.discard_replication(session.handle);
     cluster_.session_up(now, session);
     records_.handle_session_up(session, hello.records_digest);
     health_.handle_session_up(session);

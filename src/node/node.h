@@ -34,6 +34,7 @@
 #include "node/relay/peer_relays.h"
 #include "node/session/admission_control.h"
 #include "node/session/authorization.h"
+#include "node/session/backlog.h"
 #include "node/session/duplicate_detector.h"
 #include "node/session/evictor.h"
 #include "node/session/hello_handler.h"
@@ -142,6 +143,8 @@ class Node final : ChangeObserver,
   void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                        const Address& local = {});
   void handle_tun_packet(Instant now, ConstBytes packet);
+  // A busy node limits its work per call and makes next_timeout() due, so that the driver reads the
+  // socket in between. See docs/design/runtime.md, "Overload".
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
   std::optional<Event> poll_event() { return state_.out.poll_event(); }
@@ -233,6 +236,13 @@ class Node final : ChangeObserver,
   bool unwrap_relayed(Instant now, const Session& via, std::size_t relays, Bytes bytes);
   void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                         const Address& local);
+  std::optional<Backlog::Priority> backlog_priority(const wireguard::Route& from,
+                                                    ConstBytes bytes) const;
+  void defer(Backlog::Priority priority, Backlog::Item item);
+  void handle_deferred(Instant now, Backlog::Item& item);
+  void run_backlog(Instant now);
+  void open_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                      const Address& local);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                    const Address& local);
   void handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
@@ -256,11 +266,14 @@ class Node final : ChangeObserver,
   void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
   void handle_records(Instant now, Session& session, ConstBytes body);
+  void receive_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
   // timers.cc: schedules transmissions and timeouts
   struct TimerTable;
   std::optional<Transmit> next_datagram(Instant now, Bytes slot);
+  std::optional<Transmit> next_urgent_datagram(Instant now, Bytes slot);
+  void handle_session_drained(Instant now, Session& session);
   void resume_blocked_senders(Instant now);
   void handle_session_timeouts(Instant now);
   std::optional<Instant> next_session_deadline() const;
@@ -272,6 +285,7 @@ class Node final : ChangeObserver,
 
   NodeState state_;
   std::optional<Instant> next_sweep_;  // next poll of the data plane's counters
+  Backlog backlog_;
   LocalEndpoints local_endpoints_;
   SourceSelector sources_;
   PathManager paths_;

@@ -2,7 +2,7 @@
 //
 //   1. handle_datagram    demultiplexes WireGuard, relay and STUN
 //   2. handle_relayed     forwards (on a relay), or unwraps and demultiplexes again
-//   3. handle_wireguard   decrypts
+//   3. handle_wireguard   decrypts, or leaves a handshake in the Backlog
 //   4. handle_plaintext   separates IP packets from frames
 //   5. authorize_frame    checks the sender's role
 //   6. handle_frame       dispatches to a component
@@ -33,6 +33,26 @@ bool is_path_probe(FrameType type) {
 // receiver far more than the sender.
 bool requires_own_packet(FrameType type) {
   return type == FrameType::kRepaired || is_path_probe(type);
+}
+
+// Returns true if the device rejected a message before any Diffie-Hellman operation.
+bool is_cheap_rejection(wireguard::Drop drop) {
+  using enum wireguard::Drop;
+  return drop == kWrongMac1 || drop == kCookieRequired || drop == kRateLimited;
+}
+
+// Matches the control messages that carry signatures in bulk, and those that must stay in order
+// with them.
+bool is_replication(wire::ControlType type) {
+  using enum wire::ControlType;
+  return type == kRecords || type == kSnapshotBegin || type == kTableEntries ||
+         type == kSnapshotEnd || type == kDelta || type == kCertificates;
+}
+
+bool is_handshake(ConstBytes bytes) {
+  using enum wireguard::MessageType;
+  const auto type = wireguard::message_type(bytes);
+  return type && (*type == kInitiation || *type == kResponse);
 }
 
 }  // namespace
@@ -90,11 +110,57 @@ bool Node::unwrap_relayed(Instant now, const Session& via, std::size_t relays, B
 
 void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                             const Address& local) {
+  if (const auto priority = backlog_priority({path, from}, bytes))
+    return defer(*priority, {now, {path, from}, to_vector(bytes), local});
+  open_wireguard(now, path, from, bytes, local);
+}
+
+// Returns nullopt if the message need not wait. Hubs never do, because they may be voters. The
+// source address can be forged, but only gains a flood the treatment that the device gives it.
+std::optional<Backlog::Priority> Node::backlog_priority(const wireguard::Route& from,
+                                                        ConstBytes bytes) const {
+  if (!is_handshake(bytes) || !backlog_.must_wait()) return std::nullopt;
+  const Session* session = state_.sessions.find(from);
+  if (session && session->is_to_hub()) return std::nullopt;
+  if (*wireguard::message_type(bytes) == wireguard::MessageType::kResponse)
+    return Backlog::Priority::kStarted;
+  return session && session->is_ready() ? Backlog::Priority::kMember : Backlog::Priority::kNewcomer;
+}
+
+void Node::defer(Backlog::Priority priority, Backlog::Item item) {
+  const Instant now = item.arrived;
+  if (!backlog_.push(priority, std::move(item))) state_.out.count_drop(DropReason::kOverload);
+  if (auto excess = backlog_.pop_excess()) handle_deferred(now, *excess);
+}
+
+void Node::handle_deferred(Instant now, Backlog::Item& item) {
+  if (!item.session)
+    return open_wireguard(now, item.from.path, item.from.endpoint, item.bytes, item.local);
+  Session* session = find(*item.session);
+  if (!session) return;
+  if (item.control) return handle_control(now, *session, *item.control, item.bytes);
+  session->key_pair_created = item.key_pair_created;
+  handle_plaintext(now, *session, item.from, item.bytes);
+}
+
+void Node::run_backlog(Instant now) {
+  backlog_.start_turn();
+  while (auto item = backlog_.pop()) handle_deferred(now, *item);
+  while (!backlog_.is_turn_spent() && hub_.has_undialed_peers()) {
+    hub_.dial_next_peer(now);
+    backlog_.charge(Backlog::kHandshakeCost);
+  }
+}
+
+void Node::open_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                          const Address& local) {
   // A peer that reconnects after our GOODBYE has messages for our next incarnation.
   const auto type = static_cast<wireguard::MessageType>(Reader(bytes).u32le());
   if (has_left_ && type != wireguard::MessageType::kData) return;
   sources_.handle_unauthenticated({path, from}, local, bytes);
   const auto opened = state_.device.open(now, path, from, bytes);
+  if (is_handshake(bytes) && (opened || !is_cheap_rejection(opened.error())))
+    backlog_.charge(Backlog::kHandshakeCost);
   session_manager_.handle_device_events(now);
   if (!opened) return status_.counters().record_drop(opened.error());
   Session* session = find(opened->peer);
@@ -122,7 +188,11 @@ void Node::handle_authenticated(Instant now, Session& session, const wireguard::
   paths_.follow_source(now, session, from);
   sources_.handle_authenticated(now, session, from, local);
   link_repair_.check_path(now, session, paths_.rtt(session));
-  if (!plaintext.empty()) handle_plaintext(now, session, from, plaintext);
+  if (plaintext.empty()) return;
+  const bool is_newcomer = !session.is_ready() && !session.wg_client && !session.is_to_hub();
+  if (!is_newcomer || !backlog_.must_wait()) return handle_plaintext(now, session, from, plaintext);
+  defer(Backlog::Priority::kStarted,
+        {now, from, to_vector(plaintext), local, session.handle, session.key_pair_created});
 }
 
 void Node::answer_probe(Instant now, Session& session, const wireguard::Route& from,
@@ -283,7 +353,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kHello:
       LinkRepairManager::handle_hello(now, session);
       return hello_.handle_hello(now, session, from, body);
-    case FrameType::kJoin: return enrollment_.handle_join(now, session, body);
+    case FrameType::kJoin:
+      if (const auto delay = backlog_.defer_join(now)) return enrollment_.defer(session, *delay);
+      return enrollment_.handle_join(now, session, body);
     case FrameType::kProof: return records_.handle_proof(now, session, body);
     case FrameType::kLease: return certificate_.handle_lease(now, session, body);
     case FrameType::kRejected: return hello_.handle_rejected(now, session, body);
@@ -327,7 +399,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
         hub_client_.handle_registered(now, session, *message);
       }
       return;
-    case FrameType::kHeartbeat: return hub_.handle_heartbeat(now, session, from, body);
+    case FrameType::kHeartbeat:
+      state_.sessions.expedite(session, Urgency::kFrames);
+      return hub_.handle_heartbeat(now, session, from, body);
     case FrameType::kHeartbeatAck:
       if (const auto ack = state_.out.parsed(wire::parse_heartbeat_ack(body))) {
         hub_client_.handle_heartbeat_ack(now, session, *ack);
@@ -404,9 +478,21 @@ void Node::handle_stream_events(Instant now, Session& session) {
     } else if (const auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
       messaging_.handle_writable(now, session, writable->kcp_stream);
     } else if (const auto* control = std::get_if<ControlArrived>(&*event)) {
-      handle_control(now, session, control->type, control->body);
+      receive_control(now, session, control->type, control->body);
     }
   }
+}
+
+// Hubs send each other a record and a certificate for every node that joins, in bursts.
+void Node::receive_control(Instant now, Session& session, wire::ControlType type, ConstBytes body) {
+  const bool is_between_hubs = is_hub() && sender_of(session).is_hub;
+  if (!is_between_hubs || !is_replication(type) || !backlog_.must_wait())
+    return handle_control(now, session, type, body);
+  defer(Backlog::Priority::kReplication, {.arrived = now,
+                                          .from = {},
+                                          .bytes = to_vector(body),
+                                          .session = session.handle,
+                                          .control = type});
 }
 
 void Node::handle_records(Instant now, Session& session, ConstBytes body) {
@@ -422,6 +508,8 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
   if (!is_authorized(type, sender_of(session), is_hub())) {
     return drop_unauthorized(now, session, name_of(type));
   }
+  if (is_replication(type))
+    backlog_.charge(static_cast<int>(body.size() / Backlog::kSignedBytesPerCost));
   switch (type) {
     case ControlType::kSnapshotBegin:
     case ControlType::kTableEntries:

@@ -51,6 +51,7 @@ void store_handshake_history(Instant now, NodeState& state) {
 
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
+  backlog_.start_turn();
   auto transmit = next_datagram(now, slot);
   const bool is_to_peer = transmit && (transmit->path == kSocket || transmit->path == kTrialSocket);
   if (is_to_peer && transmit->source.is_unspecified())
@@ -71,16 +72,32 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   if (auto transmit = state_.out.poll_datagram(slot)) return transmit;
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
   if (auto transmit = hub_client_.poll_transmit(now, slot)) return transmit;
+  if (auto transmit = next_urgent_datagram(now, slot)) return transmit;
   while (const auto next = state_.sessions.next_ready()) {
     Session& session = *find(*next);
     if (auto transmit = packets_.poll_session(now, session, slot)) return transmit;
-    state_.sessions.mark_idle(*next);
-    discovery_.pump(session);  // after the peer table; may wake the session again
-    kv_->pump(now, session);
-    relay_shaper_.on_idle(now, session);
-    schedule_session(now, session);
+    handle_session_drained(now, session);
   }
   return std::nullopt;
+}
+
+std::optional<Transmit> Node::next_urgent_datagram(Instant now, Bytes slot) {
+  while (Session* session = state_.sessions.next_urgent()) {
+    if (auto transmit = packets_.poll_session(now, *session, slot)) {
+      state_.sessions.handle_urgent_sent(*session);
+      return transmit;
+    }
+    handle_session_drained(now, *session);
+  }
+  return std::nullopt;
+}
+
+void Node::handle_session_drained(Instant now, Session& session) {
+  state_.sessions.mark_idle(session.handle);
+  discovery_.pump(session);  // after the peer table; may wake the session again
+  kv_->pump(now, session);
+  relay_shaper_.on_idle(now, session);
+  schedule_session(now, session);
 }
 
 void Node::resume_blocked_senders(Instant now) {
@@ -185,16 +202,24 @@ struct Node::TimerTable {
 
 void Node::handle_timeout(Instant now) {
   state_.sessions.free_retired();
+  run_backlog(now);
   for (const NodeTimer& timer : TimerTable::kEntries) timer.run(*this, now);
+  state_.sessions.start_turn();
 }
 
 std::optional<Instant> Node::next_timeout() const {
+  if (!backlog_.empty() || hub_.has_undialed_peers() || state_.sessions.is_turn_spent())
+    return Instant{};  // immediately
   return TimerTable::earliest(*this, std::make_index_sequence<std::size(TimerTable::kEntries)>());
 }
 
 void Node::handle_session_timeouts(Instant now) {
-  for (const wireguard::PeerHandle handle : state_.sessions.ready())
-    schedule_session(now, *find(handle));
+  // During a fan-out, visiting every ready session in each turn would take quadratic time. Each is
+  // scheduled once it has been drained.
+  if (!state_.sessions.is_turn_spent()) {
+    for (const wireguard::PeerHandle handle : state_.sessions.ready())
+      schedule_session(now, *find(handle));
+  }
   std::vector<wireguard::PeerHandle> due;
   while (const auto handle = state_.sessions.take_due(now)) due.push_back(*handle);
   for (const wireguard::PeerHandle handle : due) {
@@ -240,7 +265,10 @@ void Node::schedule_session(Instant now, Session& session) {
 void Node::handle_session_timeout(Instant now, Session& session) {
   state_.sessions.wake(session);
   messaging_.run_timers(now, session);
-  if (session.is_to_hub()) hub_client_.handle_session_timeout(now, session);
+  if (session.is_to_hub()) {
+    state_.sessions.expedite(session, Urgency::kFrames);  // a heartbeat may be due
+    hub_client_.handle_session_timeout(now, session);
+  }
   duplicates_.poll_duplicate(now, session);
   // Never initiate a handshake with an unauthenticated peer.
   const bool is_known = session.is_to_hub() || session.id;

@@ -26,6 +26,7 @@ enum class DropReason : std::uint8_t {
   kStun,          // see stun::Drop
   kPathProbe,     // see path::Drop
   kTooBig,
+  kOverload,  // see Backlog
   kCount,
 };
 

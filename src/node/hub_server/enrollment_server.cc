@@ -85,6 +85,12 @@ void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes bod
   pending_.emplace(id, join);
 }
 
+void EnrollmentServer::defer(Session& session, Nanoseconds retry_after) {
+  (void)sessions_.push_frame(
+      session, wire::Rejected{wire::FrameType::kJoin, RejectCode::kBusy, "the hub is busy",
+                              static_cast<std::uint16_t>(retry_after / 1ms)});
+}
+
 // Only the hub's operator can fix an internal error.
 void EnrollmentServer::reject(Instant now, Session& session, const Rejection& reason) {
   (void)sessions_.push_frame(session,

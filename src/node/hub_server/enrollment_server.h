@@ -24,6 +24,8 @@ class EnrollmentServer : Component {
   void start(Instant now, const PersistentState& stored);
 
   void handle_join(Instant now, Session& session, ConstBytes body);
+  // Rejects a JOIN unseen, because the hub is overloaded.
+  void defer(Session& session, Nanoseconds retry_after);
   void handle_session_up(Instant now, Session& session);
   // Runs on the node that the hub asks.
   void handle_resync_request(Instant now, Session& hub, ConstBytes body);

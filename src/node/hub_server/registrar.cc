@@ -309,15 +309,24 @@ void Registrar::pump_table(Instant now, Session& session) {
   }
 }
 
+void Registrar::expire_silent_nodes(Instant now) {
+  const Instant due = next_expiry_sweep().value_or(now);
+  last_expiry_sweep_ = now;
+  if (stall_grace_.should_skip(now - due)) return;
+  for (const Id& id : peer_table_.silent_nodes(now)) {
+    mark_offline(now, id);
+    relay_.release_at(id, now + kRelaySlotLinger);
+  }
+}
+
+std::optional<Instant> Registrar::next_expiry_sweep() const {
+  const auto silent = peer_table_.next_expiry();
+  return silent ? std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval) : silent;
+}
+
 void Registrar::handle_timeout(Instant now) {
   if (!config_.hub) return;
-  if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
-    last_expiry_sweep_ = now;
-    for (const Id& id : peer_table_.silent_nodes(now)) {
-      mark_offline(now, id);
-      relay_.release_at(id, now + kRelaySlotLinger);
-    }
-  }
+  if (now - last_expiry_sweep_ >= kExpirySweepInterval) expire_silent_nodes(now);
   publish_changes(now);
   while (const auto id = peer_table_.take_snapshot_due(now)) {
     if (Session* session = find(*id)) wake(*session);
@@ -328,8 +337,7 @@ void Registrar::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> Registrar::next_timeout() const {
-  auto silent = peer_table_.next_expiry();
-  if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
+  const auto silent = next_expiry_sweep();
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
   return earlier(earlier(silent, table), earlier(peers_due_, advertise_at_));
 }
@@ -362,8 +370,14 @@ void Registrar::dial_stored_peers(Instant now, ConstBytes stored) {
     Session* session = session_control_->create_session(now, peer.key);
     if (!session) continue;
     session_control_->set_route(now, *session, {kSocket, peer.endpoint});
-    device_.start_handshake(now, session->handle);
+    undialed_.push_back(session->handle);
   }
+}
+
+void Registrar::dial_next_peer(Instant now) {
+  const Session* session = find(undialed_.front());
+  undialed_.pop_front();
+  if (session && !session->has_key_pair) device_.start_handshake(now, session->handle);
 }
 
 }  // namespace ginnel::node

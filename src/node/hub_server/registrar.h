@@ -2,6 +2,7 @@
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/hub_server/peer_table.h"
+#include "node/hub_server/stall_grace.h"
 #include "node/relay/relay_server.h"
 #include "node/replication/record_service.h"
 #include "proto/stun/binding_server.h"
@@ -44,8 +45,11 @@ class Registrar final : Component, public RegisteredPeers {
         epoch_(epoch),
         peer_table_(epoch, context.config.hub_heartbeat) {}
 
-  // Requires Config::hub. Reconnects to the previously registered nodes.
+  // Requires Config::hub.
   void start(Instant now, const PersistentState& stored);
+  // Reconnects to the previously registered nodes, at the caller's pace.
+  bool has_undialed_peers() const { return !undialed_.empty(); }
+  void dial_next_peer(Instant now);
 
   // --- Queries
   bool uses_shared_secret() const { return own_.uses_shared_secret(); }
@@ -92,6 +96,8 @@ class Registrar final : Component, public RegisteredPeers {
   void start_stun();
   void dial_stored_peers(Instant now, ConstBytes stored);
   Sighting& record_seen(Instant now, const Id& id, Instant seen);
+  void expire_silent_nodes(Instant now);
+  std::optional<Instant> next_expiry_sweep() const;
   void mark_offline(Instant now, const Id& id);
   void publish_changes(Instant now);
   void store_peers_within(Instant now, Nanoseconds interval);
@@ -113,7 +119,9 @@ class Registrar final : Component, public RegisteredPeers {
   std::optional<stun::BindingServer> stun_server_;
   std::optional<Instant> peers_due_;     // next peer list write
   std::optional<Instant> peers_stored_;  // last peer list write
+  std::list<wireguard::PeerHandle> undialed_;
   Instant last_expiry_sweep_;
+  StallGrace stall_grace_;
   Instant last_seen_stored_;
   Instant advertisements_bucket_;
   std::optional<Instant> advertise_at_;

@@ -71,7 +71,7 @@ void Joiner::add_hub(Instant now, const wire::TokenHub& hub, std::vector<Endpoin
   device_.start_handshake(now, *peer);
   Attempt attempt;
   attempt.endpoints = std::move(endpoints);
-  attempt.endpoint_since = now;
+  attempt.retry_at = now + kEndpointTimeout;
   attempts_.emplace(*peer, std::move(attempt));
   hub_keys_.emplace(*peer, hub.session);
 }
@@ -91,7 +91,7 @@ void Joiner::set_connected(Instant now, const Endpoint& at, bool is_connected) {
     if (!changed || attempt.rejected || attempt.busy) continue;
     attempt.path = is_connected ? kTcp : kSocket;
     attempt.endpoint = index;
-    attempt.endpoint_since = now;
+    attempt.retry_at = now + kEndpointTimeout;
     attempt.established = false;
     device_.set_endpoint(now, peer, attempt.path, at);
     device_.start_handshake(now, peer);
@@ -125,7 +125,7 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
       if (const auto joined = wire::parse_joined(frame->body)) handle_joined(now, peer, *joined);
     } else if (frame->type == wire::FrameType::kRejected) {
       const auto rejected = wire::parse_rejected(frame->body);
-      if (rejected) handle_rejected(it->second, *rejected);
+      if (rejected) handle_rejected(now, it->second, *rejected);
     }
   }
 }
@@ -181,12 +181,13 @@ void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::
                         .hubs = hub_entries(peer, trust.authority())};
 }
 
-void Joiner::handle_rejected(Attempt& attempt, const wire::Rejected& rejected) {
+void Joiner::handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected) {
   attempt.join.stop();
   // Busy is transient. Retry with a new session, since the hub may drop this one.
   attempt.busy = rejected.code == RejectCode::kBusy;
   if (attempt.busy) {
     attempt.established = false;
+    attempt.retry_at = std::max(attempt.retry_at, now + rejected.retry_after_ms * 1ms);
     next_hub_at_ = {};  // immediately
     last_rejection_ = {rejected.code, std::string(rejected.text), {}};
     return;
@@ -208,8 +209,8 @@ void Joiner::fail(Attempt& attempt, Rejection rejection) {
 void Joiner::handle_timeout(Instant now) {
   if (next_hub_at_ <= now && !outcome_) try_next_hub(now);
   for (auto& [peer, attempt] : attempts_) {
-    if (attempt.established || now - attempt.endpoint_since < kEndpointTimeout) continue;
-    attempt.endpoint_since = now;
+    if (attempt.established || now < attempt.retry_at) continue;
+    attempt.retry_at = now + kEndpointTimeout;
     if (attempt.endpoints.size() < 2 && attempt.path == kSocket && !attempt.busy) continue;
     if (!attempt.busy) attempt.path = kSocket;
     if (!attempt.busy) attempt.endpoint = (attempt.endpoint + 1) % attempt.endpoints.size();
@@ -252,7 +253,7 @@ std::optional<Instant> Joiner::next_timeout() const {
   if (!next_hubs_.empty() && !outcome_) out = earlier(out, next_hub_at_);
   for (const auto& [peer, attempt] : attempts_) {
     out = earlier(out, attempt.join.next());
-    if (!attempt.established) out = earlier(out, attempt.endpoint_since + kEndpointTimeout);
+    if (!attempt.established) out = earlier(out, attempt.retry_at);
   }
   return out;
 }

@@ -60,7 +60,7 @@ class Joiner {
     std::vector<Endpoint> endpoints;  // not empty
     std::size_t endpoint = 0;         // current index
     PathId path = kSocket;
-    Instant endpoint_since;
+    Instant retry_at;  // unless established
     bool established = false;
     bool rejected = false;  // permanently
     bool busy = false;      // retry in a new session
@@ -85,7 +85,7 @@ class Joiner {
   void handle_device_events(Instant now);
   void handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes plaintext);
   void handle_joined(Instant now, wireguard::PeerHandle peer, const wire::Joined& joined);
-  void handle_rejected(Attempt& attempt, const wire::Rejected& rejected);
+  void handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected);
   void queue_join(Attempt& attempt);
   std::vector<wire::HubEntry> hub_entries(wireguard::PeerHandle responder,
                                           const records::Authority& authority) const;

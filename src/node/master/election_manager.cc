@@ -51,7 +51,10 @@ void ElectionManager::start(Instant now, const PersistentState& stored) {
   master_lost_at_ = started_at_ = now;
   reserved_term_ = Reader(stored.reserved_term).u64le();
   const auto last = raft::parse_quorum_certificate(stored.master);
-  if (last && last->verify(own_.network)) leader_tracker_.accept(*last);
+  if (last && last->verify(own_.network)) {
+    leader_tracker_.accept(*last);
+    generation_ = last->generation;
+  }
   const bool is_witness = !stored.election.empty() || (last && last->config.find(self_.id));
   if (config_.hub ? config_.hub->external_master : !is_witness) return;
   auto state = raft::HardState::read(stored.election).value_or(raft::HardState{});
@@ -216,7 +219,10 @@ void ElectionManager::handle_new_certificate(Instant now) {
   if (!raft_ && !config_.hub && last.config.find(self_.id)) start_raft(now, {});
   out_.store("master", wire::to_bytes(last));
   if (raft_ && raft_->leader(now)) outage_ = raft::Outage::kNone;
-  announce_to_all();
+  // Hubs learn of elections from each other, but one that has lost its state may not know of a
+  // recovery.
+  const bool is_new_generation = std::exchange(generation_, last.generation) != last.generation;
+  if (config_.hub || raft_ || is_new_generation) announce_to_all();
 }
 
 ByteVector ElectionManager::encode_announcement() const {
@@ -272,6 +278,7 @@ void ElectionManager::send(Instant now, const raft::Raft::Outgoing& message) {
   std::array<std::byte, kFrameBytesMax> bytes;
   const std::size_t size = wire::write_frame(FrameType::kElection, message.body, bytes);
   sessions_.push_long_frame(*session, ConstBytes(bytes).first(size));
+  sessions_.expedite(*session, Urgency::kFrames);
 }
 
 // --- Leader duties

@@ -169,8 +169,9 @@ class ElectionManager : Component {
   std::map<Id, raft::QuorumCertificate> unauthorized_;  // by sender; its Recovery may be on the way
   std::optional<raft::Raft> raft_;                      // hubs and witnesses only
   raft::LeaderTracker leader_tracker_;
-  raft::Outage outage_ = raft::Outage::kNone;  // as last announced
-  std::map<Id, raft::Outage> hubs_;            // authenticated hubs and their last announcements
+  std::optional<raft::Generation> generation_;  // of the last certificate
+  raft::Outage outage_ = raft::Outage::kNone;   // as last announced
+  std::map<Id, raft::Outage> hubs_;             // authenticated hubs and their last announcements
   std::map<std::uint64_t, std::uint64_t> pending_persists_;  // store ticket to Raft sequence number
   std::vector<std::pair<std::uint64_t, bool>> persist_results_;  // processed on the next timeout
   KeyedTokenBucket<Id> costly_messages_{{64, 50ms}};

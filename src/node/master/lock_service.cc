@@ -113,6 +113,7 @@ void LockService::send_request(Instant now, const Id& hub, const wire::LockReque
   if (SessionTable::control_outstanding(*session) > kControlBacklogMax)
     return out_.count_drop(DropReason::kControlBacklog);
   sessions_.send_control(*session, ControlType::kLockRequest, wire::to_bytes(request));
+  sessions_.expedite(*session, Urgency::kStreams);
 }
 
 void LockService::send_response(Instant now, const LockTable::Outgoing& out) {
@@ -120,6 +121,7 @@ void LockService::send_response(Instant now, const LockTable::Outgoing& out) {
   Session* session = find(out.to);
   if (!session || !session->is_ready()) return;
   sessions_.send_control(*session, ControlType::kLockResponse, wire::to_bytes(out.response));
+  sessions_.expedite(*session, Urgency::kStreams);
 }
 
 // --- Server side

@@ -6,6 +6,7 @@
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/lease_issuer.h"
 #include "node/hub_server/registrar.h"
+#include "node/session/backlog.h"
 #include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
@@ -14,7 +15,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
  public:
   AdmissionControl(const NodeContext& context, TrustStore& trust, Directory& nodes,
                    RecordService& records, LeaseIssuer& leases, Registrar& hub,
-                   const HubClient& hub_client)
+                   const HubClient& hub_client, Backlog& backlog)
       : Component(context),
         names_(context.services.names),
         reclaimer_(context.services.reclaimer),
@@ -23,7 +24,8 @@ class AdmissionControl final : Component, public AdmissionPolicy {
         records_(records),
         leases_(leases),
         hub_(hub),
-        hub_client_(hub_client) {}
+        hub_client_(hub_client),
+        backlog_(backlog) {}
 
   // `sender` is the session that delivered the chain, if its peer has proved possession of the
   // session key.
@@ -42,9 +44,12 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
 
   bool consume_signature_budget(Instant now, Session& session) override {
-    if (signatures_.allow(now, session.signature_bucket, !session.id)) return true;
-    out_.count_drop(DropReason::kRequestLimit);
-    return false;
+    if (!signatures_.allow(now, session.signature_bucket, !session.id)) {
+      out_.count_drop(DropReason::kRequestLimit);
+      return false;
+    }
+    backlog_.charge(Backlog::kSignatureCost);
+    return true;
   }
   void report_rejection(Instant now, Session& session, const Rejection& reason) override;
 
@@ -78,6 +83,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   LeaseIssuer& leases_;
   Registrar& hub_;
   const HubClient& hub_client_;
+  Backlog& backlog_;
   SignatureBudget signatures_;
   Instant eager_bucket_;
   bool has_seen_forgery_ = false;

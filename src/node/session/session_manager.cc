@@ -94,7 +94,7 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   if (session.route == route) return;
   const bool transport_changed = session.uses_path(kTcp) != (route.path == kTcp);
   const auto default_before = session.default_route();
-  session.route = route;
+  sessions_.set_route(session, route);
   delegate_.handle_route_change(now, session);
   if (transport_changed && (session.is_to_hub() || session.relay.slot)) {
     for (const auto& [handle, other] : sessions_.all()) {

@@ -22,6 +22,11 @@ Session* SessionTable::find(wireguard::ReceiverIndex index) const {
   return it == by_index_.end() ? nullptr : find(it->second);
 }
 
+Session* SessionTable::find(const wireguard::Route& route) const {
+  const auto it = by_route_.find(route);
+  return it == by_route_.end() ? nullptr : find(it->second);
+}
+
 std::size_t SessionTable::live_count() const {
   return static_cast<std::size_t>(
       std::ranges::count_if(all_, [](const auto& entry) { return entry.second->has_key_pair; }));
@@ -47,7 +52,8 @@ void SessionTable::close(Session& session) {
 
   const wireguard::PeerHandle handle = session.handle;
   if (is_bound(session)) by_id_.erase(*session.id);
-  ready_.erase(handle);
+  unindex_route(session);
+  mark_idle(handle);
   deadlines_.stop(handle);
   hubs_.erase(handle);
   wg_clients_.erase(handle);
@@ -63,6 +69,17 @@ void SessionTable::bind(Session& session, const Id& id) {
   if (session.is_closed) return;
   session.id = id;
   by_id_[id] = session.handle;
+}
+
+void SessionTable::set_route(Session& session, const wireguard::Route& route) {
+  if (session.is_closed) return;
+  unindex_route(session);
+  session.route = route;
+  by_route_[route] = session.handle;
+}
+
+void SessionTable::unindex_route(const Session& session) {
+  if (session.route && find(*session.route) == &session) by_route_.erase(*session.route);
 }
 
 bool SessionTable::is_bound(const Session& session) const {
@@ -105,7 +122,21 @@ void SessionTable::remove_hub_link(Session& session) {
   hubs_.erase(session.handle);
 }
 
+void SessionTable::expedite(const Session& session, Urgency urgency) {
+  if (session.is_closed) return;
+  wake(session);
+  urgent_[session.handle] = std::max(urgent_[session.handle], urgency);
+}
+
+void SessionTable::handle_urgent_sent(const Session& session) {
+  const auto it = urgent_.find(session.handle);
+  if (it == urgent_.end() || it->second == Urgency::kStreams) return;
+  if (session.frames.empty() && session.outgoing_fragments.empty()) urgent_.erase(it);
+}
+
 std::optional<wireguard::PeerHandle> SessionTable::next_ready() {
+  if (is_turn_spent()) return std::nullopt;
+  polls_ = ready_.size() > kFewSessions ? polls_ + 1 : 0;
   if (ready_.empty()) return std::nullopt;
   auto next = ready_.upper_bound(last_served_);
   if (next == ready_.end()) next = ready_.begin();

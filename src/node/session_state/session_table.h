@@ -19,10 +19,21 @@ inline constexpr std::size_t kFrameBytesMax = 4096;
 // Plaintext size that fits every path, even relayed over IPv6.
 inline constexpr std::size_t kSafePlaintextBytes = path::inner_bytes(path::kMtuMinBytes, 96);
 
+// What a session sends ahead of the other sessions.
+enum class Urgency : std::uint8_t {
+  kFrames,   // its queued frames
+  kStreams,  // all that it may send, since a control message waits for those before it
+};
+
 class SessionTable {
  public:
   using OwnedMap = std::map<wireguard::PeerHandle, std::unique_ptr<Session>>;
   using Index = std::map<wireguard::PeerHandle, Session*>;
+
+  // While more than kFewSessions are ready, next_ready() yields after kPollsPerTurn calls. The
+  // driver thus reads the socket during a fan-out, whose ACKs also arrive in small batches.
+  static constexpr std::size_t kFewSessions = 16;
+  static constexpr std::size_t kPollsPerTurn = 128;
 
   explicit SessionTable(std::uint64_t own_epoch) : own_epoch_(own_epoch) {}
 
@@ -36,6 +47,8 @@ class SessionTable {
   bool is_signaling_only(const Session& session) const;
   Session* find(const Id& id) const;
   Session* find(wireguard::ReceiverIndex index) const;
+  // Returns the session that last moved to `route`, if it is still there.
+  Session* find(const wireguard::Route& route) const;
   const OwnedMap& all() const { return all_; }
   std::size_t count() const { return all_.size(); }
   // Counts sessions that have a key pair.
@@ -54,6 +67,7 @@ class SessionTable {
   // attempts to index it, schedule it or send on it have no effect.
   void close(Session& session);
   void bind(Session& session, const Id& id);
+  void set_route(Session& session, const wireguard::Route& route);
   // Removes the Id from the index but keeps the session.
   void unbind(const Id& id) { by_id_.erase(id); }
   // Returns true if the session's Id maps to it.
@@ -80,9 +94,19 @@ class SessionTable {
   void wake(const Session& session) {
     if (!session.is_closed) ready_.insert(session.handle);
   }
-  // Returns ready sessions in round-robin order, until each is marked idle.
+  // Wakes a session that has something to send whose delay would look like a failure.
+  void expedite(const Session& session, Urgency urgency);
+  // Returns an expedited session, until it has sent what is urgent or is marked idle.
+  Session* next_urgent() const { return urgent_.empty() ? nullptr : find(urgent_.begin()->first); }
+  void handle_urgent_sent(const Session& session);
+  // Returns ready sessions in round-robin order, until each is marked idle or the turn is spent.
   std::optional<wireguard::PeerHandle> next_ready();
-  void mark_idle(wireguard::PeerHandle handle) { ready_.erase(handle); }
+  bool is_turn_spent() const { return ready_.size() > kFewSessions && polls_ >= kPollsPerTurn; }
+  void start_turn() { polls_ = 0; }
+  void mark_idle(wireguard::PeerHandle handle) {
+    ready_.erase(handle);
+    urgent_.erase(handle);
+  }
   const std::set<wireguard::PeerHandle>& ready() const { return ready_; }
   // Pass nullopt to cancel the timer.
   void set_deadline(const Session& session, std::optional<Instant> at);
@@ -122,6 +146,7 @@ class SessionTable {
   std::uint64_t dropped_frames() const { return dropped_frames_; }
 
  private:
+  void unindex_route(const Session& session);
   void drop_frame(const Session& session) {
     ++losses_of(session).frames;
     ++dropped_frames_;
@@ -136,8 +161,11 @@ class SessionTable {
   Index wg_clients_;
   std::map<Id, wireguard::PeerHandle> by_id_;
   std::map<wireguard::ReceiverIndex, wireguard::PeerHandle> by_index_;
+  std::map<wireguard::Route, wireguard::PeerHandle> by_route_;
   std::set<wireguard::PeerHandle> ready_;
-  wireguard::PeerHandle last_served_;  // round-robin cursor
+  std::map<wireguard::PeerHandle, Urgency> urgent_;  // a subset of ready_
+  std::size_t polls_ = 0;                            // in this turn
+  wireguard::PeerHandle last_served_;                // round-robin cursor
   DeadlineQueue<wireguard::PeerHandle> deadlines_;
   std::map<Id, Losses> losses_;
   std::uint64_t dropped_frames_ = 0;

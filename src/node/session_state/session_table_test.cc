@@ -38,5 +38,25 @@ TEST(SessionTable, ClosedSessionIsInert) {
   EXPECT_TRUE(table.hubs().empty());
 }
 
+TEST(SessionTable, FanOutYieldsButExpeditedFramesDoNot) {
+  SessionTable table(1);
+  for (std::uint32_t i = 1; i <= 100; ++i) table.wake(table.add(wireguard::PeerHandle(i), {}));
+  std::size_t polls = 0;
+  while (table.next_ready()) ++polls;
+  EXPECT_EQ(polls, SessionTable::kPollsPerTurn);
+
+  Session& voter = *table.find(wireguard::PeerHandle(7));
+  table.push_frame(voter, wire::Goodbye{});
+  table.expedite(voter, Urgency::kFrames);
+  table.handle_urgent_sent(voter);
+  EXPECT_EQ(table.next_urgent(), &voter);
+  voter.frames.clear();
+  table.handle_urgent_sent(voter);
+  EXPECT_FALSE(table.next_urgent());
+
+  table.start_turn();
+  EXPECT_TRUE(table.next_ready());
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -70,6 +70,7 @@ Result<Rejected, Drop> parse_rejected(ConstBytes body) {
   out.frame_type = static_cast<FrameType>(r.u8());
   out.code = static_cast<RejectCode>(r.u16le());
   out.text = as_string_view(read_text8(r));
+  if (out.code == RejectCode::kBusy) out.retry_after_ms = r.u16le();
   if (!is_printable(out.text)) return parse_error(r);
   return finish(r, out);
 }
@@ -78,6 +79,7 @@ void encode(const Rejected& message, Writer& w) {
   w.u8(static_cast<std::uint8_t>(message.frame_type))
       .u16le(static_cast<std::uint16_t>(message.code));
   write_text8(w, message.text);
+  if (message.code == RejectCode::kBusy) w.u16le(message.retry_after_ms);
 }
 
 Result<Goodbye, Drop> parse_goodbye(ConstBytes body) {

@@ -77,7 +77,8 @@ struct Rejected {
 
   FrameType frame_type = FrameType::kPadding;  // type of the rejected frame
   RejectCode code = RejectCode::kInternal;
-  std::string_view text;  // human-readable, printable ASCII
+  std::string_view text;             // human-readable, printable ASCII
+  std::uint16_t retry_after_ms = 0;  // kBusy only; 0 if unknown
 };
 Result<Rejected, Drop> parse_rejected(ConstBytes body);
 void encode(const Rejected& message, Writer& w);

@@ -92,6 +92,12 @@ TEST(Rejected, RoundTripsUnknownCode) {
   EXPECT_EQ(parse_rejected(bytes)->text, "no");
 }
 
+TEST(Rejected, BusyCarriesTheRetryDelay) {
+  const ByteVector bytes = encoded(Rejected{FrameType::kJoin, RejectCode::kBusy, "busy", 1500});
+  expect_exact_size(bytes, parse_rejected);
+  EXPECT_EQ(parse_rejected(bytes)->retry_after_ms, 1500);
+}
+
 // The text is displayed, so it must not contain escape sequences.
 TEST(Rejected, RequiresPrintableText) {
   const Rejected rejected{FrameType::kJoin, RejectCode::kBusy, "\x1b[2J"};

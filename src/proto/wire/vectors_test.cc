@@ -97,6 +97,7 @@ TEST_F(Vectors, Session) {
   expect_frame("JOIN", Join{bytes_of("records"), bytes_of("enrollment")});
   expect_frame("JOINED", Joined{bytes_of("records")});
   expect_frame("REJECTED", Rejected{FrameType::kJoin, RejectCode::kTokenUsed, "token used"});
+  expect_frame("REJECTED, busy", Rejected{FrameType::kJoin, RejectCode::kBusy, "busy", 1500});
   expect_frame("GOODBYE", Goodbye{Goodbye::Reason::kRestart, 1500});
   expect_frame("PING", Ping{1, 2, 3, bytes_of("pad")});
 }

@@ -143,7 +143,12 @@ void Device::retire_old_keys(Peer& peer, Instant now) {
 
 void Device::handle_timeout(Instant now) {
   unknown_.expire(now);
-  while (const auto handle = deadlines_.take_expired(now)) {
+  // An initiation is expensive. The other peers stay due, so the caller can read its socket first.
+  constexpr std::size_t kMessagesPerTimeoutMax = 32;
+  for (const std::size_t before = outgoing_.size();
+       outgoing_.size() < before + kMessagesPerTimeoutMax;) {
+    const auto handle = deadlines_.take_expired(now);
+    if (!handle) return;
     Peer& peer = *find(*handle);
     run_timers(peer, now);
     if (find(*handle) != nullptr) schedule(peer, now);

@@ -54,5 +54,39 @@ TEST_F(EnrollmentErrorTest, ReportsClockSkew) {
   }
 }
 
+TEST_F(EnrollmentErrorTest, JoinerReturnsWhenTheBusyHubToldItTo) {
+  const std::string one = token();
+  hub_->host->down = true;
+  wireguard::Device busy_hub({}, identity_.session.clone(), rng_.fork("hub"), wire_.now(), wall());
+  std::vector<Instant> initiations;
+  auto host = std::make_shared<TestHost>();
+  host->endpoint = kHubEndpoint;
+  host->receive = [&](Instant now, const Endpoint& from, Bytes bytes) {
+    if (bytes.size() == wireguard::kInitiationBytes) initiations.push_back(now);
+    const auto opened = busy_hub.open(now, kSocket, from, bytes);
+    if (!opened || opened->plaintext.empty()) return;
+    ByteVector frame(64), sealed(256);
+    frame.resize(wire::write_frame(
+        wire::Rejected{wire::FrameType::kJoin, wire::RejectCode::kBusy, "busy", 4000}, frame));
+    sealed.resize(busy_hub.seal(now, opened->peer, frame, sealed).value());
+    wire_.send(kHubEndpoint, from, sealed);
+  };
+  host->pump = [&](Instant now) {
+    while (const auto event = busy_hub.poll_event()) {
+      if (const auto* unknown = std::get_if<wireguard::UnknownInitiator>(&*event))
+        (void)busy_hub.accept(now, unknown->token, {});
+    }
+    Wire::Slot outbox{wire_, kHubEndpoint};
+    drain_output(busy_hub, now, outbox, [](auto) {});
+    return std::optional<Instant>();
+  };
+  wire_.add(host);
+
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  EXPECT_EQ(join(one, identity, "alice").error().code, wire::RejectCode::kBusy);
+  ASSERT_EQ(initiations.size(), 3u);
+  EXPECT_EQ(initiations[1] - initiations[0], 4s + 4 * kOneWayDelay);
+}
+
 }  // namespace
 }  // namespace ginnel::node
