@@ -202,10 +202,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
       context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
       [](const auto& shown) { return shown.token + "\n"; });
   if (!created) return Fail(created.error());
-  for (const std::string& name : created->wg_clients)
-    print_note(context, arguments,
-               "using this token revokes the WireGuard client " + name +
-                   "; afterward, repeat its `ginnel wg export`");
+  for (const std::string& warning : created->warnings) print_note(context, arguments, warning);
   return 0;
 }
 

@@ -1,8 +1,16 @@
 #include "base/peer_spec.h"
 #include "node/admin/administration.h"
-#include "node/identity/bootstrap.h"
 
 namespace ginnel::node {
+namespace {
+
+constexpr const char* kSeePeers = "run `ginnel peers` to see names and addresses in use";
+
+auto client_error(Errc code, const std::string& name, const char* reason, const char* hint) {
+  return Fail(Error{code, "WireGuard client " + name + " cannot be added: " + reason, hint});
+}
+
+}  // namespace
 
 // Finds a client that is not revoked. One that has lost its name to an older one needs its Id.
 std::optional<records::WgClientState> Administration::find_client(std::string_view peer) const {
@@ -31,16 +39,12 @@ Result<void, Error> Administration::sign_for_client(Instant now, const Id& id, r
   return {};
 }
 
-Result<void, Error> Administration::check_new_client(const records::WgClient& client) const {
+// Checks the key and the gateway against the nodes, and against all clients but `except`.
+Result<void, Error> Administration::check_binding(const WgClientOptions& client,
+                                                  const Id& except) const {
   const auto reject = [&](Errc code, const char* reason, const char* hint) {
-    return Fail(
-        Error{code, "WireGuard client " + client.name + " cannot be added: " + reason, hint});
+    return client_error(code, client.name, reason, hint);
   };
-  const char* const see_peers = "run `ginnel peers` to see names and addresses in use";
-  if (is_name_in_use(client.name, Id()))
-    return reject(Errc::kNameTaken, "name already in use", see_peers);
-  if (!wire::are_valid_tags(client.tags))
-    return reject(Errc::kUsage, "too many tags", "use at most 16 tags and 256 bytes");
   // The multiplier is irrelevant, because a weak key yields zero with any.
   if (!crypto::x25519(crypto::SessionSecret(client.key.bytes()), client.key))
     return reject(Errc::kUsage, "weak key", "generate a new key");
@@ -49,42 +53,18 @@ Result<void, Error> Administration::check_new_client(const records::WgClient& cl
 
   std::size_t served = 0;
   for (const records::WgClientState& other : records::wg_clients(authority_)) {
-    if (other.gateway != client.gateway) continue;
-    if (other.key == client.key) {
+    if (other.id == except) continue;
+    // A client keeps the Id of its first key and gateway.
+    const auto& first = other.record->as<records::WgClient>();
+    if ((other.key == client.key && other.gateway == client.gateway) ||
+        (first.key == client.key && first.gateway == client.gateway)) {
       return other.is_revoked ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
-                              : reject(Errc::kExists, "key already in use", see_peers);
+                              : reject(Errc::kExists, "key already in use", kSeePeers);
     }
-    if (!other.is_revoked) ++served;
+    if (other.gateway == client.gateway && !other.is_revoked) ++served;
   }
   if (served < wire::kWgClientsMax) return {};
   return reject(Errc::kUsage, "a gateway serves at most 64 clients", "use another gateway");
-}
-
-// Firewalls may still trust the address of a former member or client, so that is a last resort.
-std::optional<Address> Administration::allocate_client_address(const Id& id) const {
-  std::set<Address> current, former;
-  for (const records::Member& member : registry_.members()) {
-    const bool may_return =
-        member.verdict <= records::Verdict::kUnconfirmed && !member.membership.terms().is_ephemeral;
-    (may_return ? current : former).insert(member.membership.grant().ipv4);
-  }
-  for (const records::WgClientState& client : records::wg_clients(authority_))
-    (client.is_revoked ? former : current).insert(client.addresses.front());
-  for (const records::RecordPtr& record : authority_.all<records::Invitation>()) {
-    const std::optional<Address>& fixed = record->as<records::Invitation>().ipv4;
-    if (fixed && registry_.state_of(*record, clock_.wall) == records::InvitationState::kOpen)
-      current.insert(*fixed);
-  }
-  const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
-  const auto is_free = [&](const Address& address) {
-    return !current.contains(address) && !trust_.pins().holder_of(address) &&
-           !any_covers(local_clients, Prefix::host(address));
-  };
-  const auto is_unused = [&](const Address& address) {
-    return is_free(address) && !former.contains(address);
-  };
-  const auto unused = find_free_address(id, config_.overlay_v4, is_unused);
-  return unused ? unused : find_free_address(id, config_.overlay_v4, is_free);
 }
 
 // Like a token that is bound to a name, this may assign one that is reserved or retired.
@@ -92,22 +72,49 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
     Instant now, const WgClientOptions& options) {
   if (auto allowed = check_client_signer("add a WireGuard client", options.gateway); !allowed)
     return Fail(allowed.error());
+  if (is_name_in_use(options.name, Id()))
+    return client_error(Errc::kNameTaken, options.name, "name already in use",
+                        find_client(options.name) && !authority_.uses_shared_secret()
+                            ? "to give that client a new key or gateway, add --replace"
+                            : kSeePeers);
+  if (!wire::are_valid_tags(options.tags))
+    return client_error(Errc::kUsage, options.name, "too many tags",
+                        "use at most 16 tags and 256 bytes");
+  if (auto checked = check_binding(options, Id()); !checked) return Fail(checked.error());
+
   records::WgClient client{
       .key = options.key, .gateway = options.gateway, .name = options.name, .tags = options.tags};
-  if (auto checked = check_new_client(client); !checked) return Fail(checked.error());
-
   const Id id = records::id_of(client, trust_.network());
   const auto ownership = plan_ownership(now, id, options.tenure);
   if (!ownership) return Fail(ownership.error());
   client.tenure = ownership->applied_to({});
-  const auto address = allocate_client_address(id);
+  const auto address = addresses_.allocate(now, id);
   if (!address)
     return Fail(Error{Errc::kAddressInUse, "no free address in " + config_.overlay_v4.text(), ""});
   client.ipv4 = *address;
 
   if (auto done = sign_for_client(now, id, std::move(client)); !done) return Fail(done.error());
   if (auto added = find_client(id.text())) return *std::move(added);
-  return Fail(Error{Errc::kRevoked, "the client or its gateway was revoked", "generate a new key"});
+  return Fail(Error{Errc::kRevoked, "the client was revoked", "generate a new key"});
+}
+
+Result<records::WgClientState, Error> Administration::rebind_wg_client(
+    Instant now, const WgClientOptions& options) {
+  if (auto allowed = signer_.check("replace a WireGuard client"); !allowed)
+    return Fail(allowed.error());
+  const auto client = find_client(options.name);
+  if (!client)
+    return Fail(Error{Errc::kUnknownPeer, "no WireGuard client is named " + options.name,
+                      "run `ginnel nodes` to list clients"});
+  if (!options.tags.empty() || !options.tenure.empty())
+    return Fail(Error{Errc::kUsage, "--replace keeps the client's tags, owner and end date",
+                      "change them with `ginnel nodes set`"});
+  if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
+  if (auto done = sign(now, records::Rebinding{client->id, options.key, options.gateway},
+                       authority_.current<records::Rebinding>(client->id));
+      !done)
+    return Fail(done.error());
+  return find_client(client->id.text()).value();
 }
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,

@@ -4,6 +4,7 @@
 #include "node/common/route.h"
 #include "node/hub_server/registrar.h"
 #include "proto/records/codec.h"
+#include "proto/wire/identity.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
 
@@ -265,6 +266,17 @@ void Registrar::handle_goodbye(Instant now, const Id& id) {
   if (config_.hub) record_seen(now, id, now).has_stopped = true;
 }
 
+void Registrar::handle_records(Instant now, const RecordChanges& changes) {
+  for (const records::RecordPtr& record : changes.records) {
+    const auto* lease = record->get_if<records::Lease>();
+    if (!lease) continue;
+    const Id id = wire::derive_id(own_.network, lease->enrollment.role, lease->enrollment.identity);
+    if (!sightings_.contains(id) || has_lease(authority_, id)) continue;
+    unsaved_sightings_.insert(id);
+    observer_->registry_changed(now);
+  }
+}
+
 void Registrar::store_sightings() {
   for (const Id& id : std::exchange(unsaved_sightings_, {})) {
     if (!has_lease(authority_, id)) sightings_.erase(id);
@@ -323,15 +335,24 @@ void Registrar::pump_directory(Instant now, Session& session) {
   }
 }
 
+void Registrar::expire_silent_nodes(Instant now) {
+  const Instant due = next_expiry_sweep().value_or(now);
+  last_expiry_sweep_ = now;
+  if (stall_grace_.should_skip(now - due)) return;
+  for (const Id& id : peer_table_.silent_nodes(now)) {
+    mark_offline(now, id);
+    relay_.release_at(id, now + kRelaySlotLinger);
+  }
+}
+
+std::optional<Instant> Registrar::next_expiry_sweep() const {
+  const auto silent = peer_table_.next_expiry();
+  return silent ? std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval) : silent;
+}
+
 void Registrar::handle_timeout(Instant now) {
   if (!config_.hub) return;
-  if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
-    last_expiry_sweep_ = now;
-    for (const Id& id : peer_table_.silent_nodes(now)) {
-      mark_offline(now, id);
-      relay_.release_at(id, now + kRelaySlotLinger);
-    }
-  }
+  if (now - last_expiry_sweep_ >= kExpirySweepInterval) expire_silent_nodes(now);
   for (const Id& id : server_.take_due(now)) {
     if (id == self_.id) observer_->registrations_changed(now);
     if (Session* session = find(id)) wake(*session);
@@ -342,9 +363,8 @@ void Registrar::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> Registrar::next_timeout() const {
-  auto silent = peer_table_.next_expiry();
-  if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
-  return earlier(earlier(silent, server_.next_timeout()), earlier(peers_due_, advertise_at_));
+  return earlier(earlier(next_expiry_sweep(), server_.next_timeout()),
+                 earlier(peers_due_, advertise_at_));
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.
@@ -376,7 +396,13 @@ void Registrar::dial_stored_peer(Instant now, const StoredPeer& peer) {
   Session* session = session_control_->create_session(now, peer.key);
   if (!session) return;
   session_control_->set_route(now, *session, {kSocket, peer.endpoint});
-  device_.start_handshake(now, session->handle);
+  undialed_.push_back(session->handle);
+}
+
+void Registrar::dial_next_peer(Instant now) {
+  const Session* session = find(undialed_.front());
+  undialed_.pop_front();
+  if (session && !session->has_key_pair) device_.start_handshake(now, session->handle);
 }
 
 }  // namespace ginnel::node

@@ -52,8 +52,8 @@ struct InviteRequest {
 struct NewToken {
   std::string token;
   std::string expires;
-  std::vector<std::string> wg_clients;  // revoked with the gateway that the token replaces
-  GINNEL_FIELDS(token, expires, omit_empty(wg_clients))
+  std::vector<std::string> warnings;
+  GINNEL_FIELDS(token, expires, omit_empty(warnings))
 };
 
 struct CancelInviteRequest {
@@ -214,6 +214,11 @@ struct Offboarded {
 
 // ---- keys and the audit log ----
 
+struct RotateKeyRequest {
+  bool yes = false;  // even if WireGuard clients are configured with the present key
+  GINNEL_FIELDS(yes)
+};
+
 struct RotatedSessionKey {
   std::string id;
   std::string fingerprint;
@@ -270,7 +275,8 @@ struct AuditRecord {
 
 struct AuditLog {
   std::vector<AuditRecord> records;
-  GINNEL_FIELDS(records)
+  bool truncated = false;  // there are earlier ones
+  GINNEL_FIELDS(records, truncated)
 };
 
 struct RemoveKeyRequest {
