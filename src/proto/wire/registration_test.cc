@@ -99,7 +99,7 @@ TEST(Register, RejectsTooManyLinksAndUnknownPathKind) {
   message.links.assign(kLinksMax, message.links[0]);
   ByteVector bytes = encoded(message);
   EXPECT_TRUE(parse_register(bytes));
-  const std::size_t count_offset = 16 + 2 + info.size();
+  const std::size_t count_offset = 4 + 2 + info.size();
   bytes[count_offset] = std::byte{kLinksMax + 1};
   EXPECT_EQ(parse_register(bytes).error(), Drop::kTooMany);
   bytes = encoded(message);
