@@ -269,6 +269,8 @@ TEST_F(HistoryTest, NodeIsRetiredOnlyAfterAYearOfAbsence) {
 TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
   ASSERT_TRUE(add("alice", invite()));
   for (int i = 0; i < 6; ++i) {
+    restart("alice");  // so that it renews at the same hub each time
+    wait(10s);
     pass(40 * 24h);
     const records::Certificate certificate = *records::parse_certificate(at("alice").self().chain);
     records::Lease lease = certificate.grant();
