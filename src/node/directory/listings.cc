@@ -91,7 +91,7 @@ void DirectoryClient::release_synced(Instant now, HubView& view) {
 
 void DirectoryClient::handle(Instant now, const Id& hub, const directory::Entry& entry) {
   HubView& view = views_.at(hub);
-  if (entry.id == self_.id) return;
+  if (entry.id == self_.id || (!entry.network_info && !view.find(entry.id))) return;
   if (!view.find(entry.id) && view.listings.size() >= kPeersMax)
     return out_.count_drop(DropReason::kTableFull);
   const auto [found, is_new] = view.listings.try_emplace(entry.id);
@@ -113,8 +113,8 @@ void DirectoryClient::handle(Instant now, const Id& hub, const directory::Entry&
     parts.profile = parsed ? std::make_shared<directory::Profile>(*parsed) : nullptr;
     fill(listing, kProfile);
   }
-  if (hub != self_.id && listing.network_info != entry.network_info) {
-    SharedBytes info(entry.network_info);
+  if (hub != self_.id && entry.network_info && listing.network_info != *entry.network_info) {
+    SharedBytes info(*entry.network_info);
     for (const auto& [other, other_view] : views_) {
       const Listing* copy = other_view.find(entry.id);
       if (copy && copy->network_info == info) info = copy->network_info;

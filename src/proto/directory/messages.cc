@@ -22,7 +22,7 @@ bool is_valid(const Item& item) {
   if (const auto* entry = std::get_if<Entry>(&item)) {
     const auto* chain = std::get_if<ByteVector>(&entry->certificate);
     return entry->relay_index <= kRelayIndexMax &&
-           entry->network_info.size() <= wire::NetworkInfo::kBytesMax &&
+           (!entry->network_info || entry->network_info->size() <= wire::NetworkInfo::kBytesMax) &&
            (!chain || (!chain->empty() && chain->size() <= wire::kCertificateBytesMax));
   }
   if (const auto* removal = std::get_if<Removal>(&item))

@@ -84,7 +84,8 @@ struct Entry {
   Id id;
   bool is_online = true;          // a hub keeps offline subscribers for a while
   std::uint32_t relay_index = 0;  // 0 if the hub does not relay to it
-  ByteVector network_info{};      // see parse_network_info()
+  // See parse_network_info(). Absent if the entry only answers a Fetch.
+  std::optional<ByteVector> network_info = ByteVector();
   Part certificate{};
   Part profile = ByteVector();  // empty until the node has sent one
   static auto fields(auto& x) {

@@ -5,7 +5,7 @@
 namespace ginnel::directory {
 namespace {
 
-constexpr std::size_t kUpdateBytesMax = std::size_t{16} << 10;  // unless one entry is larger
+constexpr std::size_t kUpdateBytesMax = std::size_t{4} << 10;  // unless one entry is larger
 constexpr std::size_t kEntryOverheadBytes = 64;
 // In a small network, one token still covers this many entries. A large profile counts as several.
 constexpr std::size_t kQuotaMin = 1024;
@@ -33,8 +33,8 @@ std::size_t bytes_in(const Item& item) {
   const auto* entry = std::get_if<Entry>(&item);
   if (!entry) return kEntryOverheadBytes;
   const auto size = [](const auto& part) { return part.size(); };
-  return kEntryOverheadBytes + entry->network_info.size() + std::visit(size, entry->certificate) +
-         std::visit(size, entry->profile);
+  return kEntryOverheadBytes + (entry->network_info ? entry->network_info->size() : 0) +
+         std::visit(size, entry->certificate) + std::visit(size, entry->profile);
 }
 
 }  // namespace
@@ -65,7 +65,10 @@ void Server::change(Instant now, const Id& id, Change what,
     entries_.erase({key, id});
     notify(now, key, id, what, false);
   }
-  for (const Key key : after) notify(now, key, id, what, entries_.emplace(key, id).second);
+  for (const Key key : after) {
+    if (key != kAll) entries_.emplace(key, id);
+    notify(now, key, id, what, !std::ranges::binary_search(before, key));
+  }
   changes_ += !before.empty() || !after.empty();
   wake_soon(now);
 }
@@ -247,6 +250,15 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
   return true;
 }
 
+std::vector<Id> Server::matches(Key key) const {
+  if (key != kAll) return ids_with(entries_, key);
+  std::vector<Id> out;
+  for (const auto& [id, node] : nodes_) {
+    if (node.listing) out.push_back(id);
+  }
+  return out;
+}
+
 bool Server::exceeds(Instant now, Key key, std::size_t limit) const {
   if (key == kAll) return std::max(size_, now < expected_.second ? expected_.first : 0) > limit;
   return ids_with(entries_, key, limit + 1).size() > limit;
@@ -266,16 +278,18 @@ bool Server::acquire_quota(Instant now, const Id& id, Node& node) {
 // Stops early if the quota is used up.
 void Server::serve_requests(Instant now, const Id& id, Node& node) {
   Queue& queue = *node.queue;
-  const auto enqueue = [&](const Id& wanted, Parts parts) {
+  const auto enqueue = [&](const Id& wanted, Parts parts, bool is_fetch) {
     if (wanted == id) return;
-    queue.changes[wanted].parts |= parts;
+    Change& queued = queue.changes.try_emplace(wanted, Change{.is_fetch_only = true}).first->second;
+    queued.parts |= parts;
+    queued.is_fetch_only &= is_fetch;
     const auto found = (parts & kProfile) != 0 ? nodes_.find(wanted) : nodes_.end();
     const std::size_t bytes = found == nodes_.end() ? 0 : found->second.profile.size();
     node.quota -= 1 + static_cast<std::int32_t>(bytes / kProfileBytesPerEntry);
   };
   while (!queue.fetches.empty() && acquire_quota(now, id, node)) {
     const auto fetch = queue.fetches.extract(queue.fetches.begin());
-    enqueue(fetch.key(), fetch.mapped());
+    enqueue(fetch.key(), fetch.mapped(), true);
   }
   while (!queue.new_keys.empty() && acquire_quota(now, id, node)) {
     const auto [key, parts] = *queue.new_keys.begin();
@@ -285,7 +299,7 @@ void Server::serve_requests(Instant now, const Id& id, Node& node) {
       overflow(id, node, key);
       continue;
     }
-    for (const Id& match : ids_with(entries_, key)) enqueue(match, parts | default_parts());
+    for (const Id& match : matches(key)) enqueue(match, parts | default_parts(), false);
   }
 }
 
@@ -296,14 +310,15 @@ Item Server::make_item(const Id& id, Change what) const {
   if (found == nodes_.end() || !found->second.listing) return Removal{id, what.reason};
   const Node& node = found->second;
   const bool has_profile = (what.parts & kProfile) != 0 || node.profile.size() <= sizeof(Hash);
-  return Entry{.id = id,
-               .is_online = node.is_online,
-               .relay_index = node.listing->relay_index,
-               .network_info = to_vector(node.listing->network_info),
-               .certificate = (what.parts & kCertificate) != 0
-                                  ? Part(to_vector(node.listing->certificate))
-                                  : Part(node.certificate_hash),
-               .profile = has_profile ? Part(to_vector(node.profile)) : Part(node.profile_hash)};
+  return Entry{
+      .id = id,
+      .is_online = node.is_online,
+      .relay_index = node.listing->relay_index,
+      .network_info =
+          what.is_fetch_only ? std::nullopt : std::optional(to_vector(node.listing->network_info)),
+      .certificate = (what.parts & kCertificate) != 0 ? Part(to_vector(node.listing->certificate))
+                                                      : Part(node.certificate_hash),
+      .profile = has_profile ? Part(to_vector(node.profile)) : Part(node.profile_hash)};
 }
 
 bool Server::send_next(Instant now, const Id& watcher, const Send& send) {

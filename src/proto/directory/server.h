@@ -75,6 +75,7 @@ class Server {
   struct Change {
     Parts parts = 0;  // to send in full
     Removal::Reason reason = Removal::Reason::kSilent;
+    bool is_fetch_only = false;
   };
   // Exists only while there is something to send. A batch is finished before the next one is taken
   // from `changes`, so constant changes cannot postpone Synced.
@@ -113,6 +114,7 @@ class Server {
   void start_watching(const Id& id, Node& node);
   void stop_watching(const Id& id, Node& node);
   void overflow(const Id& id, Node& node, Key key);
+  std::vector<Id> matches(Key key) const;
   bool exceeds(Instant now, Key key, std::size_t limit) const;
   bool acquire_quota(Instant now, const Id& id, Node& node);
   void serve_requests(Instant now, const Id& id, Node& node);
@@ -124,7 +126,8 @@ class Server {
 
   std::map<Id, Node> nodes_;
   std::size_t size_ = 0;  // of the nodes with a listing
-  Index entries_, watchers_;
+  Index entries_;         // without kAll
+  Index watchers_;
   std::pair<std::size_t, Instant> expected_;
   Completeness completeness_ = Completeness::kWaiting;
   KeyedTokenBucket<Id> request_limiter_{kRequestLimit};  // outlives registrations
