@@ -181,7 +181,7 @@ Result<RootRequest, Error> AdminKeys::request_removal(const RemovalPlan& plan,
   for (const RecordPtr& record : plan.kept) kept.insert(record->hash);
   out->removal = {plan.admin, {}, authority_.checkpoint_after_removal(plan.admin, kept)};
   out->kept.assign(kept.begin(), kept.end());
-  out->removed_appointment = appointment->bytes;
+  out->removed_appointment = appointment->bytes();
   return out;
 }
 

@@ -36,7 +36,7 @@ TEST_F(AdministrationTest, RootKeySignsOnlyWhatItsHolderAskedFor) {
   EXPECT_FALSE(is_signed(irreversible, {kRemove, "admin"}));
   auto false_name = at("admin").admin_signer().appointment()->as<records::Appointment>();
   false_name.name = "hub";
-  renamed.removed_appointment = sign(machines_["hub-b"]->identity.identity, false_name)->bytes;
+  renamed.removed_appointment = sign(machines_["hub-b"]->identity.identity, false_name)->bytes();
   EXPECT_FALSE(is_signed(renamed, {kRemove, "hub"}));
 
   const std::string fingerprint = AdminKeys::fingerprint(plan.admin), other(16, 'a');

@@ -24,10 +24,14 @@ bool Directory::set_record(const PeerRecord& record) {
     }
     peers_.emplace(record.id, Peer{record, {}, {}, directory::hash_of(record.chain)});
   } else {
-    if (it->second.record.session_key != record.session_key) release_key(record.id);
-    unindex(it->second.record);
-    it->second.record = record;
-    it->second.chain_hash = directory::hash_of(record.chain);
+    Peer& peer = it->second;
+    if (peer.record.session_key != record.session_key) peer.owns_key = false;
+    unindex(peer.record);
+    // An unchanged certificate keeps its buffer, which others share.
+    const SharedBytes chain = peer.record.chain == record.chain ? peer.record.chain : record.chain;
+    peer.record = record;
+    peer.record.chain = chain;
+    peer.chain_hash = directory::hash_of(chain);
   }
   index(record);
   return true;
@@ -80,7 +84,6 @@ void Directory::remove_hub(const Id& hub) {
 }
 
 void Directory::remove(const Id& peer) {
-  release_key(peer);
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
   unindex(it->second.record);
@@ -113,23 +116,14 @@ bool Directory::has_session_key(const crypto::SessionPublic& key) const {
 }
 
 std::optional<Id> Directory::key_owner(const crypto::SessionPublic& key) const {
-  const auto it = owner_by_key_.find(key);
-  return it == owner_by_key_.end() ? std::nullopt : std::optional(it->second);
+  for (const Id& id : claimants(key)) {
+    if (peers_.at(id).owns_key) return id;
+  }
+  return std::nullopt;
 }
 
 void Directory::set_key_owner(const crypto::SessionPublic& key, const Id& id) {
-  if (key_owner(key) == id) return;
-  release_key(id);
-  if (const auto previous = key_owner(key)) key_by_owner_.erase(*previous);
-  owner_by_key_.insert_or_assign(key, id);
-  key_by_owner_.insert_or_assign(id, key);
-}
-
-void Directory::release_key(const Id& owner) {
-  const auto it = key_by_owner_.find(owner);
-  if (it == key_by_owner_.end()) return;
-  owner_by_key_.erase(it->second);
-  key_by_owner_.erase(it);
+  for (const Id& claimant : claimants(key)) peers_.at(claimant).owns_key = claimant == id;
 }
 
 std::vector<Id> Directory::claimants(const crypto::SessionPublic& key) const {

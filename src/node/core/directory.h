@@ -34,6 +34,7 @@ struct Peer {
   // Last activity in a previous session, or the last time a hub reported it online.
   std::optional<Instant> last_seen{};
   directory::Hash chain_hash{};  // of record.chain
+  bool owns_key = false;         // a handshake has proved it
 
   bool is_online() const { return !hubs.empty(); }
 };
@@ -72,7 +73,7 @@ class Directory {
   // them. The signature is checked on first use, since most peers are never contacted.
   wire::NetworkInfo network_info(const Peer& peer, const Id& hub) const;
 
-  // Records ownership proved by a handshake and releases the node's previous key. A certificate is
+  // Records that a handshake has proved the key in the node's record. A certificate is
   // not proof, since a hub can put any key in it.
   void set_key_owner(const crypto::SessionPublic& key, const Id& id);
   std::optional<Id> key_owner(const crypto::SessionPublic& key) const;
@@ -87,15 +88,12 @@ class Directory {
  private:
   void index(const PeerRecord& record);
   void unindex(const PeerRecord& record);
-  void release_key(const Id& owner);
 
   std::string network_;
   crypto::NetworkPublic network_key_;
   std::map<Id, Peer> peers_;
   std::set<Id> relays_;
   std::set<std::pair<crypto::SessionPublic, Id>> by_session_key_;
-  std::map<crypto::SessionPublic, Id> owner_by_key_;  // proved by handshake
-  std::map<Id, crypto::SessionPublic> key_by_owner_;  // reverse index
   std::map<Address, Id> by_address_;
   std::map<Id, Id> successors_;  // by former Id
   std::multimap<std::string, Id, std::less<>> by_name_;

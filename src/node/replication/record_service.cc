@@ -84,7 +84,7 @@ void RecordService::commit(const Id& source) {
     changes_.records.push_back(record);
     if (type != kAudienceWidened)
       pending_ticket_ =
-          out_.store(row_name(*record), type == kAdded ? record->bytes : ByteVector());
+          out_.store(row_name(*record), type == kAdded ? record->bytes() : ByteVector());
     const records::RecordSet::Entry* entry = authority_.set().find(record->hash);
     if (!entry) continue;
     affects_trust |=
@@ -299,10 +299,10 @@ void RecordService::send_proof(Instant now, Session& session) {
   std::vector<std::vector<RecordPtr>> frames;
   std::size_t size = kFrameRecordsBytes;
   for (const RecordPtr& record : proof()) {
-    size += record->bytes.size();
+    size += record->size;
     if (size > kFrameRecordsBytes) {
       frames.emplace_back();
-      size = record->bytes.size();
+      size = record->size;
     }
     frames.back().push_back(record);
   }

@@ -140,7 +140,7 @@ class AdministeredNetwork : public NodeTest {
   // Sends a record on all of the machine's sessions, whether or not its own node would accept it.
   void inject(const std::string& from, const records::RecordPtr& record) {
     auto& sessions = const_cast<SessionTable&>(at(from).sessions());
-    const records::message::Message message = records::message::Transfer{{{record->bytes, 0}}};
+    const records::message::Message message = records::message::Transfer{{{record->bytes(), 0}}};
     for (const auto& [handle, session] : sessions.all())
       sessions.send_control(*session, wire::ControlType::kRecords, records::encode(message));
     at(from).replication().publish(now(), record);

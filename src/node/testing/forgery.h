@@ -25,7 +25,7 @@ inline records::RecordPtr tamper(records::Record original, records::Body body) {
   ++original.version;
   const records::RecordPtr other =
       records::sign_record(records::SigningKey(original.signer.bytes()), {}, original, body);
-  ByteVector bytes = other->bytes;
+  ByteVector bytes = other->bytes();
   std::ranges::copy(original.signer.bytes(), bytes.begin());
   std::ranges::copy(original.signature.bytes(), bytes.end() - crypto::kSignatureBytes);
   return records::parse_record(bytes);
@@ -45,7 +45,7 @@ inline ByteVector renumber(const LocalIdentity& node, const Address& address,
 /// The body of a RECORDS message that pushes `list`.
 inline ByteVector transfer(const std::vector<records::RecordPtr>& list) {
   records::message::Transfer out;
-  for (const records::RecordPtr& record : list) out.items.push_back({record->bytes, 0});
+  for (const records::RecordPtr& record : list) out.items.push_back({record->bytes(), 0});
   return records::encode(records::message::Message(out));
 }
 

@@ -107,7 +107,7 @@ TEST(BodyVectors, EveryKindOfRecord) {
   std::set<std::string> kinds;
   for (const records::RecordPtr& record : samples.all) {
     const std::string kind(record->kind_name());
-    if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes);
+    if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes());
     EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
   }
   EXPECT_EQ(kinds.size(), std::variant_size_v<records::Body>);

@@ -113,8 +113,11 @@ SignerType Record::signer_type() const {
 
 std::string_view Record::kind_name() const { return kKindNames[body.index()]; }
 
+ByteVector Record::bytes() const { return encode(*this); }
+
 bool Record::has_valid_signature(const crypto::NetworkPublic& network) const {
-  const ConstBytes unsigned_part = ConstBytes(bytes).first(bytes.size() - crypto::kSignatureBytes);
+  ByteVector unsigned_part = bytes();
+  unsigned_part.resize(size - crypto::kSignatureBytes);
   return crypto::verify(signer, record_signing_input(network, unsigned_part), signature);
 }
 
@@ -122,7 +125,8 @@ RecordPtr parse_record(ConstBytes bytes) {
   auto record = bytes.size() <= kRecordBytesMax ? decode<Record>(bytes) : std::nullopt;
   if (!record || record->time > kSecondsMax || !std::visit(LimitCheck(), record->body))
     return nullptr;
-  record->bytes = to_vector(bytes);
+  if (!equal(record->bytes(), bytes)) return nullptr;
+  record->size = bytes.size();
   record->hash = hash_of(bytes);
   return std::make_shared<const Record>(*std::move(record));
 }
@@ -138,7 +142,7 @@ RecordPtr sign_record(const SigningKey& key, const crypto::NetworkPublic& networ
 
 ByteVector encode_records(std::span<const RecordPtr> list) {
   std::vector<ByteVector> blobs;
-  for (const RecordPtr& record : list) blobs.push_back(record->bytes);
+  for (const RecordPtr& record : list) blobs.push_back(record->bytes());
   return encode(blobs);
 }
 

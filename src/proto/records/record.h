@@ -41,8 +41,11 @@ struct Record : Header {
   Key signer;
   Body body;
   crypto::Signature signature;
-  ByteVector bytes;  // the encoding of the above
-  Hash hash{};       // of `bytes`
+  std::size_t size = 0;  // of bytes()
+  Hash hash{};           // likewise
+
+  // The encoding of the fields. It is not kept, because a hub has two records for each node.
+  ByteVector bytes() const;
 
   template <class T>
   const T* get_if() const {

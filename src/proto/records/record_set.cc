@@ -62,7 +62,7 @@ void RecordSet::add(Entry entry) {
   ++additions_;
   Usage& usage = usage_[entry.account];
   ++usage.count;
-  usage.bytes += record->bytes.size();
+  usage.bytes += record->size;
   invalidate_digests(entry.audience);
   changes_.push_back({Change::Type::kAdded, record});
   entries_.emplace(record->hash, std::move(entry));
@@ -75,7 +75,7 @@ void RecordSet::erase(Hash hash) {
   for (const IndexKey& key : index_keys(entry)) index_.erase(key);
   count_node(entry, -1);
   Usage& usage = usage_[entry.account];
-  usage.bytes -= entry.record->bytes.size();
+  usage.bytes -= entry.record->size;
   if (--usage.count == 0) usage_.erase(entry.account);
   invalidate_digests(entry.audience);
   changes_.push_back({Change::Type::kErased, entry.record});

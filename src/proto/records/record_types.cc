@@ -280,7 +280,7 @@ bool Authority::has_quota(const RecordSet::Entry& entry) const {
   const RecordSet::Usage limit = record.is_administrative()                 ? kAdminQuota
                                  : record.signer_type() == SignerType::kHub ? kHubQuota
                                                                             : kNodesQuota;
-  if (used.count >= limit.count || used.bytes + record.bytes.size() > limit.bytes) return false;
+  if (used.count >= limit.count || used.bytes + record.size > limit.bytes) return false;
   // A hub that replays collected records must not be able to block a revocation.
   if (record.is_administrative() && entry.audience == Audience::kHistory)
     return used.count < limit.count / 8 * 7 && used.bytes < limit.bytes / 8 * 7;

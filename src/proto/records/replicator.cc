@@ -173,8 +173,8 @@ message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& 
        queue.hashes.pop_front()) {
     const RecordSet::Entry* entry = authority_.set().find(queue.hashes.front());
     if (!entry || entry->audience > scope) continue;
-    size += entry->record->bytes.size();
-    out.items.push_back({entry->record->bytes, std::nullopt});
+    size += entry->record->size;
+    out.items.push_back({entry->record->bytes(), std::nullopt});
     if (entry->signed_at && now - *entry->signed_at < acl::kRollbackSecondsMax * 1s)
       out.items.back().age_ms = static_cast<std::uint32_t>((now - *entry->signed_at) / 1ms);
   }

@@ -124,7 +124,8 @@ Result<KeyPair*, Drop> Device::respond(Peer& peer, const Arrival& arrival,
   const bool quarantine = should_quarantine(peer, arrival);
   if (quarantine) {
     reject_quarantined(peer.handle);
-    peer.quarantined = QuarantinedKeyPair{std::move(new_pair), arrival.from, timestamp};
+    peer.quarantined = std::make_unique<QuarantinedKeyPair>(
+        QuarantinedKeyPair{std::move(new_pair), arrival.from, timestamp});
   } else {
     install_as_responder(peer, arrival.now, std::move(new_pair), timestamp);
   }
@@ -352,7 +353,7 @@ bool Device::is_quarantined(ReceiverIndex index) const {
 bool Device::accept_quarantined(Instant now, PeerHandle handle, bool is_new_incarnation) {
   Peer* peer = find(handle);
   if (!peer || !peer->quarantined) return false;
-  QuarantinedKeyPair quarantined = *std::exchange(peer->quarantined, std::nullopt);
+  QuarantinedKeyPair quarantined = std::move(*std::exchange(peer->quarantined, nullptr));
   if (is_new_incarnation) wipe_keys(*peer);
   install_as_responder(*peer, now, std::move(quarantined.pair), quarantined.timestamp);
   confirm(*peer);
@@ -366,7 +367,7 @@ void Device::reject_quarantined(PeerHandle handle) {
   Peer* peer = find(handle);
   if (!peer || !peer->quarantined) return;
   KeyPairs::Retired retired;
-  retired.push_back(std::move(std::exchange(peer->quarantined, std::nullopt)->pair));
+  retired.push_back(std::move(std::exchange(peer->quarantined, nullptr)->pair));
   retire(*peer, retired);
 }
 

@@ -9,7 +9,7 @@ namespace ginnel::wireguard {
 
 void Device::start_attempt(Peer& peer, Instant now) {
   if (peer.attempt) return;
-  peer.attempt = HandshakeAttempt{};
+  peer.attempt = std::make_unique<HandshakeAttempt>();
   // Section 6.1: at most one initiation per REKEY_TIMEOUT. A response that we sent counts, too: its
   // session may be about to be confirmed.
   const auto& last = peer.last_handshake_sent;

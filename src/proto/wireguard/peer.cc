@@ -38,7 +38,7 @@ Nanoseconds Peer::handshake_spacing(const Config& device) const {
 }
 
 Instant Peer::next_initiation(const Config& device, Nanoseconds jitter) const {
-  GINNEL_ASSERT(attempt.has_value());
+  GINNEL_ASSERT(attempt != nullptr);
   GINNEL_ASSERT(last_handshake_sent.has_value());
   if (timing == Timing::kStandard) {
     return *last_handshake_sent + device.rekey_timeout + jitter;

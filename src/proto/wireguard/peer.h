@@ -69,14 +69,14 @@ struct Peer {
   std::shared_ptr<Activity> activity;              // shared with every pair: see KeyPair::Init
   std::optional<ReceiverIndex> last_minute_tried;  // the pair that had its last-minute rekey
 
-  std::optional<HandshakeAttempt> attempt;         // kRetransmit runs while set
+  std::unique_ptr<HandshakeAttempt> attempt;       // kRetransmit runs while set
   std::unique_ptr<PendingInitiation> outstanding;  // set only during an attempt
   std::optional<Instant> last_handshake_sent;      // initiation or response
   std::optional<Instant> last_failure;
 
   Nanoseconds pin_window{};  // see Device::pin_endpoint()
   std::optional<PathId> pin_path;
-  std::optional<QuarantinedKeyPair> quarantined;
+  std::unique_ptr<QuarantinedKeyPair> quarantined;
 
   bool key_confirmed = true;  // false from key rotation until the next handshake
   Timestamp last_accepted_timestamp;
