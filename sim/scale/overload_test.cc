@@ -96,9 +96,15 @@ class Overload : public ::testing::Test {
       expired += before - std::min(before, registered);
     };
     const Instant start = world_.now();
-    EXPECT_TRUE(network_.wait(60s, [&] { return observe(), are_all_registered(); }));
+    EXPECT_TRUE(network_.wait(60s, [&] {
+      observe();
+      return are_all_registered();
+    }));
     RecordProperty("recovery_ms", static_cast<int>((world_.now() - start) / 1ms));
-    network_.wait(12s, [&] { return observe(), false; });
+    network_.wait(12s, [&] {
+      observe();
+      return false;
+    });
     EXPECT_EQ(without_role / 1ms, 0);
     EXPECT_EQ(master_term(), term_);
     EXPECT_EQ(lost_locks_, 0u);

@@ -45,10 +45,8 @@ bool is_policy_row(std::string_view name);
 
 // What a node stores about each other node has a row of its own, so that a change writes only that.
 inline constexpr std::string_view kDirectoryRowPrefix = "directory/";
-inline constexpr const char* kPinRowPrefix = "pin/";
 inline constexpr const char* kSightingRowPrefix = "sighting/";
 inline constexpr const char* kRegistrationRowPrefix = "registration/";
-inline constexpr const char* kHandshakeRowPrefix = "handshakes";  // see HandshakeHistory
 
 struct PersistentState {
   static PersistentState from_records(StoredRecords rows);

@@ -1,6 +1,7 @@
 #include "node/identity/handshake_history.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/reader.h"
 #include "base/writer.h"
@@ -23,7 +24,7 @@ std::string journal_row_name(std::size_t index) {
 
 }  // namespace
 
-HandshakeHistory::HandshakeHistory(const StoredRecords& rows) {
+HandshakeHistory::HandshakeHistory(const Rows& rows) {
   for (const auto& [name, bytes] : rows) {
     (void)read(bytes);
     if (name != kHandshakeRowPrefix) journal_.push_back(name);
@@ -51,7 +52,7 @@ ByteVector HandshakeHistory::write(const std::vector<crypto::SessionPublic>& key
   return out;
 }
 
-StoredRecords HandshakeHistory::take_unsaved() {
+HandshakeHistory::Rows HandshakeHistory::take_unsaved() {
   std::vector<crypto::SessionPublic> keys(unsaved_.begin(), unsaved_.end());
   unsaved_.clear();
   if (const std::size_t cost = keys.size() + kRowOverheadEntries; cost <= journal_capacity_) {
@@ -62,7 +63,7 @@ StoredRecords HandshakeHistory::take_unsaved() {
   keys.clear();
   for (const auto& [key, timestamp] : max_accepted_) keys.push_back(key);
   journal_capacity_ = keys.size();
-  StoredRecords out{{kHandshakeRowPrefix, write(keys)}};
+  Rows out{{kHandshakeRowPrefix, write(keys)}};
   for (const std::string& name : std::exchange(journal_, {})) out[name] = {};
   return out;
 }

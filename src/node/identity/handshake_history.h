@@ -8,30 +8,34 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/instant.h"
 #include "crypto/keys.h"
-#include "node/common/persistent_state.h"
 #include "proto/wireguard/timestamp.h"
 
 namespace ginnel::node {
 
 // When full, evicts the oldest timestamp, whose session is the least likely to still exist.
 inline constexpr std::size_t kHandshakeHistoryMax = 65'536;
+// The name of the snapshot's row, with which those of the journal start.
+inline constexpr const char* kHandshakeRowPrefix = "handshakes";
 
 class HandshakeHistory {
  public:
+  using Rows = std::map<std::string, ByteVector>;  // by name
   static constexpr Nanoseconds kStoreInterval = 10s;
 
   HandshakeHistory() = default;
-  explicit HandshakeHistory(const StoredRecords& rows);
+  explicit HandshakeHistory(const Rows& rows);
 
   // Applies a snapshot or a row of the journal. Format: version u8, last timestamp sent 12, then
   // per peer: session key 32, highest timestamp 12 (zero to forget). Returns false if malformed.
   bool read(ConstBytes row);
   // Returns the rows to store, and to delete if they are empty.
-  StoredRecords take_unsaved();
+  Rows take_unsaved();
 
   const wireguard::Timestamp& last_sent() const { return last_sent_; }
   // Returns zero for an unknown key.

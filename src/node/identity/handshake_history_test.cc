@@ -76,7 +76,7 @@ double run_history(std::uint32_t peers) {
   Rng rng = Rng::from_seed(1);
   HandshakeHistory history;
   for (std::uint32_t i = 0; i < peers; ++i) history.record_accepted(kNow, key_of(i), at(1));
-  StoredRecords disk = history.take_unsaved();
+  HandshakeHistory::Rows disk = history.take_unsaved();
   double written = 0;
   for (int step = 1; step <= kWrites; ++step) {
     const auto key = key_of(static_cast<std::uint32_t>(rng.below(peers)));

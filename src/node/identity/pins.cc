@@ -81,8 +81,8 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
-StoredRecords Pins::take_unsaved() {
-  StoredRecords out;
+Pins::Rows Pins::take_unsaved() {
+  Rows out;
   for (const Id& id : std::exchange(unsaved_, {})) {
     const Entry* entry = find(id);
     out[kPinRowPrefix + id.text()] =
@@ -91,7 +91,7 @@ StoredRecords Pins::take_unsaved() {
   return out;
 }
 
-void Pins::load(const StoredRecords& rows) {
+void Pins::load(const Rows& rows) {
   const auto is_pinned = [&](const Address& address) { return addresses_.contains(address); };
   for (const auto& [name, bytes] : rows) {
     auto entry = records::decode<Entry>(bytes);

@@ -3,7 +3,6 @@
 // claims are rejected; pins are never evicted.
 #pragma once
 #include "base/per_peer_quota.h"
-#include "node/common/persistent_state.h"
 #include "node/identity/peer_record.h"
 #include "proto/records/authority.h"
 
@@ -11,6 +10,8 @@ namespace ginnel::node {
 
 inline constexpr std::size_t kPinnedNodesMax = 65'536;
 inline constexpr std::size_t kPinnedNodesPerInvitation = kPinnedNodesMax / 4;
+// Followed by the Id.
+inline constexpr const char* kPinRowPrefix = "pin/";
 
 // A name or address that one node holds and another one claims.
 struct PinConflict {
@@ -27,6 +28,7 @@ enum class PinDrop : std::uint8_t {
 
 class Pins {
  public:
+  using Rows = std::map<std::string, ByteVector>;  // by name
   struct Entry {
     records::Provenance provenance;
     std::string name, enrolled_name;
@@ -63,9 +65,9 @@ class Pins {
   std::size_t size() const { return names_.size() + addresses_.size(); }
 
   // Returns the rows that have changed since the last call. That of a released pin is empty.
-  StoredRecords take_unsaved();
+  Rows take_unsaved();
   // Ignores corrupt rows. Of two conflicting ones, which a restore can leave, the first stays.
-  void load(const StoredRecords& rows);
+  void load(const Rows& rows);
 
  private:
   void put(Entry entry);

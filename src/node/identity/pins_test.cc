@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/common/persistent_state.h"
+
 namespace ginnel::node {
 namespace {
 
