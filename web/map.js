@@ -75,9 +75,10 @@ function focusLayer(scene, node) {
   ];
 }
 
-function caption({ nodes, links, isDense }, map) {
+function caption({ nodes, links, isDense, status }, map) {
   if (map?.error) return `showing local links only: ${map.error.text}`;
   const size = `${pluralize(nodes.length, "node")}, ${map?.has_more ? "first " : ""}${pluralize(links.length, "link")}`;
+  if (status.omitted) return `${size} · only hubs and the busiest peers; search for others`;
   return `${size} · hover over a node for ${isDense ? "all its links" : "link stats"}`;
 }
 

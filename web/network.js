@@ -74,7 +74,8 @@ function buildMachines(known, { status, nodes, members, clockOffset }) {
   }
   return [...all.values()].map((node) => {
     const { state, tags, version, until, ephemeral, last_seen, health, owner } = entries.get(node.key) ?? {};
-    const offlineState = state && state !== "online" ? state : "offline";
+    // Only a hub knows the state of a node that is not among the peers.
+    const offlineState = state && (state !== "online" || !node.path) ? state : "offline";
     return {
       ...node,
       state: node.state === "down" ? offlineState : node.state,
@@ -94,6 +95,17 @@ function buildMachines(known, { status, nodes, members, clockOffset }) {
   }).sort((a, b) => (b.reachable || b.state === "online") - (a.reachable || a.state === "online") || byName(a.name, b.name));
 }
 
+// The rows of `state.table`. Their peers are added to those in `status`, which are more recent.
+function buildPage(self, listed, state) {
+  const { nodes, peers: entries, omitted, offset, error } = state.table;
+  const keys = new Set(nodes.map(({ id, name }) => id ?? name));
+  const peers = [...new Map([...entries.map((entry) => buildPeer(entry, state)), ...listed]
+    .map((peer) => [peer.key, peer])).values()];
+  const known = [self, ...peers].filter(({ key }) => keys.has(key));
+  const machines = buildMachines(known, { ...state, nodes: state.table, members: state.table });
+  return { machines, peers, offset, error, total: nodes.length + (omitted?.count ?? 0), omitted };
+}
+
 export function buildNetwork(state, filter) {
   const { status, map } = state;
   const terms = filter.toLowerCase().split(/\s+/).filter(Boolean);
@@ -104,12 +116,16 @@ export function buildNetwork(state, filter) {
   const peers = status.peers.map((entry) => buildPeer(entry, state)).sort(compare);
   const all = buildMachines([self, ...peers], state);
   const unhealthy = all.filter(({ key, health }) => key !== self.key && health?.length);
-  const machines = all.filter((machine) => matches(machine.name, ...machine.addresses,
+  const unhealthyCount = unhealthy.length + (state.nodes?.omitted?.unhealthy ?? 0);
+  const page = state.table && buildPage(self, peers, state);
+  const machines = page?.machines ?? all.filter((machine) => matches(machine.name, ...machine.addresses,
     machine.state, machine.path?.kind, ...machine.tags, ...machine.routes, machine.version,
-    ...machine.memberTags, machine.owner, ...(machine.health ?? []).map(({ code }) => code)));
+    ...machine.memberTags, machine.owner, ...(machine.health ?? []).map(({ code }) => `${code} unhealthy`)));
   const matching = new Set(machines.map(({ key }) => key));
-  const isShown = (peer) => peer.state !== "down" && matching.has(peer.key);
-  const nodes = [self, ...peers.filter((peer) => peer.role === "hub" || isShown(peer))];
+  const isShown = (peer) => peer.state !== "down" && (!terms.length || matching.has(peer.key));
+  const detailed = page?.peers ?? peers;
+  const nodes = [self, ...(terms.length ? detailed : peers).filter((peer) => peer.role === "hub" || isShown(peer))];
   const links = buildLinks(self, nodes, map?.links ?? []);
-  return { status, self, peers, unhealthy, machines, nodes, links, matches };
+  const histories = Object.values(state.rates?.peers ?? {});
+  return { status, self, peers, detailed, unhealthy, unhealthyCount, machines, page, nodes, links, histories, matches };
 }

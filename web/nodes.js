@@ -3,6 +3,7 @@ import { byId, h, patch } from "./dom.js";
 import { byName, grade } from "./network.js";
 import { chart, colored, nameCell, ratePair, small, stateBadge, tag } from "./components.js";
 import { DASH, duration, pathText, percent, reasonText, rttText } from "./format.js";
+import { PAGE_ROWS } from "./paging.js";
 import { descendingBy, nodeTable } from "./table.js";
 
 const EXPIRY_WARNING_SECONDS = 14 * 86400;
@@ -60,12 +61,23 @@ const COLUMNS = [
   textColumn("Expires", ({ until }) => until, expiryCell),
 ];
 
+function pager({ offset, total, machines }, turnTo) {
+  const button = (text, to) => h("button",
+    { class: "pill", "aria-disabled": to < 0 || to >= total ? "true" : null, onclick: () => to >= 0 && to < total && turnTo(to) }, text);
+  return (offset > 0 || total > PAGE_ROWS) && h("nav", { class: "pager", "aria-label": "Pages" },
+    button("Previous", offset - PAGE_ROWS),
+    h("p", {}, `${offset + 1}–${offset + machines.length} of ${total}`, small("by name; columns sort this page")),
+    button("Next", offset + PAGE_ROWS));
+}
+
 export function nodesView(actions) {
   const table = nodeTable(COLUMNS, actions);
-  return ({ machines, self, peers }) => {
-    patch(byId("nodes-note"), `${machines.filter(({ state }) => state === "online").length} of ${machines.length} online`,
-      self.role !== "hub" && " · a hub's web UI has every node's health and version");
-    patch(byId("nodes"), table(machines, "No matching nodes."),
+  return ({ machines, self, peers, page }) => {
+    const online = machines.filter(({ state }) => state === "online").length + (page?.omitted?.states.online ?? 0);
+    patch(byId("nodes-note"), `${online} of ${page?.total ?? machines.length} online`,
+      self.role !== "hub" && " · hubs and admins' nodes have every node's health and version");
+    patch(byId("nodes"), table(machines, page?.error?.text ?? "No matching nodes.", Boolean(page)),
+      page && pager(page, actions.turnTo),
       !peers.length && h("p", { class: "empty" }, "To add a node, run “ginnel invite” on a node with an admin key."));
   };
 }

@@ -9,13 +9,15 @@ import { matrixView } from "./matrix.js";
 import { buildNetwork } from "./network.js";
 import { nodesView } from "./nodes.js";
 import { renderOverview } from "./overview.js";
+import { pagedTable } from "./paging.js";
 import { peerDetailsView } from "./peer_details.js";
 
 const state = { events: [], clockOffset: 0, disconnectedAt: null };
 const filter = byId("filter");
 const peerDetails = peerDetailsView();
+const pages = pagedTable(state, redraw);
 const views = [mapView, matrixView, nodesView]
-  .map((view) => view({ redraw, openDetails: peerDetails.open }));
+  .map((view) => view({ redraw, openDetails: peerDetails.open, turnTo: pages.turnTo }));
 let frame = 0;
 
 // Coalesces updates into one render per animation frame.
@@ -32,6 +34,7 @@ function draw() {
   document.body.classList.toggle("stale", Boolean(error));
   patch(byId("live"), error ?? "live");
   if (state.status?.self) {
+    pages.setFilter(filter.value);
     const network = buildNetwork(state, filter.value);
     for (const render of views) render(network, state.map);
     renderOverview(network);

@@ -107,7 +107,7 @@ export function peerDetailsView() {
       poll();
     },
     render(network) {
-      peers = network.peers;
+      peers = network.detailed;
       if (!dialog.open) return;
       peer = peers.find((candidate) => candidate.key === peer.key) ?? { ...peer, state: "down" };
       draw();

@@ -30,10 +30,10 @@ export function nodeTable(columns, { redraw, openDetails }) {
   const row = (node) => h("tr", { "data-key": node.key, onclick: () => openDetails(node.key) },
     columns.map((column) => h("td", { class: classOf(column), "data-title": column.title }, column.cell(node))));
 
-  return (nodes, emptyText) => !nodes.length ? h("p", { class: "empty" }, emptyText) : [
+  return (nodes, emptyText, isPage) => !nodes.length ? h("p", { class: "empty" }, emptyText) : [
     h("table", {}, h("thead", {}, h("tr", {}, columns.map(heading))),
-      h("tbody", {}, [...nodes].sort(sortColumn.compare).slice(0, rowsMax).map(row))),
-    nodes.length > rowsMax &&
+      h("tbody", {}, [...nodes].sort(sortColumn.compare).slice(0, isPage ? Infinity : rowsMax).map(row))),
+    !isPage && nodes.length > rowsMax &&
       h("button", { class: "pill more", onclick: showMore }, `Show more (${rowsMax} of ${nodes.length})`),
   ];
 }

@@ -19,7 +19,7 @@ bool has_rules(const node::Node& core, Instant) {
 }
 
 bool is_online(const node::Node& core, Instant now) {
-  for (const node::HubStatus& hub : core.status().snapshot(now).hubs) {
+  for (const node::HubStatus& hub : core.status().hubs()) {
     if (hub.state == PeerState::kOnline) return has_rules(core, now);
   }
   return false;
@@ -79,9 +79,8 @@ std::vector<PeerInfo> NodeImpl::peers() {
 
 std::vector<HubInfo> NodeImpl::hubs() {
   std::vector<HubInfo> out;
-  driver().with_core([&](node::Node& core, Instant now) {
-    for (const node::HubStatus& hub : core.status().snapshot(now).hubs)
-      out.push_back(hub_info(hub));
+  driver().with_core([&](node::Node& core, Instant) {
+    for (const node::HubStatus& hub : core.status().hubs()) out.push_back(hub_info(hub));
   });
   return out;
 }

@@ -48,7 +48,7 @@ local_api::HttpRequest wait_query(const doc::WaitRequest& request) {
 
 bool wait_for_first_hub(const Context& context, const Arguments& arguments) {
   constexpr double kStartupSeconds = 10;
-  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status || status->self.role == "hub") return false;
   if (status->hubs.empty() || status->has_online_hub()) return false;
   const std::chrono::duration<double> remaining(kStartupSeconds -

@@ -36,7 +36,8 @@ std::string network_at(const fs::path& socket) {
   auto client = local_api::Client::connect(socket);
   if (!client) return "";
   client->set_timeout(500ms);
-  const auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status"}));
+  const auto status =
+      doc::decode_response<doc::Status>(client->call({"GET", "/v1/status?limit=0"}));
   return status ? status->network : "";
 }
 
@@ -78,7 +79,7 @@ Error suggest_other_network(Error error, const Context& context, const Arguments
 Result<void, Error> check_domain(const Context& context, const Arguments& arguments,
                                  const std::string& peer) {
   if (!PeerSpec::parse(peer, "").has_foreign_domain()) return {};
-  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status) return Fail(status.error());
   const std::string& network = status->network;
   if (PeerSpec::parse(peer, network).has_foreign_domain())

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "cli/humanize.h"
+#include "cli/paging.h"
 #include "cli/table.h"
 
 namespace ginnel::cli {
@@ -227,7 +228,8 @@ std::string render_status(const doc::Status& status, const Style& style) {
   for (const doc::Hub& hub : status.hubs) out += move_line(hub);
   Table table = peer_table();
   for (const doc::Peer& peer : status.peers) add_peer(table, peer, style);
-  return out + table.text() + render_health(status.health, style);
+  return out + table.text() + page_footer(status.peers.size(), status.omitted) +
+         render_health(status.health, style);
 }
 
 std::string render_peer(const doc::Peer& peer, const Style& style) {
@@ -243,7 +245,7 @@ std::string render_peers(const doc::Peers& peers, const Style& style) {
                state_text(peer_state_name(peer.state), style), path_text(peer.path),
                rtt_text(peer.path.rtt), time_since(peer.last_seen, style)});
   }
-  return table.text();
+  return table.text() + page_footer(peers.peers.size(), peers.omitted);
 }
 
 namespace {

@@ -1,6 +1,7 @@
 #include "cli/render_nodes.h"
 
 #include "base/rfc3339.h"
+#include "cli/paging.h"
 #include "cli/table.h"
 
 namespace ginnel::cli {
@@ -61,7 +62,7 @@ std::string render_nodes(const doc::Nodes& list, const Style& style) {
                or_dash(render_tags(node.tags))});
   }
   add_tenure_columns(table, list.nodes);
-  return table.text() + problems;
+  return table.text() + page_footer(list.nodes.size(), list.omitted) + problems;
 }
 
 std::string render_invites(const doc::Invites& list) {

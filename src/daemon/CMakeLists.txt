@@ -5,7 +5,7 @@ ginnel_module(daemon COLD
     node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc api/policy_api.cc api/api_router.cc
-    api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
+    api/lock_api.cc api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
     api/api_table.cc api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc accept_rules.cc

@@ -251,9 +251,8 @@ void Daemon::update_gateway() {
 }
 
 bool Daemon::is_userspace_peer(const Id& peer) const {
-  return std::ranges::any_of(node().cluster().members(), [&](const MemberInfo& member) {
-    return member.id == peer && StatusTag::value_of(member, kTunTag) == kNoTunValue;
-  });
+  const auto member = node().cluster().member(peer);
+  return member && StatusTag::value_of(*member, kTunTag) == kNoTunValue;
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -329,7 +328,7 @@ void Daemon::update_tun_addresses() {
 
 void Daemon::sample_traffic() {
   const Instant now = io::now();
-  const auto peers = node().status().activity(now);
+  const auto peers = node().status().activity(now, rates_.select_peers(now, node().directory()));
   rates_.sample(now, peers);
   // The node emits no event when a peer times out, so poll for it.
   for (const node::PeerActivity& peer : peers) {
@@ -342,7 +341,8 @@ void Daemon::sample_traffic() {
   if (now >= next_health_report_) {
     sample_drops();
     if (has_dns_server()) overlay_dns_.check_split_resolvers();
-    next_health_report_ = report_health(engine_, status_info());
+    next_health_report_ = now + kHealthInterval;
+    report_health(engine_, status_info(RegistryChecks::kReportDelay));
   }
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
@@ -510,8 +510,9 @@ std::vector<Address> Daemon::tun_addresses() const {
   return tun_->reachable(node().self().addresses);
 }
 
-DaemonInfo Daemon::status_info() const {
-  DaemonInfo out = engine_info(engine_, started_, warnings_, rates_);
+DaemonInfo Daemon::status_info(Nanoseconds delay) const {
+  registry_checks_.update(node(), delay);
+  DaemonInfo out = engine_info(engine_, started_, warnings_, registry_checks_, rates_);
   out.tun = tun_ && !tun_error_;
   out.userspace = is_userspace();
   out.tun_error = tun_error_;

@@ -26,6 +26,7 @@
 #include "runtime/status/disk_tag.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/recent_warnings.h"
+#include "runtime/status/responses.h"
 #include "runtime/status/traffic_rates.h"
 
 namespace ginnel::daemon {
@@ -55,7 +56,8 @@ class Daemon {
   const node::Node& node() const { return engine_.node(); }
   io::EventLoop& loop() { return engine_.loop(); }
   admin::AdminApi& admin() { return *admin_; }
-  DaemonInfo status_info() const;
+  // The checks of the whole registry may ignore the changes of the last `delay`.
+  DaemonInfo status_info(Nanoseconds delay = 0s) const;
   // Reads the drop counters of all filters and limits.
   const DropLog& sample_drops();
   // Overlay addresses reachable from this host. Empty without a TUN device.
@@ -135,6 +137,7 @@ class Daemon {
   RouteCoverage route_coverage_;
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
+  mutable RegistryChecks registry_checks_;
   DiskFullTag disk_tag_;
   StatusTag tun_tag_;
   TrafficRates rates_;

@@ -21,8 +21,8 @@ class NodeEvents {
   using Documents = std::vector<Document>;
   using Time = std::chrono::system_clock::time_point;
 
-  // Larger than a hub's peer limit. Peers beyond it are not tracked and may be reported repeatedly.
-  static constexpr std::size_t kPeersMax = 10'000;
+  // As many as a node can know. Peers beyond it are not tracked and may be reported repeatedly.
+  static constexpr std::size_t kPeersMax = 65'536;
 
   // Returns true if update_peer() would report this state.
   bool is_state_change(const Id& peer, PeerState state) const;

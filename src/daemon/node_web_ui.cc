@@ -3,12 +3,16 @@
 #include <spdlog/spdlog.h>
 
 #include "base/rfc3339.h"
+#include "daemon/api/node_selection.h"
 #include "daemon/web_ui/metrics.h"
 #include "daemon/web_ui/tap.h"
 #include "io/clock.h"
 #include "io/entropy.h"
+#include "runtime/admin/calls.h"
+#include "runtime/doc/cluster.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/health.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -30,7 +34,7 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
   if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
-    const auto health = reported_health(node, record.id);
+    const auto health = reported_health(node.sightings().find(io::now(), record.id));
     if (!node.is_hub() || !health) return;
     web_ui::ProblemCounts& counts = out.health[record.is_ephemeral ? "(ephemeral)" : record.name];
     for (const doc::ReportedProblem& problem : *health) ++counts[{problem.code, problem.severity}];
@@ -43,23 +47,41 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
 std::string web_ui_url(const Endpoint& endpoint) { return "http://" + endpoint.text(); }
 
-// Extends the response to /v1/nodes, which is an error on most peers, with the tags and expiry of
-// the nodes that are known only by their certificates.
-std::string with_known_nodes(const std::string& registry, node::Node& node) {
-  nlohmann::json rows = child(nlohmann::json::parse(registry, nullptr, false), "nodes");
-  std::set<std::string> listed;
-  for (const nlohmann::json& row : rows) listed.insert(string_at(row, "id"));
-  const auto add = [&](const node::PeerRecord& record) {
-    if (listed.contains(record.id.text())) return;
-    auto tags = nlohmann::json::object();
-    for (const auto& [key, value] : record.tags) tags[key] = value;
-    rows.push_back({{"id", record.id.text()},
-                    {"tags", std::move(tags)},
-                    {"until", rfc3339(record.not_after)}});
+// What a node without the registry knows from certificates.
+std::vector<doc::NodeRow> known_nodes(const node::Node& node) {
+  std::vector<doc::NodeRow> out;
+  const auto add = [&](const node::PeerRecord& record, bool is_online) {
+    out.push_back({.id = record.id.text(),
+                   .name = record.name,
+                   .address = record.addresses.front().text(),
+                   .state = is_online ? "online" : "offline",
+                   .role = record.id.is_hub() ? "hub" : "peer",
+                   .tags = admin::tag_map(record.tags),
+                   .until = rfc3339(record.not_after)});
   };
-  add(node.self());
-  for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
-  return dump({{"v", 1}, {"nodes", std::move(rows)}});
+  add(node.self(), true);
+  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) {
+    if (const node::Peer* known = node.directory().find(peer.id))
+      add(known->record, peer.state == PeerState::kOnline);
+  }
+  return out;
+}
+
+// Adds the paths and member tags of the listed nodes, which the feed may have omitted.
+std::string table_document(const node::Node& node, const TrafficRates& rates,
+                           const doc::Nodes& list) {
+  std::vector<PeerInfo> peers;
+  std::vector<doc::Member> members;
+  for (const doc::NodeRow& row : list.nodes) {
+    const Id id = Id::parse(row.id).value_or(Id());
+    if (auto peer = node.status().peer_info(io::now(), id)) peers.push_back(*std::move(peer));
+    if (const auto member = node.cluster().member(id))
+      members.push_back({.name = member->name, .tags = {member->tags.begin(), member->tags.end()}});
+  }
+  return doc::encode(doc::Object{{"nodes", list.nodes},
+                                 {"omitted", list.omitted},
+                                 {"peers", peer_rows(std::move(peers), rates).peers},
+                                 {"members", members}});
 }
 
 }  // namespace
@@ -71,7 +93,8 @@ NodeWebUi::NodeWebUi(runtime::Engine& engine, ControlSocket& control, const Traf
       rates_(rates),
       drops_(std::move(drops)),
       retry_alarm_(engine.loop().add_alarm([this] { listen(); })),
-      server_(engine.loop(), std::bind_front(&NodeWebUi::handle_request, this)) {
+      server_(engine.loop(), std::bind_front(&NodeWebUi::handle_request, this),
+              [&engine] { return engine.node().directory().peers().size(); }) {
   configure();
 }
 
@@ -151,16 +174,37 @@ void NodeWebUi::describe(DaemonInfo& info) const {
 
 void NodeWebUi::handle_request(const local_api::Request& request,
                                const local_api::Responder& responder) {
-  if (request.target == "/v1/rates") return responder.ok(rates_.history().document(io::now()));
-  if (request.target == "/v1/silent") return responder.ok(probe_liveness());
-  if (request.target == "/v1/nodes")
-    return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
-  if (web_ui::is_admin_path(request.target))  // AccessPolicy has checked the token
+  const std::string_view path = local_api::path_of(request.target);
+  if (path == "/v1/rates") return responder.ok(rates_.history().document(io::now()));
+  if (path == "/v1/silent") return responder.ok(probe_liveness());
+  if (path == "/v1/nodes") return list_nodes(request.target, responder);
+  if (path == "/v1/table") return serve_table(request.target, responder);
+  if (web_ui::is_admin_path(path))  // AccessPolicy has checked the token
     return control_.handle_request(request, responder, ApiRole::kAdmin);
-  if (request.target != "/metrics") return control_.handle_request(request, responder);
-  responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
-                                         fetch_document("/v1/members"),
+  if (path != "/metrics") return control_.handle_request(request, responder);
+  const std::string page = "?sort=traffic&limit=" + std::to_string(local_api::kPageRows);
+  responder.metrics(web_ui::metrics_text(fetch_document("/v1/status" + page),
+                                         fetch_document("/v1/members?limit=0"),
                                          collect_counters(engine_, drops_())));
+}
+
+void NodeWebUi::list_nodes(const std::string& target, const local_api::Responder& responder) {
+  const node::Node& node = engine_.node();
+  if (admin::check_history(node, "")) return control_.handle_request({"GET", target}, responder);
+  const auto list = select_nodes(known_nodes(node), target);
+  if (!list) return responder.fail(list.error());
+  responder.ok(doc::encode(*list));
+}
+
+// One page of the node table in a large network. The query is that of /v1/nodes.
+void NodeWebUi::serve_table(const std::string& target, const local_api::Responder& responder) {
+  const auto respond = [this, responder](const std::string& text) {
+    const auto list = doc::decode<doc::Nodes>(text);
+    if (!list || !list->hidden) return responder.respond(503, text);  // an error document
+    responder.ok(table_document(engine_.node(), rates_, *list));
+  };
+  const std::string query = target.substr(local_api::path_of(target).size());
+  list_nodes("/v1/nodes" + query, web_ui::tap(respond));
 }
 
 // Only for endpoints that respond synchronously.
@@ -171,12 +215,23 @@ std::string NodeWebUi::fetch_document(const std::string& path) {
   return std::move(*out);
 }
 
+// In a large network, only the hubs and the peers with traffic.
+std::vector<PeerInfo> NodeWebUi::probe_candidates() const {
+  const node::Node& node = engine_.node();
+  if (node.directory().peers().size() <= local_api::kPageRows)
+    return node.status().snapshot(io::now()).peers;
+  std::set<Id> ids = rates_.busy_peers();
+  for (const node::HubStatus& hub : node.status().hubs()) ids.insert(hub.id);
+  std::vector<PeerInfo> out;
+  for (const Id& id : ids) out.push_back(lookup_peer(node, id));
+  return out;
+}
+
 // Runs one probe round and returns the unresponsive peers. Used only by the feed.
 std::string NodeWebUi::probe_liveness() {
   const Instant now = io::now();
   node::Node& node = engine_.node();
-  if (liveness_probe_.needs_selection(now))
-    liveness_probe_.select_targets(now, node.status().snapshot(now).peers);
+  if (liveness_probe_.needs_selection(now)) liveness_probe_.select_targets(now, probe_candidates());
   const auto round =
       liveness_probe_.round([&](const Id& id) { return node.status().peer_info(now, id); });
   for (const Id& id : round.to_ping) (void)node.pings().send(now, id.text(), kLivenessPingId, 0, 0);

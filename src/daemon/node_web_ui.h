@@ -30,7 +30,10 @@ class NodeWebUi {
   void listen_on_free_port();
   Result<void, Error> listen_at(const Endpoint& endpoint);
   void handle_request(const local_api::Request& request, const local_api::Responder& responder);
+  void list_nodes(const std::string& target, const local_api::Responder& responder);
+  void serve_table(const std::string& target, const local_api::Responder& responder);
   std::string fetch_document(const std::string& path);
+  std::vector<PeerInfo> probe_candidates() const;
   std::string probe_liveness();
 
   runtime::Engine& engine_;

@@ -21,7 +21,7 @@ ginnel_module(node_admin COLD
 ginnel_module(node_routing
   SOURCES acl/acl_enforcer.cc acl/network_rules.cc forwarding/connector.cc
     forwarding/forwarding_table.cc routes/route_manager.cc routes/route_policy.cc
-    routes/router_monitor.cc status/link_map.cc
+    routes/router_monitor.cc status/link_map.cc status/sighting_service.cc
     status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
     tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc wg_clients/wg_client_manager.cc
   DEPS ginnel_node_hubs ginnel_node_messaging)
@@ -119,7 +119,8 @@ ginnel_test(node_test
     session_state/peer_timeout_test.cc session_state/session_table_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc
   DEPS ${fixtures})
-ginnel_test(node_health_test SOURCES health/health_reports_test.cc DEPS ${fixtures})
+ginnel_test(node_health_test SOURCES health/health_reports_test.cc status/sighting_service_test.cc
+  DEPS ${fixtures})
 ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_demand_test.cc
   directory/subscribers_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})

@@ -41,6 +41,7 @@
 #include "node/session/packet_builder.h"
 #include "node/session/session_manager.h"
 #include "node/status/link_map.h"
+#include "node/status/sighting_service.h"
 #include "node/status/status_view.h"
 #include "node/uplinks/uplink_manager.h"
 
@@ -110,6 +111,8 @@ class Node final : ChangeObserver,
   HealthReports& health() { return health_; }
   const HealthReports& health() const { return health_; }
   LinkMap& link_map() { return link_map_; }
+  SightingService& sightings() { return sightings_; }
+  const SightingService& sightings() const { return sightings_; }
   LinkRepairManager& link_repair() { return link_repair_; }
   RelayServer& relay_server() { return relay_server_; }
   const RelayServer& relay_server() const { return relay_server_; }
@@ -315,6 +318,7 @@ class Node final : ChangeObserver,
   AclEnforcer access_;
   StatusView status_;
   LinkMap link_map_;
+  SightingService sightings_;
   PeerResolver resolver_;
   SessionManager session_manager_;
   PacketBuilder packets_;

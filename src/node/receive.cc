@@ -432,6 +432,8 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kHealth: return health_.handle_report(session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_response(session, body);
+    case ControlType::kSightingsRequest: return sightings_.handle_request(now, session, body);
+    case ControlType::kSightings: return sightings_.handle_response(now, session, body);
     case ControlType::kResyncRequest: return enrollment_.handle_resync_request(now, session, body);
     case ControlType::kResyncResponse:
       return enrollment_.handle_resync_response(now, session, body);

@@ -7,12 +7,14 @@ endif()
 # Runtime support shared by embedded nodes and the daemon.
 ginnel_module(runtime COLD
   SOURCES config_file.cc host_name.cc keys.cc redeem.cc startup_state.cc ${linux_sources}
-    local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc setup/init.cc
+    local_api/error_document.cc local_api/http_client.cc local_api/page.cc
+    local_api/percent_encoding.cc setup/init.cc
     setup/join.cc setup/join_attempt.cc setup/node_directory.cc
   DEPS ginnel_doc ginnel_http ginnel_runtime_engine
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc
+    local_api/page_test.cc
     engine/search_sockets_test.cc portmap/lan_test.cc store/identity_store_test.cc ${linux_tests}
   TEST_DEPS ginnel_io_testing)
 

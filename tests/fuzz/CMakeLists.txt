@@ -42,6 +42,8 @@ ginnel_fuzz(gossip_datagrams DEPS ginnel::base)
 target_sources(gossip_datagrams_fuzz PRIVATE
   ${PROJECT_SOURCE_DIR}/src/runtime/gossip/datagram_framing.cc)
 ginnel_fuzz(http_parser DEPS ginnel::base ginnel::http)
+target_sources(http_parser_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/runtime/local_api/page.cc
+  ${PROJECT_SOURCE_DIR}/src/runtime/local_api/percent_encoding.cc)
 ginnel_fuzz(channels DEPS ginnel::channels)
 ginnel_fuzz(kcp_input DEPS ginnel::kcp)
 ginnel_fuzz(link_trace DEPS ginnel::base)

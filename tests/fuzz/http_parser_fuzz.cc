@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "proto/http/parser.h"
+#include "runtime/local_api/page.h"
 
 namespace {
 
@@ -37,6 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& head : {parse_request_head(text), parse_response_head(text)}) {
     if (head) GINNEL_ASSERT(head->field("Host").value_or("").find('\n') == text.npos);
   }
+  (void)ginnel::local_api::Page::parse("/v1/peers?" + std::string(text));
   GINNEL_ASSERT(parse_responses(text, size) == parse_responses(text, 1 + size % 3));
   return 0;
 }

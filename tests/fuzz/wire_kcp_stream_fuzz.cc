@@ -42,6 +42,8 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
     case ControlType::kHealth: return check(parse_health(body), body);
+    case ControlType::kSightingsRequest: return check(parse_sightings_request(body), body);
+    case ControlType::kSightings: return check(parse_sightings(body), body);
     case ControlType::kLinks: return check(parse_links(body), body);
     case ControlType::kLockRequest: return check(parse_lock_request(body), body);
     case ControlType::kLockResponse: return check(parse_lock_response(body), body);

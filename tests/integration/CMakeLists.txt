@@ -30,6 +30,10 @@ add_executable(page_crowd programs/crowd.cc)
 target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon ginnel_crypto_memo)
 ginnel_compile_as(node_test page_crowd)
 
+add_executable(page_large programs/large_ui.cc)
+target_link_libraries(page_large PRIVATE ginnel_daemon)
+ginnel_compile_as(cold page_large)
+
 # Each test_NAME.py becomes the CTest entry integration_NAME.
 file(GLOB modules CONFIGURE_DEPENDS test_*.py)
 list(TRANSFORM modules REPLACE ".*/test_(.*)[.]py" "\\1")

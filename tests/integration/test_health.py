@@ -220,3 +220,23 @@ def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
     client.stop()
     client.up()
     wait_for("a restart keeps the warning", lambda: "traffic leaves directly" in str(client.status()["health"]))
+
+
+def test_admins_node_lists_health_and_listings_page(ginnel, exit_stack):
+    world = exit_stack.enter_context(World(["open"] * 2))
+    mesh = exit_stack.enter_context(Mesh(ginnel, world))
+    hub, (admin, other) = mesh.hubs[0], mesh.peers
+    admin.cli("admin", "add", "--root-key", f"{hub.dir}/state/root.key")
+
+    def reports(node):
+        return {row["name"]: (row["state"], row["version"], row["health"]) for row in node.json("nodes")["nodes"]}
+    wait_for("every node has reported", lambda: all(row[2] is not None for row in reports(hub).values()))
+    wait_for("the admin's node agrees with the hub", lambda: reports(admin) == reports(hub))
+
+    for command, key in (("nodes", "nodes"), ("members", "members"), ("peers", "peers"), ("status", "peers")):
+        names = [row["name"] for row in hub.json(command)[key]]
+        page = hub.json(command, "--offset", "1", "--limit", "1")
+        assert [row["name"] for row in page[key]] == names[1:2]
+        assert page["omitted"]["count"] == len(names) - 1
+        assert [row["name"] for row in hub.json(command, "--search", other.name.upper())[key]] == [other.name]
+        assert f"1 of {len(names)} shown" in hub.cli(command, "--limit", "1")

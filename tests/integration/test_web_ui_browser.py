@@ -76,3 +76,15 @@ def test_web_ui_in_a_browser(ginnel, artifact):
             lab = json.dumps({"ginnel": ginnel, "outputDir": OUTPUT_DIR, "nodes": nodes})
             script = Path(__file__).with_name("browser.mjs")
             subprocess.run(mesh.node("alice").ns.command("node", script, lab), check=True)
+
+
+def test_web_ui_with_10000_nodes(artifact):
+    with World(["open"]) as world:
+        host = world.peers[0].ns
+        with subprocess.Popen(host.command(artifact("page_large"), "127.0.0.1:7780"), stdout=subprocess.PIPE) as server:
+            try:
+                url = server.stdout.readline().decode().strip()
+                script = Path(__file__).with_name("browser_large.mjs")
+                subprocess.run(host.command("node", script, OUTPUT_DIR, url), check=True)
+            finally:
+                server.kill()

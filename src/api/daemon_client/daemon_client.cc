@@ -8,7 +8,7 @@ namespace ginnel::api {
 Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
     const std::filesystem::path& socket, Loop loop, Nanoseconds linger) {
   const auto status =
-      doc::decode_response<doc::Status>(RpcClient(socket).call({"GET", "/v1/status"}));
+      doc::decode_response<doc::Status>(RpcClient(socket).call({"GET", "/v1/status?limit=0"}));
   if (!status) return Fail(status.error());
   auto events = io::EventLoop::make();
   if (!events) return Fail(events.error());

@@ -2,6 +2,7 @@
 #include <iterator>
 
 #include "cli/daemon.h"
+#include "cli/paging.h"
 #include "cli/render_nodes.h"
 #include "cli/table.h"
 #include "cli/tag_args.h"
@@ -22,11 +23,13 @@ std::string render_members(const doc::Members& document) {
     table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
                or_dash(render_tags(row.tags)), or_dash(accusers)});
   }
-  return table.text();
+  return table.text() + page_footer(document.members.size(), document.omitted);
 }
 
 Outcome run_members(Context& context, const Arguments& arguments) {
-  return show<doc::Members>(context, arguments, {"GET", "/v1/members"}, render_members);
+  const auto target = paged_target(arguments, "/v1/members");
+  if (!target) return Fail(target.error());
+  return show<doc::Members>(context, arguments, {"GET", *target}, render_members);
 }
 
 Outcome call_quietly(Context& context, const Arguments& arguments,
@@ -98,6 +101,7 @@ std::vector<Command> cluster_commands() {
       {.name = "members",
        .summary = "List gossip cluster members",
        .examples = {"ginnel members", "ginnel members --json | jq .members[].state"},
+       .groups = {page_flags()},
        .exits = {1, 3, 4, 130},
        .run = run_members},
       {.name = "tags",

@@ -25,7 +25,7 @@ std::optional<doc::Status> running_status(const Context& context, const Argument
   auto client = connect(context, arguments);
   if (!client) return std::nullopt;
   client->set_timeout(kStatusTimeout);
-  auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status"}));
+  auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status?limit=0"}));
   if (!status) return std::nullopt;
   return *std::move(status);
 }

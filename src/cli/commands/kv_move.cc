@@ -236,7 +236,7 @@ Result<std::uint64_t, Error> lower_fence(Context& context, const Arguments& argu
 
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
                                      AdminClient& admin) {
-  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
+  const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status) return Fail(status.error());
   for (const doc::Hub& hub : status->hubs) {
     if (hub.state != PeerState::kOnline) continue;

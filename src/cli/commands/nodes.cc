@@ -1,11 +1,11 @@
 // nodes, nodes readmit.
-#include <fnmatch.h>
-
 #include <algorithm>
 
 #include "cli/admin_call.h"
+#include "cli/paging.h"
 #include "cli/render_nodes.h"
 #include "cli/tag_args.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::cli {
 namespace {
@@ -13,47 +13,34 @@ namespace {
 constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired", "ended",
                                             "unconfirmed", "revoked", "left"};
 
-struct NodeFilter {
-  std::string name;                 // a shell pattern; empty matches all
-  std::vector<std::string> states;  // any of them
-  swim::serf::Tags tags;            // all of them
-  std::string owner;                // empty matches all
-
-  bool matches(const doc::NodeRow& node) const {
-    if (!name.empty() && ::fnmatch(name.c_str(), node.name.c_str(), 0) != 0) return false;
-    if (!states.empty() && std::ranges::count(states, node.state) == 0) return false;
-    const std::string node_owner = node.tenure.owner.empty() ? "none" : node.tenure.owner;
-    if (!owner.empty() && node_owner != owner) return false;
-    return std::ranges::includes(node.tags, tags);
-  }
-};
-
-Result<NodeFilter, Error> parse_node_filter(const Arguments& arguments) {
-  auto tags = parse_tag_args(arguments.all("--tag"), "nodes");
+Result<std::string, Error> nodes_target(const Arguments& arguments) {
+  const auto tags = parse_tag_args(arguments.all("--tag"), "nodes");
   if (!tags) return Fail(tags.error());
+  std::string out = "/v1/nodes";
+  for (const auto& [key, value] : *tags) local_api::add_query(out, "tag", key + "=" + value);
   for (const std::string& state : arguments.all("--state")) {
     if (std::ranges::count(kNodeStates, state) == 0)
       return Fail(usage("nodes", "--state " + state + ": unknown state"));
+    local_api::add_query(out, "state", state);
   }
-  return NodeFilter{arguments.get("--name"), arguments.all("--state"), *std::move(tags),
-                    arguments.get("--owner")};
+  for (const std::string key : {"name", "owner"}) {
+    const std::string value = arguments.get("--" + key);
+    if (!value.empty()) local_api::add_query(out, key, value);
+  }
+  if (!arguments.has("--all")) local_api::add_query(out, "hide", "stopped");
+  return paged_target(arguments, out);
 }
 
 Outcome run_nodes(Context& context, const Arguments& arguments) {
-  const auto filter = parse_node_filter(arguments);
-  if (!filter) return Fail(filter.error());
-  auto list = fetch<doc::Nodes>(context, arguments, {"GET", "/v1/nodes"});
-  if (!list) return Fail(list.error());
-  std::erase_if(list->nodes, [&](const doc::NodeRow& node) { return !filter->matches(node); });
-  const auto is_hidden = [](const doc::NodeRow& node) { return node.ephemeral && node.stopped; };
-  const std::size_t hidden = arguments.has("--all") ? 0 : std::erase_if(list->nodes, is_hidden);
-  list->hidden = hidden;
-  const std::string footer = std::to_string(hidden) + " stopped ephemeral " +
-                             (hidden == 1 ? "node is" : "nodes are") + " listed only with --all\n";
-  const auto render = [&](const doc::Nodes& shown) {
-    return render_nodes(shown, style_of(context)) + (hidden > 0 ? footer : "");
-  };
-  return to_outcome(print_response<doc::Nodes>(context, arguments, doc::encode(*list), render));
+  const auto target = nodes_target(arguments);
+  if (!target) return Fail(target.error());
+  return show<doc::Nodes>(context, arguments, {"GET", *target}, [&](const doc::Nodes& list) {
+    const std::size_t hidden = list.hidden.value_or(0);
+    const std::string footer = std::to_string(hidden) + " stopped ephemeral " +
+                               (hidden == 1 ? "node is" : "nodes are") +
+                               " listed only with --all\n";
+    return render_nodes(list, style_of(context)) + (hidden > 0 ? footer : "");
+  });
 }
 
 Outcome run_nodes_readmit(Context& context, const Arguments& arguments) {
@@ -69,7 +56,7 @@ std::vector<Command> nodes_commands() {
       {.name = "nodes",
        .summary = "List all nodes, including offline and revoked",
        .examples = {"ginnel nodes", "ginnel nodes --state offline --tag role=web",
-                    "ginnel nodes --all"},
+                    "ginnel nodes --search unhealthy"},
        .groups = {{.title = "Filters",
                    .flags = {{.name = "--name",
                               .value = "PATTERN",
@@ -87,7 +74,8 @@ std::vector<Command> nodes_commands() {
                               .value = "NAME",
                               .description = "only nodes with this owner, or none"},
                              {.name = "--all",
-                              .description = "include ephemeral nodes that have stopped"}}}},
+                              .description = "include ephemeral nodes that have stopped"}}},
+                  page_flags()},
        .exits = {1, 3, 4, 5},
        .run = run_nodes,
        .notes = "Works on hubs and on nodes with an admin key. To modify a node, see `ginnel nodes "

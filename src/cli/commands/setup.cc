@@ -344,7 +344,8 @@ Outcome run_join(Context& context, const Arguments& arguments) {
 // Includes the health warnings, because the user may never run `status`.
 void print_running(Context& context, const Arguments& arguments, bool started) {
   if (arguments.json) return;
-  auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"}, for_display(context));
+  auto status =
+      fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=1"}, for_display(context));
   if (!status) return;
   // Omit hub connection errors, because the hubs have not had time to respond yet.
   std::erase_if(status->health, [](const doc::Problem& problem) {

@@ -5,6 +5,7 @@
 #include "base/peer_spec.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
+#include "cli/paging.h"
 #include "cli/render.h"
 #include "daemon/cluster/documents.h"
 
@@ -71,7 +72,11 @@ Outcome print_peer(Context& context, const Arguments& arguments, const doc::Stat
 }
 
 Outcome status_once(Context& context, const Arguments& arguments) {
-  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
+  const auto target = paged_target(arguments, "/v1/status");
+  if (!target) return Fail(target.error());
+  // PEER may be on any page.
+  const auto response = call_daemon(context, arguments,
+                                    {"GET", arguments.positional.empty() ? *target : "/v1/status"});
   const auto status = doc::decode_response<doc::Status>(response, for_display(context));
   if (!status) return Fail(status.error());
   if (!arguments.positional.empty()) {
@@ -93,8 +98,10 @@ Outcome run_status(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_peers(Context& context, const Arguments& arguments) {
+  const auto target = paged_target(arguments, "/v1/peers");
+  if (!target) return Fail(target.error());
   return run_or_watch(context, arguments, [&] {
-    return show<doc::Peers>(context, arguments, {"GET", "/v1/peers"}, [&](const doc::Peers& peers) {
+    return show<doc::Peers>(context, arguments, {"GET", *target}, [&](const doc::Peers& peers) {
       return render_peers(peers, style_of(context));
     });
   });
@@ -191,6 +198,7 @@ std::vector<Command> status_commands() {
                               .description = "exit with 8 if there are health problems"},
                              {.name = "--ui",
                               .description = "print the secret URL that opens the web UI"}}},
+                  page_flags(),
                   kWatch},
        .exits = {1, 3, 4, 5, 8, 130},
        .args_max = 1,
@@ -199,7 +207,7 @@ std::vector<Command> status_commands() {
       {.name = "peers",
        .summary = "List peers with their Ids, addresses and paths",
        .examples = {"ginnel peers", "ginnel peers --json | jq .peers[].name"},
-       .groups = {kWatch},
+       .groups = {page_flags(), kWatch},
        .exits = {1, 3, 4, 130},
        .run = run_peers},
       {.name = "hubs",

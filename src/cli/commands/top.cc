@@ -4,6 +4,7 @@
 #include "cli/daemon.h"
 #include "cli/top/screen.h"
 #include "io/clock.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::cli {
 namespace {
@@ -19,7 +20,8 @@ Result<std::string, Error> refresh_top(const Context& context, const Arguments& 
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   client->set_timeout(kTopStatusTimeout);
-  auto response = client->call({"GET", "/v1/status"});
+  const std::string busiest = "?sort=traffic&limit=" + std::to_string(local_api::kPageRows);
+  auto response = client->call({"GET", "/v1/status" + (arguments.json ? "" : busiest)});
   auto status = doc::decode_response<doc::Status>(response, for_display(context));
   if (!status) return Fail(status.error());
   view.add(*std::move(status));

@@ -89,16 +89,17 @@ std::vector<const doc::Peer*> TopView::sorted() const {
 
 std::string TopView::summary() const {
   const std::vector<doc::Peer>& peers = status_.peers;
-  double rx = 0, tx = 0;
-  std::size_t online = 0;
+  doc::Omitted omitted = status_.omitted.value_or(doc::Omitted());
+  double rx = omitted.rx_rate, tx = omitted.tx_rate;
+  std::size_t online = omitted.states["online"];
   for (const doc::Peer& peer : peers) {
     rx += peer.rx_rate.value_or(0);
     tx += peer.tx_rate.value_or(0);
     if (peer.state == PeerState::kOnline) ++online;
   }
   return status_.self.name + " in " + status_.network + " · " + std::to_string(online) + " of " +
-         std::to_string(peers.size()) + " online · in " + rate_text(rx) + "bit/s · out " +
-         rate_text(tx) + "bit/s";
+         std::to_string(peers.size() + omitted.count) + " online · in " + rate_text(rx) +
+         "bit/s · out " + rate_text(tx) + "bit/s";
 }
 
 Cells TopView::cells(const doc::Peer& peer, const Style& style) const {
@@ -130,8 +131,9 @@ std::string TopView::text(const Style& style, const ScreenSize& size) const {
     if (!fits_width(format_table(rows), size.columns)) drop_column(rows, title);
   }
   std::string out = colored(summary(), style, "1") + "\n" + format_table(rows);
-  if (peers.size() > visible_rows)
-    out += "… and " + std::to_string(peers.size() - visible_rows) + " more\n";
+  const std::size_t more = peers.size() - std::min(visible_rows, peers.size()) +
+                           (status_.omitted ? status_.omitted->count : 0);
+  if (more > 0) out += "… and " + std::to_string(more) + " more\n";
   return out + render_health(health, style);
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/api/node_selection.h"
 #include "daemon/daemon.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/wait_reason.h"
@@ -71,16 +72,27 @@ void ApiRouter::handle(const node::Event& event) {
 
 void ApiRouter::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"node"})); }
 
-void ApiRouter::status(const Responder& responder) {
+void ApiRouter::status(const local_api::Page& page, const Responder& responder) {
   const DaemonInfo info = daemon_.status_info();
-  doc::Status out = status_response(daemon_.node(), info);
+  doc::Status out = status_response(daemon_.node(), info, page);
   out.routes = routes_.route_rows(info.broken_routes);
   out.exit = routes_.exit_status(info.broken_routes);
   responder.ok(doc::encode(out));
 }
 
-void ApiRouter::peers(const Responder& responder) {
-  responder.ok(doc::encode(peers_response(daemon_.node(), daemon_.rates())));
+void ApiRouter::peers(const local_api::Page& page, const Responder& responder) {
+  responder.ok(doc::encode(peers_response(daemon_.node(), daemon_.rates(), page)));
+}
+
+void ApiRouter::nodes(const RoutedRequest& call) {
+  const auto list = [&node = daemon_.node(), target = call.request.target]() -> admin::Response {
+    auto rows = admin::list_nodes(node);
+    if (!rows) return Fail(rows.error());
+    const auto selected = select_nodes(*std::move(rows), target);
+    if (!selected) return Fail(selected.error());
+    return doc::encode(*selected);
+  };
+  daemon_.admin().list(list, admin::respond_to(call.responder));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
@@ -125,7 +137,7 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);
   out.pinned_by = view.path_pinned_by(*id);
-  out.health = reported_health(daemon_.node(), *id);
+  out.health = reported_health(daemon_.node().sightings().find(io::now(), *id));
   if (info.path.kind != PathKind::kNone) {
     const auto [verdict, last_change] = view.path_explanation(*id);
     out.selection = doc::Why::Selection{std::string(path::verdict_text(verdict))};
@@ -133,7 +145,7 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
       out.selection->last_change = path::verdict_text(last_change);
   }
   if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) out.relay_rate = *rate * 8;
-  const std::vector<node::HubStatus> hubs = view.snapshot(io::now()).hubs;
+  const std::vector<node::HubStatus> hubs = view.hubs();
   if (info.state == PeerState::kDown) {
     const auto online = std::ranges::find(hubs, PeerState::kOnline, &node::HubStatus::state);
     out.away = {info.last_seen, online == hubs.end() ? "" : online->name};

@@ -64,8 +64,9 @@ class ApiRouter {
   static constexpr auto list = administer<&admin::AdminApi::read<kCall>>;
 
   void kind(const Responder& responder);
-  void status(const Responder& responder);
-  void peers(const Responder& responder);
+  void status(const local_api::Page& page, const Responder& responder);
+  void peers(const local_api::Page& page, const Responder& responder);
+  void nodes(const RoutedRequest& call);
   void hubs(const Responder& responder);
   void resolve(const RoutedRequest& call);
   void explain_path(const RoutedRequest& call);

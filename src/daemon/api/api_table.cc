@@ -78,7 +78,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/route/rm", kAdmin, serve<&RouteApi::remove_route>},
 
       // Membership
-      {"GET", "/v1/nodes", kReadOnly, list<admin::list_nodes>},
+      {"GET", "/v1/nodes", kReadOnly, serve<&ApiRouter::nodes>},
       {"POST", "/v1/nodes/readmit", kAdmin, sign<admin::readmit>},
       {"POST", "/v1/nodes/tag", kAdmin, sign<admin::tag>},
       {"POST", "/v1/nodes/rename", kAdmin, sign<admin::rename>},

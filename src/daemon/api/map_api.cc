@@ -45,8 +45,11 @@ void MapApi::on_timeout() {
 doc::LinkMap map_document(const node::Node& node, Instant now, const Id& hub,
                           const wire::Links& links) {
   std::set<Id> all{node.self().id};
-  for (const PeerInfo& peer : node.status().snapshot(now).peers) {
-    if (!peer.id.is_nil() && peer.state == PeerState::kOnline) all.insert(peer.id);
+  // In a truncated map, a node would only seem to have no links.
+  if (!links.truncated) {
+    for (const PeerInfo& peer : node.status().snapshot(now).peers) {
+      if (!peer.id.is_nil() && peer.state == PeerState::kOnline) all.insert(peer.id);
+    }
   }
   doc::LinkMap out{.reported_by = node_ref(node, hub), .has_more = links.truncated};
   for (const wire::NodeLinks& from : links.nodes) {

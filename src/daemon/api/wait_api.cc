@@ -18,9 +18,9 @@ constexpr Nanoseconds kWaitPingInterval = 1s;  // a ping triggers 30 s of path d
 constexpr std::string_view kWaitConditions[] = {"online", "direct", "rules", "names", "hub"};
 
 // WireGuard clients have no Id, and their path is always direct.
-bool is_online_wg_client(const node::StatusSnapshot& status, const std::string& name) {
-  return std::ranges::any_of(status.peers, [&](const PeerInfo& peer) {
-    return peer.id.is_nil() && peer.name == name && peer.state == PeerState::kOnline;
+bool is_online_wg_client(const node::Node& node, const std::string& name) {
+  return std::ranges::any_of(node.status().wg_clients(io::now()), [&](const PeerInfo& peer) {
+    return peer.name == name && peer.state == PeerState::kOnline;
   });
 }
 
@@ -46,7 +46,7 @@ void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& 
 
 void WaitApi::check_all() {
   const Instant now = io::now();
-  const node::StatusSnapshot status = daemon_.node().status().snapshot(now);
+  const node::StatusSnapshot status = daemon_.node().status().snapshot_without_peers(now);
   std::erase_if(conditions_,
                 [&](Condition& condition) { return try_complete(condition, status, now); });
   if (!conditions_.empty()) daemon_.loop().set(alarm_, now + kWaitPollInterval);
@@ -115,7 +115,7 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
         status.hubs, [](const node::HubStatus& hub) { return hub.state == PeerState::kOnline; });
   }
   const auto id = daemon_.node().resolve(condition.peer);
-  if (!id) return is_online_wg_client(status, condition.peer);
+  if (!id) return is_online_wg_client(daemon_.node(), condition.peer);
   if (*id == status.id) return true;
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   if (condition.kind == "direct") return doc::is_direct(info.path.kind);
@@ -131,7 +131,7 @@ std::string WaitApi::pending_reason(const Condition& condition) const {
 
 Error WaitApi::timeout_error(const Condition& condition) const {
   if (condition.peer.empty()) {
-    for (const node::HubStatus& hub : daemon_.node().status().snapshot(io::now()).hubs) {
+    for (const node::HubStatus& hub : daemon_.node().status().hubs()) {
       if (hub.diagnosis) return *hub.diagnosis;
     }
     if (const auto closed = daemon_.node().replication().incompleteness())

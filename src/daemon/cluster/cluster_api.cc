@@ -23,12 +23,19 @@ bool ClusterApi::require_serf(std::string_view command, const Responder& respond
   return false;
 }
 
-void ClusterApi::members(const Responder& responder) {
+void ClusterApi::members(const local_api::Page& page, const Responder& responder) {
   const swim::Agent& agent = host_.agent();
   const ClockReading clocks = read_clocks();
   doc::Members out{.self = agent.swim().config().name, .app = std::string(app_name(agent.app()))};
   for (const swim::MemberInfo& member : agent.members())
     out.members.push_back(member_document(member, agent, clocks));
+  const auto text_of = [](const doc::Member& row) {
+    std::string text = row.name + " " + row.address + " " + row.state;
+    for (const auto& [key, value] : row.tags) text += " " + key + "=" + value;
+    return text;
+  };
+  for (const doc::Member& row : page.select(out.members, text_of))
+    doc::Omitted::add(out.omitted, row.state);
   responder.ok(doc::encode(out));
 }
 

@@ -8,6 +8,7 @@
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
 #include "runtime/api_server/message.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::gossip {
 
@@ -36,7 +37,7 @@ class ClusterApi {
   void event(const doc::UserEventRequest& request, const local_api::Responder& responder);
   void query(const doc::QueryRequest& request, const local_api::Responder& responder);
   void respond(const doc::RespondRequest& request, const local_api::Responder& responder);
-  void members(const local_api::Responder& responder);
+  void members(const local_api::Page& page, const local_api::Responder& responder);
   void wait(const doc::WaitRequest& request, const local_api::Responder& responder);
   MetadataApi& metadata() { return metadata_; }
   void handle(const swim::AgentEvent& event);

@@ -62,9 +62,8 @@ void GossipApi::handle_http_request(const local_api::Request& request, const Res
       {"GET", "/events", serve<&GossipApi::follow_events>},
   };
   static_assert(local_api::are_disjoint(kRoutes));
-  const std::string path = request.target.substr(0, request.target.find('?'));
-  dispatch(kRoutes, {.method = request.method, .target = path, .uid = request.uid}, responder,
-           "try /members, /meta, /metrics or /events");
+  dispatch(kRoutes, {.method = request.method, .target = request.target, .uid = request.uid},
+           responder, "try /members, /meta, /metrics or /events");
 }
 
 void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request& request,

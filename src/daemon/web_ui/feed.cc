@@ -4,6 +4,7 @@
 
 #include "daemon/web_ui/tap.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::web_ui {
 namespace {
@@ -27,9 +28,15 @@ std::string without_payload(const std::string& line) {
 
 }  // namespace
 
-Feed::Feed(local_api::Handler fetch)
-    : fetch_(std::move(fetch)), topics_{{"status", 4}, {"silent", 1}, {"members", 8},
-                                        {"map", 20},   {"rates", 20}, {"nodes", 20}} {}
+Feed::Feed(local_api::Handler fetch) : fetch_(std::move(fetch)) {
+  const std::string page = "?limit=" + std::to_string(local_api::kPageRows);
+  topics_ = {{"status", 4, page + "&sort=traffic"},
+             {"members", 8, page},
+             {"nodes", 20, page + "&hide=revoked&hide=left&hide=stopped"},
+             {"map", 20},
+             {.name = "silent", .interval = 1, .lists_nodes = false},
+             {.name = "rates", .interval = 20, .lists_nodes = false}};
+}
 
 bool Feed::add(const local_api::Responder& viewer) {
   std::erase_if(viewers_, std::mem_fn(&local_api::Responder::cancelled));
@@ -45,7 +52,7 @@ bool Feed::add(const local_api::Responder& viewer) {
   return true;
 }
 
-bool Feed::tick() {
+bool Feed::tick(bool is_network_large) {
   std::erase_if(viewers_, std::mem_fn(&local_api::Responder::cancelled));
   ++ticks_;
   for (Topic& topic : topics_) {
@@ -54,7 +61,9 @@ bool Feed::tick() {
       std::string().swap(topic.last);
     } else if (!topic.is_pending && topic.due <= ticks_) {
       topic.is_pending = true;
-      fetch_({"GET", "/v1/" + topic.name},
+      const bool is_slow = is_network_large && topic.lists_nodes;
+      topic.due = ticks_ + topic.interval * (is_slow ? kLargeNetworkSlowdown : 1);
+      fetch_({"GET", "/v1/" + topic.name + topic.query},
              tap([this, &topic](std::string document) { publish(topic, std::move(document)); }));
     }
   }
@@ -64,7 +73,6 @@ bool Feed::tick() {
 void Feed::publish(Topic& topic, std::string document) {
   topic.is_pending = false;
   if (viewers_.empty()) return;
-  topic.due = ticks_ + std::max(topic.interval, document.size() / kBytesPerTick);
   if (document == topic.last) return;
   topic.last = std::move(document);
   for (const auto& viewer : viewers_) send_event(viewer, topic.name, topic.last);

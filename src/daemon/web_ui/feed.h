@@ -18,19 +18,22 @@ class Feed {
   static constexpr Nanoseconds kTick = 250ms;
   // add() fails beyond this.
   static constexpr std::size_t kViewersMax = 16;
-  // Large documents are refreshed less often to stay within this rate.
-  static constexpr std::size_t kBytesPerTick = std::size_t{128} << 10;
+  // The documents hold only the first page, but generating one visits every node. A network that
+  // exceeds a page is therefore refreshed this much less often.
+  static constexpr std::size_t kLargeNetworkSlowdown = 8;
 
   explicit Feed(local_api::Handler fetch);
 
   bool add(const local_api::Responder& viewer);
   // Fetches the documents that are due. Returns false if no viewers remain.
-  bool tick();
+  bool tick(bool is_network_large = false);
 
  private:
   struct Topic {
     std::string name;          // event name and path under /v1
     std::size_t interval = 0;  // ticks
+    std::string query = {};
+    bool lists_nodes = true;
     std::size_t due = 0;
     bool is_pending = false;
     std::string last = {};

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <map>
 
+#include "runtime/local_api/page.h"
+
 namespace ginnel::web_ui {
 namespace {
 
@@ -38,15 +40,16 @@ class FeedTest : public testing::Test {
     const auto viewer = std::make_shared<Viewer>();
     return feed_.add(Responder(viewer)) ? viewer : nullptr;
   }
-  void run(Nanoseconds time) {
-    for (auto ticks = time / Feed::kTick; ticks > 0; --ticks) feed_.tick();
+  void run(Nanoseconds time, bool is_network_large = false) {
+    for (auto ticks = time / Feed::kTick; ticks > 0; --ticks) feed_.tick(is_network_large);
   }
 
   std::string status_ = "1";
   std::map<std::string, int> fetches_;
   Feed feed_{[this](const local_api::Request& request, const Responder& responder) {
-    ++fetches_[request.target];
-    if (request.target == "/v1/status") responder.ok(status_);
+    const std::string path(local_api::path_of(request.target));
+    ++fetches_[path];
+    if (path == "/v1/status") responder.ok(status_);
   }};
 };
 
@@ -87,10 +90,9 @@ TEST_F(FeedTest, DropsSlowViewer) {
   EXPECT_TRUE(open());
 }
 
-TEST_F(FeedTest, RefreshesLargeDocumentsLessOften) {
-  status_.assign(20 * Feed::kBytesPerTick, '1');
+TEST_F(FeedTest, RefreshesLargeNetworksLessOften) {
   open();
-  run(10s);
+  run(10s, true);
   EXPECT_EQ(fetches_["/v1/status"], 2);
 }
 

@@ -4,6 +4,7 @@
 
 #include "runtime/api_server/metrics_text.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::web_ui {
 namespace {
@@ -29,11 +30,13 @@ EntriesByName by_name(const json& entries, const std::set<std::string>& excluded
 std::string state_of(const json& entry) { return string_at(entry, "state"); }
 std::string path_of(const json& peer) { return string_at(child(peer, "path"), "kind", "none"); }
 
-// Counts entries by label. Values in `always` are exported even when zero.
-void add_counts(MetricsText& out, const json& entries, std::string_view label,
+// Counts entries by label, including those that the document has `omitted`. Values in `always` are
+// exported even when zero.
+void add_counts(MetricsText& out, const json& entries, const json& omitted, std::string_view label,
                 std::string (*value_of)(const json&), std::initializer_list<const char*> always) {
   std::map<std::string, std::size_t> counts;
   for (const char* value : always) counts[value] = 0;
+  for (const auto& [value, count] : omitted.items()) counts[value] = count.get<std::size_t>();
   for (const json& entry : entries) ++counts[value_of(entry)];
   for (const auto& [value, count] : counts) out.add(count, {{label, value}});
 }
@@ -57,6 +60,22 @@ void add_self(MetricsText& out, const json& status, const Counters& counters) {
   for (const auto& [kind, count] : problems) {
     out.add(count, {{"code", kind.first}, {"severity", kind.second}});
   }
+}
+
+// Gives series of their own to a page of nodes, the unhealthy ones first, and merges the others.
+std::map<std::string, ProblemCounts> bounded(const std::map<std::string, ProblemCounts>& nodes) {
+  constexpr std::size_t kOtherKindsMax = 64;  // the nodes choose the codes
+  std::map<std::string, ProblemCounts> out;
+  for (const bool is_healthy : {false, true}) {
+    for (const auto& [name, problems] : nodes) {
+      if (problems.empty() != is_healthy) continue;
+      ProblemCounts& counts = out[out.size() < local_api::kPageRows ? name : "(other)"];
+      for (const auto& [kind, count] : problems) {
+        if (counts.size() < kOtherKindsMax || counts.contains(kind)) counts[kind] += count;
+      }
+    }
+  }
+  return out;
 }
 
 void add_node_health(MetricsText& out, const std::map<std::string, ProblemCounts>& nodes) {
@@ -106,11 +125,14 @@ void add_master(MetricsText& out, const json& status) {
   }
 }
 
-void add_peers(MetricsText& out, const json& peers, const EntriesByName& named) {
+void add_peers(MetricsText& out, const json& status, const EntriesByName& named) {
+  const json& peers = child(status, "peers");
+  const json& omitted = child(status, "omitted");
   out.family("peers", "Nodes and WireGuard clients, by state.");
-  add_counts(out, peers, "state", state_of, {"online", "connecting", "down"});
+  add_counts(out, peers, child(omitted, "states"), "state", state_of,
+             {"online", "connecting", "down"});
   out.family("paths", "Peers by path type.");
-  add_counts(out, peers, "path", path_of,
+  add_counts(out, peers, child(omitted, "paths"), "path", path_of,
              {"none", "lan", "direct", "punched", "direct-tcp", "relay-udp", "relay-tcp"});
   out.family("peer_up", "1 if the peer is online.");
   for (const auto& [name, peer] : named) {
@@ -199,16 +221,16 @@ std::string metrics_text(std::string_view status_text, std::string_view members_
   const EntriesByName peers = by_name(child(status, "peers"), counters.ephemeral_ids);
   MetricsText out("ginnel_");
   add_self(out, status, counters);
-  add_node_health(out, counters.health);
+  add_node_health(out, bounded(counters.health));
   add_hubs(out, child(status, "hubs"));
   add_uplinks(out, by_name(child(status, "uplinks")));
   if (counters.certificate_expiry) add_master(out, status);
-  add_peers(out, child(status, "peers"), peers);
+  add_peers(out, status, peers);
   add_paths(out, peers);
   add_losses(out, peers);
   out.family("members", "Gossip cluster members, by state.");
-  add_counts(out, child(members, "members"), "state", state_of,
-             {"alive", "suspect", "failed", "left"});
+  add_counts(out, child(members, "members"), child(child(members, "omitted"), "states"), "state",
+             state_of, {"alive", "suspect", "failed", "left"});
   add_counters(out, counters);
   return out.text();
 }

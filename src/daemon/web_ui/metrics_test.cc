@@ -31,6 +31,30 @@ TEST(Metrics, OmitsUnknownValues) {
   EXPECT_THAT(text, Not(HasSubstr("master_present")));  // shared-secret networks have no Master
 }
 
+TEST(Metrics, CountsThePeersBeyondThePage) {
+  const std::string text = metrics_text(
+      R"({"peers":[{"name":"a","state":"online"}],"omitted":{"states":{"online":9,"down":2}}})", "",
+      {});
+  EXPECT_THAT(text, HasSubstr("ginnel_peers{state=\"online\"} 10\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_peers{state=\"down\"} 2\n"));
+}
+
+TEST(Metrics, HealthSeriesAreBoundedAndPreferUnhealthyNodes) {
+  const auto text_for = [](int nodes, int unhealthy) {
+    Counters counters;
+    for (int i = 0; i < nodes; ++i) {
+      ProblemCounts& counts = counters.health["n" + std::to_string(i)];
+      if (i >= nodes - unhealthy) counts[{"E_" + std::to_string(i), "error"}] = 1;
+    }
+    return metrics_text("", "", counters);
+  };
+  const auto lines = [](const std::string& text) { return std::ranges::count(text, '\n'); };
+  EXPECT_EQ(lines(text_for(10'000, 1)), lines(text_for(1000, 1)));
+  EXPECT_EQ(lines(text_for(10'000, 10'000)), lines(text_for(1000, 1000)));
+  EXPECT_THAT(text_for(10'000, 1), HasSubstr("ginnel_node_healthy{node=\"n9999\"} 0\n"));
+  EXPECT_THAT(text_for(1000, 1000), HasSubstr("ginnel_node_healthy{node=\"(other)\"} 0\n"));
+}
+
 TEST(Metrics, ShowsEachUsableUplink) {
   const std::string text = metrics_text(R"({"uplinks":[{"name":"eth0","state":"down"},
       {"name":"eth1","state":"active","selected":true,"rtt":0.05},

@@ -6,6 +6,7 @@
 #include "base/rfc3339.h"
 #include "daemon/web_ui/files.h"
 #include "io/clock.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::web_ui {
 namespace {
@@ -20,7 +21,7 @@ constexpr Nanoseconds kThrottleMax = 2s;
 // The map is available only through the feed, because each request loads a hub.
 bool is_served(std::string_view path) {
   constexpr auto kPaths = std::to_array<std::string_view>(
-      {kLive, "/metrics", "/v1/status", "/v1/members", "/v1/master", "/v1/rates"});
+      {kLive, "/metrics", "/v1/status", "/v1/members", "/v1/master", "/v1/rates", "/v1/table"});
   return std::ranges::count(kPaths, path) > 0 || path.starts_with("/v1/why/") ||
          is_admin_path(path);
 }
@@ -48,9 +49,11 @@ void reject_over_limit(const local_api::Responder& client, std::string text) {
 
 }  // namespace
 
-WebServer::WebServer(io::EventLoop& loop, local_api::Handler fetch)
+WebServer::WebServer(io::EventLoop& loop, local_api::Handler fetch,
+                     std::function<std::size_t()> count_peers)
     : loop_(loop),
       fetch_(std::move(fetch)),
+      count_peers_(std::move(count_peers)),
       feed_(fetch_),
       tick_alarm_(loop.add_alarm([this] { tick(); })),
       serve_alarm_(loop.add_alarm([this] { serve_next(); })) {}
@@ -69,7 +72,8 @@ Result<void, Error> WebServer::listen(const Endpoint& endpoint, const AccessPoli
     if (!path) return client.respond(path.error().status, path.error().text, kPlainText);
     if (request.method == "HEAD" && *path == kLive)
       return client.respond(200, "", "text/event-stream");
-    route(*std::move(path), client);
+    route(*std::move(path), request.target.substr(local_api::path_of(request.target).size()),
+          client);
   };
   auto server = local_api::Server::listen_http(endpoint, handle, server_options());
   if (!server) return Fail(server.error());
@@ -82,7 +86,8 @@ void WebServer::close() {
   server_.reset();
 }
 
-void WebServer::route(std::string path, const local_api::Responder& client) {
+void WebServer::route(std::string path, const std::string& query,
+                      const local_api::Responder& client) {
   if (path == "/") path = "/index.html";
   for (const File& file : files()) {
     if (file.path == path) return client.respond(200, std::string(file.bytes), file.type);
@@ -90,7 +95,7 @@ void WebServer::route(std::string path, const local_api::Responder& client) {
   if (!is_served(path)) return client.respond(404, "Not found. Try / or /metrics.\n", kPlainText);
   if (backlog_ >= kWaitingMax) return reject_over_limit(client, "Too many pending requests.\n");
   ++backlog_;
-  loop_.post_unbounded([this, request = QueuedRequest{std::move(path), client}] {
+  loop_.post_unbounded([this, request = QueuedRequest{path + query, client}] {
     waiting_.push_back(request);
     loop_.set(serve_alarm_, std::max(throttled_until_, io::now()));
   });
@@ -108,8 +113,8 @@ void WebServer::serve_next() {
 }
 
 void WebServer::serve(const QueuedRequest& request) {
-  const auto& [path, client] = request;
-  if (path != kLive) return fetch_({"GET", path}, client);
+  const auto& [target, client] = request;
+  if (local_api::path_of(target) != kLive) return fetch_({"GET", target}, client);
   if (!feed_.add(client)) return reject_over_limit(client, "Too many open web UI sessions.\n");
   // The UI computes ages from the node's clock, since the browser's may differ.
   (void)client.try_write_line("event: clock\ndata: \"" + rfc3339(io::wall()) + "\"\n");
@@ -117,7 +122,7 @@ void WebServer::serve(const QueuedRequest& request) {
 }
 
 void WebServer::tick() {
-  has_viewers_ = feed_.tick();
+  has_viewers_ = feed_.tick(count_peers_() > local_api::kPageRows);
   if (has_viewers_) loop_.set(tick_alarm_, io::now() + Feed::kTick);
 }
 

@@ -18,7 +18,8 @@ class WebServer {
   // Further requests get status 503.
   static constexpr std::size_t kWaitingMax = 64;
 
-  WebServer(io::EventLoop& loop, local_api::Handler fetch);
+  WebServer(io::EventLoop& loop, local_api::Handler fetch,
+            std::function<std::size_t()> count_peers);
   ~WebServer();
 
   // Closes any existing listener first. Errors: as Server::listen_http().
@@ -30,16 +31,18 @@ class WebServer {
 
  private:
   struct QueuedRequest {
-    std::string path;
+    std::string target;
     local_api::Responder client;
   };
-  void route(std::string path, const local_api::Responder& client);  // on the server's thread
+  // Runs on the server's thread.
+  void route(std::string path, const std::string& query, const local_api::Responder& client);
   void serve_next();
   void serve(const QueuedRequest& request);
   void tick();
 
   io::EventLoop& loop_;
   local_api::Handler fetch_;
+  std::function<std::size_t()> count_peers_;
   Feed feed_;
   bool has_viewers_ = false;
   io::Alarm tick_alarm_;

@@ -85,6 +85,15 @@ std::vector<MemberInfo> GossipCluster::members() const {
   return out;
 }
 
+std::optional<MemberInfo> GossipCluster::member(const Id& id) const {
+  const Peer* peer = directory_.find(id);
+  if (!gossip_ || (!peer && id != self_.id)) return std::nullopt;
+  const auto found = gossip_->agent().member(peer ? peer->record.name : self_.name);
+  if (!found) return std::nullopt;
+  MemberInfo out = to_public_member(*found);
+  return out.id == id ? std::optional(std::move(out)) : std::nullopt;
+}
+
 std::optional<MemberInfo> GossipCluster::member_for_event(const swim::AgentEvent& event) const {
   const auto* inner = std::get_if<swim::Event>(&event);
   const swim::MemberInfo* member = inner ? std::visit(MemberOfEvent(), *inner) : nullptr;

@@ -51,15 +51,21 @@ void HealthReports::handle_report(const Session& session, ConstBytes body) {
   if (!report) return;
   if (!config_.hub) report->problems.clear();
   received_[*session.id] = *std::move(report);
+  if (received_.size() > sessions_.count() + directory_.peers().size())
+    std::erase_if(received_, [&](const auto& entry) { return is_gone(entry.first); });
 }
 
+// Unless a route is blocked, the work does not depend on the number of sessions.
 void HealthReports::send_changes() {
-  const auto is_gone = [&](const auto& entry) {
-    return !find(entry.first) && !directory_.find(entry.first);
-  };
-  std::erase_if(sent_, is_gone);
-  std::erase_if(received_, is_gone);
-  for (const auto& [handle, session] : sessions_.all()) send_change(*session);
+  std::erase_if(sent_, [&](const auto& entry) { return is_gone(entry.first); });
+  if (!blocked_routes_.empty()) {
+    for (const auto& [handle, session] : sessions_.all()) send_change(*session);
+    return;
+  }
+  for (const auto& [handle, hub] : sessions_.hubs()) send_change(*hub);
+  for (const auto& [id, report] : sent_) {
+    if (Session* session = find(id)) send_change(*session);
+  }
 }
 
 void HealthReports::send_change(Session& session) {

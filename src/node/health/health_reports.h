@@ -30,6 +30,7 @@ class HealthReports : Component {
   void handle_report(const Session& session, ConstBytes body);
 
  private:
+  bool is_gone(const Id& id) const { return !find(id) && !directory_.find(id); }
   void send_changes();
   void send_change(Session& session);
 

@@ -78,6 +78,8 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kMaster, From::kMember, To::kAnyNode, "MASTER"},  // signed by the voters
     {ControlType::kLinksRequest, From::kRegistered, To::kHub, "LINKS_REQUEST"},
     {ControlType::kLinks, From::kOurHub, To::kAnyNode, "LINKS"},
+    {ControlType::kSightingsRequest, From::kRegistered, To::kHub, "SIGHTINGS_REQUEST"},  // admins
+    {ControlType::kSightings, From::kOurHub, To::kAnyNode, "SIGHTINGS"},
     {ControlType::kResyncResponse, From::kMember, To::kHub, "RESYNC_RESPONSE"},
     {ControlType::kConfChangeRequest, From::kHub, To::kHub, "CONF_CHANGE_REQUEST"},
     {ControlType::kExternalLeader, From::kOurHub, To::kAnyNode, "EXTERNAL_LEADER"},

@@ -157,7 +157,7 @@ std::optional<PeerInfo> StatusView::peer_info(Instant now, const Id& id) const {
   return out;
 }
 
-std::vector<PeerActivity> StatusView::activity(Instant now) const {
+std::vector<PeerActivity> StatusView::activity(Instant now, const std::set<Id>& peers) const {
   std::vector<PeerActivity> out;
   const auto add = [&out](PeerActivity entry, const Session* session) {
     if (session) {
@@ -166,15 +166,26 @@ std::vector<PeerActivity> StatusView::activity(Instant now) const {
     }
     out.push_back(std::move(entry));
   };
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (!admission_->is_allowed(id)) continue;
+  for (const Id& id : peers) {
+    const Peer* peer = directory_.find(id);
+    if (!peer || !admission_->is_allowed(id)) continue;
     const Session* session = find(id);
-    add({.id = id, .state = state_of(now, peer, session)}, session);
+    add({.id = id, .state = state_of(now, *peer, session)}, session);
   }
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->wg_client) continue;
-    add({.name = session->wg_client->name, .state = wg_client_state(now, *session)}, session.get());
+  for (const auto& [handle, session] : sessions_.wg_clients())
+    add({.name = session->wg_client->name, .state = wg_client_state(now, *session)}, session);
+  return out;
+}
+
+std::vector<HubStatus> StatusView::hubs() const {
+  std::vector<HubStatus> out;
+  if (config_.hub) {
+    HubStatus self{.id = self_.id, .name = self_.name, .state = PeerState::kOnline};
+    self.endpoint = config_.hub->public_host_port();
+    out.push_back(std::move(self));
   }
+  for (HubStatus& hub : hub_client_.statuses()) out.push_back(std::move(hub));
+  for (HubStatus& hub : out) transports_.describe(hub);
   return out;
 }
 
@@ -186,13 +197,7 @@ StatusSnapshot StatusView::snapshot_without_peers(Instant now) const {
   out.addresses = to_strings(self_.addresses);
   out.session_key = device_.public_key().base64();
   out.uses_shared_secret = hub_.uses_shared_secret();
-  if (config_.hub) {
-    HubStatus self{.id = self_.id, .name = self_.name, .state = PeerState::kOnline};
-    self.endpoint = config_.hub->public_host_port();
-    out.hubs.push_back(std::move(self));
-  }
-  for (HubStatus& hub : hub_client_.statuses()) out.hubs.push_back(std::move(hub));
-  for (HubStatus& hub : out.hubs) transports_.describe(hub);
+  out.hubs = hubs();
   out.nat = local_endpoints_.nat_class();
   out.udp = udp_state(now);
   return out;
@@ -204,13 +209,18 @@ StatusSnapshot StatusView::snapshot(Instant now) const {
     if (!admission_->is_allowed(id)) continue;
     if (auto info = peer_info(now, id)) out.peers.push_back(*std::move(info));
   }
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->wg_client) out.peers.push_back(local_client_info(now, *session));
-  }
+  std::ranges::move(wg_clients(now), std::back_inserter(out.peers));
+  return out;
+}
+
+std::vector<PeerInfo> StatusView::wg_clients(Instant now) const {
+  std::vector<PeerInfo> out;
+  for (const auto& [handle, session] : sessions_.wg_clients())
+    out.push_back(local_client_info(now, *session));
   for (const auto& [name, client] : names_->clients().all()) {
     const Peer* via = directory_.find(client.gateway);
     if (via && admission_->is_allowed(client.gateway))
-      out.peers.push_back(remote_client_info(now, client, *via));
+      out.push_back(remote_client_info(now, client, *via));
   }
   return out;
 }

@@ -26,7 +26,10 @@ class StatusView : Component {
 
   StatusSnapshot snapshot(Instant now) const;
   StatusSnapshot snapshot_without_peers(Instant now) const;
-  std::vector<PeerActivity> activity(Instant now) const;  // for the peers in snapshot()
+  std::vector<HubStatus> hubs() const;  // including this node, if it is one
+  std::vector<PeerInfo> wg_clients(Instant now) const;
+  // For those of `peers` that are in snapshot(), and for this node's WireGuard clients.
+  std::vector<PeerActivity> activity(Instant now, const std::set<Id>& peers) const;
   // Returns nullopt for an unknown node.
   std::optional<PeerInfo> peer_info(Instant now, const Id& id) const;
   // Each path to the peer that was tried, and the result.

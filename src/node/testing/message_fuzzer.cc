@@ -150,6 +150,8 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"WATCH", &MessageFuzzer::watch},
       {"PROFILE", &MessageFuzzer::profile},
       {"HEALTH", &MessageFuzzer::health},
+      {"SIGHTINGS_REQUEST", &MessageFuzzer::sightings_request},
+      {"SIGHTINGS", &MessageFuzzer::sightings},
       {"DENIED", &MessageFuzzer::denied},
       {"RESYNC_REQUEST", &MessageFuzzer::resync_request},
       {"RESYNC_RESPONSE", &MessageFuzzer::resync_response},

@@ -289,6 +289,8 @@ class MessageFuzzer {
 
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void health(Impostor& to) { to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text"}}}); }
+  void sightings_request(Impostor& to) { to.send(wire::SightingsRequest{}); }
+  void sightings(Impostor& to) { to.send(wire::Sightings{.nodes = {{random_identity().id()}}}); }
   void links_request(Impostor& to) { to.send(wire::LinksRequest{}); }
   void links(Impostor& to) {
     to.send(wire::Links{

@@ -67,6 +67,9 @@ constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
 TEST(BodyVectors, Hubs) {
   expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
   expect_vector("HEALTH", parse_health, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
+  expect_vector("SIGHTINGS_REQUEST", parse_sightings_request, {node_id()});
+  const NodeSighting seen{hub_id(), true, false, 2, "1", {{{"E_DISK", true, "text"}}}};
+  expect_vector("SIGHTINGS", parse_sightings, {std::nullopt, node_id(), {seen}});
   expect_vector("LINKS_REQUEST", parse_links_request, {});
   expect_vector("LINKS", parse_links, {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
 }

@@ -32,6 +32,8 @@ enum class ControlType : std::uint8_t {
   kLinksRequest = 0x27,
   kLinks = 0x28,
   kHealth = 0x29,
+  kSightingsRequest = 0x2a,
+  kSightings = 0x2b,
   kRecords = 0x1e,
   kKvRequest = 0x23,
   kKvResponse = 0x24,

@@ -9,7 +9,8 @@ namespace ginnel::admin {
 namespace {
 
 constexpr Nanoseconds kRetryInterval = 50ms;
-constexpr Nanoseconds kRetryTimeout = 5s;
+// Longer than SightingService waits for the hubs.
+constexpr Nanoseconds kListingTimeout = 25s;
 // A thief may have revoked the hubs, which then have to be contacted again.
 constexpr Nanoseconds kRootDeliveryTimeout = 30s;
 constexpr Nanoseconds kInspectTimeout = 8s;
@@ -22,6 +23,10 @@ AdminApi::AdminApi(runtime::Engine& engine)
         for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
       })) {
   update_key_files(engine_);
+}
+
+void AdminApi::list(Step step, Done done) {
+  start({.steps = {std::move(step)}, .done = std::move(done), .retry_timeout = kListingTimeout});
 }
 
 void AdminApi::publish(const json& body, const Done& done) {
@@ -98,7 +103,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
     if (!response) {
       const Errc code = response.error().code;
       const bool is_transient = code == Errc::kHubUnreachable || code == Errc::kWouldBlock;
-      if (is_transient && io::now() - job.since < kRetryTimeout) return std::nullopt;
+      if (is_transient && io::now() - job.since < job.retry_timeout) return std::nullopt;
       return response;
     }
     job.steps.pop_front();

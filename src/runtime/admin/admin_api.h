@@ -76,6 +76,8 @@ class AdminApi {
 
   // Runs a step that is not one of these calls.
   void run(const doc::Credentials& credentials, Step step, Done done);
+  // Likewise for one that needs no key, but may have to wait for the hubs' sightings.
+  void list(Step step, Done done);
   void handle(const node::Event& event);
 
   // Whether this node has an admin key that is appointed to it and not removed.
@@ -86,6 +88,7 @@ class AdminApi {
     std::list<Step> steps;
     Done done;
     Nanoseconds delivery_timeout = 10s;
+    Nanoseconds retry_timeout = 5s;
     std::optional<records::SigningKey> key{};
     std::string result{};
     bool awaits_delivery = false;

@@ -65,7 +65,8 @@ Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engi
 std::optional<store::SigningKeyFile> active_admin_key(runtime::Engine& engine);
 
 // --- Views of the record set (listings.cc)
-Result<doc::Nodes, Error> list_nodes(node::Node& node);
+// Fails with kWouldBlock while an admin's node asks the hubs.
+Result<std::vector<doc::NodeRow>, Error> list_nodes(node::Node& node);
 Result<doc::Invites, Error> list_invitations(const node::Node& node);
 Result<doc::AdminKeys, Error> list_admins(const node::Node& node);
 // Fails with kDenied unless this node has the history. `what` completes "cannot list ...".

@@ -100,9 +100,10 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
   const node::Peer* peer = node.directory().find(member.id);
   const node::PeerRecord* known = is_self ? &node.self() : peer ? &peer->record : nullptr;
   const auto info = node.status().peer_info(io::now(), member.id);
-  const bool is_online = is_self || (info && info->state == PeerState::kOnline);
-  const auto& sightings = node.hub().sightings();
-  node::Sighting seen = sightings.contains(member.id) ? sightings.at(member.id) : node::Sighting();
+  const auto sighting = node.sightings().find(io::now(), member.id);
+  wire::NodeSighting seen = sighting.value_or(wire::NodeSighting());
+  // The directory is more recent, but in a large network a peer's covers only some nodes.
+  const bool is_online = info ? info->state == PeerState::kOnline : seen.is_online;
   if (info && info->last_seen)
     seen.last_seen =
         std::max(seen.last_seen, records::to_seconds(Wall{} + info->last_seen->time_since_epoch()));
@@ -117,12 +118,15 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
                    .since = date_or_empty(membership.grant().enrolled_at),
                    .until = rfc3339(member.not_after),
                    .last_seen = is_online ? rfc3339(io::wall()) : date_or_empty(seen.last_seen),
-                   .version = is_self ? GINNEL_VERSION : seen.software_version,
+                   .version = seen.software_version,
                    .ephemeral = membership.terms().is_ephemeral,
                    .stopped = !is_online && (seen.has_stopped || departure),
-                   .health = reported_health(node, member.id),
+                   .health = is_online ? reported_health(sighting) : std::nullopt,
                    .serial = membership.lease->version,
                    .revoked = date_or_empty(departure ? departure->time : 0)};
+  const bool is_presence_known = info || sighting || !node.directory_client().is_partial() ||
+                                 node.sightings().is_complete(io::now());
+  if (out.state == "offline" && !is_presence_known) out.state = "unknown";
   out.tenure = tenure_document(tenure);
   if (membership.terms().expiry == 0) return out;
   out.token = records::short_id(membership.invitation->hash);
@@ -130,8 +134,10 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
   return out;
 }
 
-Result<doc::Nodes, Error> list_nodes(node::Node& node) {
+Result<std::vector<doc::NodeRow>, Error> list_nodes(node::Node& node) {
   if (auto allowed = check_history(node, "all nodes"); !allowed) return Fail(allowed.error());
+  if (!node.sightings().refresh(io::now()))
+    return Fail(Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", "ginnel hubs"});
   std::map<Id, doc::NodeRow> by_id;
   for (const records::Member& member : node.registry().members()) {
     if (member.verdict == Verdict::kReplaced) continue;
@@ -168,9 +174,7 @@ Result<doc::Nodes, Error> list_nodes(node::Node& node) {
   }
   std::vector<doc::NodeRow> rows;
   for (auto& [id, row] : by_id) rows.push_back(std::move(row));
-  std::ranges::stable_sort(rows, {},
-                           [](const doc::NodeRow& row) { return std::tie(row.name, row.since); });
-  return doc::Nodes{std::move(rows)};
+  return rows;
 }
 
 Result<doc::Invites, Error> list_invitations(const node::Node& node) {

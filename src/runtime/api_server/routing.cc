@@ -21,7 +21,7 @@ void parse_and_handle(std::string_view path, const Request& request, const Respo
   try {
     handler({.request = request,
              .responder = responder,
-             .argument = percent_decoded(request.target.substr(path.size())),
+             .argument = percent_decoded(path_of(request.target).substr(path.size())),
              .body = body});
   } catch (const json::exception&) {
     responder.fail(malformed_request_error());

@@ -7,6 +7,7 @@
 
 #include "runtime/api_server/message.h"
 #include "runtime/doc/codec.h"
+#include "runtime/local_api/page.h"
 
 namespace ginnel::local_api {
 
@@ -43,7 +44,7 @@ const Route* find_route(std::span<const Route> routes, const Request& request,
                         const Responder& responder, Error unsupported) {
   int status = 404;
   for (const Route& route : routes) {
-    if (!path_matches(route.path, request.target)) continue;
+    if (!path_matches(route.path, path_of(request.target))) continue;
     if (route.method == request.method) return &route;
     status = 405;
     unsupported.hint = "use " + std::string(route.method);
@@ -72,6 +73,14 @@ template <class Api>
 void call_handler(Api& api, void (Api::*handler)(const nlohmann::json&, const Responder&),
                   const RoutedRequest& call) {
   (api.*handler)(call.body, call.responder);
+}
+
+template <class Api>
+void call_handler(Api& api, void (Api::*handler)(const Page&, const Responder&),
+                  const RoutedRequest& call) {
+  const auto page = Page::parse(call.request.target);
+  if (!page) return call.responder.fail(page.error());
+  (api.*handler)(*page, call.responder);
 }
 
 template <class Api, class Document>

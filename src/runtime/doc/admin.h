@@ -122,8 +122,9 @@ struct NodeRow {
 
 struct Nodes {
   std::vector<NodeRow> nodes;
-  std::optional<std::size_t> hidden;  // added by the CLI
-  GINNEL_FIELDS(nodes, omit_null(hidden))
+  std::optional<std::size_t> hidden{};  // in a listing, the rows that `hide` has removed
+  std::optional<Omitted> omitted{};
+  GINNEL_FIELDS(nodes, omit_null(hidden), omit_null(omitted))
 };
 
 struct PeerRequest {

@@ -1,6 +1,7 @@
 // The documents of a gossip cluster. See docs/reference/local-api.md.
 #pragma once
 #include "runtime/doc/calls.h"
+#include "runtime/doc/omitted.h"
 
 namespace ginnel::doc {
 
@@ -21,7 +22,8 @@ struct Members {
   std::string self;
   std::string app;
   std::vector<Member> members;
-  GINNEL_FIELDS(self, app, members)
+  std::optional<Omitted> omitted{};
+  GINNEL_FIELDS(self, app, members, omit_null(omitted))
 };
 
 struct MemberTagsRequest {

@@ -4,7 +4,7 @@
 #include <ginnel/types.h>
 
 #include "node/common/snapshot.h"
-#include "runtime/doc/codec.h"
+#include "runtime/doc/omitted.h"
 #include "runtime/portmap/report.h"
 
 namespace ginnel::doc {
@@ -38,7 +38,8 @@ struct Peer : PeerInfo {
 
 struct Peers {
   std::vector<Peer> peers;
-  GINNEL_FIELDS(peers)
+  std::optional<Omitted> omitted{};
+  GINNEL_FIELDS(peers, omit_null(omitted))
 };
 
 struct Hub : node::HubStatus {
@@ -191,13 +192,14 @@ struct Status : HubRoles {
   std::vector<Uplink> uplinks;
   std::optional<MasterSummary> master;
   std::vector<Peer> peers;
+  std::optional<Omitted> omitted;
   std::vector<Route> routes;
   std::optional<Exit> exit;
   std::optional<KvSummary> kv;
   std::optional<PendingPolicy> pending_policy;
   std::vector<Problem> health;
   GINNEL_FIELDS(network, self, uplinks, hubs, omit_null(witnesses), omit_null(provisional), master,
-                peers, routes, exit, kv, pending_policy, health)
+                peers, omit_null(omitted), routes, exit, kv, pending_policy, health)
 };
 
 }  // namespace ginnel::doc

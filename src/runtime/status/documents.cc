@@ -97,15 +97,40 @@ std::vector<doc::Uplink> uplink_rows(const DaemonInfo& info) {
   return out;
 }
 
+std::string peer_search_text(const doc::Peer& peer) {
+  std::string out = peer.name + " " + (peer.id.is_nil() ? "" : peer.id.text());
+  for (const std::string& address : peer.addresses) out += " " + address;
+  out.append(" ").append(peer_state_name(peer.state));
+  return out.append(" ").append(path_kind_name(peer.path.kind));
+}
+
+// Ignores background traffic, so that the order of idle peers is stable.
+auto traffic_rank(const doc::Peer& peer) {
+  const double rate = *peer.rx_rate + *peer.tx_rate;
+  return std::tuple(peer.id.is_hub(), rate < RateHistory::kIdleRate ? 0 : rate,
+                    peer.path.kind != PathKind::kNone, peer.state == PeerState::kOnline);
+}
+
 }  // namespace
 
-std::vector<doc::Peer> peer_rows(const std::vector<PeerInfo>& peers, const TrafficRates& rates) {
-  std::vector<doc::Peer> out;
-  for (const PeerInfo& peer : peers) {
+doc::Peers peer_rows(std::vector<PeerInfo> peers, const TrafficRates& rates,
+                     const local_api::Page& page) {
+  doc::Peers out;
+  for (PeerInfo& peer : peers) {
     const TrafficRate rate = rates.rate_for(peer);
-    out.push_back({peer, rate.rx, rate.tx});
+    out.peers.push_back({std::move(peer), rate.rx, rate.tx});
   }
-  std::ranges::stable_sort(out, {}, &doc::Peer::name);
+  std::ranges::stable_sort(out.peers, {}, &doc::Peer::name);
+  if (page.is_by_traffic) std::ranges::stable_sort(out.peers, std::greater(), traffic_rank);
+  for (const doc::Peer& peer : page.select(out.peers, peer_search_text)) {
+    doc::Omitted& omitted = doc::Omitted::add(out.omitted, peer_state_name(peer.state));
+    const std::string kind(path_kind_name(peer.path.kind));
+    ++omitted.paths[kind];
+    const bool is_idle = peer.id.is_nil() || peer.path.reason == "R_IDLE";
+    if (kind.starts_with("relay") && !is_idle) ++omitted.relayed;
+    omitted.rx_rate += *peer.rx_rate;
+    omitted.tx_rate += *peer.tx_rate;
+  }
   return out;
 }
 
@@ -116,7 +141,8 @@ std::vector<doc::Hub> hub_rows(const std::vector<node::HubStatus>& hubs) {
   return out;
 }
 
-doc::Status status_document(const node::StatusSnapshot& status, const DaemonInfo& info) {
+doc::Status status_document(node::StatusSnapshot status, const DaemonInfo& info,
+                            const local_api::Page& page) {
   doc::Status out;
   out.network = status.network;
   out.self = {.id = status.id,
@@ -134,7 +160,9 @@ doc::Status status_document(const node::StatusSnapshot& status, const DaemonInfo
   out.self.nat.filtering = stun::filtering_name(status.nat.filtering);
   out.uplinks = uplink_rows(info);
   out.hubs = hub_rows(status.hubs);
-  out.peers = peer_rows(status.peers, *info.rates);
+  doc::Peers rows = peer_rows(std::move(status.peers), *info.rates, page);
+  out.peers = std::move(rows.peers);
+  out.omitted = std::move(rows.omitted);
   out.health = health_problems(status, info);
   return out;
 }

@@ -8,6 +8,7 @@
 #include "node/core/events.h"
 #include "proto/path/uplink.h"
 #include "runtime/doc/status.h"
+#include "runtime/local_api/page.h"
 #include "runtime/portmap/report.h"
 #include "runtime/status/traffic_rates.h"
 
@@ -38,9 +39,11 @@ struct DaemonInfo {
   const TrafficRates* rates = nullptr;
 };
 
-// The rows are sorted by name.
-std::vector<doc::Peer> peer_rows(const std::vector<PeerInfo>& peers, const TrafficRates& rates);
+// The rows are sorted by name, unless `page` asks for hubs and the busiest peers first.
+doc::Peers peer_rows(std::vector<PeerInfo> peers, const TrafficRates& rates,
+                     const local_api::Page& page = {});
 std::vector<doc::Hub> hub_rows(const std::vector<node::HubStatus>& hubs);
-doc::Status status_document(const node::StatusSnapshot& status, const DaemonInfo& info);
+doc::Status status_document(node::StatusSnapshot status, const DaemonInfo& info,
+                            const local_api::Page& page = {});
 
 }  // namespace ginnel

@@ -6,13 +6,12 @@
 
 namespace ginnel {
 
-// The delay before the first report, which would otherwise list what is merely starting.
+// Also the delay before the first report, which would otherwise list what is merely starting.
 inline constexpr Nanoseconds kHealthInterval = 3s;
 
-// Returns the time of the next call.
-Instant report_health(runtime::Engine& engine, const DaemonInfo& info);
+void report_health(runtime::Engine& engine, const DaemonInfo& info);
 // A node's problems, or nullopt if it is offline or has not reported.
-std::optional<std::vector<doc::ReportedProblem>> reported_health(const node::Node& node,
-                                                                 const Id& id);
+std::optional<std::vector<doc::ReportedProblem>> reported_health(
+    const std::optional<wire::NodeSighting>& seen);
 
 }  // namespace ginnel

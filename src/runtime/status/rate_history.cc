@@ -30,18 +30,26 @@ void RateHistory::expire(Instant now) {
 
 std::string RateHistory::document(Instant now) const {
   struct Series {
-    std::vector<std::int64_t> rx;
-    std::vector<std::int64_t> tx;
+    std::vector<std::int64_t> rx = std::vector<std::int64_t>(kSteps);
+    std::vector<std::int64_t> tx = std::vector<std::int64_t>(kSteps);
     GINNEL_FIELDS(rx, tx)
   };
-  std::map<std::string, Series> peers;
+  std::multimap<float, const Peer*, std::greater<>> by_traffic;
   for (const auto& [peer, entry] : entries_) {
-    auto& out = peers[peer.first.is_nil() ? peer.second : peer.first.text()];
-    for (std::int64_t step = step_of(now) - kSteps; step < step_of(now); ++step) {
-      const auto index = static_cast<std::size_t>(entry.newest - step);
+    float sum = 0;
+    for (const Bits& bits : entry.steps) sum += bits.rx + bits.tx;
+    by_traffic.emplace(sum, &peer);
+  }
+  std::map<std::string, Series> peers;
+  for (const auto& [sum, peer] : by_traffic) {
+    const Entry& entry = entries_.at(*peer);
+    const std::string key = peer->first.is_nil() ? peer->second : peer->first.text();
+    Series& out = peers[peers.size() < kSeriesMax ? key : "(other)"];
+    for (std::size_t i = 0; i < out.rx.size(); ++i) {
+      const auto index = static_cast<std::size_t>(entry.newest - (step_of(now) - kSteps)) - i;
       const Bits bits = index < entry.steps.size() ? entry.steps[index] : Bits{};
-      out.rx.push_back(std::llround(bits.rx) / kStep.count());
-      out.tx.push_back(std::llround(bits.tx) / kStep.count());
+      out.rx[i] += std::llround(bits.rx) / kStep.count();
+      out.tx[i] += std::llround(bits.tx) / kStep.count();
     }
   }
   return doc::encode(doc::Object{{"step", kStep.count()}, {"peers", peers}});

@@ -15,6 +15,7 @@ class RateHistory {
  public:
   static constexpr std::chrono::seconds kStep{5};
   static constexpr std::int64_t kSteps = 60;
+  static constexpr std::size_t kSeriesMax = 256;
   // Lower rates (bits per second) are just heartbeats and gossip, and are ignored.
   static constexpr double kIdleRate = 8000;
 
@@ -24,7 +25,7 @@ class RateHistory {
   // Records one second of traffic, in bits per second.
   void add(Instant now, const Peer& peer, double rx, double tx);
   void expire(Instant now);
-  // Completed steps, oldest first:
+  // Completed steps, oldest first. Beyond the busiest kSeriesMax peers, "(other)" has the sum.
   //
   //   {"v":1,"step":5,"peers":{ID or NAME:{"rx":[…],"tx":[…]}}}
   std::string document(Instant now) const;

@@ -17,9 +17,8 @@ constexpr std::size_t kExpiringNamesMax = 5;
 // A new node normally receives its records well within this time.
 constexpr Nanoseconds kFirstSyncGrace = 5s;
 
-std::vector<std::string> expiring_members(const node::Node& node) {
+std::vector<std::string> find_expiring_members(const node::Node& node) {
   std::vector<std::string> out;
-  if (!node.has_history()) return out;
   const Wall now = io::wall();
   for (const records::Member& member : node.registry().members()) {
     if (now < member.not_after && member.not_after <= now + kExpiryWarningPeriod &&
@@ -33,7 +32,8 @@ std::vector<std::string> expiring_members(const node::Node& node) {
   return out;
 }
 
-void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out) {
+void add_expiry_warnings(const node::Node& node, const std::vector<std::string>& names,
+                         std::vector<node::Notice>& out) {
   const auto warn = [&](std::string text) {
     out.push_back({node::Notice::Level::kWarning, "E_EXPIRES_SOON", std::move(text)});
   };
@@ -41,7 +41,6 @@ void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out)
   if (!node.self().is_ephemeral && expiry > io::wall() &&
       expiry <= io::wall() + kExpiryWarningPeriod)
     warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry));
-  const auto names = expiring_members(node);
   if (names.empty()) return;
   std::string text =
       "certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: ";
@@ -77,7 +76,8 @@ std::optional<Error> end_date_problem(const node::Node& node) {
 }
 
 // No command can prevent these, because they result from concurrent changes or from a theft.
-void add_authority_problems(const node::Node& node, std::vector<Error>& out) {
+void add_authority_problems(const node::Node& node, const RegistryChecks& registry,
+                            std::vector<Error>& out) {
   if (!node.has_history()) return;
   const records::Authority& authority = node.authority();
   for (const auto& [key, admin] : authority.admins()) {
@@ -92,7 +92,7 @@ void add_authority_problems(const node::Node& node, std::vector<Error>& out) {
                      "the admin key " + appointed.name + " outlasts the access of its node",
                      "ginnel admin remove " + appointed.name});
   }
-  for (const records::Hash& invitation : node.registry().overused_invitations(io::wall())) {
+  for (const records::Hash& invitation : registry.overused_invitations()) {
     const std::string id = records::short_id(invitation);
     out.push_back({Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
                    "find them with `ginnel audit`; revoke the excess, or keep all with `ginnel "
@@ -103,8 +103,25 @@ void add_authority_problems(const node::Node& node, std::vector<Error>& out) {
 
 }  // namespace
 
+void RegistryChecks::update(const node::Node& node, Nanoseconds delay) {
+  constexpr Nanoseconds kAgeMax = 5min;
+  if (!node.has_history()) {
+    *this = {};
+    return;
+  }
+  const Wall now = io::wall();
+  const Nanoseconds age = std::chrono::abs(now - checked_at_);
+  if (age < delay) return;
+  const records::SetDigest digest = node.authority().set().digest(records::Audience::kHistory);
+  if (std::exchange(digest_, digest) == digest && age < kAgeMax) return;
+  checked_at_ = now;
+  expiring_members_ = find_expiring_members(node);
+  overused_invitations_ = node.registry().overused_invitations(now);
+}
+
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
-                       const RecentWarnings& warnings, const TrafficRates& rates) {
+                       const RecentWarnings& warnings, const RegistryChecks& registry,
+                       const TrafficRates& rates) {
   DaemonInfo out;
   out.version = GINNEL_VERSION;
   out.uptime_seconds = std::chrono::duration<double>(io::now() - started).count();
@@ -120,10 +137,10 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
       records.is_new() && !records.has_lost_records() && io::now() - started < kFirstSyncGrace;
   if (const auto closed = records.incompleteness(); closed && !is_starting)
     out.warnings.push_back(*closed);
-  add_expiry_warnings(engine.node(), out.warnings);
+  add_expiry_warnings(engine.node(), registry.expiring_members(), out.warnings);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
-  add_authority_problems(engine.node(), out.conflicts);
+  add_authority_problems(engine.node(), registry, out.conflicts);
   out.full_disks = DiskFullTag::problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
@@ -131,8 +148,12 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   return out;
 }
 
-doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
-  doc::Status out = status_document(node.status().snapshot(io::now()), info);
+doc::Status status_response(const node::Node& node, const DaemonInfo& info,
+                            const local_api::Page& page) {
+  const node::StatusView& view = node.status();
+  const Instant now = io::now();
+  doc::Status out = status_document(
+      page.limit == 0u ? view.snapshot_without_peers(now) : view.snapshot(now), info, page);
   if (const node::NetworkRules& rules = node.access().network(); rules.rollback_at()) {
     out.pending_policy = {records::short_id(rules.in_effect()->hash),
                           *rules.rollback_at() - io::now()};
@@ -149,13 +170,14 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
   return out;
 }
 
-doc::Peers peers_response(const node::Node& node, const TrafficRates& rates) {
-  return {peer_rows(node.status().snapshot(io::now()).peers, rates)};
+doc::Peers peers_response(const node::Node& node, const TrafficRates& rates,
+                          const local_api::Page& page) {
+  return peer_rows(node.status().snapshot(io::now()).peers, rates, page);
 }
 
 doc::Hubs hubs_response(const node::Node& node) {
   doc::Hubs out;
-  out.hubs = hub_rows(node.status().snapshot(io::now()).hubs);
+  out.hubs = hub_rows(node.status().hubs());
   for (const Error& full : DiskFullTag::problems(node)) out.full_disks.push_back(full.text);
   add_hub_roles(node, out);
   return out;

@@ -6,12 +6,34 @@
 
 namespace ginnel {
 
+// Caches the health checks that visit every member of the registry.
+class RegistryChecks {
+ public:
+  // How long periodic reports may ignore a change to the records.
+  static constexpr Nanoseconds kReportDelay = 60s;
+
+  // Repeats the checks if the records have changed and the results are at least `delay` old. In any
+  // case, they are repeated after some minutes, because certificates expire.
+  void update(const node::Node& node, Nanoseconds delay = 0s);
+  const std::vector<std::string>& expiring_members() const { return expiring_members_; }
+  const std::set<records::Hash>& overused_invitations() const { return overused_invitations_; }
+
+ private:
+  Wall checked_at_;
+  records::SetDigest digest_{};
+  std::vector<std::string> expiring_members_;
+  std::set<records::Hash> overused_invitations_;
+};
+
 // Returns the facts that do not depend on a daemon. The result refers to `rates`.
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
-                       const RecentWarnings& warnings, const TrafficRates& rates);
+                       const RecentWarnings& warnings, const RegistryChecks& registry,
+                       const TrafficRates& rates);
 
-doc::Status status_response(const node::Node& node, const DaemonInfo& info);
-doc::Peers peers_response(const node::Node& node, const TrafficRates& rates);
+doc::Status status_response(const node::Node& node, const DaemonInfo& info,
+                            const local_api::Page& page);
+doc::Peers peers_response(const node::Node& node, const TrafficRates& rates,
+                          const local_api::Page& page);
 doc::Hubs hubs_response(const node::Node& node);
 
 }  // namespace ginnel

@@ -18,9 +18,7 @@ StatusSocket::StatusSocket(runtime::Engine& engine)
 Result<void, Error> StatusSocket::listen(const std::filesystem::path& path) {
   auto server = local_api::Server::listen(
       path, [this](const local_api::Request& request, const local_api::Responder& responder) {
-        engine_.loop().post([this, responder, call = request.method + " " + request.target] {
-          respond(call, responder);
-        });
+        engine_.loop().post([this, request, responder] { respond(request, responder); });
       });
   if (!server) return Fail(server.error());
   server_ = *std::move(server);
@@ -31,14 +29,20 @@ void StatusSocket::handle(const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) warnings_.add(io::now(), *notice);
 }
 
-void StatusSocket::respond(const std::string& call, const local_api::Responder& responder) const {
+void StatusSocket::respond(const local_api::Request& request,
+                           const local_api::Responder& responder) {
+  const std::string call = request.method + " " + std::string(local_api::path_of(request.target));
+  const auto page = local_api::Page::parse(request.target);
+  if (!page) return responder.fail(page.error());
   const node::Node& node = engine_.node();
   if (call == "GET /v1/kind") return responder.ok(doc::encode(doc::Kind{"node"}));
-  if (call == "GET /v1/peers") return responder.ok(doc::encode(peers_response(node, rates_)));
+  if (call == "GET /v1/peers")
+    return responder.ok(doc::encode(peers_response(node, rates_, *page)));
   if (call == "GET /v1/hubs") return responder.ok(doc::encode(hubs_response(node)));
   if (call == "GET /v1/status") {
-    const DaemonInfo info = engine_info(engine_, started_, warnings_, rates_);
-    return responder.ok(doc::encode(status_response(node, info)));
+    registry_checks_.update(node);
+    const DaemonInfo info = engine_info(engine_, started_, warnings_, registry_checks_, rates_);
+    return responder.ok(doc::encode(status_response(node, info, *page)));
   }
   responder.fail({Errc::kUsage,
                   "this node is embedded in an application and only reports its status",
@@ -47,9 +51,13 @@ void StatusSocket::respond(const std::string& call, const local_api::Responder& 
 
 void StatusSocket::sample_traffic() {
   const Instant now = io::now();
-  rates_.sample(now, engine_.node().status().activity(now));
-  if (now >= next_health_report_)
-    next_health_report_ = report_health(engine_, engine_info(engine_, started_, warnings_, rates_));
+  const node::Node& node = engine_.node();
+  rates_.sample(now, node.status().activity(now, rates_.select_peers(now, node.directory())));
+  if (now >= next_health_report_) {
+    next_health_report_ = now + kHealthInterval;
+    registry_checks_.update(node, RegistryChecks::kReportDelay);
+    report_health(engine_, engine_info(engine_, started_, warnings_, registry_checks_, rates_));
+  }
   engine_.loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
 

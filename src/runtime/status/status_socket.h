@@ -6,7 +6,7 @@
 #include "runtime/api_server/server.h"
 #include "runtime/engine/engine.h"
 #include "runtime/status/recent_warnings.h"
-#include "runtime/status/traffic_rates.h"
+#include "runtime/status/responses.h"
 
 namespace ginnel {
 
@@ -23,7 +23,7 @@ class StatusSocket {
   void handle(const node::Event& event);
 
  private:
-  void respond(const std::string& call, const local_api::Responder& responder) const;
+  void respond(const local_api::Request& request, const local_api::Responder& responder);
   void sample_traffic();
 
   runtime::Engine& engine_;
@@ -31,6 +31,7 @@ class StatusSocket {
   Instant next_health_report_;
   const io::Alarm traffic_alarm_;
   RecentWarnings warnings_;
+  RegistryChecks registry_checks_;
   TrafficRates rates_;
   std::unique_ptr<local_api::Server> server_;
 };

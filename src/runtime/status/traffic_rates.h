@@ -4,12 +4,14 @@
 #include <ginnel/types.h>
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/instant.h"
 #include "node/common/snapshot.h"
+#include "node/core/directory.h"
 #include "runtime/status/rate_history.h"
 
 namespace ginnel {
@@ -22,11 +24,17 @@ struct TrafficRate {
 class TrafficRates {
  public:
   static constexpr Nanoseconds kSampleInterval = 1s;
+  // With more peers than this, the idle ones take turns, so new traffic is noticed later.
+  static constexpr std::size_t kIdleSamplesMax = 512;
 
-  // Drops peers that are not in `peers`.
+  // Returns the peers for the next sample: the busy ones, and the next idle ones. After each round,
+  // drops the peers that were not sampled in it.
+  std::set<Id> select_peers(Instant now, const node::Directory& directory);
   void sample(Instant now, const std::vector<node::PeerActivity>& peers);
   // Returns zero until the peer has two samples.
   TrafficRate rate_for(const PeerInfo& peer) const;
+  // The peers that had more than background traffic in the last sample.
+  const std::set<Id>& busy_peers() const { return busy_; }
   const RateHistory& history() const { return history_; }
 
  private:
@@ -39,6 +47,9 @@ class TrafficRates {
     TrafficRate rate{};
   };
   std::map<Key, Entry> entries_;
+  std::set<Id> busy_;
+  std::optional<Id> next_idle_;  // unset between rounds
+  Instant round_started_;
   RateHistory history_;
 };
 

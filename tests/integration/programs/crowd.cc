@@ -35,7 +35,9 @@ class LargeNetwork final : Workload {
   std::string next_second() {
     world_.run_for(1s);
     node::Node& hub = *network_.node(network_.hubs()[0]);
-    rates_.sample(world_.now(), hub.status().activity(world_.now()));
+    rates_.sample(
+        world_.now(),
+        hub.status().activity(world_.now(), rates_.select_peers(world_.now(), hub.directory())));
     const Id queried = hub.link_map().request().value();
     const auto known = std::get<node::LinksReceived>(hub.poll_event().value());
     const DaemonInfo facts{.version = "simulated", .hub = true, .rates = &rates_};
