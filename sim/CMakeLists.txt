@@ -21,7 +21,10 @@ ginnel_module(sim_nodes
   TESTS scenarios/load_test.cc scenarios/node_schedule_test.cc checkers/request_checker_test.cc
     scenarios/resume_test.cc scenarios/stall_test.cc scenarios/stream_test.cc
     chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc mesh/idle_test.cc
-    scale/hub_scale_test.cc)
+    scale/hub_scale_test.cc scale/work_test.cc)
+
+ginnel_test(sim_overload_test SOURCES scale/overload_test.cc
+  DEPS ginnel::sim_nodes ginnel_crypto_memo)
 
 # The public simulator (include/ginnel/sim.h), for testing applications.
 add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
@@ -41,9 +44,13 @@ target_link_libraries(sim_throughput PRIVATE ginnel_sim_world)
 
 add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
 target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
-# For bench/scale/fleet.py.
-add_executable(fleet_worker EXCLUDE_FROM_ALL ../bench/scale/fleet_worker.cc)
-target_link_libraries(fleet_worker PRIVATE ginnel_backends)
+# For bench/scale.
+if(NOT WIN32)
+  add_executable(fleet_generator ../bench/scale/fleet_generator.cc)
+  target_link_libraries(fleet_generator PRIVATE ginnel_runtime_engine)
+endif()
+add_executable(kv_worker EXCLUDE_FROM_ALL ../bench/scale/kv_worker.cc)
+target_link_libraries(kv_worker PRIVATE ginnel_backends)
 
 # Large gossip clusters, and the experiments from the Lifeguard paper.
 ginnel_module(sim_gossip

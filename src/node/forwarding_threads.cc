@@ -16,10 +16,15 @@ bool has_changed(const std::atomic<std::int64_t>& timestamp, std::int64_t& last_
 
 }  // namespace
 
-dataplane::TableContents Node::forwarding_table() const {
-  dataplane::TableContents out = table_builder_.build();
-  out.gate = access_.access_policy();
-  sources_.apply_to(out);
+dataplane::ForwardingTable Node::update_forwarding_table() {
+  dataplane::ForwardingTable out = table_builder_.update(state_.out.take_table_changes());
+  out.set_gate(access_.access_policy());
+  return out;
+}
+
+dataplane::ForwardingTable Node::forwarding_table() const {
+  dataplane::ForwardingTable out = ForwardingTableBuilder(table_builder_).update({.is_all = true});
+  out.set_gate(access_.access_policy());
   return out;
 }
 
@@ -60,7 +65,8 @@ void Node::handle_too_large(Instant now, const Endpoint& to, std::size_t datagra
 void Node::sweep_traffic(Instant now) {
   if (next_sweep_ && now < *next_sweep_) return;
   next_sweep_ = now + kSweepInterval;
-  for (const auto& [handle, session] : state_.sessions.all()) {
+  for (Session* session : state_.sessions.take_active()) {
+    state_.device.handle_activity(now, session->handle);
     const dataplane::PeerCounters& traffic = *session->traffic;
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       record_activity(Instant{session->swept_received_ns}, *session, *session->route);
@@ -73,6 +79,7 @@ void Node::sweep_traffic(Instant now) {
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
     paths_.start_mtu_discovery(now, *session);
   }
+  session_manager_.handle_device_events(now);
 }
 
 }  // namespace ginnel::node

@@ -50,7 +50,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                         epoch),
       locks_(state_.context(), state_.identity, election_manager_, state_.rng.fork("locks")),
       admission_(state_.context(), state_.trust, state_.directory, records_, leases_, hub_,
-                 hub_client_),
+                 hub_client_, backlog_),
       certificate_(state_.context(), state_.identity, state_.self, state_.trust, records_),
       deregistration_(state_.context(), state_.identity, records_),
       cluster_(state_.context(), state_.identity, state_.trust),
@@ -59,7 +59,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       health_(state_.context()),
       routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
       connector_(state_.context()),
-      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
+      table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_,
+                     sources_),
       access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
@@ -104,6 +105,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   admin_signer_.start(stored);
   if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
+  run_backlog(now);
   if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
@@ -161,13 +163,15 @@ void Node::deregister(Instant now) {
 void Node::leave(Instant now) {
   has_left_ = true;
   for (const auto& [handle, session] : state_.sessions.all()) {
-    if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
+    if (!session->is_ready()) continue;
+    (void)state_.sessions.push_frame(*session, wire::Goodbye{});
+    state_.sessions.expedite(*session, Urgency::kFrames);  // there may be no further turn
   }
-  if (is_hub()) hub_.store_sightings(now);
+  if (is_hub()) hub_.store_all_sightings(now);
   peer_cache_.save();
   directory_client_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
-  if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
+  if (state_.handshakes.take_dirty()) state_.out.store(state_.handshakes.take_unsaved());
 }
 
 // --- Driver API
@@ -214,6 +218,7 @@ void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
+  state_.out.forwarding_changed();  // the source addresses
   hub_client_.refresh_endpoints(now);
   paths_.refresh_all(now);
 }
@@ -303,6 +308,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
   if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
+    backlog_.discard_replication(session.handle);
     cluster_.session_up(now, session);
     records_.handle_session_up(session, hello.records_digest);
     health_.handle_session_up(session);
@@ -383,6 +389,7 @@ void Node::records_changed(Instant now) {
       hub_client_.refresh_hubs(now);
     }
     if (changes.affects_trust || changes.has<records::Routes>()) routes_.refresh(now);
+    hub_.handle_records(now, changes);
     election_manager_.handle_records(now, changes.records);
   }
 }

@@ -16,7 +16,11 @@ PREFIX = "ginnel: wg export: WireGuard client "
 # (arguments, exit code, stderr) on a hub named `hub` that already has the client `phone` with KEY.
 ERRORS = [
     ("export phone", 1,
-     PREFIX + "phone cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
+     PREFIX + "phone cannot be added: name already in use [E_NAME_TAKEN]\n"
+     "  -> to give that client a new key or gateway, add --replace\n"),
+    ("export hub --replace", 5,
+     "ginnel: wg export: no WireGuard client is named hub [E_UNKNOWN_PEER]\n"
+     "  -> run `ginnel nodes` to list clients\n"),
     ("export hub", 1,
      PREFIX + "hub cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
     (f"export tablet --public-key {KEY}", 1,
@@ -82,6 +86,15 @@ def test_peer_entry(hub, phone):
     sent = subprocess.run([hub.program, "--dir", hub.dir, "msg", "phone", "hi"], text=True,
                           capture_output=True, timeout=20, check=False)
     assert sent.returncode == 5 and "supports only IP traffic" in sent.stderr, sent.stderr.strip()
+
+
+def test_rotating_the_gateways_key_needs_confirmation(hub, phone):
+    before = hub.run("key", "ls").split()[-1]
+    assert "would lose access: phone" in hub.call("key", "rotate").stderr
+    assert hub.run("key", "ls").split()[-1] == before
+    hub.run("key", "rotate", "--yes")
+    after = hub.run("key", "ls").split()[-1]
+    assert after != before and f"PublicKey = {after}" in wg(hub, f"export phone --replace --public-key {KEY}").stdout
 
 
 def test_errors(hub, phone):

@@ -10,8 +10,8 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired", "ended",
-                                            "unconfirmed", "revoked", "left"};
+constexpr std::string_view kNodeStates[] = {"online",   "offline",     "expired", "ended",
+                                            "orphaned", "unconfirmed", "revoked", "left"};
 
 Result<std::string, Error> nodes_target(const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.all("--tag"), "nodes");

@@ -5,8 +5,8 @@
 #pragma once
 #include "node/acl/network_rules.h"
 #include "node/admin/admin_signer.h"
+#include "node/core/address_pool.h"
 #include "node/master/election_manager.h"
-#include "proto/records/registry.h"
 #include "proto/wire/token.h"
 
 namespace ginnel::node {
@@ -56,6 +56,7 @@ class Administration : Component {
         trust_(trust),
         authority_(trust.authority()),
         registry_(trust.authority(), context.self.identity_key),
+        addresses_(context, trust),
         records_(records),
         signer_(signer),
         rules_(rules),
@@ -90,6 +91,10 @@ class Administration : Component {
   // --- WireGuard clients (wg_clients.cc). In a shared-secret network, a gateway adds and revokes
   // its own. Errors: kUsage, kNameTaken, kExists and kRevoked (the key), kAddressInUse.
   Result<records::WgClientState, Error> add_wg_client(Instant now, const WgClientOptions& options);
+  // Gives the client with that name another key or gateway. Also fails with kUnknownPeer and
+  // kSharedSecret.
+  Result<records::WgClientState, Error> rebind_wg_client(Instant now,
+                                                         const WgClientOptions& options);
 
   // --- Owners and end dates (owners.cc)
   // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
@@ -150,23 +155,21 @@ class Administration : Component {
   std::optional<records::WgClientState> find_client(std::string_view peer) const;
   Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
   Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);
-  Result<void, Error> check_new_client(const records::WgClient& client) const;
-  std::optional<Address> allocate_client_address(const Id& id) const;
+  Result<void, Error> check_binding(const WgClientOptions& client, const Id& except) const;
   Result<Id, Error> revoke_client(Instant now, const records::WgClientState& client,
                                   const RevokeOptions& options);
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
-  bool is_supported(Instant now, const records::Membership& membership,
-                    const std::set<Id>& hubs) const;
-  std::set<Id> hubs_independent_of(Instant now, const Id& stolen) const;
+  bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
+  std::set<Id> hubs_independent_of(const Id& stolen) const;
   Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,
                                  const std::vector<std::string>& del);
   Result<void, Error> add_predecessor(Instant now, std::string_view peer,
                                       records::Invitation& terms) const;
-  Result<void, Error> check_address(const InviteOptions& options) const;
+  Result<void, Error> check_address(Instant now, const InviteOptions& options) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;
@@ -174,6 +177,7 @@ class Administration : Component {
   const TrustStore& trust_;
   const records::Authority& authority_;
   records::Registry registry_;
+  AddressPool addresses_;
   RecordService& records_;
   AdminSigner& signer_;
   const NetworkRules& rules_;

@@ -258,6 +258,7 @@ const Peer* DirectoryClient::admit(Instant now, const Id& hub, const Id& id,
   if (Session* session = find(id); session && session->key != record->session_key)
     session_control_->apply_key_rotation(now, *session, *record);
   mutable_directory_.set_record(*record);
+  out_.forwarding_changed(id);
   // The peer may have connected before its entry arrived. Bind that session now so that messages
   // need not wait for HELLO.
   const auto handle = device_.find_peer(record->session_key);
@@ -302,7 +303,6 @@ void DirectoryClient::set_hub_entry(Instant now, const Id& hub, const Peer& peer
       opener_->ensure_session(now, id);
   }
   emit(PeerChanged{id});
-  out_.forwarding_changed();
 }
 
 void DirectoryClient::remove_hub_entry(Instant now, const Id& hub, const Id& id) {
@@ -318,7 +318,6 @@ void DirectoryClient::remove_hub_entry(Instant now, const Id& hub, const Id& id)
       opener_->ensure_session(now, id);
   }
   emit(PeerChanged{id});
-  out_.forwarding_changed();
 }
 
 std::pair<Id, const Listing*> DirectoryClient::find_online(const Id& id) const {
@@ -352,8 +351,13 @@ void DirectoryClient::refresh_subscriber(Instant now, const Id& id, ProfilePtr l
 // Call when a listing is no longer online. A hub that lags behind cannot report a leave of a member
 // that is back.
 void DirectoryClient::refresh_member(Instant now, const Id& id, bool has_left) {
+  const auto [hub, listing] = find_online(id);
   const directory::Member left{.has_left = true};
-  observer_->member_changed(now, id, Id(), has_left && !find_online(id).second ? &left : nullptr);
+  const directory::Member* member = has_left && !listing ? &left : nullptr;
+  // The listing that is gone may have been the stale one.
+  const ProfilePtr profile = listing && !has_left ? listing->parts.profile : nullptr;
+  if (profile && profile->member && directory_.find(id)) member = &*profile->member;
+  observer_->member_changed(now, id, hub, member);
 }
 
 }  // namespace ginnel::node

@@ -234,8 +234,9 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
     detect_move(hub);
     cache_address(hub);
   }
+  const auto slot_before = hub.relay_slot();
   if (!hub.hub.link->handle_registered(now, message)) return;
-  out_.forwarding_changed();  // the relay's index and key
+  if (hub.relay_slot() != slot_before) out_.forwarding_changed();
   set_observed(now, hub, message.observed);
   hub.hub.rejection.reset();
   if (!was_online) {
@@ -285,6 +286,7 @@ std::vector<Endpoint> HubClient::retire_key(Instant now, Session& session,
 void HubClient::handle_evicted(Instant now, Session& hub, const wire::Rejected& rejected) {
   if (!hub.hub.link) return;
   hub.hub.rejection = rejected.code;
+  out_.forwarding_changed(hub.handle);
   hub.hub.dialer->revocation_reason = rejected.text == kNodeWasRevoked ? "" : rejected.text;
   if (hub.is_to_online_hub()) mark_lost(now, hub);
   hub.hub.link->session_down();

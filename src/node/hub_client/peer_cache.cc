@@ -125,9 +125,12 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
     if (out.size() < kPeerRelaysMax) add(id);
   }
   std::ranges::for_each(order, add);
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (online >= kPeersMin) break;
-    add(id);
+  // Each node takes its successors by Id, so that no peer is dialed by all.
+  const std::map<Id, Peer>& peers = directory_.peers();
+  auto next = peers.upper_bound(self_.id);
+  for (std::size_t i = 0; i < peers.size() && online < kPeersMin; ++i, ++next) {
+    if (next == peers.end()) next = peers.begin();
+    add(next->first);
   }
   return out;
 }
@@ -160,7 +163,10 @@ Session* PeerCache::open_session(Instant now, ConstBytes chain) {
   Session* session = find(record->id);
   if (session && session->key != record->session_key)
     session_control_->apply_key_rotation(now, *session, *record);
-  if (!known || record->is_newer_than(known->record)) mutable_directory_.set_record(*record);
+  if (!known || record->is_newer_than(known->record)) {
+    mutable_directory_.set_record(*record);
+    emit(PeerChanged{record->id});
+  }
   return session ? session : session_control_->create_session(now, record->session_key);
 }
 

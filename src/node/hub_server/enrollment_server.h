@@ -25,6 +25,8 @@ class EnrollmentServer : Component {
   void start(Instant now, const PersistentState& stored);
 
   void handle_join(Instant now, Session& session, ConstBytes body);
+  // Rejects a JOIN unseen, because the hub is overloaded.
+  void defer(Session& session, Nanoseconds retry_after);
   void handle_session_up(Instant now, Session& session);
   // Runs on the node that the hub asks.
   void handle_resync_request(Instant now, Session& hub, ConstBytes body);
@@ -43,6 +45,8 @@ class EnrollmentServer : Component {
 
   Result<records::Enrollment, Rejection> authenticate(Instant now, ConstBytes body);
   void reject(Instant now, Session& session, const Rejection& reason);
+  bool predates_restore(const Id& id) const;
+  void end_restore(Instant now);
   void finish(const PendingJoin& join);
 
   Service<AdmissionPolicy> admission_;
@@ -54,8 +58,6 @@ class EnrollmentServer : Component {
   std::optional<Instant> resync_until_;
   std::uint64_t last_enrollment_ = 0;  // that this hub knew of at startup
   std::uint64_t restored_at_ = 0;      // Unix microseconds; 0 once an earlier node is back
-  std::uint64_t cleared_restore_ = 0;  // the previous value of restored_at_
-  bool is_large_network_ = false;      // so no peer knows all others
   std::set<Id> queried_;
   Instant next_warning_;
 };

@@ -1,6 +1,6 @@
 #include "node/hub_server/lease_issuer.h"
 
-#include "node/identity/bootstrap.h"
+#include "base/reserved_name.h"
 
 namespace ginnel::node {
 namespace {
@@ -124,16 +124,22 @@ LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest&
   if (!suits_known_identity(request.terms, member))
     return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
   if (!changes_terms(request)) return repeat_lease(now, member);
-  if (member.not_after <= wall(now)) return admit(now, request, member);
+  if (member.not_after <= wall(now)) return enroll_again(now, request);
   return refusal(RejectCode::kNotAllowed,
                  "a token cannot change a member's address, tags, name, owner or end date; use "
                  "`ginnel nodes set`");
 }
 
+// Only an admin's record changes the owner or end date of an identity.
 LeaseIssuer::Admission LeaseIssuer::enroll_again(Instant now, const JoinRequest& request) {
-  if (!suits_known_identity(request.terms, *request.known))
+  const records::Member& member = *request.known;
+  if (!suits_known_identity(request.terms, member))
     return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
-  return admit(now, request, request.known);
+  if (!request.has_redeemed_token() &&
+      request.terms.tenure != authority_.tenure_of(member.membership.provenance()))
+    return refusal(RejectCode::kNotAllowed,
+                   "this token has another owner or end date, and requires a new identity");
+  return admit(now, request, member);
 }
 
 // The token copies the predecessor's name and tenure, and must not undo a later change of them.
@@ -154,9 +160,6 @@ LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& requ
 // predecessor or its own earlier membership.
 LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
                                           const std::optional<records::Member>& former) {
-  if (!keeps_tenure(request))
-    return refusal(RejectCode::kNotAllowed,
-                   "this token has another owner or end date, and requires a new identity");
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
   if (may_take_over(now, request)) reclaimer_->reclaim_if_stopped(now, request.enrollment.name);
   const auto has_suffix = choose_suffix(now, request);
@@ -192,19 +195,6 @@ bool LeaseIssuer::changes_terms(const JoinRequest& request) const {
          terms.tenure != authority_.tenure_of(present.provenance());
 }
 
-// Whether a new enrollment would have the token's owner and end, or else the present ones.
-// Ownership records apply to an Id, so they would override the token.
-bool LeaseIssuer::keeps_tenure(const JoinRequest& request) const {
-  if (request.has_redeemed_token()) return true;
-  const records::Tenure& invited = request.terms.tenure;
-  records::Tenure expected = request.known
-                                 ? authority_.tenure_of(request.known->membership.provenance())
-                                 : authority_.tenure_of(request.id);
-  if (!invited.owner.name.empty()) expected.owner = invited.owner;
-  if (invited.end != 0) expected.end = invited.end;
-  return authority_.tenure_of(request.id, invited) == expected;
-}
-
 bool LeaseIssuer::reaches_all_hubs() const {
   for (const auto& [id, membership] : authority_.hubs()) {
     if (id == self_.id) continue;
@@ -214,12 +204,17 @@ bool LeaseIssuer::reaches_all_hubs() const {
   return true;
 }
 
+std::uint32_t LeaseIssuer::own_use_count(const records::Hash& invitation) const {
+  for (const records::RecordPtr& record : authority_.all<records::UseCount>(invitation)) {
+    if (record->signer == self_.identity_key) return record->as<records::UseCount>().count;
+  }
+  return 0;
+}
+
 void LeaseIssuer::count_use(Instant now, const Membership& membership) {
   if (!membership.terms().is_ephemeral) return;
-  records::UseCount next{membership.invitation->hash, 1};
-  for (const records::RecordPtr& record : authority_.all<records::UseCount>(next.invitation)) {
-    if (record->signer == self_.identity_key) next.count += record->as<records::UseCount>().count;
-  }
+  const records::Hash& invitation = membership.invitation->hash;
+  const records::UseCount next{invitation, own_use_count(invitation) + 1};
   records_.sign(now, next.invitation, next);
 }
 
@@ -239,6 +234,11 @@ bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const 
   if (terms.name == name) return false;
   if (authority_.assigned_name(id) == name) return false;
   if (trust_.pins().holder_of_name(name) == id) return false;
+  // WireGuard clients would find a name such as wpad through their search domain.
+  if (is_reserved_name(name)) return true;
+  for (const records::RecordPtr& token : authority_.set().invitations_bound_to(name)) {
+    if (registry_.is_open(*token, wall(now))) return true;
+  }
   return registry_.is_reserved(name, wall(now));
 }
 
@@ -253,9 +253,8 @@ std::optional<Rejection> LeaseIssuer::check_name(Instant now, const std::string&
                   : "the name belonged to a revoked node and needs a token that is bound to it"};
   }
   if (!needs_bound_token(now, name, id, terms)) return std::nullopt;
-  return Rejection{
-      RejectCode::kNameTaken,
-      "the policy relies on the name, which needs a token from `ginnel invite --name`"};
+  return Rejection{RejectCode::kNameTaken,
+                   "the name is reserved, and needs a token from `ginnel invite --name`"};
 }
 
 // Returns whether the name needs a suffix, which only an ephemeral node accepts.
@@ -282,10 +281,9 @@ bool LeaseIssuer::may_take_over(Instant now, const JoinRequest& request) const {
 
 Result<Address, Rejection> LeaseIssuer::choose_address(
     Instant now, const JoinRequest& request, const std::optional<records::Member>& former) const {
-  const Id heir_of = former ? former->id : request.id;
   const auto is_available = [&](const Address& address) {
-    if (names_->clients().holds(address)) return false;
-    return trust_.pins().holder_of(address).value_or(heir_of) == heir_of;
+    return addresses_.use_of(now, address, former ? former->id : request.id).state !=
+           AddressUse::kTaken;
   };
   if (const auto& fixed = request.terms.ipv4) {
     if (is_available(*fixed)) return *fixed;
@@ -299,46 +297,26 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
                                             "; run `ginnel revoke NAME` to release an unused one");
 }
 
-// Whether an open invitation has the address.
-bool LeaseIssuer::is_promised(Instant now, const Address& address) const {
-  return std::ranges::any_of(
-      authority_.set().assignments_of(address), [&](const records::RecordPtr& record) {
-        return record->get_if<records::Invitation>() &&
-               registry_.state_of(*record, wall(now)) == records::InvitationState::kOpen;
-      });
-}
-
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
-// address that a firewall trusts. For the same reason, former members' addresses are a last resort.
+// address that a firewall trusts.
 std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) const {
   const std::uint32_t first =
       Reader(crypto::blake2s_256(
                  {bytes_of("ginnel addr choice v2"), own_.identity.bytes(), bytes_of(id.text())}))
           .u32le();
-  const std::vector<Prefix> local_clients = sessions_.wg_client_prefixes();
-  const auto is_free = [&](const Address& address) {
-    return !trust_.pins().holder_of(address) && !names_->clients().holds(address) &&
-           !any_covers(local_clients, Prefix::host(address)) && !is_promised(now, address);
-  };
-  const auto is_live_lease = [&](const records::RecordPtr& record) {
-    const auto* lease = record->get_if<records::Lease>();
-    return lease && wall(now) < records::to_wall(lease->expiry);
-  };
-  const auto is_unused = [&](const Address& address) {
-    return is_free(address) &&
-           std::ranges::none_of(authority_.set().assignments_of(address), is_live_lease);
-  };
-  const auto unused = find_free_address(id, config_.overlay_v4, is_unused, first);
-  return unused ? unused : find_free_address(id, config_.overlay_v4, is_free, first);
+  return addresses_.allocate(now, id, first);
 }
 
 // --- Renewal
 
-// A stolen hub could name an honest one, so a sponsor counts only if its own lease shows it.
-Id LeaseIssuer::sponsor_for(const Membership& base) const {
+// A stolen hub can name any sponsor, and an honest one that renews has seen nothing itself, so only
+// a hub that vouches will do. Returns nullopt if there is none.
+std::optional<Id> LeaseIssuer::sponsor_for(const Membership& base) const {
   const records::Provenance from = base.provenance();
-  return from.sponsor && registry_.vouchers_of(base).contains(*from.sponsor) ? *from.sponsor
-                                                                             : from.issuer;
+  if (!from.sponsor) return from.issuer;
+  if (const std::set<Id> hubs = registry_.vouchers_of(base); !hubs.empty()) return *hubs.begin();
+  // A peer is never in good standing as a hub, so the lease then depends on the confirmation alone.
+  return authority_.confirmation_of(from.enrollment) ? std::optional(from.id) : std::nullopt;
 }
 
 // Whether a lease is so recent that signing another would gain nothing.
@@ -351,22 +329,21 @@ bool LeaseIssuer::is_fresh(Instant now, const Membership& lease) const {
 std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
   records::Lease lease = base.grant();
   lease.expiry = records::to_seconds(wall(now) + base.lifetime());
-  lease.sponsor = sponsor_for(base);
-  lease.is_inherited = false;
 
   const auto own = own_lease(base);
-  if (!own) {
-    // A lease to a hub would keep it in good standing, whatever its sponsor.
-    if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) return base;
-    return sign(now, lease);
+  if (own) {
+    // What this hub has seen for itself prevails over the other's word.
+    lease.enrolled_at = own->grant().enrolled_at;
+    lease.contestable_until = own->grant().contestable_until;
+  } else if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) {
+    return base;  // a lease to a hub would keep it in good standing, whatever its sponsor
   }
-  // What this hub has seen for itself prevails over the other's word.
-  lease.enrolled_at = own->grant().enrolled_at;
-  lease.contestable_until = own->grant().contestable_until;
-  if (authority_.check(own->provenance()) == Verdict::kValid) {
+  if (own && authority_.check(own->provenance()) == Verdict::kValid) {
     if (assigns_the_same(*own, base) && is_fresh(now, *own)) return own;
     lease.sponsor = own->grant().sponsor;
-    lease.is_inherited = own->grant().is_inherited;
+  } else {
+    lease.sponsor = sponsor_for(base);
+    if (!lease.sponsor) return base;
   }
   return sign(now, lease);
 }
@@ -424,7 +401,12 @@ void LeaseIssuer::renew(Instant now, Session& session, const Membership& present
 void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
   if (!is_enabled()) return;
   records_.merge(presented.list());
-  if (const auto own = own_lease(presented); own && !assigns_the_same(*own, presented))
+  const auto own = own_lease(presented);
+  if (own && !assigns_the_same(*own, presented)) return void(extend(now, presented));
+  // Admins retire a node that has no lease, and a stolen hub could withdraw all that it has signed.
+  if (!is_established_ || presented.id().is_hub() || presented.terms().is_ephemeral) return;
+  const Wall token_end = records::to_wall(presented.terms().expiry);
+  if ((own ? own->not_after() : token_end + presented.lifetime()) <= wall(now))
     extend(now, presented);
 }
 
@@ -434,16 +416,15 @@ void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
 bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const {
   const Membership& membership = member.membership;
   if (member.not_after <= wall(now)) return false;
-  const auto state = registry_.state_of(*membership.invitation, wall(now), self_.identity_key);
-  if (state != records::InvitationState::kOpen) return false;
-  if (is_overused(membership)) return false;
-  if (!has_quota_for(membership.invitation->hash)) return false;
+  const records::Hash& invitation = membership.invitation->hash;
+  const auto state = registry_.state_of(*membership.invitation, wall(now));
+  if (state != records::InvitationState::kOpen && state != records::InvitationState::kUsed)
+    return false;
+  // The uses include this one. If there are too many, this hub cannot tell which are genuine.
+  const std::uint32_t limit = membership.terms().uses;
+  if (registry_.uses_of(invitation) > limit || own_use_count(invitation) >= limit) return false;
+  if (!has_quota_for(invitation)) return false;
   return !membership.terms().name.empty() || !registry_.is_retired(member.name, member.id);
-}
-
-// This hub cannot tell which nodes of an overused token are genuine.
-bool LeaseIssuer::is_overused(const Membership& membership) const {
-  return registry_.uses_of(membership.invitation->hash) > membership.terms().uses;
 }
 
 // Returns true if another node had to yield.
@@ -475,7 +456,6 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
 void LeaseIssuer::vouch(Instant now, const Membership& membership) {
   records::Lease lease = membership.grant();
   lease.sponsor.reset();
-  lease.is_inherited = false;
   lease.expiry =
       records::to_seconds(std::min(membership.not_after(), wall(now) + membership.lifetime()));
   lease.contestable_until =
@@ -518,49 +498,18 @@ bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
   return has_displaced;
 }
 
-// A hub's lease to itself marks that it has run establish().
-std::set<Id> LeaseIssuer::established_hubs() const {
-  std::set<Id> out;
-  for (const auto& [id, hub] : authority_.hubs()) {
-    for (const Membership& lease : registry_.leases_of(hub)) {
-      if (lease.provenance().issuer == id) out.insert(id);
-    }
-  }
-  return out;
-}
-
-bool LeaseIssuer::may_inherit(const records::Member& member,
-                              const std::set<Id>& earlier_hubs) const {
-  // A lease to a hub would keep it in good standing, whatever its sponsor.
-  if (member.id.is_hub()) return false;
-  if (member.verdict != Verdict::kValid || is_overused(member.membership)) return false;
-  std::set<Id> supporters;
-  for (const Membership& other : registry_.leases_of(member.membership)) {
-    if (!other.grant().sponsor || other.grant().is_inherited)
-      supporters.insert(other.provenance().issuer);
-  }
-  return std::ranges::includes(supporters, earlier_hubs);
-}
-
+// A retired hub's counts no longer stand. This hub's lease to itself marks that it has copied them.
 void LeaseIssuer::establish(Instant now) {
   if (is_established_ || !is_enabled()) return;
   if (!authority_.is_hub(self_.id) || !records_.is_synced_with_a_hub()) return;
   is_established_ = true;
-  const std::set<Id> earlier = established_hubs();
-  if (earlier.contains(self_.id)) return;
-  for (const records::Member& member : registry_.members()) {
-    if (own_lease(member.membership) || !may_inherit(member, earlier)) continue;
-    records::Lease lease = member.membership.grant();
-    lease.sponsor = sponsor_for(member.membership);
-    lease.is_inherited = true;
-    sign(now, lease);
-  }
+  const Membership own = authority_.hubs().at(self_.id);
+  if (own_lease(own)) return;
   for (const records::RecordPtr& record : authority_.all<records::UseCount>()) {
     const auto& uses = record->as<records::UseCount>();
-    if (uses.count > registry_.uses_of(uses.invitation, self_.identity_key))
-      records_.sign(now, uses.invitation, uses);
+    if (uses.count > own_use_count(uses.invitation)) records_.sign(now, uses.invitation, uses);
   }
-  sign(now, authority_.hubs().at(self_.id).grant());
+  sign(now, own.grant());
 }
 
 // --- Conflicts

@@ -3,8 +3,8 @@
 // Every hub signs a lease of its own for each enrollment that it sees within the invitation's uses
 // and lifetime. A node therefore does not depend on the hub that enrolled it.
 #pragma once
+#include "node/core/address_pool.h"
 #include "node/replication/record_service.h"
-#include "proto/records/registry.h"
 
 namespace ginnel::node {
 
@@ -20,7 +20,8 @@ class LeaseIssuer : Component {
         trust_(trust),
         authority_(trust.authority()),
         records_(records),
-        registry_(trust.authority(), context.self.identity_key) {}
+        registry_(trust.authority(), context.self.identity_key),
+        addresses_(context, trust) {}
 
   bool is_enabled() const { return config_.hub && !own_.uses_shared_secret(); }
   const records::Registry& registry() const { return registry_; }
@@ -40,7 +41,7 @@ class LeaseIssuer : Component {
   void handle_admitted(Instant now, const records::Membership& presented);
   // Pins and countersigns what other hubs have leased. Returns true if a node lost a conflict.
   bool handle_records(Instant now, const RecordChanges& changes);
-  // Once, after a new hub's first sync, inherits the nodes that all the earlier hubs vouch for.
+  // Once, after a new hub's first sync, copies the other hubs' counts of ephemeral uses.
   void establish(Instant now);
 
  private:
@@ -69,6 +70,7 @@ class LeaseIssuer : Component {
   std::optional<records::Membership> sign(Instant now, records::Lease lease);
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;
+  std::uint32_t own_use_count(const records::Hash& invitation) const;
 
   // --- Enrollment
   Join classify(const JoinRequest& request) const;
@@ -80,7 +82,6 @@ class LeaseIssuer : Component {
   Admission admit(Instant now, const JoinRequest& request,
                   const std::optional<records::Member>& former);
   bool changes_terms(const JoinRequest& request) const;
-  bool keeps_tenure(const JoinRequest& request) const;
   bool reaches_all_hubs() const;
 
   // --- Names and addresses
@@ -93,11 +94,10 @@ class LeaseIssuer : Component {
   bool may_take_over(Instant now, const JoinRequest& request) const;
   Result<Address, Rejection> choose_address(Instant now, const JoinRequest& request,
                                             const std::optional<records::Member>& former) const;
-  bool is_promised(Instant now, const Address& address) const;
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
 
   // --- Renewal
-  Id sponsor_for(const records::Membership& base) const;
+  std::optional<Id> sponsor_for(const records::Membership& base) const;
   std::vector<records::Membership> usable_leases(const records::Membership& presented) const;
   bool is_renewable(Instant now, const records::Membership& lease) const;
   bool is_fresh(Instant now, const records::Membership& lease) const;
@@ -105,13 +105,10 @@ class LeaseIssuer : Component {
 
   // --- Other hubs' leases
   bool saw_in_time(Instant now, const records::Member& member) const;
-  bool is_overused(const records::Membership& membership) const;
   void vouch(Instant now, const records::Membership& membership);
   bool review(Instant now, const records::Member& member);
   std::vector<records::Member> newly_leased(const RecordChanges& changes) const;
   void release_unsupported_pins(const std::vector<records::Member>& members);
-  std::set<Id> established_hubs() const;
-  bool may_inherit(const records::Member& member, const std::set<Id>& earlier_hubs) const;
 
   // --- Conflicts
   bool yields_to(Instant now, const records::Membership& holder,
@@ -129,6 +126,7 @@ class LeaseIssuer : Component {
   const records::Authority& authority_;
   RecordService& records_;
   records::Registry registry_;
+  AddressPool addresses_;
   bool is_established_ = false;
   Instant next_conflict_warning_;
 };

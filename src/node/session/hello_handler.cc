@@ -40,6 +40,7 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
                                        reason.code == RejectCode::kUnconfirmed ||
                                        reason.code == RejectCode::kCertificateExpired;
     hub_client_.set_rejection(session, reason.code);
+    out_.forwarding_changed(session.handle);
     admission_.report_rejection(now, session, reason);
     if (reason.code == RejectCode::kWrongNetwork) hub_client_.set_wrong_network(session.key);
     if (is_persistent_rejection(reason.code)) session.hello.send_once();
@@ -86,7 +87,6 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
                                   .records_digest = hello.records_digest});
   sessions_.wake(session);
   out_.emit(PeerChanged{record.id});
-  out_.forwarding_changed();
 }
 
 // The peer has proved possession of the session key, which invalidates all other claims to it.

@@ -138,6 +138,7 @@ void NodeReaper::forget(Instant now, const Id& id) {
       peer && directory_.key_owner(peer->record.session_key).value_or(id) == id)
     handshakes_.forget(now, peer->record.session_key);
   sessions_.forget(id);
+  hub_.directory().remove(now, id, directory::Removal::Reason::kSilent);
   nodes_.remove(id);
   tracked_.erase(id);
   emit(PeerChanged{id});
@@ -149,7 +150,6 @@ bool NodeReaper::handle_timeout(Instant now) {
   has_vacancy |= std::erase_if(awaited_, [&](const Id& id) { return !pins_.contains(id); }) > 0;
   if (released_.empty()) return has_vacancy;
   for (const Id& id : std::exchange(released_, {})) forget(now, id);
-  out_.forwarding_changed();
   observer_->registry_changed(now);
   observer_->nodes_changed(now);
   return has_vacancy;

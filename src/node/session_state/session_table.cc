@@ -22,6 +22,11 @@ Session* SessionTable::find(wireguard::ReceiverIndex index) const {
   return it == by_index_.end() ? nullptr : find(it->second);
 }
 
+Session* SessionTable::find(const wireguard::Route& route) const {
+  const auto it = by_route_.find(route);
+  return it == by_route_.end() ? nullptr : find(it->second);
+}
+
 std::size_t SessionTable::live_count() const {
   return static_cast<std::size_t>(
       std::ranges::count_if(all_, [](const auto& entry) { return entry.second->has_key_pair; }));
@@ -30,7 +35,10 @@ std::size_t SessionTable::live_count() const {
 Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
                            bool may_be_forgotten) {
   const std::uint64_t epoch = own_epoch_ + (may_be_forgotten ? forgotten_ : 0);
-  return *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+  Session& out = *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+  out.traffic->peer = handle;
+  out.traffic->active_peers = active_;
+  return out;
 }
 
 void SessionTable::forget(const Id& id) {
@@ -47,7 +55,8 @@ void SessionTable::close(Session& session) {
 
   const wireguard::PeerHandle handle = session.handle;
   if (is_bound(session)) by_id_.erase(*session.id);
-  ready_.erase(handle);
+  unindex_route(session);
+  mark_idle(handle);
   deadlines_.stop(handle);
   hubs_.erase(handle);
   wg_clients_.erase(handle);
@@ -63,6 +72,17 @@ void SessionTable::bind(Session& session, const Id& id) {
   if (session.is_closed) return;
   session.id = id;
   by_id_[id] = session.handle;
+}
+
+void SessionTable::set_route(Session& session, const wireguard::Route& route) {
+  if (session.is_closed) return;
+  unindex_route(session);
+  session.route = route;
+  by_route_[route] = session.handle;
+}
+
+void SessionTable::unindex_route(const Session& session) {
+  if (session.route && find(*session.route) == &session) by_route_.erase(*session.route);
 }
 
 bool SessionTable::is_bound(const Session& session) const {
@@ -105,7 +125,21 @@ void SessionTable::remove_hub_link(Session& session) {
   hubs_.erase(session.handle);
 }
 
+void SessionTable::expedite(const Session& session, Urgency urgency) {
+  if (session.is_closed) return;
+  wake(session);
+  urgent_[session.handle] = std::max(urgent_[session.handle], urgency);
+}
+
+void SessionTable::handle_urgent_sent(const Session& session) {
+  const auto it = urgent_.find(session.handle);
+  if (it == urgent_.end() || it->second == Urgency::kStreams) return;
+  if (session.frames.empty() && session.outgoing_fragments.empty()) urgent_.erase(it);
+}
+
 std::optional<wireguard::PeerHandle> SessionTable::next_ready() {
+  if (is_turn_spent()) return std::nullopt;
+  polls_ = ready_.size() > kFewSessions ? polls_ + 1 : 0;
   if (ready_.empty()) return std::nullopt;
   auto next = ready_.upper_bound(last_served_);
   if (next == ready_.end()) next = ready_.begin();
@@ -116,6 +150,19 @@ void SessionTable::set_deadline(const Session& session, std::optional<Instant> a
   if (session.is_closed || at == deadlines_.deadline(session.handle)) return;
   if (at) deadlines_.set(session.handle, *at);
   if (!at) deadlines_.stop(session.handle);
+}
+
+std::vector<Session*> SessionTable::take_active() {
+  std::vector<Session*> out;
+  const auto take = [&](Session* session) {
+    if (session && session->traffic->clear_active()) out.push_back(session);
+  };
+  if (const auto listed = active_->take()) {
+    for (const wireguard::PeerHandle handle : *listed) take(find(handle));
+  } else {
+    for (const auto& [handle, session] : all_) take(session.get());
+  }
+  return out;
 }
 
 bool SessionTable::send_control(Session& session, wire::ControlType type, ConstBytes body) {

@@ -16,6 +16,22 @@ TEST(SessionTable, ClosedSessionLivesUntilRetiredObjectsAreFreed) {
   EXPECT_TRUE(member.expired());
 }
 
+TEST(SessionTable, ReportsEachActiveSessionOnceAndNoOther) {
+  constexpr std::uint32_t kSessions = dataplane::ActivePeers::kCapacity + 100;
+  SessionTable table(1);
+  for (std::uint32_t i = 0; i < kSessions; ++i) table.add(wireguard::PeerHandle(i), {});
+  for (const std::uint32_t active : {0u, 3u, kSessions - 1, 3u}) {  // the third overflows the list
+    std::vector<Session*> expected;
+    for (std::uint32_t i = 0; i < active; ++i) {
+      Session* session = expected.emplace_back(table.find(wireguard::PeerHandle(i)));
+      session->traffic->mark_receiving();
+      if (i % 2 == 0) session->traffic->mark_sending();
+    }
+    EXPECT_EQ(table.take_active(), expected);
+    EXPECT_TRUE(table.take_active().empty());
+  }
+}
+
 TEST(SessionTable, ClosedSessionIsInert) {
   SessionTable table(1);
   Session& closed = table.add(wireguard::PeerHandle(1), {});
@@ -36,6 +52,26 @@ TEST(SessionTable, ClosedSessionIsInert) {
   EXPECT_FALSE(table.next_ready());
   EXPECT_FALSE(table.next_deadline());
   EXPECT_TRUE(table.hubs().empty());
+}
+
+TEST(SessionTable, FanOutYieldsButExpeditedFramesDoNot) {
+  SessionTable table(1);
+  for (std::uint32_t i = 1; i <= 100; ++i) table.wake(table.add(wireguard::PeerHandle(i), {}));
+  std::size_t polls = 0;
+  while (table.next_ready()) ++polls;
+  EXPECT_EQ(polls, SessionTable::kPollsPerTurn);
+
+  Session& voter = *table.find(wireguard::PeerHandle(7));
+  table.push_frame(voter, wire::Goodbye{});
+  table.expedite(voter, Urgency::kFrames);
+  table.handle_urgent_sent(voter);
+  EXPECT_EQ(table.next_urgent(), &voter);
+  voter.frames.clear();
+  table.handle_urgent_sent(voter);
+  EXPECT_FALSE(table.next_urgent());
+
+  table.start_turn();
+  EXPECT_TRUE(table.next_ready());
 }
 
 }  // namespace

@@ -229,14 +229,22 @@ struct WgClient {
   }
 };
 
-// What remains of former peers and WireGuard clients. See retention.h.
+// What remains of former peers and WireGuard clients, and of superseded changes. See retention.h.
 struct Tombstones {
   static constexpr std::size_t kEntriesMax = 512;  // of each list
-  std::vector<Id> ids{};                           // revoked
-  std::vector<std::string> names{};                // retired
-  // Of the signer's records that this one replaces. Checkpoints go on counting them.
-  std::vector<std::uint64_t> versions{};
-  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.versions); }
+  // One of the signer's records. Checkpoints go on counting it.
+  struct Replaced {
+    std::uint64_t version = 0;
+    // The later records that supersede it. Without them the entry has no effect, or a hub could
+    // undo a change by withholding them.
+    std::vector<std::uint64_t> successors{};
+    static auto fields(auto& x) { return std::tie(x.version, x.successors); }
+  };
+
+  std::vector<Id> ids{};             // revoked
+  std::vector<std::string> names{};  // retired
+  std::vector<Replaced> replaced{};
+  static auto fields(auto& x) { return std::tie(x.ids, x.names, x.replaced); }
 };
 
 // Keeps the signer's chain connected once its obsolete records up to `through` are collected.
@@ -245,6 +253,14 @@ struct Summary {
   std::uint64_t through = 0;                          // a version
   std::vector<Hash> ancestors{};                      // those that are not obsolete
   static auto fields(auto& x) { return std::tie(x.through, x.ancestors); }
+};
+
+// Gives a WireGuard client another key or gateway. It keeps its Id, and so everything else.
+struct Rebinding {
+  Id id;
+  crypto::SessionPublic key{};
+  Id gateway{};
+  static auto fields(auto& x) { return std::tie(x.id, x.key, x.gateway); }
 };
 
 // --- Signed by a hub
@@ -274,10 +290,9 @@ struct Lease {
   // Set if the signer did not see the enrollment within the invitation's uses and lifetime, and
   // relies on this hub instead.
   std::optional<Id> sponsor{};
-  bool is_inherited = false;  // the node was a member before the signer became a hub
   static auto fields(auto& x) {
     return std::tie(x.enrollment, x.ipv4, x.has_suffix, x.enrolled_at, x.expiry,
-                    x.contestable_until, x.sponsor, x.is_inherited);
+                    x.contestable_until, x.sponsor);
   }
 };
 
@@ -315,7 +330,7 @@ struct Departure {
 using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                           Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery,
                           StoreLocation, Ownership, Offboarding, WgClient, Tombstones, Summary,
-                          Lease, UseCount, HubInfo, Routes, Departure>;
+                          Rebinding, Lease, UseCount, HubInfo, Routes, Departure>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

@@ -18,10 +18,11 @@ struct detail::WireCodec<wire::RouteAdvertisement> {
 namespace {
 
 constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
-    "appointment", "kept",    "removal",   "invitation",  "cancellation", "confirmation",
-    "revocation",  "tagging", "naming",    "policy",      "pending",      "vote",
-    "recovery",    "store",   "ownership", "offboarding", "client",       "tombstones",
-    "summary",     "lease",   "uses",      "hub",         "routes",       "departure"};
+    "appointment",  "kept",       "removal",    "invitation", "cancellation",
+    "confirmation", "revocation", "tagging",    "naming",     "policy",
+    "pending",      "vote",       "recovery",   "store",      "ownership",
+    "offboarding",  "client",     "tombstones", "summary",    "rebinding",
+    "lease",        "uses",       "hub",        "routes",     "departure"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -65,9 +66,12 @@ struct LimitCheck {
            std::max(x.current.generation, x.successor.value_or(x.current).generation) <=
                StoreAddress::kGenerationMax;
   }
+  bool operator()(const Tombstones::Replaced& x) const {
+    return x.successors.empty() || x.version < std::ranges::min(x.successors);
+  }
   bool operator()(const Tombstones& x) const {
-    return std::max({x.ids.size(), x.names.size(), x.versions.size()}) <= Tombstones::kEntriesMax &&
-           std::ranges::none_of(x.ids, &Id::is_hub);
+    return std::max({x.ids.size(), x.names.size(), x.replaced.size()}) <= Tombstones::kEntriesMax &&
+           std::ranges::none_of(x.ids, &Id::is_hub) && std::ranges::all_of(x.replaced, *this);
   }
   bool operator()(const Summary& x) const { return x.ancestors.size() <= Summary::kAncestorsMax; }
   bool operator()(const Lease& x) const {

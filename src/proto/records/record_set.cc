@@ -9,6 +9,7 @@ namespace {
 enum SecondaryIndex : std::size_t {
   kByInvitation = std::variant_size_v<Body>,
   kByName,
+  kByBoundName,
   kByAddress
 };
 
@@ -34,13 +35,29 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
     out.push_back({kByName, hash_of(bytes_of(lease->enrollment.name)), entry.record});
     out.push_back({kByAddress, hash_of(lease->ipv4.wire()), entry.record});
   }
-  if (const auto* terms = record.get_if<Invitation>(); terms && terms->ipv4)
-    out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  const auto* terms = record.get_if<Invitation>();
+  if (terms && terms->ipv4) out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  if (terms && !terms->name.empty())
+    out.push_back({kByBoundName, hash_of(bytes_of(terms->name)), entry.record});
+  if (const auto* client = record.get_if<WgClient>())
+    out.push_back({kByAddress, hash_of(client->ipv4.wire()), entry.record});
   return out;
+}
+
+// Requires that `entry` is not in the index. A node counts once, however many leases it has.
+void RecordSet::count_node(const Entry& entry, int change) {
+  const auto* lease = entry.record->get_if<Lease>();
+  if (!lease) return;
+  const Hash& invitation = lease->enrollment.invitation;
+  for (const RecordPtr& other : select(kind_of<Lease>(), entry.subject)) {
+    if (other->as<Lease>().enrollment.invitation == invitation) return;
+  }
+  if ((node_counts_[invitation] += change) == 0) node_counts_.erase(invitation);
 }
 
 void RecordSet::add(Entry entry) {
   const RecordPtr record = entry.record;
+  count_node(entry, 1);
   for (const IndexKey& key : index_keys(entry)) index_.insert(key);
   ++additions_;
   Usage& usage = usage_[entry.account];
@@ -56,6 +73,7 @@ void RecordSet::erase(Hash hash) {
   if (!node) return;
   const Entry& entry = node.mapped();
   for (const IndexKey& key : index_keys(entry)) index_.erase(key);
+  count_node(entry, -1);
   Usage& usage = usage_[entry.account];
   usage.bytes -= entry.record->bytes.size();
   if (--usage.count == 0) usage_.erase(entry.account);
@@ -105,8 +123,17 @@ std::vector<RecordPtr> RecordSet::leases_under(const Hash& invitation) const {
   return select(kByInvitation, invitation);
 }
 
+std::size_t RecordSet::nodes_under(const Hash& invitation) const {
+  const auto found = node_counts_.find(invitation);
+  return found == node_counts_.end() ? 0 : static_cast<std::size_t>(found->second);
+}
+
 std::vector<RecordPtr> RecordSet::leases_enrolled_as(std::string_view name) const {
   return select(kByName, hash_of(bytes_of(name)));
+}
+
+std::vector<RecordPtr> RecordSet::invitations_bound_to(std::string_view name) const {
+  return select(kByBoundName, hash_of(bytes_of(name)));
 }
 
 std::vector<RecordPtr> RecordSet::assignments_of(const Address& address) const {
