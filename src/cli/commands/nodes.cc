@@ -10,8 +10,9 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::string_view kNodeStates[] = {"online",   "offline",     "expired", "ended",
-                                            "orphaned", "unconfirmed", "revoked", "left"};
+constexpr std::string_view kNodeStates[] = {"online",  "offline",  "expired",
+                                            "ended",   "orphaned", "unconfirmed",
+                                            "revoked", "left",     "unknown"};
 
 Result<std::string, Error> nodes_target(const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.all("--tag"), "nodes");
