@@ -4,6 +4,7 @@
 
 #include "daemon/api/node_selection.h"
 #include "daemon/web_ui/web_server.h"
+#include "runtime/doc/paths.h"
 #include "runtime/status/documents.h"
 
 namespace ginnel {
