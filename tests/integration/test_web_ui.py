@@ -130,6 +130,8 @@ def test_files_and_documents(alice):
     assert "page.js" in links and all(request(address, "/" + link).status == 200 for link in links), \
         "all linked resources are served"
     assert json.load(request(address, "/v1/why/hub-a"))["peer"]["name"] == "hub-a"
+    table = json.load(request(address, "/v1/table?search=hub-a&limit=50"))
+    assert [[row["name"] for row in table[key]] for key in ("nodes", "peers")] == [["hub-a"]] * 2
     assert request(address, "/v1/down", "POST").status == 405, "the server is read-only"
     head = request(address, "/", "HEAD")
     assert head.status == 200 and head.headers["Content-Length"] == page.headers["Content-Length"]
