@@ -383,9 +383,10 @@ TEST_F(CommandTest, AdminRemoveNeedsOneChoiceOfRecords) {
 }
 
 TEST_F(CommandTest, NodesHidesStoppedEphemeralNodes) {
-  respond_with(R"({"v":1,"nodes":[{"name":"ci-1","ephemeral":true,"stopped":true}]})");
+  respond_with(R"({"v":1,"nodes":[],"hidden":1})");
   EXPECT_THAT(ginnel({"nodes"}).out, HasSubstr("TAGS\n1 stopped ephemeral node is"));
-  EXPECT_THAT(ginnel({"nodes", "--all"}).out, HasSubstr("ci-1"));
+  ginnel({"nodes", "--all"});
+  EXPECT_EQ(request_log(), "GET /v1/nodes?hide=stopped&limit=500\nGET /v1/nodes?limit=500\n");
 }
 
 TEST_F(CommandTest, InviteListsAndCancelsTokens) {

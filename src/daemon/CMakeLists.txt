@@ -24,7 +24,7 @@ ginnel_module(daemon COLD
   DEPS ginnel_admin ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_forwarding
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
-  TESTS api/api_table_test.cc node_events_test.cc
+  TESTS api/api_table_test.cc api/node_selection_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc
