@@ -70,6 +70,7 @@ struct Config {
     bool metered = false;
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;
+    std::uint32_t watch_limit = 256;
     std::string secret_file;               // if empty, nodes enroll by token
     std::optional<std::vector<Id>> allow;  // default: any valid certificate
     std::string proxy = "auto";            // a URL, "none", or "auto" (environment)

@@ -179,6 +179,9 @@ AssignError set_metered(Config& c, const Value& v) {
 AssignError set_retain(Config& c, const Value& v) {
   return assign_duration(c.network.retain, v.text, 1s, 10min);
 }
+AssignError set_watch_limit(Config& c, const Value& v) {
+  return assign_in_range(c.network.watch_limit, v.integer, 0, 100'000);
+}
 AssignError set_resolve_timeout(Config& c, const Value& v) {
   return assign_duration(c.network.resolve_timeout, v.text, 0s, 10min);
 }
@@ -369,6 +372,7 @@ constexpr std::array kKeys = {
     Key{"network.metered", KeyType::kBoolean, "false", set_metered},
     Key{"network.resolve_timeout", KeyType::kString, "\"10s\"", set_resolve_timeout},
     Key{"network.retain", KeyType::kString, "\"30s\"", set_retain},
+    Key{"network.watch_limit", KeyType::kInteger, "256", set_watch_limit},
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
     Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},

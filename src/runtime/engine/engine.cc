@@ -174,6 +174,7 @@ node::Config Engine::core_config() const {
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
   out.resolve_timeout = config.network.resolve_timeout;
   out.retain = config.network.retain;
+  out.watch_limit = config.network.watch_limit;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
   out.metered = config.network.metered;
   out.allow = config.network.allow;
