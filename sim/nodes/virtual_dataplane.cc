@@ -90,7 +90,9 @@ void VirtualDataplane::handle_tun_packet(Instant now, ConstBytes packet) {
   }
   reader_.leave();
   send_sealed();
-  if (pushed.outcome == dataplane::Outcome::kToControl) enqueue_for_control(now, nullptr, packet);
+  const bool is_unrouted = pushed.outcome == dataplane::Outcome::kUnrouted;
+  if (is_unrouted || pushed.outcome == dataplane::Outcome::kToControl)
+    enqueue_for_control(now, nullptr, packet, is_unrouted);
   if (!pushed.icmp_error.empty()) {
     tun_.push_back(to_vector(pushed.icmp_error.subspan(dataplane::kVnetHeaderBytes)));
   }
@@ -113,13 +115,13 @@ void VirtualDataplane::send(const Endpoint& to, const Address& source, ConstByte
 }
 
 void VirtualDataplane::enqueue_for_control(Instant now, const dataplane::RxEvent* message,
-                                           ConstBytes bytes) {
+                                           ConstBytes bytes, bool is_unrouted) {
   if (control_queue_.size() == kControlQueueMax) return;
   Instant due = now;
   if (rng_.chance(kDelayProbability)) due = due + rng_.between(0ns, kControlDelayMax);
   if (!control_queue_.empty()) due = std::max(due, control_queue_.back().due);
   control_queue_.push_back(
-      {due, message ? std::optional(*message) : std::nullopt, to_vector(bytes)});
+      {due, message ? std::optional(*message) : std::nullopt, to_vector(bytes), is_unrouted});
 }
 
 // --- Control thread
@@ -127,6 +129,10 @@ void VirtualDataplane::enqueue_for_control(Instant now, const dataplane::RxEvent
 void VirtualDataplane::deliver_to_control(Instant now) {
   while (!control_queue_.empty() && control_queue_.front().due <= now) {
     ControlItem item = *pop_front(control_queue_);
+    if (item.is_unrouted) {
+      node_.handle_unrouted_packet(now, item.bytes);
+      continue;
+    }
     if (!item.message) {
       node_.handle_tun_packet(now, item.bytes);
       continue;

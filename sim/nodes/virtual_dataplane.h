@@ -60,6 +60,7 @@ class VirtualDataplane {
     Instant due;
     std::optional<dataplane::RxEvent> message;  // nullopt for a TUN packet
     ByteVector bytes;
+    bool is_unrouted = false;
   };
   template <class T>
   static std::optional<T> pop_front(std::deque<T>& queue) {
@@ -70,7 +71,8 @@ class VirtualDataplane {
   }
 
   void process_output(Instant now);
-  void enqueue_for_control(Instant now, const dataplane::RxEvent* message, ConstBytes bytes);
+  void enqueue_for_control(Instant now, const dataplane::RxEvent* message, ConstBytes bytes,
+                           bool is_unrouted = false);
   void send(const Endpoint& to, const Address& source, ConstBytes bytes, std::size_t segment_size);
   void send_sealed();
 

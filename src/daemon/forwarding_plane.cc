@@ -35,6 +35,7 @@ void ForwardingPlane::dispatch(Instant now, ControlItem& item) {
   switch (item.kind) {
     case ControlItem::Kind::kReceived: return control_.handle_report(now, item.received());
     case ControlItem::Kind::kTunPacket: return node_.handle_tun_packet(now, item.bytes());
+    case ControlItem::Kind::kUnrouted: return node_.handle_unrouted_packet(now, item.bytes());
     case ControlItem::Kind::kSendFailed:
       if (item.failure.reason == io::SendError::kTooBig) {
         node_.handle_too_large(now, item.failure.to, item.failure.datagram_bytes);

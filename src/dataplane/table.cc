@@ -79,23 +79,33 @@ std::size_t ForwardingTable::PrefixHash::operator()(const Prefix& prefix) const 
   return out;
 }
 
-const std::optional<Destination>* ForwardingTable::find_range(const Address& address) const {
+const Prefix* ForwardingTable::find_range(const Address& address) const {
   if (!ranges_) return nullptr;
   const std::uint32_t index =
       address.is_v4() ? ranges_->v4.find(address.v4_value()) : ranges_->v6.find(key6(address));
   if (index == RangeMap<std::uint32_t>::kNoMatch) return nullptr;
-  return routes_.find(ranges_->prefixes[index]);
+  return &ranges_->prefixes[index];
+}
+
+bool ForwardingTable::needs_lookup(const Address& address) const {
+  for (const Prefix& overlay : lookup_ranges_) {
+    if (!overlay.contains(address) || routes_.find(Prefix::host(address))) continue;
+    const Prefix* range = find_range(address);
+    return !range || range->length <= overlay.length;
+  }
+  return false;
 }
 
 const Destination* ForwardingTable::route(const Address& address) const {
   const std::optional<Destination>* found = routes_.find(Prefix::host(address));
-  if (!found) found = find_range(address);
+  if (const Prefix* range = found ? nullptr : find_range(address)) found = routes_.find(*range);
   return found && *found ? &**found : nullptr;
 }
 
 bool operator==(const ForwardingTable& a, const ForwardingTable& b) {
   const auto fields = [](const ForwardingTable& x) {
-    return std::tie(x.routes_, x.origins_, x.sources_, x.relay_registrations_, x.gate_);
+    return std::tie(x.routes_, x.origins_, x.sources_, x.relay_registrations_, x.gate_,
+                    x.lookup_ranges_);
   };
   return fields(a) == fields(b);
 }

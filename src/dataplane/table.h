@@ -92,7 +92,12 @@ class ForwardingTable {
   void erase_origin(wireguard::ReceiverIndex index) { origins_.erase(index); }
   void set_source(const Endpoint& to, const Address& source);
   void set_gate(std::shared_ptr<const AclGate> gate) { gate_ = std::move(gate); }
+  // The overlay's ranges, if the table may lack some of their nodes.
+  void set_lookup_ranges(std::vector<Prefix> ranges) { lookup_ranges_ = std::move(ranges); }
 
+  // Whether the address may belong to a node that the control thread has yet to look up. route()
+  // must then not be used, since it could choose an exit node.
+  bool needs_lookup(const Address& address) const;
   // Longest-prefix match. Returns null if there is no route.
   const Destination* route(const Address& address) const;
   const Origin* origin(wireguard::ReceiverIndex index) const { return origins_.find(index); }
@@ -102,6 +107,7 @@ class ForwardingTable {
   const AclGate* gate() const { return gate_.get(); }
   // Returns true if this node forwards the packet between a WireGuard client and another peer.
   bool is_transit(const Destination& from, const Address& destination) const {
+    if (from.is_wg_client && needs_lookup(destination)) return true;
     const Destination* const to = has_wg_clients_ ? route(destination) : nullptr;
     return to != nullptr && (from.is_wg_client || to->is_wg_client);
   }
@@ -121,7 +127,7 @@ class ForwardingTable {
     RangeMap<Key6> v6;
   };
 
-  const std::optional<Destination>* find_range(const Address& address) const;
+  const Prefix* find_range(const Address& address) const;
 
   std::shared_ptr<const Ranges> ranges_;  // shared by the copies
   PersistentMap<Prefix, std::optional<Destination>, PrefixHash> routes_;
@@ -129,6 +135,7 @@ class ForwardingTable {
   PersistentMap<Endpoint, Address> sources_;  // empty with one local address
   std::vector<RelayRegistration> relay_registrations_;
   std::shared_ptr<const AclGate> gate_;
+  std::vector<Prefix> lookup_ranges_;
   bool has_wg_clients_ = false;
 };
 

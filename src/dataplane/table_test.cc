@@ -27,6 +27,18 @@ struct Routes {
   std::optional<ForwardingTable> table;
 };
 
+TEST(ForwardingTable, UnknownOverlayAddressNeedsALookupEvenWithAnExitNode) {
+  Routes routes({"0.0.0.0/0", "10.66.0.7", "10.66.9.0/24"}, {"10.66.0.1"});
+  const auto needs_lookup = [&](const char* address) {
+    return routes.table->needs_lookup(*Address::parse(address));
+  };
+  EXPECT_FALSE(needs_lookup("10.66.0.8"));
+  routes.table->set_lookup_ranges({*Prefix::parse("10.66.0.0/16")});
+  EXPECT_TRUE(needs_lookup("10.66.0.8"));
+  for (const char* address : {"10.66.0.1", "10.66.0.7", "10.66.9.1", "10.67.0.1"})
+    EXPECT_FALSE(needs_lookup(address)) << address;
+}
+
 TEST(ForwardingTable, UsesLongestPrefixMatch) {
   const Routes routes({"10.0.0.0/8", "10.66.0.0/16", "10.66.0.7", "fd00::/8", "fd66::1"});
   EXPECT_EQ(routes.peer("10.66.0.7"), 3u);

@@ -74,6 +74,8 @@ PushResult Transmitter::push(Instant now, const ForwardingTable& table, ConstByt
                              SealedBatch& batch) {
   const auto packet = TunPacket::parse(read);
   if (!packet) return drop(packet.error());
+  if (table.needs_lookup(packet->ip().destination))
+    return {Outcome::kUnrouted, {}, std::exchange(next_segment_, 0)};
   const Destination* const to = table.route(packet->ip().destination);
   if (to == nullptr) return reject(now, *packet, nullptr);
   if (const AclGate* const gate = table.gate()) {

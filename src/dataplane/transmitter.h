@@ -22,6 +22,7 @@ enum class Outcome : std::uint8_t {
   kSealed,     // all segments are in the batch
   kFull,       // flush the batch, then push the same read again
   kToControl,  // no keys, or slow path: pass to the control thread
+  kUnrouted,   // pass to the control thread, which looks the destination up and applies the ACL
   kDropped,    // write `icmp_error`, if any, to the TUN device
 };
 

@@ -4,9 +4,9 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 
 # Assembles the components, and dispatches packets and timers to them.
 ginnel_module(node
-  SOURCES forwarding_control.cc forwarding_threads.cc node.cc node_state.cc peer_resolver.cc
-    persistent_state.cc receive.cc timers.cc session/admission_control.cc session/authorization.cc
-    session/backlog.cc
+  SOURCES forwarding_control.cc forwarding_threads.cc lookups.cc node.cc node_state.cc
+    peer_resolver.cc persistent_state.cc receive.cc timers.cc
+    session/admission_control.cc session/authorization.cc session/backlog.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
     session/packet_builder.cc session/session_manager.cc port_search/port_search_manager.cc
     port_search/trial_manager.cc

@@ -19,12 +19,14 @@ bool has_changed(const std::atomic<std::int64_t>& timestamp, std::int64_t& last_
 dataplane::ForwardingTable Node::update_forwarding_table() {
   dataplane::ForwardingTable out = table_builder_.update(state_.out.take_table_changes());
   out.set_gate(access_.access_policy());
+  if (directory_client_.is_on_demand()) out.set_lookup_ranges(local_endpoints_.overlay());
   return out;
 }
 
 dataplane::ForwardingTable Node::forwarding_table() const {
   dataplane::ForwardingTable out = ForwardingTableBuilder(table_builder_).update({.is_all = true});
   out.set_gate(access_.access_policy());
+  if (directory_client_.is_on_demand()) out.set_lookup_ranges(local_endpoints_.overlay());
   return out;
 }
 

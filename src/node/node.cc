@@ -66,6 +66,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       link_map_(state_.context(), hub_),
       resolver_(state_.context(), state_.identity, state_.trust, access_.network(), admission_,
                 records_, hub_client_, election_manager_, wg_clients_, routes_),
+      lookups_(state_.context(), resolver_, directory_client_),
       session_manager_(state_.context(), *this, state_.identity, state_.directory,
                        state_.handshakes, admission_, paths_, transports_, hub_, hub_client_,
                        status_.counters()),
@@ -362,10 +363,12 @@ void Node::nodes_changed(Instant now) {
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
   messaging_.resume(now);
+  lookups_.review(now);
 }
 
 void Node::hubs_changed(Instant now) {
   directory_client_.handle_hubs_changed(now);
+  lookups_.review(now);
   kv_->handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());

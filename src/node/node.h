@@ -23,6 +23,7 @@
 #include "node/hub_client/revoked_hub_probe.h"
 #include "node/hub_server/enrollment_server.h"
 #include "node/link/link_repair_manager.h"
+#include "node/lookups.h"
 #include "node/master/election_manager.h"
 #include "node/master/lock_service.h"
 #include "node/messaging/messaging.h"
@@ -126,9 +127,7 @@ class Node final : ChangeObserver,
     return resolver_.holder_of(name);
   }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
-  // Returns true while an online hub has not answered whether the unknown `peer` exists. Starts the
-  // lookup if necessary.
-  bool is_looking_up(std::string_view peer) const { return resolver_.look_up(peer); }
+  Lookups& lookups() { return lookups_; }
   const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
@@ -207,6 +206,8 @@ class Node final : ChangeObserver,
   bool has_receiver_index(wireguard::ReceiverIndex index) const {
     return state_.sessions.has_receiver_index(index);
   }
+  // Handles a packet for which ForwardingTable::needs_lookup(). It has passed no access check.
+  void handle_unrouted_packet(Instant now, ConstBytes packet);
   // Handles frames decrypted with the key pair `index`.
   void handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
                         const wireguard::Route& from, const Address& local, Bytes plaintext);
@@ -271,7 +272,12 @@ class Node final : ChangeObserver,
                     const wire::Frame& frame);
   void handle_fragment(Instant now, Session& session, const wireguard::Route& from,
                        ConstBytes body);
-  void handle_ip(Instant now, Session& session, ConstBytes packet);
+  enum class MayWait { kNo, kYes };  // for a lookup of the destination
+  void handle_ip(Instant now, Session& session, ConstBytes packet,
+                 MayWait may_wait = MayWait::kYes);
+  void release_packets(Instant now);
+  void route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
+  void send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
@@ -336,6 +342,8 @@ class Node final : ChangeObserver,
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;
+  Lookups lookups_;
+  dataplane::IcmpErrorGenerator icmp_;
   SessionManager session_manager_;
   PacketBuilder packets_;
   PortSearchManager port_searches_;

@@ -4,6 +4,7 @@
 
 #include "base/peer_spec.h"
 #include "proto/acl/policy.h"
+#include "proto/wire/fields.h"
 
 namespace ginnel::node {
 
@@ -35,14 +36,19 @@ bool PeerResolver::is_unresolvable(std::string_view peer) const {
   return (holder && holder->id.is_nil()) || spec.has_foreign_domain();
 }
 
+bool PeerResolver::look_up(const Address& address) const {
+  const Prefix overlay =
+      address.is_v4() ? config_.overlay_v4 : Prefix::make(self_.addresses.back(), 48);
+  return overlay.contains(address) && !directory_.find_address(address) &&
+         std::ranges::count(self_.addresses, address) == 0 && !clients().holds(address) &&
+         directory_service_->look_up(directory::address_key(address));
+}
+
 bool PeerResolver::look_up(std::string_view peer) const {
   if (peer.starts_with('@') || is_unresolvable(peer)) return false;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
-  if (spec.address) {
-    return !directory_.find_address(*spec.address) &&
-           std::ranges::count(self_.addresses, *spec.address) == 0 &&
-           directory_service_->look_up(directory::address_key(*spec.address));
-  }
+  if (spec.address) return look_up(*spec.address);
+  if (!spec.id && !wire::is_valid_name(spec.name)) return false;
   const Id id = spec.id.value_or(trust_.pins().holder_of_name(spec.name).value_or(Id()));
   if (id == self_.id || directory_.find(id)) return false;
   return directory_service_->look_up(spec.id ? directory::id_key(id)

@@ -36,6 +36,7 @@ class PeerResolver final : Component, public NameResolver {
 
   // Returns true while the hubs are being asked for `peer`, which is unknown.
   bool look_up(std::string_view peer) const;
+  bool look_up(const Address& address) const;
 
  private:
   Service<DirectoryService> directory_service_;

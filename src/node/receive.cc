@@ -427,12 +427,15 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
   }
 }
 
-void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
+void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait may_wait) {
   const auto header = dataplane::IpPacket::parse(packet);
   if (!header || !table_builder_.is_allowed_source(session, header->source)) {
     ++state_.sessions.losses_of(session).ip_packets;
     return state_.out.count_drop(header ? DropReason::kWrongSource : DropReason::kNotIp);
   }
+  if (may_wait == MayWait::kYes && session.has_mesh_access() &&
+      lookups_.hold(now, header->destination, packet, session.handle))
+    return;
   if (!access_.allow_inbound(now, session, packet, *header))
     return state_.out.count_drop(DropReason::kAclDenied);
   state_.idle.record_use(now);
@@ -535,20 +538,57 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
 void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   const auto header = dataplane::IpPacket::parse(packet);
   if (!header) return state_.out.count_drop(DropReason::kNotIp);
-  if (!access_.allow_outbound(now, packet, *header))
+  // The forwarding threads' packets are either already filtered or are their own ICMP errors.
+  if (!state_.config.forwarding_threads) {
+    if (lookups_.hold(now, header->destination, packet)) return;
+    if (!access_.allow_outbound(now, packet, *header))
+      return state_.out.count_drop(DropReason::kAclDenied);
+  }
+  send_packet(now, packet, *header);
+}
+
+void Node::handle_unrouted_packet(Instant now, ConstBytes packet) {
+  const auto header = dataplane::IpPacket::parse(packet);
+  if (!header) return state_.out.count_drop(DropReason::kNotIp);
+  if (!lookups_.hold(now, header->destination, packet)) route_or_reject(now, packet, *header);
+}
+
+void Node::release_packets(Instant now) {
+  for (const Lookups::Packet& packet : lookups_.handle_timeout(now)) {
+    if (!packet.client) {
+      route_or_reject(now, packet.bytes, *dataplane::IpPacket::parse(packet.bytes));
+    } else if (Session* client = find(*packet.client)) {
+      handle_ip(now, *client, packet.bytes, MayWait::kNo);
+    }
+  }
+}
+
+// Does what dataplane::Transmitter would have done with a complete table.
+void Node::route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPacket& header) {
+  if (!table_builder_.has_route(header.destination)) {
+    const ConstBytes error = icmp_.unreachable(now, packet.first(header.size), header);
+    if (!error.empty())
+      state_.out.emit(TunPacket{to_vector(error.subspan(dataplane::kVnetHeaderBytes))});
+    return state_.out.count_drop(DropReason::kNoRoute);
+  }
+  if (!access_.allow_outbound(now, packet, header))
     return state_.out.count_drop(DropReason::kAclDenied);
+  send_packet(now, packet, header);
+}
+
+void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header) {
   Session* session = nullptr;
-  if (const Peer* peer = state_.directory.find_address(header->destination)) {
+  if (const Peer* peer = state_.directory.find_address(header.destination)) {
     session = session_manager_.ensure_session(now, peer->record.id);
-  } else if (const auto router = routes_.next_hop(now, header->destination)) {
+  } else if (const auto router = routes_.next_hop(now, header.destination)) {
     session = session_manager_.ensure_session(now, *router);
   } else {
-    session = wg_clients_.find_by_address(header->destination);
+    session = wg_clients_.find_by_address(header.destination);
   }
   if (!session) return state_.out.count_drop(DropReason::kNoRoute);
   if (connector_.is_stopped(*session)) return state_.out.count_drop(DropReason::kNotReady);
   if (!state_.sessions.is_signaling_only(*session) &&
-      link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
+      link_repair_.push(now, *session, packet.first(header.size), paths_.rtt(*session))) {
     session->mark_used(now);
     return state_.sessions.wake(*session);
   }
@@ -557,7 +597,7 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
     ++state_.sessions.losses_of(*session).ip_packets;
     state_.out.count_drop(DropReason::kSessionQueue);
   }
-  session->packets.push_back(to_vector(packet.first(header->size)));
+  session->packets.push_back(to_vector(packet.first(header.size)));
   const bool begins = !session->has_key_pair && !session->is_backing_off();
   if (begins) state_.device.start_handshake(now, session->handle);
   state_.sessions.wake(*session);

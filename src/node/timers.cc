@@ -149,6 +149,7 @@ struct Node::TimerTable {
         node.revoked_hubs_.handle_timeout(now, node.hub_client_.has_online_hub());
       }),
       timer_of<&Node::directory_client_>(),
+      timer_of<&Node::lookups_>([](Node& node, Instant now) { node.release_packets(now); }),
       timer_of<&Node::messaging_>(),
       timer_of<&Node::cluster_>(),
       {[](const Node& node) { return node.local_endpoints_.nat().next_timeout(); },

@@ -150,10 +150,8 @@ bool AclEnforcer::allow_inbound(Instant now, Session& from, ConstBytes packet,
   return false;
 }
 
-// Skips the check when forwarding threads are in use: their packets are either already filtered or
-// are their own ICMP errors.
 bool AclEnforcer::allow_outbound(Instant now, ConstBytes packet, const dataplane::IpPacket& ip) {
-  if (config_.forwarding_threads || !access_policy()) return true;
+  if (!access_policy()) return true;
   const auto verdict =
       access_policy_->filter.evaluate(now, acl::Direction::kOut, packet.first(ip.size));
   if (!verdict.denied_flow) return verdict.allowed;

@@ -100,6 +100,10 @@ struct PongReceived {
 struct PeerChanged {
   Id id;
 };
+// The wait that Lookups::start() began is over.
+struct LookupFinished {
+  std::uint64_t ticket = 0;
+};
 // This node registered with a hub or lost its connection to it.
 struct HubChanged {
   Id hub;
@@ -211,7 +215,7 @@ using EventVariant =
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
-                 AdminKeyRemoved, KvCompleted>;
+                 AdminKeyRemoved, KvCompleted, LookupFinished>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -180,6 +180,11 @@ bool DirectoryClient::is_loaded() const {
   });
 }
 
+bool DirectoryClient::has_online_hub() const {
+  return std::ranges::any_of(views_,
+                             [&](const auto& entry) { return watches_.is_online(entry.first); });
+}
+
 // Whether other nodes' hubs have reported every subscriber with one of the keys, which have been
 // watched from `since`.
 bool DirectoryClient::is_current(Instant now, std::span<const directory::Key> keys,
@@ -236,6 +241,7 @@ void DirectoryClient::review_at(Instant at) {
 // Cheap enough to run after any change.
 void DirectoryClient::review(Instant now) {
   watches_.review_size();
+  if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.forwarding_changed();
   if (hub_.registered_count() > 0) has_last_node_left_ = false;
   const bool before = was_complete_;
   const auto is_selective = [&](const auto& entry) {

@@ -43,6 +43,9 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   bool is_complete() const;
   // Whether an online hub has sent what this node watches by default.
   bool is_loaded() const;
+  bool has_online_hub() const;
+  // Whether this node looks up peers when it needs them, because the network is large.
+  bool is_on_demand() const { return !watches_.is_everything_needed(); }
 
   // --- DirectoryService
   bool look_up(directory::Key key) override { return watches_.look_up(key); }
@@ -136,6 +139,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   std::set<Id> clock_conflicts_;       // subscribers whose certificate is not valid by our clock
   std::set<Id> unsaved_;
   Timers<Timer> timers_;
+  bool was_on_demand_ = false;
   bool was_complete_ = false;  // all subscribers were known when a hub was last reachable
 
   // Hubs only.

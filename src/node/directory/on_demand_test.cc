@@ -1,5 +1,6 @@
 // Whole nodes in a network that is larger than their Config::watch_limit.
 #include "base/testing/sweep.h"
+#include "dataplane/testing/packets.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 
@@ -112,7 +113,7 @@ TEST_F(OnDemand, MessageWaitsForAPeerThatStartsLater) {
   const Host alice = add("alice");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "bob", bytes_of("x")));
   run_for(1s);
-  EXPECT_FALSE(alice->node->is_looking_up("bob"));
+  EXPECT_FALSE(alice->node->lookups().start(wire_.now(), {{"bob"}}));
   EXPECT_EQ(add("bob")->messages.size(), 1u);
 }
 
@@ -265,6 +266,53 @@ TEST_F(OnDemand, ScanIsBoundedAndStarvesNoLookup) {
   EXPECT_LT(bytes, 500'000u);
   EXPECT_TRUE(alice->node->directory_client().is_partial());
   EXPECT_TRUE(delivers(alice, "bob", bob, 5s));
+}
+
+TEST_F(OnDemand, WaitEndsWithTheAnswerOrItsDeadline) {
+  const Host bob = add("bob"), alice = add("alice");
+  const auto duration_of = [&](const Lookup& lookup) {
+    const Instant begin = wire_.now();
+    alice->events.clear();
+    if (!alice->node->lookups().start(begin, lookup)) return Nanoseconds(0);
+    EXPECT_TRUE(wire_.run(1min, [&] {
+      return std::ranges::any_of(alice->events, [](const Event& event) {
+        return std::holds_alternative<LookupFinished>(event);
+      });
+    }));
+    return wire_.now() - begin;
+  };
+  EXPECT_EQ(duration_of({{"bob", "nobody"}}), 2 * kOneWayDelay);
+  EXPECT_TRUE(knows(alice, bob));
+  EXPECT_EQ(duration_of({{"bob", "nobody", "alice", "", "role=db", "192.168.1.1"}}), 0ns);
+  hub_->host->down = true;
+  EXPECT_EQ(duration_of({{"n0"}}), Lookup::kTimeout);
+  EXPECT_LE(duration_of({.wants_all = true}), Lookup::kTimeoutForAll);
+  run_for(1min);
+  EXPECT_EQ(duration_of({{"n1"}, true}), 0ns) << "no hub is online";
+}
+
+TEST_F(OnDemand, BoundedNumberOfPacketsWaitForALookup) {
+  const Host bob = add("bob"), alice = add("alice");
+  const auto count_packets = [&](const Host& host) {
+    run_for(1s);
+    return std::ranges::count_if(std::exchange(host->events, {}), [](const Event& event) {
+      return std::holds_alternative<TunPacket>(event);
+    });
+  };
+  const auto send = [&](const Address& to) {
+    alice->node->handle_unrouted_packet(
+        wire_.now(), dataplane::testing::make_packet(
+                         {.source = *alice->node->self().ipv4(), .destination = to}));
+  };
+  const auto drops = [&](DropReason reason) {
+    return alice->node->status().drops()[static_cast<std::size_t>(reason)];
+  };
+  send(*bob->node->self().ipv4());
+  EXPECT_EQ(count_packets(bob), 1);
+  for (std::size_t i = 0; i <= Lookups::kPacketsMax; ++i) send(Address::v4(10, 66, 255, 254));
+  EXPECT_GT(count_packets(alice), 0) << "ICMP errors";
+  EXPECT_EQ(drops(DropReason::kNoRoute), Lookups::kPacketsMax);
+  EXPECT_EQ(drops(DropReason::kSessionQueue), 1u);
 }
 
 class WithoutHubs : public OnDemand, public ::testing::WithParamInterface<std::uint32_t> {

@@ -30,6 +30,12 @@ acl::HostRanges ForwardingTableBuilder::host_ranges() const {
   return out;
 }
 
+bool ForwardingTableBuilder::has_route(const Address& destination) const {
+  if (const Peer* peer = directory_.find_address(destination))
+    return is_reachable(*peer, find(peer->record.id));
+  return wg_clients_.find_by_address(destination) || routes_.has_route(destination);
+}
+
 bool ForwardingTableBuilder::should_forward(const Session& from, const Address& destination) const {
   if (sessions_.wg_clients().empty() || std::ranges::count(self_.addresses, destination) > 0)
     return false;

@@ -37,6 +37,8 @@ class ForwardingTableBuilder : Component {
   // Returns true for transit packets, i.e. those from or to a local WireGuard client with mesh
   // access.
   bool should_forward(const Session& from, const Address& destination) const;
+  // Whether the table, once it is up to date, has a route to another node's address.
+  bool has_route(const Address& destination) const;
   acl::HostRanges host_ranges() const;
 
  private:

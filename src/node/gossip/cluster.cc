@@ -85,6 +85,13 @@ std::vector<MemberInfo> GossipCluster::members() const {
   return out;
 }
 
+std::optional<MemberInfo> GossipCluster::member(const Id& id) const {
+  const std::string name = trust_.pins().name_of(id);
+  if (!gossip_ || trust_.pins().holder_of_name(name) != id) return std::nullopt;
+  const auto found = gossip_->agent().member(name);
+  return found ? std::optional(to_public_member(*found)) : std::nullopt;
+}
+
 std::optional<MemberInfo> GossipCluster::member_for_event(const swim::AgentEvent& event) const {
   const auto* inner = std::get_if<swim::Event>(&event);
   const swim::MemberInfo* member = inner ? std::visit(MemberOfEvent(), *inner) : nullptr;

@@ -50,6 +50,7 @@ class GossipCluster final : Component {
   }
   // Sorted by name.
   std::vector<MemberInfo> members() const;
+  std::optional<MemberInfo> member(const Id& id) const;
   // The member that `event` is about, if any.
   std::optional<MemberInfo> member_for_event(const swim::AgentEvent& event) const;
   // Changes and persists the local member tags. Fails with kUsage for `role` or oversized tags.

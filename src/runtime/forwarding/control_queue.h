@@ -48,6 +48,7 @@ struct ControlItem {
   enum class Kind : std::uint8_t {
     kReceived,    // see `event`; inject() a kUnknownIndex once its index is published
     kTunPacket,   // an inner packet for the slow path, or an ICMP error
+    kUnrouted,    // see dataplane::Outcome::kUnrouted
     kDeviceGone,  // the TUN device was deleted; reported once
     kSendFailed,  // see `failure`
   };

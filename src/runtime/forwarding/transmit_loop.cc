@@ -64,12 +64,16 @@ void TransmitLoop::push(Instant now, const dataplane::ForwardingTable& table, Co
     send();
     result = transmitter_.push(now, table, read, batch_);
   }
-  if (result.outcome == Outcome::kToControl) punt_to_control(read, result.first_segment);
+  if (result.outcome == Outcome::kToControl)
+    punt_to_control(ControlItem::Kind::kTunPacket, read, result.first_segment);
+  if (result.outcome == Outcome::kUnrouted)
+    punt_to_control(ControlItem::Kind::kUnrouted, read, result.first_segment);
   if (!result.icmp_error.empty()) deps_.tun.write(std::span(&result.icmp_error, 1));
 }
 
 // The control thread cannot handle GSO packets, so segment them.
-void TransmitLoop::punt_to_control(ConstBytes read, std::size_t first_segment) {
+void TransmitLoop::punt_to_control(ControlItem::Kind kind, ConstBytes read,
+                                   std::size_t first_segment) {
   const auto packet = dataplane::TunPacket::parse(read);
   if (!packet) return;
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
@@ -80,7 +84,7 @@ void TransmitLoop::punt_to_control(ConstBytes read, std::size_t first_segment) {
       deps_.control.wait_for_space(kControlQueueTimeout);
     }
     ControlItem item;
-    item.kind = ControlItem::Kind::kTunPacket;
+    item.kind = kind;
     if (!deps_.control.push(item, segment)) return;
   }
 }

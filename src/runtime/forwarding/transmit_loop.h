@@ -41,7 +41,7 @@ class TransmitLoop {
  private:
   bool process_batch();
   void push(Instant now, const dataplane::ForwardingTable& table, ConstBytes read);
-  void punt_to_control(ConstBytes read, std::size_t first_segment);
+  void punt_to_control(ControlItem::Kind kind, ConstBytes read, std::size_t first_segment);
   void send();
   void report_device_gone();
   void wait();
