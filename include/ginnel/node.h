@@ -381,7 +381,8 @@ class GINNEL_EXPORT Node {
                    std::chrono::nanoseconds timeout,
                    std::function<void(Result<Stream, Error>)> done);
 
-  /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once.
+  /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once. May wait
+  /// up to 3 s for the hubs to look up an unknown peer.
   ///
   /// Errors: kUnknownPeer, kTooLarge, kUnreachable, kUsage (channel is not 1 to 64 bytes), kClosed.
   Result<void, Error> send_datagram(std::string_view peer, std::string_view channel,
@@ -448,20 +449,24 @@ class GINNEL_EXPORT Node {
   Subscription on_connection(std::function<void(ConnectionState)> handler);
   /// Reports every change of the path to a peer.
   Subscription on_path(std::function<void(const PeerInfo&)> handler);
-  /// Reports members that join, change, become suspect, fail or leave.
+  /// Reports members that join, change, become suspect, fail or leave. Above network.watch_limit
+  /// nodes, this makes the node receive all members, and first reports those it did not know.
   Subscription on_member(std::function<void(const MemberInfo&)> handler);
   /// Reports when a channel becomes writable again after any sending call
   /// has failed with kWouldBlock. `peer` is nil for publish(), or if the name has not been
   /// resolved.
   Subscription on_writable(std::function<void(const Id& peer, std::string_view channel)> handler);
 
-  /// Returns the status of all known peers.
+  /// Returns the status of all known peers. Above network.watch_limit nodes, those are only the
+  /// ones in use.
   std::vector<PeerInfo> peers() const;
   /// Returns the status of all known hubs.
   std::vector<HubInfo> hubs() const;
-  /// Returns the gossip member list, including this node, sorted by name.
+  /// Returns the gossip member list, including this node, sorted by name. Above
+  /// network.watch_limit nodes, it first waits up to 15 s for a hub to send the list.
   std::vector<MemberInfo> members() const;
-  /// Returns the current path to a peer, or nullopt if the peer is unknown.
+  /// Returns the current path to a peer, or nullopt if the peer is unknown. May wait up to 3 s
+  /// for the hubs to look it up.
   std::optional<PathInfo> path(std::string_view peer) const;
   /// Asks a node, which may be this one, for its public and LAN endpoints. Access rules treat this
   /// as a request on the channel `ginnel.endpoints`.

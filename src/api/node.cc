@@ -66,7 +66,8 @@ void start_query(api::Backend* backend, std::string_view name, const broker::Out
   ByteVector encoded;
   broker::append_query_data(encoded, query);
   backend->client().start(
-      {0, CallKind::kQuery, "", std::string(name), query.options.timeout,
+      {0, CallKind::kQuery, "", std::string(name),
+       std::min(query.options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
        broker::make_payload(std::move(encoded))},
       [done = std::move(done)](const broker::Completed& completed) {
         if (completed.error) return done(Fail(*completed.error));

@@ -68,6 +68,27 @@ std::optional<MasterInfo> NodeImpl::master() {
   return out;
 }
 
+void NodeImpl::look_up(const node::Lookup& lookup) {
+  const auto is_done = std::make_shared<std::atomic<bool>>(false);
+  bool is_deferred = false;
+  driver().with_core([&](node::Node& core, Instant now) {
+    is_deferred = broker_->lookups().defer(core.lookups(), now, lookup, [this, is_done](Instant) {
+      *is_done = true;
+      executor()->notify();
+    });
+  });
+  if (is_deferred)
+    executor()->wait_until([&] { return is_done->load(); }, kWaitMax, Executor::Handlers::kHold);
+}
+
+AdminResult NodeImpl::administer(const AdminRequest& request) {
+  const auto look_up_peer = [this](const auto& action) {
+    if constexpr (requires { action.peer; }) this->look_up({{std::string(action.peer)}});
+  };
+  std::visit(look_up_peer, request.action);
+  return driver().administer(request);
+}
+
 void NodeImpl::wait_for_rules(Nanoseconds timeout) { driver().wait_until(has_rules, timeout); }
 
 std::vector<PeerInfo> NodeImpl::peers() {
@@ -87,6 +108,7 @@ std::vector<HubInfo> NodeImpl::hubs() {
 }
 
 std::vector<MemberInfo> NodeImpl::members() {
+  look_up({.wants_all = true});
   std::vector<MemberInfo> out;
   driver().with_core([&](node::Node& core, Instant) { out = core.cluster().members(); });
   return out;
@@ -109,6 +131,7 @@ Result<void, Error> NodeImpl::change_tags(const std::map<std::string, std::strin
 }
 
 std::optional<PathInfo> NodeImpl::path(std::string_view peer) {
+  look_up({{std::string(peer)}});
   std::optional<PathInfo> out;
   driver().with_core([&](node::Node& core, Instant now) {
     const auto id = core.resolve(peer);
@@ -119,6 +142,7 @@ std::optional<PathInfo> NodeImpl::path(std::string_view peer) {
 }
 
 std::vector<Attempt> NodeImpl::reason(std::string_view peer) {
+  look_up({{std::string(peer)}});
   std::vector<Attempt> out;
   driver().with_core([&](node::Node& core, Instant now) {
     if (const auto id = core.resolve(peer)) out = core.status().path_attempts(now, *id);

@@ -25,9 +25,7 @@ class NodeImpl final : public Backend, private LocalMetadata {
 
   std::optional<MasterInfo> master() override;
 
-  AdminResult administer(const AdminRequest& request) override {
-    return driver().administer(request);
-  }
+  AdminResult administer(const AdminRequest& request) override;
   // Waits while a new node denies all traffic, because it has not yet received the access rules.
   void wait_for_rules(Nanoseconds timeout);
 
@@ -46,6 +44,8 @@ class NodeImpl final : public Backend, private LocalMetadata {
   void transmit() override;
   void disconnect(Nanoseconds linger) override;
   Driver& driver() { return *driver_; }
+  // Blocks until the hubs have answered.
+  void look_up(const node::Lookup& lookup);
 
   Result<void, Error> with_store(const AgentWork& work) override;
   void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;

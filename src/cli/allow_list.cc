@@ -23,6 +23,7 @@ void warn_unknown_peer(Context& context, const Arguments& arguments, const doc::
 Result<std::vector<PeerSpec>, Error> allowed_peers(Context& context, const Arguments& arguments) {
   std::vector<PeerSpec> out;
   if (!arguments.has("--allow")) return out;
+  for (const std::string& name : arguments.all("--allow")) look_up_peer(context, arguments, name);
   const auto response = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
   if (!response) return Fail(response.error());
   const doc::Status& status = *response;

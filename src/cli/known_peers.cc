@@ -20,6 +20,10 @@ const doc::Peer* find_peer(const doc::Status& status, std::string_view name) {
   return matches.empty() ? nullptr : matches.front();
 }
 
+void look_up_peer(const Context& context, const Arguments& arguments, std::string_view name) {
+  (void)resolve_peer(context, arguments, name);
+}
+
 bool is_known_peer(const Context& context, const Arguments& arguments, std::string_view name) {
   const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
   return status && find_peer(*status, name) != nullptr;

@@ -12,6 +12,8 @@ const doc::Peer* find_peer(const doc::Status& status, std::string_view name);
 // Returns every match. Names can collide in a shared-secret network.
 std::vector<const doc::Peer*> find_peers(const doc::Status& status, std::string_view name);
 
+// Makes the daemon's status list `name`, which it may not in a large network.
+void look_up_peer(const Context& context, const Arguments& arguments, std::string_view name);
 // Returns false if the daemon does not respond.
 bool is_known_peer(const Context& context, const Arguments& arguments, std::string_view name);
 

@@ -214,6 +214,9 @@ std::string reported_problems(const std::string& name,
   return render_health(entries, style);
 }
 
+static constexpr const char* kPartialPeersNote =
+    "large network: only the peers in use are listed; `ginnel members` lists all\n";
+
 std::string render_status(const doc::Status& status, const Style& style) {
   std::string out = network_line(status) + self_line(status.self);
   if (status.exit) out += exit_line(*status.exit);
@@ -227,7 +230,10 @@ std::string render_status(const doc::Status& status, const Style& style) {
   for (const doc::Hub& hub : status.hubs) out += move_line(hub);
   Table table = peer_table();
   for (const doc::Peer& peer : status.peers) add_peer(table, peer, style);
-  return out + table.text() + render_health(status.health, style);
+  out += table.text() + (status.partial ? kPartialPeersNote : "");
+  if (status.needs_resolver)
+    out += "/etc/hosts has only the peers in use; other names need systemd-resolved\n";
+  return out + render_health(status.health, style);
 }
 
 std::string render_peer(const doc::Peer& peer, const Style& style) {
@@ -243,7 +249,7 @@ std::string render_peers(const doc::Peers& peers, const Style& style) {
                state_text(peer_state_name(peer.state), style), path_text(peer.path),
                rtt_text(peer.path.rtt), time_since(peer.last_seen, style)});
   }
-  return table.text();
+  return table.text() + (peers.partial ? kPartialPeersNote : "");
 }
 
 namespace {

@@ -52,7 +52,7 @@ Result<void, Error> ControlSocket::listen() {
       path_, [this, &loop = daemon_.loop()](const local_api::Request& request,
                                             const local_api::Responder& responder) {
         loop.post([this, request, responder] {
-          api_->handle_request(roles_.role_of(request), request, responder);
+          api_->look_up_and_handle(roles_.role_of(request), request, responder);
         });
       });
   if (!server) return Fail(server.error());

@@ -151,6 +151,11 @@ void Daemon::on_disconnect(const local_api::Responder& caller, std::function<voi
   });
 }
 
+void Daemon::after_lookup(node::Lookup lookup, const std::function<void()>& task) {
+  const auto post = [this, task](Instant) { loop().post_unbounded(task); };
+  if (!lookups_.defer(node().lookups(), io::now(), std::move(lookup), post)) task();
+}
+
 void Daemon::log_start() const {
   const node::PeerRecord& self = node().self();
   spdlog::info("ginnel {} started as {} {} {} in network {}, listening on udp://{}", kVersion,
@@ -231,16 +236,19 @@ Result<void, Error> Daemon::on_tun_unavailable(Error error) {
 }
 
 Result<void, Error> Daemon::open_gateway() {
-  const auto look_up = [this](const std::string& host) {
-    return look_up_proxy_name(node(), overlay_dns_, host);
+  const auto look_up = [this](const std::string& host, const auto& done) {
+    after_lookup({{proxy_peer(overlay_dns_, host)}},
+                 [=, this] { done(look_up_proxy_name(node(), overlay_dns_, host)); });
+  };
+  const auto open_stream = [this](const Endpoint& to, const auto& pipe) {
+    after_lookup({{to.address.text()}}, [=, this] { proxy_streams_->open(to, pipe); });
   };
   const auto log_failure = [](const std::string& reason) {
     spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
   };
   proxy_streams_ = std::make_unique<ProxyStreams>(*this);
   auto started = gateway::Gateway::start(
-      {tun_ ? &tun_->device() : nullptr, loop(), look_up,
-       std::bind_front(&ProxyStreams::open, proxy_streams_.get()), log_failure});
+      {tun_ ? &tun_->device() : nullptr, loop(), look_up, open_stream, log_failure});
   if (!started) return Fail(started.error());
   gateway_ = *std::move(started);
   return {};
@@ -254,9 +262,8 @@ void Daemon::update_gateway() {
 }
 
 bool Daemon::is_userspace_peer(const Id& peer) const {
-  return std::ranges::any_of(node().cluster().members(), [&](const MemberInfo& member) {
-    return member.id == peer && StatusTag::value_of(member, kTunTag) == kNoTunValue;
-  });
+  const auto member = node().cluster().member(peer);
+  return member && StatusTag::value_of(*member, kTunTag) == kNoTunValue;
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -284,6 +291,7 @@ void Daemon::open_names() {
   options.id = node().self().id;
   options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
+  options.look_up = std::bind_front(&OverlayDns::look_up, &overlay_dns_);
   options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
   if (const auto stored = store().get(kShortNamesRecord); stored && *stored) {
     const auto names = records::decode<std::vector<std::string>>(**stored);
@@ -382,6 +390,7 @@ void Daemon::trim_memory() {
 }
 
 void Daemon::handle(const node::Event& event) {
+  lookups_.handle(io::now(), event);
   if (proxy_streams_ && proxy_streams_->handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     log(*notice);

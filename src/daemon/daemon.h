@@ -92,6 +92,8 @@ class Daemon {
   void leave();
   // Allocates the ID that matches an asynchronous node call with its completion event.
   std::uint64_t next_call_id() { return ++last_call_id_; }
+  // Runs `task` now, or once the hubs have answered, but never inside an event handler.
+  void after_lookup(node::Lookup lookup, const std::function<void()>& task);
   // Runs `task` on the event loop thread when `caller` disconnects.
   void on_disconnect(const local_api::Responder& caller, std::function<void()> task);
   // Flushes the node's pending datagrams and events. Required after calling the node from outside
@@ -148,7 +150,10 @@ class Daemon {
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
-  OverlayDns overlay_dns_{engine_, routes_};
+  node::LookupWaiter lookups_;
+  OverlayDns overlay_dns_{engine_, routes_, lookups_, [this] {
+                            if (names_) names_->resume();
+                          }};
   std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;

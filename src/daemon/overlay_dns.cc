@@ -74,6 +74,21 @@ const NameTable& OverlayDns::names() const {
   return *names_;
 }
 
+bool OverlayDns::look_up(const NameTable& table, const std::string& name) {
+  const auto missing = table.missing_member(name);
+  if (!missing || *missing == answered_) return true;
+  if (awaited_.contains(*missing)) return false;
+  const auto resume = [this, missing](Instant) {
+    answered_ = awaited_.extract(*missing).value();
+    for (const auto& each : servers_) each->resume();
+    resume_();
+    answered_.clear();
+  };
+  if (!lookups_.defer(engine_.node().lookups(), io::now(), {{*missing}}, resume)) return true;
+  awaited_.insert(*missing);
+  return false;
+}
+
 // A query for a private address without a route would go to the default gateway, which could read
 // and answer it.
 bool OverlayDns::has_route_to(const Address& resolver) const {
@@ -212,13 +227,15 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
     return out;
   };
   return DnsServer::open(
-      engine_.loop(), {.bind = {address, kOverlayDnsPort},
-                       .names = std::bind_front(&OverlayDns::names, this),
-                       .is_client = is_client,
-                       .may_forward = std::bind_front(&OverlayDns::may_forward, this),
-                       .host_resolvers = host_resolvers,
-                       .may_recurse = std::bind_front(&OverlayDns::may_recurse, this),
-                       .on_no_response = std::bind_front(&OverlayDns::handle_no_response, this)});
+      engine_.loop(),
+      {.bind = {address, kOverlayDnsPort},
+       .names = std::bind_front(&OverlayDns::names, this),
+       .is_client = is_client,
+       .may_forward = std::bind_front(&OverlayDns::may_forward, this),
+       .host_resolvers = host_resolvers,
+       .may_recurse = std::bind_front(&OverlayDns::may_recurse, this),
+       .on_no_response = std::bind_front(&OverlayDns::handle_no_response, this),
+       .prepare = [this](const std::string& name) { return look_up(names(), name); }});
 }
 
 }  // namespace ginnel::daemon

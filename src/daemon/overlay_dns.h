@@ -11,9 +11,10 @@ class RouteManager;
 
 class OverlayDns {
  public:
-  // `routes` is null while there is no TUN device.
-  OverlayDns(runtime::Engine& engine, const std::unique_ptr<RouteManager>& routes)
-      : engine_(engine), routes_(routes) {}
+  // `routes` is null while there is no TUN device. `resume` retries another server's queries.
+  OverlayDns(runtime::Engine& engine, const std::unique_ptr<RouteManager>& routes,
+             node::LookupWaiter& lookups, std::function<void()> resume)
+      : engine_(engine), routes_(routes), lookups_(lookups), resume_(std::move(resume)) {}
 
   NameTable::Sources sources() const;
   // Built on demand, and valid until invalidate(). Needs no TUN device.
@@ -25,6 +26,8 @@ class OverlayDns {
   std::optional<std::set<std::string>> update_peer(const Id& id);
   // Returns nullopt if the name is not published.
   std::optional<NameTable::Member> member(const std::string& name) const;
+  // Returns false while the hubs are asked for a member that `table` needs to answer for `name`.
+  bool look_up(const NameTable& table, const std::string& name);
 
   // A ResolverFilter. The resolver needs a route, and the access rules must let `client` query it.
   bool may_forward(const Address& client, const Endpoint& resolver) const;
@@ -58,6 +61,10 @@ class OverlayDns {
 
   runtime::Engine& engine_;
   const std::unique_ptr<RouteManager>& routes_;
+  node::LookupWaiter& lookups_;
+  const std::function<void()> resume_;
+  std::set<std::string> awaited_;  // the members that queries are waiting for
+  std::string answered_;           // the one whose queries are being resumed
   mutable std::optional<NameTable> names_;
   std::map<Id, std::string> peer_names_;             // as of the last update
   std::optional<SplitMonitor> monitor_;              // needs the engine to be open

@@ -28,6 +28,12 @@ std::vector<Endpoint> exit_node_resolvers(const node::Node& node) {
 
 }  // namespace
 
+std::string proxy_peer(const OverlayDns& overlay_dns, const std::string& host) {
+  if (Id::parse(host)) return host;
+  const NameTable& names = overlay_dns.names();
+  return names.missing_member(names.full_name(wire::canonical_dns_name(host))).value_or("");
+}
+
 gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
                                      const std::string& host) {
   if (const auto id = Id::parse(host)) return {.addresses = member_addresses(node, *id)};

@@ -60,7 +60,7 @@ if(GINNEL_LIBPYTHON_FOUND)
 endif()
 if(NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
-    outbox policy python readme telemetry)
+    large_network outbox policy python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.

@@ -112,8 +112,7 @@ bool Broker::start_query(Instant now, Session& session, const Call& call) {
     session.sink(Completed{call.call, error});
     return true;
   };
-  swim::Agent* const agent = core_.cluster().agent();
-  if (!agent) return fail({Errc::kUsage, "gossip is disabled on this node", ""});
+  if (!core_.cluster().agent()) return fail({Errc::kUsage, "gossip is disabled on this node", ""});
   ConstBytes input = *call.data;
   if (input.size() > kQueryDataBytesMax)
     return fail({Errc::kTooLarge, "the query exceeds 1024 bytes", "reduce the payload"});
@@ -125,8 +124,23 @@ bool Broker::start_query(Instant now, Session& session, const Call& call) {
     append_query_data(completed.data, std::move(result));
     notify(client, std::move(completed));
   };
-  const auto started = queries_.start(*agent, now, call.channel, query->data, query->options, done);
-  return started ? true : fail(started.error());
+  // Responses from unknown members would be dropped.
+  lookups_.run(core_.lookups(), now, {.wants_all = true},
+               [=, this, client = session.id, query = *query](Instant at) {
+                 const auto started = queries_.start(*core_.cluster().agent(), at, call.channel,
+                                                     query.data, query.options, done);
+                 if (!started) notify(client, Completed{call.call, started.error()});
+               });
+  return true;
+}
+
+void Broker::send_datagram(Instant now, ClientId client, const Call& call) {
+  node::Lookup lookup;
+  if (call.data->size() <= node::kDatagramBytesMax) lookup.peers = {call.peer};
+  lookups_.run(core_.lookups(), now, lookup, [=, this](Instant at) {
+    const auto sent = core_.messages().send_datagram(at, call.peer, call.channel, *call.data);
+    notify(client, Completed{call.call, sent ? std::nullopt : std::optional(sent.error())});
+  });
 }
 
 void Broker::start_call(Instant now, Session& session, const Call& call) {
@@ -152,11 +166,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
     case Kind::kAcked:
     case Kind::kRequest:
     case Kind::kWaitingRequest: start_call(now, session, call); break;
-    case Kind::kDatagram: {
-      const auto sent = core_.messages().send_datagram(now, call.peer, call.channel, *call.data);
-      session.sink(Completed{call.call, sent ? std::nullopt : std::optional(sent.error())});
-      break;
-    }
+    case Kind::kDatagram: send_datagram(now, session.id, call); break;
     case Kind::kSubscribers:
     case Kind::kResponders: session.sink(list_listeners(now, call)); break;
     case Kind::kLock:
@@ -254,6 +264,7 @@ void Broker::serve_endpoints(Instant now, const Id& peer) {
 }
 
 void Broker::handle(Instant now, const node::Event& event) {
+  lookups_.handle(now, event);
   const auto* ready = std::get_if<node::RequestReady>(&event);
   if (ready && ready->channel == node::kEndpointsChannel) return serve_endpoints(now, ready->from);
   if (const auto* gossip = std::get_if<node::GossipEvent>(&event)) queries_.handle(gossip->event);

@@ -33,6 +33,7 @@ class Broker {
   bool execute(Instant now, ClientId id, const Command& command);
   void handle(Instant now, const node::Event& event);
   const StreamBroker& streams() const { return streams_; }
+  node::LookupWaiter& lookups() { return lookups_; }
 
  private:
   struct Session {
@@ -60,6 +61,7 @@ class Broker {
   bool apply(Instant now, Session& session, const Watch& watch);
   bool apply(Instant now, Session& session, const Respond& response);
   bool start_query(Instant now, Session& session, const Call& call);
+  void send_datagram(Instant now, ClientId client, const Call& call);
   void serve_endpoints(Instant now, const Id& peer);
   bool admit(Session& session, const Call& call);
   bool start_kv_call(Instant now, Session& session, const Call& call);
@@ -74,7 +76,8 @@ class Broker {
   node::Node& core_;
   Distributor distributor_;
   StreamBroker streams_{core_, std::bind_front(&Broker::notify, this)};
-  WatchBroker watches_{core_, std::bind_front(&Broker::notify, this)};
+  node::LookupWaiter lookups_;
+  WatchBroker watches_{core_, lookups_, std::bind_front(&Broker::notify, this)};
   swim::QueryCollector queries_;
   std::set<std::uint64_t> endpoint_replies_;  // the calls of those that are unsettled
   std::map<ClientId, Session> sessions_;

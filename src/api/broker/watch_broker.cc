@@ -56,14 +56,29 @@ bool WatchBroker::execute(Instant now, ClientId client, const Watch& command) {
     send(watcher, master_info(core_, now));
   } else if (watcher.kind == Kind::kConnection) {
     report_connection(watcher);
-  } else if (watcher.kind == Kind::kMetadata || watcher.kind == Kind::kPublished) {
-    if (is_new)
-      watcher.values.emplace(watched_prefix(core_, now, command),
-                             swim::metadata::Watch::Match::kPrefix);
+  } else if (watcher.kind == Kind::kMembers) {
+    watcher.all_members = core_.directory_client().watch_all(now);
+  } else if (watcher.values) {
     watcher.sent_bytes = 0;
     report_values(watcher);
+  } else if (is_new && (watcher.kind == Kind::kMetadata || watcher.kind == Kind::kPublished)) {
+    after_lookup(now, watcher, command.owner, [this, command](Instant at, Watcher& found) {
+      found.values.emplace(watched_prefix(core_, at, command),
+                           swim::metadata::Watch::Match::kPrefix);
+      report_values(found);
+    });
   }
   return true;
+}
+
+void WatchBroker::after_lookup(Instant now, const Watcher& watcher, const std::string& peer,
+                               std::function<void(Instant, Watcher&)> task) {
+  lookups_.run(core_.lookups(), now, {{peer}},
+               [this, client = watcher.client, number = watcher.number, task](Instant at) {
+                 const auto found = watchers_.find(client);
+                 if (found != watchers_.end() && found->second.contains(number))
+                   task(at, found->second.at(number));
+               });
 }
 
 void WatchBroker::handle(Instant now, const node::Event& event) {
@@ -93,9 +108,11 @@ void WatchBroker::report(Instant now, Watcher& watcher, const node::Event& event
   } else if (watcher.kind == Kind::kQueries && gossip) {
     const auto* query = swim::received_query(gossip->event);
     if (!query || !matches_query(watcher.prefix, query->name)) return;
-    send(watcher,
-         IncomingQuery{query->ticket, core_.resolve(query->from).value_or(Id()), query->from,
-                       query->name, query->payload, query->deadline, query->response_bytes_max});
+    after_lookup(now, watcher, query->from, [this, query = *query](Instant, Watcher& found) {
+      send(found,
+           IncomingQuery{query.ticket, core_.resolve(query.from).value_or(Id()), query.from,
+                         query.name, query.payload, query.deadline, query.response_bytes_max});
+    });
   } else if (watcher.values && gossip) {
     if (const auto* change = std::get_if<swim::metadata::Changed>(&gossip->event))
       watcher.values->mark(change->key);

@@ -18,7 +18,8 @@ class WatchBroker {
   // A watch of shared data pauses after this much. Changes are coalesced until it is resumed.
   static constexpr std::size_t kWindowBytes = std::size_t{256} << 10;
 
-  WatchBroker(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
+  WatchBroker(node::Node& core, node::LookupWaiter& lookups, Notify notify)
+      : core_(core), lookups_(lookups), notify_(std::move(notify)) {}
 
   // Returns false if the client has violated the protocol.
   bool execute(Instant now, ClientId client, const Watch& command);
@@ -35,14 +36,19 @@ class WatchBroker {
     std::optional<swim::metadata::Watch> values = {};
     std::size_t sent_bytes = 0;
     bool is_synced = false;
+    std::shared_ptr<void> all_members = {};  // see DirectoryClient::watch_all()
   };
 
+  // Runs `task` once `peer` has been looked up, unless the watch has ended by then.
+  void after_lookup(Instant now, const Watcher& watcher, const std::string& peer,
+                    std::function<void(Instant, Watcher&)> task);
   void send(const Watcher& watcher, WatchEvent::Value value);
   void report(Instant now, Watcher& watcher, const node::Event& event);
   void report_connection(Watcher& watcher);
   void report_values(Watcher& watcher);
 
   node::Node& core_;
+  node::LookupWaiter& lookups_;
   const Notify notify_;
   std::map<ClientId, std::map<std::uint64_t, Watcher>> watchers_;
 };

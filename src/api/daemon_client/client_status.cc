@@ -54,22 +54,19 @@ std::vector<HubInfo> DaemonClient::hubs() {
 std::vector<MemberInfo> DaemonClient::members() {
   const auto response = doc::decode_response<doc::Members>(rpc_.call({"GET", "/v1/members"}));
   if (!response) return {};
-  const auto known = peers();
+  std::map<std::string, Id> ids{{name_, id_}};
+  for (const PeerInfo& peer : peers()) ids.emplace(peer.name, peer.id);
   std::vector<MemberInfo> out;
-  for (const doc::Member& row : response->members) {
-    MemberInfo& member = out.emplace_back(to_member_info(row));
-    if (member.name == name_) member.id = id_;
-    const auto peer = std::ranges::find(known, member.name, &PeerInfo::name);
-    if (peer != known.end()) member.id = peer->id;
-  }
+  for (const doc::Member& row : response->members)
+    out.emplace_back(to_member_info(row)).id = ids[row.name];
   return out;
 }
 
 std::map<std::string, std::string> DaemonClient::tags() {
-  for (MemberInfo& member : members()) {
-    if (member.name == name_) return std::move(member.tags);
-  }
-  return {};
+  const auto response =
+      doc::decode_response<doc::Members>(rpc_.call({"GET", "/v1/members/" + id_.text()}));
+  if (!response || response->members.empty()) return {};
+  return to_member_info(response->members.front()).tags;
 }
 
 Result<void, Error> DaemonClient::change_tags(const std::map<std::string, std::string>& set,
@@ -82,6 +79,7 @@ Result<void, Error> DaemonClient::change_tags(const std::map<std::string, std::s
 }
 
 std::optional<PathInfo> DaemonClient::path(std::string_view peer) {
+  (void)rpc_.call({"GET", "/v1/resolve/" + local_api::percent_encoded(peer)});  // looks it up
   const PeerSpec target = PeerSpec::parse(peer, network_);
   for (PeerInfo& info : peers()) {
     if (target.matches(info)) return std::move(info.path);

@@ -22,7 +22,7 @@ std::string render_members(const doc::Members& document) {
     table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
                or_dash(render_tags(row.tags)), or_dash(accusers)});
   }
-  return table.text();
+  return table.text() + (document.partial ? "incomplete: no hub has sent the other members\n" : "");
 }
 
 Outcome run_members(Context& context, const Arguments& arguments) {

@@ -44,6 +44,7 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   if (!status) return std::nullopt;
   diagnostics::DaemonView out;
   out.tun = status->self.mtu > 0;
+  out.needs_resolver = status->needs_resolver;
   out.reached_at = status->self.reached_at;
   out.lacks_witness = status->master && status->master->lacks_witness;
   if (!status->self.listen.empty()) out.listen = status->self.listen.front();

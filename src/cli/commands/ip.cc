@@ -11,6 +11,7 @@ namespace {
 // Returns the addresses of the requested node, IPv4 first.
 Result<std::vector<std::string>, Error> overlay_addresses(const Context& context,
                                                           const Arguments& arguments) {
+  if (!arguments.positional.empty()) look_up_peer(context, arguments, arguments.positional[0]);
   auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status"});
   if (!status) return Fail(status.error());
   const doc::Self& self = status->self;

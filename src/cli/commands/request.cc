@@ -129,7 +129,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
       jobs.handle(api::make_query_request(parse_query_event(*event), io::now, respond));
     return true;
   };
-  const doc::LinesRequest request{.follow = true, .last = 0};
+  const doc::LinesRequest request{.follow = true, .last = 0, .known_only = true};
   const auto ended = client.stream({"POST", "/v1/events", doc::encode_request(request)}, handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }

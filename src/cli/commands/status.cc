@@ -71,6 +71,7 @@ Outcome print_peer(Context& context, const Arguments& arguments, const doc::Stat
 }
 
 Outcome status_once(Context& context, const Arguments& arguments) {
+  if (!arguments.positional.empty()) look_up_peer(context, arguments, arguments.positional[0]);
   const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
   const auto status = doc::decode_response<doc::Status>(response, for_display(context));
   if (!status) return Fail(status.error());

@@ -49,6 +49,19 @@ void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
   daemon_.pump();
 }
 
+void ApiRouter::look_up_and_handle(ApiRole role, const local_api::Request& request,
+                                   const Responder& responder) {
+  const bool is_allowed = std::ranges::any_of(table(), [&](const Route& route) {
+    return route.method == request.method && local_api::path_matches(route.path, request.target) &&
+           role >= route.role;
+  });
+  const node::Lookup lookup = is_allowed ? lookup_for(request) : node::Lookup();
+  const Responder caller =
+      lookup.wants_all ? responder.holding(daemon_.node().directory_client().watch_all(io::now()))
+                       : responder;
+  daemon_.after_lookup(lookup, [=, this] { handle_request(role, request, caller); });
+}
+
 void ApiRouter::handle(const node::Event& event) {
   if (wg_clients_.handle(event)) return;
   broker_.handle(io::now(), event);
@@ -74,6 +87,8 @@ void ApiRouter::kind(const Responder& responder) { responder.ok(doc::encode(doc:
 void ApiRouter::status(const Responder& responder) {
   const DaemonInfo info = daemon_.status_info();
   doc::Status out = status_response(daemon_.node(), info);
+  out.needs_resolver = daemon_.node().directory_client().is_on_demand() &&
+                       daemon_.name_publisher() && daemon_.name_publisher()->uses_hosts_file();
   out.routes = routes_.route_rows(info.broken_routes);
   out.exit = routes_.exit_status(info.broken_routes);
   responder.ok(doc::encode(out));
@@ -85,6 +100,21 @@ void ApiRouter::peers(const Responder& responder) {
 
 void ApiRouter::hubs(const Responder& responder) {
   responder.ok(doc::encode(hubs_response(daemon_.node())));
+}
+
+void ApiRouter::members(const Responder& responder) {
+  doc::Members out = cluster_.describe(members_.agent().members());
+  out.partial = daemon_.node().directory_client().is_partial();
+  responder.ok(doc::encode(out));
+}
+
+void ApiRouter::member(const RoutedRequest& call) {
+  const auto id = daemon_.node().resolve(call.argument);
+  if (!id) return call.responder.fail(id.error());
+  std::vector<swim::MemberInfo> found;
+  if (const auto member = members_.agent().member(lookup_peer(daemon_.node(), *id).name))
+    found.push_back(*member);
+  call.responder.ok(doc::encode(cluster_.describe(found)));
 }
 
 void ApiRouter::resolve(const RoutedRequest& call) {

@@ -42,8 +42,12 @@ class ApiRouter {
 
   explicit ApiRouter(Daemon& daemon);
 
+  // Answers from what the node knows.
   void handle_request(ApiRole role, const local_api::Request& request,
                       const local_api::Responder& responder);
+  // First looks up the nodes that the request refers to.
+  void look_up_and_handle(ApiRole role, const local_api::Request& request,
+                          const local_api::Responder& responder);
   void handle(const node::Event& event);
   std::size_t evictions() const { return attach_.evictions(); }
 
@@ -63,10 +67,15 @@ class ApiRouter {
   template <auto kCall>
   static constexpr auto list = administer<&admin::AdminApi::read<kCall>>;
 
+  // See api_table.cc.
+  node::Lookup lookup_for(const local_api::Request& request) const;
+
   void kind(const Responder& responder);
   void status(const Responder& responder);
   void peers(const Responder& responder);
   void hubs(const Responder& responder);
+  void members(const Responder& responder);
+  void member(const RoutedRequest& call);
   void resolve(const RoutedRequest& call);
   void explain_path(const RoutedRequest& call);
   void wait(const doc::WaitRequest& request, const Responder& responder);

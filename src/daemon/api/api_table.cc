@@ -2,8 +2,65 @@
 #include "daemon/api/api_router.h"
 #include "daemon/daemon.h"
 #include "runtime/admin/calls.h"
+#include "runtime/local_api/percent_encoding.h"
 
 namespace ginnel::daemon {
+namespace {
+
+// The fields of a request that name nodes, as a string or a list. "" is the rest of the path.
+constexpr auto kPeerFields = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"/v1/resolve/", ""},
+    {"/v1/why/", ""},
+    {"/v1/members/", ""},
+    {"/v1/wait", "peer"},
+    {"/v1/ping", "peer"},
+    {"/v1/metadata/get", "node"},
+    {"/v1/metadata/ls", "node"},
+    {"/v1/route/accept", "via"},
+    {"/v1/nodes/readmit", "peer"},
+    {"/v1/nodes/tag", "peer"},
+    {"/v1/nodes/rename", "peer"},
+    {"/v1/nodes/rename", "name"},
+    {"/v1/invite", "replace"},
+    {"/v1/wg/export", "name"},
+    {"/v1/wg/export", "via"},
+    {"/v1/revoke", "peer"},
+    {"/v1/policy/test", "from"},
+    {"/v1/policy/test", "to"},
+});
+
+}  // namespace
+
+// Ignores what is malformed, since the handler reports that.
+node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
+  const std::string& target = request.target;
+  std::optional<json> body;
+  const json missing;
+  const auto field = [&](std::string_view name) -> const json& {
+    if (!body) body = json::parse(request.body, nullptr, false);
+    return body->contains(name) ? body->at(name) : missing;
+  };
+  node::Lookup out;
+  for (const auto& [path, name] : kPeerFields) {
+    if (!local_api::path_matches(path, target)) continue;
+    if (name.empty()) return {{local_api::percent_decoded(target.substr(path.size()))}};
+    for (const json& value : field(name)) {  // a string is its own only element
+      if (value.is_string()) out.peers.push_back(value.get<std::string>());
+    }
+  }
+  if (target == "/v1/events") {
+    out.wants_all = field("follow") == true && field("known_only") != true;
+  } else if (target == "/v1/wait") {
+    const json& condition = field("for");
+    out.wants_all = condition.is_string() && condition.get<std::string>().starts_with("members=");
+  } else if (target == "/v1/wg/export") {
+    // Without a registry, only the pins show which names and addresses are taken.
+    out.wants_all = daemon_.node().authority().uses_shared_secret();
+  } else {
+    out.wants_all = target == "/v1/members" || target == "/v1/query";
+  }
+  return out;
+}
 
 template <auto kHandler>
 void ApiRouter::serve(ApiRouter& api, const RoutedRequest& call) {
@@ -51,7 +108,8 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/metadata/sync", kApplication, serve<&MetadataApi::sync>},
 
       // Gossip
-      {"GET", "/v1/members", kReadOnly, serve<&ClusterApi::members>},
+      {"GET", "/v1/members", kReadOnly, serve<&ApiRouter::members>},
+      {"GET", "/v1/members/", kReadOnly, serve<&ApiRouter::member>},
       {"POST", "/v1/tags", kApplication, serve<&ClusterApi::tags>},
       {"POST", "/v1/event", kApplication, serve<&ClusterApi::event>},
       {"POST", "/v1/query", kApplication, serve<&ClusterApi::query>},

@@ -24,12 +24,16 @@ bool ClusterApi::require_serf(std::string_view command, const Responder& respond
 }
 
 void ClusterApi::members(const Responder& responder) {
+  responder.ok(doc::encode(describe(host_.agent().members())));
+}
+
+doc::Members ClusterApi::describe(std::span<const swim::MemberInfo> members) const {
   const swim::Agent& agent = host_.agent();
   const ClockReading clocks = read_clocks();
   doc::Members out{.self = agent.swim().config().name, .app = std::string(app_name(agent.app()))};
-  for (const swim::MemberInfo& member : agent.members())
+  for (const swim::MemberInfo& member : members)
     out.members.push_back(member_document(member, agent, clocks));
-  responder.ok(doc::encode(out));
+  return out;
 }
 
 // ---- tags ----

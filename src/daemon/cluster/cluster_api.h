@@ -37,6 +37,7 @@ class ClusterApi {
   void query(const doc::QueryRequest& request, const local_api::Responder& responder);
   void respond(const doc::RespondRequest& request, const local_api::Responder& responder);
   void members(const local_api::Responder& responder);
+  doc::Members describe(std::span<const swim::MemberInfo> members) const;
   void wait(const doc::WaitRequest& request, const local_api::Responder& responder);
   MetadataApi& metadata() { return metadata_; }
   void handle(const swim::AgentEvent& event);

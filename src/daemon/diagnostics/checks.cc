@@ -219,6 +219,11 @@ Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemo
   if (!node.config.dns.names) return ok(kCode, "peer names are disabled (dns.names = \"off\")");
   const bool tun = has_tun(daemon) || (wants_tun(node) && !host.tun_error);
   if (!tun) return ok(kCode, "peer names are not published without a TUN device");
+  if (host.hosts_error.empty() && daemon && daemon->needs_resolver) {
+    return ok(kCode,
+              "/etc/hosts has only the peers in use, because the network is large; other names "
+              "need systemd-resolved");
+  }
   if (host.hosts_error.empty()) return ok(kCode, "/etc/hosts is writable");
   return {kCode, Severity::kWarning,
           "/etc/hosts is not writable (" + host.hosts_error +

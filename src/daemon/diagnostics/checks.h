@@ -22,6 +22,7 @@ struct DaemonView {
   std::vector<Check> problems{};  // from its health report
   std::string selected_uplink{};
   std::optional<std::string> reached_at{};  // by the nodes registered with this hub
+  bool needs_resolver = false;              // see doc::Status
   std::string hub_relay{};                  // through which an online hub is reached, if any
 };
 using Daemon = std::optional<DaemonView>;

@@ -45,7 +45,7 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       short_names_(
           loop,
           [this] {
-            if (server_) server_->resume();
+            resume();
             schedule_publish();
           },
           std::bind_front(query_resolver, table_.search_domain()), options.remembered),
@@ -148,6 +148,7 @@ void NamePublisher::publish() {
 
 // Decides on a short name when systemd-resolved asks for it.
 bool NamePublisher::prepare(const std::string& name) {
+  if (!options_.look_up(table_, name)) return false;
   const auto label = table_.short_label(name);
   if (!label) return true;
   const bool is_in_hosts = !names_in_hosts(read_system_file(kHostsPath), {*label}).empty();

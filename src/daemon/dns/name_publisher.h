@@ -29,6 +29,8 @@ struct NamePublisherOptions {
   std::string name;  // of this node
   ResolverFilter may_forward;
   std::function<void(const std::string&)> on_no_response;  // see DnsServerOptions
+  // If it returns false, the query for that name waits for NamePublisher::resume().
+  std::function<bool(const NameTable&, const std::string&)> look_up;
   // Keep ShortNames::remembered() across restarts.
   ShortNames::NameSet remembered;
   std::function<void(const ShortNames::NameSet&)> remember;
@@ -44,6 +46,9 @@ class NamePublisher {
 
   void set(NameTable::Sources sources);
   void set_member(const std::string& name, std::optional<NameTable::Member> member);
+  void resume() {
+    if (server_) server_->resume();
+  }
   bool uses_hosts_file() const { return hosts_.has_value(); }
   // Returns true once `name` resolves, also in its short form unless that is taken. If `name` is
   // empty, returns true once all short forms have been checked.

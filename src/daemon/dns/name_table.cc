@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "base/reserved_name.h"
 #include "proto/wire/fields.h"
 
 namespace ginnel::daemon {
@@ -29,6 +30,22 @@ std::vector<std::string> reverse_zones(const Prefix& range) {
 
 std::string reverse_name(const Address& address) {
   return reverse_zones(Prefix::host(address)).front();
+}
+
+// The inverse of reverse_name().
+std::optional<Address> parse_reverse_name(const std::string& name) {
+  const bool is_v4 = name.ends_with(".in-addr.arpa");
+  std::string text;
+  std::size_t begin = 0;
+  for (int label = 0; label < (is_v4 ? 4 : 32); ++label) {
+    const std::size_t end = name.find('.', begin);
+    if (end == name.npos) return std::nullopt;
+    if (label > 0 && (is_v4 || label % 4 == 0)) text.insert(0, is_v4 ? "." : ":");
+    text.insert(0, name, begin, end - begin);
+    begin = end + 1;
+  }
+  const auto address = Address::parse(text);
+  return address && reverse_name(*address) == name ? address : std::nullopt;
 }
 
 std::string_view parent_domain(std::string_view name) {
@@ -172,6 +189,21 @@ std::vector<Address> NameTable::addresses(std::string_view name) const {
 bool NameTable::is_primary_name(const std::string& name, const Address& address) const {
   const auto found = pointers_.find(reverse_name(address));
   return found != pointers_.end() && found->second == name;
+}
+
+// A resolver may append the search domain to any name, but only a single label can be a member's.
+std::optional<std::string> NameTable::missing_member(const std::string& name) const {
+  if (is_in_reverse_zone(name)) {
+    const auto address = pointers_.contains(name) ? std::nullopt : parse_reverse_name(name);
+    return address ? std::optional(address->text()) : std::nullopt;
+  }
+  const bool is_short = parent_domain(name) == search_domain();
+  if (name == search_domain() || (is_short && is_reserved_name(name))) return std::nullopt;
+  const std::string key = is_short ? name.substr(0, name.find('.')) : key_of(name);
+  const auto alias = settings_.aliases.find(key);
+  const std::string& member = alias == settings_.aliases.end() ? key : alias->second;
+  if (names_.contains(member) || !wire::is_valid_name(member)) return std::nullopt;
+  return member;
 }
 
 std::optional<dns::Response> NameTable::lookup(const std::string& name) const {

@@ -40,6 +40,8 @@ class NameTable {
   // "bare.home.ginnel.internal", which the host's resolver appends to short names. A separate
   // domain lets us distinguish "wpad" from "wpad.home.ginnel.internal".
   std::string search_domain() const { return "bare." + domain_; }
+  // Appends domain() to a name without dots.
+  std::string full_name(const std::string& name) const;
   // The domains that the host's resolver must send to us. At kRoutingDomainsMax, the reverse names
   // of custom records are left out.
   std::vector<std::string> routing_domains() const;
@@ -58,6 +60,8 @@ class NameTable {
   // aliases, and optionally one per split domain, which lookup() answers itself.
   Names check_names(bool includes_split) const;
 
+  // If `name` is unknown but could refer to a member, returns that member's name or address.
+  std::optional<std::string> missing_member(const std::string& name) const;
   // Returns nullopt if another server must answer.
   std::optional<dns::Response> lookup(const std::string& name) const;
   // The resolvers of the longest split domain that contains `name`. Empty if there is none.
@@ -67,7 +71,6 @@ class NameTable {
   void remove_member(const std::string& name);
   void add_records();
   void add_aliases();
-  std::string full_name(const std::string& name) const;
   std::string key_of(const std::string& name) const;
   std::optional<dns::Response> lookup_reverse(const std::string& name) const;
   bool is_in_reverse_zone(std::string_view name) const;

@@ -35,6 +35,25 @@ TEST(NameTable, ResolvesKnownName) {
   EXPECT_EQ(response.addresses, std::vector{Address::v4(10, 66, 0, 3)});
 }
 
+TEST(NameTable, NamesOnlyTheMissingMembersThatCouldChangeAnAnswer) {
+  const NameTable names("Home", test_sources());
+  const auto missing = [&](const std::string& name) {
+    return names.missing_member(name).value_or("");
+  };
+  EXPECT_EQ(missing("carol.home.ginnel.internal"), "carol");
+  EXPECT_EQ(missing("carol.bare.home.ginnel.internal"), "carol");
+  EXPECT_EQ(missing("old.example"), "gone");
+  EXPECT_EQ(missing("9.1.66.10.in-addr.arpa"), "10.66.1.9");
+  EXPECT_EQ(missing("1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.2.1.0.0.a.3.d.f.ip6.arpa"),
+            "fd3a:12::1");
+  for (const char* name :
+       {"bob.home.ginnel.internal", "wiki.bare.home.ginnel.internal", "bare.home.ginnel.internal",
+        "isatap.bare.home.ginnel.internal", "example.com.bare.home.ginnel.internal", "example.com",
+        "com", "git.corp.example", "3.0.66.10.in-addr.arpa", "0.66.10.in-addr.arpa",
+        "1.9.1.66.10.in-addr.arpa", "9.1.168.192.in-addr.arpa"})
+    EXPECT_EQ(missing(name), "") << name;
+}
+
 TEST(NameTable, ChangingMembersEqualsRebuilding) {
   const std::vector<std::string> members{"bob", "gone", "wiki", "wpad"};
   NameTable::Sources sources = test_sources();

@@ -181,7 +181,9 @@ void Gateway::advance_sessions() {
 // A session waits for its one lookup, which bounds both queues.
 void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> done) {
   options_.control_loop.post_unbounded([this, name, deliver = std::move(done)] {
-    loop_->post_unbounded([deliver, found = options_.look_up(name)] { deliver(found); });
+    options_.look_up(name, [this, deliver](const NameInfo& found) {
+      loop_->post_unbounded([deliver, found] { deliver(found); });
+    });
   });
 }
 

@@ -29,7 +29,7 @@ class Gateway final : Overlay {
     const io::Tun* tun;
     /// Runs the following functions. Must stay alive until stop() returns.
     io::EventLoop& control_loop;
-    std::function<NameInfo(const std::string&)> look_up;
+    std::function<void(const std::string&, std::function<void(NameInfo)> done)> look_up;
     std::function<void(const Endpoint&, std::shared_ptr<StreamPipe>)> open_stream;
     std::function<void(const std::string& reason)> on_stack_failure;
   };

@@ -3,6 +3,7 @@
 // A Responder is a copyable, thread-safe handle, so a handler can pass it to another thread and
 // return.
 #pragma once
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -52,6 +53,13 @@ class Exchange {
 class Responder {
  public:
   explicit Responder(std::shared_ptr<Exchange> exchange) : exchange_(std::move(exchange)) {}
+
+  // Returns a handle that also keeps `resource` alive.
+  Responder holding(std::shared_ptr<void> resource) const {
+    const auto both = std::make_shared<std::array<std::shared_ptr<void>, 2>>();
+    *both = {exchange_, std::move(resource)};
+    return Responder(std::shared_ptr<Exchange>(both, exchange_.get()));
+  }
 
   // Sends a progress note ahead of the response, if the client opted in.
   void note(std::string text) const { exchange_->note(std::move(text)); }

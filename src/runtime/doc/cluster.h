@@ -21,7 +21,8 @@ struct Members {
   std::string self;
   std::string app;
   std::vector<Member> members;
-  GINNEL_FIELDS(self, app, members)
+  bool partial = false;  // no hub has sent the members that this node does not use
+  GINNEL_FIELDS(self, app, members, omit_empty(partial))
 };
 
 struct MemberTagsRequest {

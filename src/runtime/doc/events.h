@@ -8,7 +8,8 @@ namespace ginnel::doc {
 struct LinesRequest {
   bool follow = false;
   std::optional<std::size_t> last;
-  GINNEL_FIELDS(follow, omit_null(last))
+  bool known_only = false;  // following does not make the node watch all members
+  GINNEL_FIELDS(follow, omit_null(last), omit_empty(known_only))
 };
 
 struct LogLine {

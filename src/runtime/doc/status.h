@@ -38,7 +38,8 @@ struct Peer : PeerInfo {
 
 struct Peers {
   std::vector<Peer> peers;
-  GINNEL_FIELDS(peers)
+  bool partial = false;  // the network is large, and this node knows only some of it
+  GINNEL_FIELDS(peers, omit_empty(partial))
 };
 
 struct Hub : node::HubStatus {
@@ -191,13 +192,16 @@ struct Status : HubRoles {
   std::vector<Uplink> uplinks;
   std::optional<MasterSummary> master;
   std::vector<Peer> peers;
+  bool partial = false;         // as in Peers
+  bool needs_resolver = false;  // the hosts file cannot resolve the other nodes
   std::vector<Route> routes;
   std::optional<Exit> exit;
   std::optional<KvSummary> kv;
   std::optional<PendingPolicy> pending_policy;
   std::vector<Problem> health;
   GINNEL_FIELDS(network, self, uplinks, hubs, omit_null(witnesses), omit_null(provisional), master,
-                peers, routes, exit, kv, pending_policy, health)
+                peers, omit_empty(partial), omit_empty(needs_resolver), routes, exit, kv,
+                pending_policy, health)
 };
 
 }  // namespace ginnel::doc

@@ -133,6 +133,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
 
 doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
   doc::Status out = status_document(node.status().snapshot(io::now()), info);
+  out.partial = node.directory_client().is_partial();
   if (const node::NetworkRules& rules = node.access().network(); rules.rollback_at()) {
     out.pending_policy = {records::short_id(rules.in_effect()->hash),
                           *rules.rollback_at() - io::now()};
@@ -150,7 +151,8 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info) {
 }
 
 doc::Peers peers_response(const node::Node& node, const TrafficRates& rates) {
-  return {peer_rows(node.status().snapshot(io::now()).peers, rates)};
+  return {peer_rows(node.status().snapshot(io::now()).peers, rates),
+          node.directory_client().is_partial()};
 }
 
 doc::Hubs hubs_response(const node::Node& node) {

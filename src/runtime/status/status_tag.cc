@@ -1,7 +1,5 @@
 #include "runtime/status/status_tag.h"
 
-#include <algorithm>
-
 #include "io/clock.h"
 
 namespace ginnel {
@@ -9,9 +7,8 @@ namespace ginnel {
 // Compares against the node's actual tags, because the tag may be left over from before a restart.
 void StatusTag::publish(node::Node& node, const std::string& value) {
   if (published_ == value) return;
-  const std::vector<MemberInfo> members = node.cluster().members();
-  const auto self = std::ranges::find(members, node.self().id, &MemberInfo::id);
-  if (self == members.end()) return;  // not a member yet
+  const auto self = node.cluster().member(node.self().id);
+  if (!self) return;  // not a member yet
   published_ = value;
   const std::string current = value_of(*self, key_);
   if (current == value || (value.empty() && !is_ours_(current))) return;
