@@ -10,7 +10,7 @@ import pytest
 
 pytest.register_assert_rewrite("support")
 
-from support import SOURCE_DIR, TESTS_DIR  # noqa: E402
+from support import FORCED_SETTINGS, SOURCE_DIR, TESTS_DIR  # noqa: E402
 from support.daemon import join, start_hub  # noqa: E402
 from support.isolation import kill_children, mount_namespace, network_namespace  # noqa: E402
 
@@ -22,13 +22,16 @@ def pytest_addoption(parser):
     add = parser.getgroup("ginnel").addoption
     add("--build-dir", default=SOURCE_DIR / "build/debug", help="CMake build directory (default: build/debug)")
     add("--seed", type=int, default=1, help="seed for randomized tests")
+    add("--watch-limit", help="network.watch_limit for all daemons; 0 looks every peer up on demand")
     add("--soak-minutes", type=float, default=30, help="duration of the open-ended soak tests")
     add("--update-golden", action="store_true", help="rewrite golden files from the actual output")
     add("--elf", action="append", help="check this file's hardening instead of the build's (repeatable)")
     add("--stripped", action="store_true", help="require the checked ELF files to be stripped")
 
 
-def pytest_configure():
+def pytest_configure(config):
+    if limit := config.getoption("watch_limit"):
+        FORCED_SETTINGS["network.watch_limit"] = limit
     os.environ["PATH"] += ":/usr/sbin:/sbin"
 
 

@@ -95,6 +95,8 @@ class Chaos {
     if (world_.fork("rekey").chance(kFastRekeyProbability)) network_.set_rekey_after(kFastRekey);
     // Half of the seeds enable gossip, which must not affect sessions or paths.
     if (world_.fork("gossip").chance(0.5)) network_.set_gossip(swim::Config::lan());
+    if (options.watch_limit >= 0 || options.seed % 2 == 0)
+      network_.set_watch_limit(static_cast<std::uint32_t>(std::max(options.watch_limit, 0)));
   }
 
   ChaosResult run();
@@ -226,6 +228,7 @@ void Chaos::check_recovery() {
 void Chaos::finish() {
   traffic_.stop();
   world_.run_for(kDrainTime);
+  network_.watch_all();
   if (!network_.wait(kGossipRecoveryTimeout, [&] { return network_.gossip_converged(); }, kStep)) {
     problems_.push_back("gossip membership did not reconverge");
   }

@@ -24,6 +24,8 @@ struct ChaosOptions {
   // Upper bound on the mean send interval per node pair. If 0, the seed picks one, from constant
   // traffic to gaps long enough for sessions to go idle.
   Nanoseconds gap_max{0};
+  // Config::watch_limit. If negative, it is 0 for even seeds, and the default for odd ones.
+  int watch_limit = -1;
   std::size_t trace_lines = 40;  // recent events included in the report
 };
 

@@ -21,6 +21,7 @@ constexpr char kUsage[] =
     "  --round=MINUTES   interval between liveness checks (default 10)\n"
     "  --planes=PERCENT  nodes that use the daemon's data plane (default 50)\n"
     "  --gap=MS          maximum mean send interval (default 0: chosen by seed)\n"
+    "  --watch-limit=N   network.watch_limit (default: 0 for even seeds, 256 for odd ones)\n"
     "  --trace=LINES     events to print on failure (default 40)\n"
     "  --json            print results as JSON\n";
 
@@ -32,6 +33,7 @@ struct Arguments {
   int planes_percent = 50;
   int round_minutes = 10;
   int gap_ms = 0;
+  int watch_limit = -1;
   std::size_t trace_lines = 40;
   bool json = false;
 };
@@ -56,6 +58,7 @@ std::optional<Arguments> parse(int argc, char** argv) {
         parse_flag(text, "--faults=", out.faults_per_minute) ||
         parse_flag(text, "--planes=", out.planes_percent) ||
         parse_flag(text, "--round=", out.round_minutes) || parse_flag(text, "--gap=", out.gap_ms) ||
+        parse_flag(text, "--watch-limit=", out.watch_limit) ||
         parse_flag(text, "--trace=", out.trace_lines) ||
         text.starts_with("--at=");  // commit hash; informational only
     if (text == "--json") {
@@ -137,6 +140,7 @@ ChaosOptions make_options(const Arguments& arguments, std::uint64_t seed) {
           .faults_per_minute = static_cast<double>(arguments.faults_per_minute),
           .dataplane_ratio = static_cast<double>(arguments.planes_percent) / 100,
           .gap_max = std::chrono::milliseconds(arguments.gap_ms),
+          .watch_limit = arguments.watch_limit,
           .trace_lines = arguments.trace_lines};
 }
 

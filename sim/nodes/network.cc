@@ -61,6 +61,7 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
   setup.config.forwarding_threads = rng_.chance(dataplane_ratio_);
   setup.config.gossip = gossip_;
   setup.config.repair = repair_;
+  setup.config.watch_limit = watch_limit_;
   setup.config.port_search = true;
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
   setup.config.peer_relay = peer_relay_;
@@ -187,10 +188,21 @@ bool Network::sees_online(MachineId at, MachineId peer) {
 bool Network::all_peers_online() {
   for (const MachineId at : nodes_) {
     for (const MachineId peer : nodes_) {
-      if (at != peer && !sees_online(at, peer)) return false;
+      const Id id = host(peer).id();
+      const bool is_unused = node(at) && node(at)->directory_client().is_partial() &&
+                             !id.is_hub() && !node(at)->directory().find(id);
+      if (at != peer && !is_unused && !sees_online(at, peer)) return false;
     }
   }
   return true;
+}
+
+void Network::watch_all() {
+  for (const MachineId at : nodes_) {
+    if (!node(at) || !node(at)->directory_client().is_on_demand()) continue;
+    node(at)->directory_client().watch_all(world_.now());
+    world_.poke(at);
+  }
 }
 
 bool Network::gossip_converged() {

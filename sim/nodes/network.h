@@ -58,6 +58,8 @@ class Network {
   void set_peer_relay(std::optional<node::PeerRelayConfig> config) { peer_relay_ = config; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
   void set_rekey_after(Nanoseconds after) { rekey_after_ = after; }
+  // network.watch_limit. Applies to nodes added later.
+  void set_watch_limit(std::uint32_t limit) { watch_limit_ = limit; }
   // Edits the configuration of nodes added later.
   void configure(std::function<void(node::Config&)> edit) { edit_config_ = std::move(edit); }
 
@@ -86,7 +88,10 @@ class Network {
 
   // Returns true if node `at` considers `peer` online.
   bool sees_online(MachineId at, MachineId peer);
+  // A node that looks up peers on demand needs to see only the hubs and the peers that it knows.
   bool all_peers_online();
+  // Makes all nodes list every member for some minutes.
+  void watch_all();
   // Returns true if all members see each other as alive, or gossip is disabled.
   bool gossip_converged();
   PathKind path(MachineId from, MachineId to);
@@ -107,6 +112,7 @@ class Network {
   bool repair_ = true;
   bool is_subscribed_ = true;
   std::uint64_t relay_rate_ = relay::kUnlimited;
+  std::uint32_t watch_limit_ = node::Config().watch_limit;
   std::optional<swim::Config> gossip_;
   std::optional<node::PeerRelayConfig> peer_relay_;
   std::optional<Nanoseconds> rekey_after_;

@@ -13,7 +13,8 @@ MODES = ["embedded", "external", "attached-external", "asyncio", "attached-async
 def schedule(private_network, artifact, workdir, exit_stack, seed):
     """The hub's worker covers the mode `attached`."""
     modes = {mode: mode for mode in MODES} | {"removed": MODES[seed % len(MODES)]}
-    return Schedule(ProcessCluster(artifact, exit_stack, workdir, modes, retain=5), seed, fault_interval=1)
+    cluster = ProcessCluster(artifact, exit_stack, workdir, modes, retain=5, on_demand=list(modes)[seed % 2::2])
+    return Schedule(cluster, seed, fault_interval=1)
 
 
 @pytest.mark.netns

@@ -13,7 +13,8 @@ from support.invariant.sim_cluster import SimCluster
 def run_schedule(artifact, seed, seconds=90):
     print(f"replay: pytest 'tests/integration/test_invariant_sim.py::test_random_schedule[0]' --seed={seed}")
     with contextlib.ExitStack() as stack:
-        cluster = SimCluster(artifact, stack, "abcd", seed, retain=30 if seed % 3 == 0 else 5)
+        cluster = SimCluster(artifact, stack, "abcd", seed, retain=30 if seed % 3 == 0 else 5,
+                             watch_limit=0 if seed % 4 < 2 else 256)
         Schedule(cluster, seed, fault_interval=1 if seed % 2 else 4).run(seconds)
     return cluster.history
 

@@ -7,3 +7,5 @@ SOURCE_DIR = TESTS_DIR.parent
 # A sanitized build runs the tests in a sanitized interpreter. Its programs are about six times slower, and
 # their RSS means nothing because freed memory is quarantined. LeakSanitizer checks them instead.
 SANITIZED = hasattr(ctypes.CDLL(None), "__asan_init")
+# Settings that every daemon gets before it starts, such as those of pytest's --watch-limit.
+FORCED_SETTINGS = {}

@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 
+from support import FORCED_SETTINGS
 from support.polling import TIMEOUT, wait_until
 from support.ports import free_port
 
@@ -46,6 +47,8 @@ class Daemon:
 
     def up(self, *flags, wait_online=False):
         """Starts the daemon and waits until its control socket responds."""
+        for setting in FORCED_SETTINGS.items():
+            self.call("config", "set", *setting)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(self.command("up", "--foreground", *flags), stdout=log, stderr=log,
                                             env=self._environment())

@@ -19,6 +19,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
+from support import FORCED_SETTINGS
 from support.lab import World
 
 COMMAND_SECONDS = 60
@@ -94,6 +95,8 @@ class Node:
 
     def launch(self):
         """Starts the daemon."""
+        for setting in FORCED_SETTINGS.items():
+            self.cli("config", "set", *setting, check=False)
         with open(self.log, "ab") as log:
             self.process = self.start("up", "--foreground", stdin=subprocess.DEVNULL, stdout=log,
                                       stderr=log)

@@ -25,6 +25,20 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
  protected:
   const Loot loot_ = static_cast<Loot>(GetParam() % 4);
 
+  // In half of the runs with each loot, the peers look everything up on demand.
+  Adversary() {
+    if ((GetParam() + GetParam() / 4) % 2 == 1) watch_limit_ = 0;
+  }
+  // The checks must also cover what a node would find if it asked.
+  void look_up_everyone() {
+    if (watch_limit_ > 0) return;
+    Lookup lookup{{kVacantNames.begin(), kVacantNames.end()}};
+    for (const auto& [label, node] : model_) lookup.peers.push_back(node.name);
+    for (const auto& [label, machine] : machines_) lookup.peers.push_back(id_of(label).text());
+    for (const auto& [label, machine] : machines_) at(label).lookups().start(now(), lookup);
+    wait(Lookup::kTimeout);
+  }
+
   template <class Range>
   auto pick(const Range& range) {
     return *std::next(std::ranges::begin(range),
@@ -427,11 +441,13 @@ TEST_P(Adversary, NetworkEqualsTheModelAfterRecovery) {
     }
     update_routes();
     wait(1ms * static_cast<int>(random_.below(4000)));
+    if (step % 10 == 9) look_up_everyone();
     if (loot_ != Loot::kAdminKey) {
       ASSERT_NO_FATAL_FAILURE(expect_no_hostile_decision());
     }
   }
   ASSERT_NO_FATAL_FAILURE(recover());
+  look_up_everyone();
   expect_model();
 }
 

@@ -17,9 +17,9 @@ PYTHON_WORKER = TESTS_DIR / "integration/programs/invariant/worker.py"
 
 
 class ProcessCluster(Cluster):
-    """`modes` maps the name of each peer to the mode of its workers."""
+    """`modes` maps the name of each peer to the mode of its workers. Those in `on_demand` watch no list of nodes."""
 
-    def __init__(self, artifact, exit_stack, workdir, modes, retain=30):
+    def __init__(self, artifact, exit_stack, workdir, modes, retain=30, on_demand=()):
         self._modes = {"hub": "attached", **modes}
         super().__init__(self._modes, Limits(retain, discovery=15, lateness=10, recovery=2 * TIMEOUT))
         self._artifact, self._exit_stack, self._workdir = artifact, exit_stack, Path(workdir)
@@ -36,6 +36,8 @@ class ProcessCluster(Cluster):
         hub.stop()
         for node, state in self._states.items():
             state.run("config", "set", "network.retain", f"{retain}s")
+            if node in on_demand:
+                state.run("config", "set", "network.watch_limit", "0")
             state.environment = {"LD_PRELOAD": artifact("lib/libskewed_clock.so"), "GINNEL_SKEW": f"{state.dir}.skew"}
             self.set_clock(node, 0)
             self.outboxes[node] = f"{state.dir}.outbox"

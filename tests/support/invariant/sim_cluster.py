@@ -6,10 +6,11 @@ from support.invariant.cluster import CERTIFICATE_AGE, Cluster
 
 
 class SimCluster(Cluster):
-    def __init__(self, artifact, exit_stack, peers, seed, retain=30):
+    def __init__(self, artifact, exit_stack, peers, seed, retain=30, watch_limit=256):
         super().__init__(["hub", *peers], Limits(retain, discovery=15, lateness=3, recovery=120))
         self._simulator = exit_stack.enter_context(subprocess.Popen(
-            [artifact("invariant_sim"), str(seed), str(retain)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+            [artifact("invariant_sim"), str(seed), str(retain), str(watch_limit)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         self._now = 0
         for node in self.nodes:
             self._control("add", node)

@@ -1,7 +1,7 @@
 // Runs Workers in virtual time, under the control of tests/support/invariant/sim_cluster.py. Reads
 // commands from standard input, and writes the workers' events to standard output.
 //
-// usage: invariant_sim SEED RETAIN_SECONDS
+// usage: invariant_sim SEED RETAIN_SECONDS WATCH_LIMIT
 #include <iostream>
 #include <sstream>
 
@@ -22,11 +22,12 @@ T next(std::istream& words) {
 
 class Simulation {
  public:
-  Simulation(std::uint64_t seed, Nanoseconds retain)
+  Simulation(std::uint64_t seed, Nanoseconds retain, std::uint32_t watch_limit)
       : world_({.seed = seed, .trace_entries = 0, .hash_payloads = false}),
         sites_(world_),
         rng_(world_.fork("invariant")),
-        retain_(retain) {}
+        retain_(retain),
+        watch_limit_(watch_limit) {}
 
   void execute(std::istream& words) {
     const auto command = next<std::string>(words);
@@ -78,6 +79,7 @@ class Simulation {
     setup.all_channels = false;
     setup.config.gossip = swim::Config::wan();
     setup.config.retain = retain_;
+    setup.config.watch_limit = watch_limit_;
     const auto machine =
         world_.add_machine(name, std::make_unique<sim::NodeHost>(std::move(setup)));
     const auto nat =
@@ -134,6 +136,7 @@ class Simulation {
   sim::SiteBuilder sites_;
   Rng rng_;
   const Nanoseconds retain_;
+  const std::uint32_t watch_limit_;
   crypto::NetworkPublic network_;
   std::map<std::string, Member> members_;
 };
@@ -142,9 +145,10 @@ class Simulation {
 }  // namespace ginnel::invariant
 
 int main(int argc, char** argv) {
-  if (argc != 3) return 2;
+  if (argc != 4) return 2;
   ginnel::invariant::Simulation simulation(std::stoull(argv[1]),
-                                           std::chrono::seconds(std::stoi(argv[2])));
+                                           std::chrono::seconds(std::stoi(argv[2])),
+                                           static_cast<std::uint32_t>(std::stoul(argv[3])));
   for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words(line);
     simulation.execute(words);
