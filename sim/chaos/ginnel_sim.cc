@@ -128,9 +128,10 @@ void print_json(std::uint64_t seed, const ChaosResult& result) {
 void print_failure(const Arguments& arguments, std::uint64_t seed, const ChaosResult& result) {
   std::printf(
       "%sreproduce: ./dev sim --seed=0x%llx --minutes=%d --round=%d --faults=%d --planes=%d "
-      "--gap=%d\n",
+      "--gap=%d --watch-limit=%d\n",
       result.report.c_str(), Number{seed}, arguments.minutes, arguments.round_minutes,
-      arguments.faults_per_minute, arguments.planes_percent, arguments.gap_ms);
+      arguments.faults_per_minute, arguments.planes_percent, arguments.gap_ms,
+      arguments.watch_limit);
 }
 
 ChaosOptions make_options(const Arguments& arguments, std::uint64_t seed) {

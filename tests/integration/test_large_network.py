@@ -244,7 +244,7 @@ def test_userspace_connection(lab, start_alice, host):
 def test_resolver(lab, start_alice, exit_stack, monkeypatch, name):
     apply_policy(lab, "*")
     alice = lab.alice
-    host = Resolved(exit_stack, alice.ns, "")
+    host = Resolved(exit_stack, alice.ns, "", "wan")
     monkeypatch.setattr(alice, "command", lambda *arguments: host.command(alice.binary, "--dir", alice.dir, *arguments))
     start_alice()
     exit_stack.callback(alice.stop)

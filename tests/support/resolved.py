@@ -34,16 +34,16 @@ exec dbus-daemon --config-file=/run/dbus/bus.conf --print-address
 
 
 class Resolved:
-    """Has its own /etc, /run and system bus. `server` belongs to eth0, as one from DHCP does."""
+    """Has its own /etc, /run and system bus. `server` belongs to `device`, as one from DHCP does."""
 
-    def __init__(self, stack, ns, server):
+    def __init__(self, stack, ns, server, device="eth0"):
         unpacked = SOURCE_DIR / "build/resolved/root"
         programs = [*unpacked.glob("**/lib/systemd/systemd-resolved"), *Path("/lib/systemd").glob("systemd-resolved")]
         if not programs:
             pytest.skip("needs systemd-resolved; run ./dev deps interop")
         libraries = ":".join(map(str, unpacked.glob("usr/lib/*/systemd")))
         self.stack = stack
-        index = json.loads(ns.run("ip", "-json", "link", "show", "eth0"))[0]["ifindex"]
+        index = json.loads(ns.run("ip", "-json", "link", "show", device))[0]["ifindex"]
         self.bus = self._spawn(ns.command("sh", "-ec", HOST_SETUP, "sh", str(index), server, BUS_CONFIG),
                                stdout=subprocess.PIPE)
         assert self.bus.stdout.readline(), "the bus did not start"
