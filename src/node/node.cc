@@ -67,6 +67,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       sightings_(state_.context(), authority(), hub_, health_),
       resolver_(state_.context(), state_.identity, state_.trust, access_.network(), admission_,
                 records_, hub_client_, election_manager_, wg_clients_, routes_),
+      lookups_(state_.context(), resolver_, directory_client_),
       session_manager_(state_.context(), *this, state_.identity, state_.directory,
                        state_.handshakes, admission_, paths_, transports_, hub_, hub_client_,
                        status_.counters()),
@@ -363,10 +364,12 @@ void Node::nodes_changed(Instant now) {
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
   messaging_.resume(now);
+  lookups_.review(now);
 }
 
 void Node::hubs_changed(Instant now) {
   directory_client_.handle_hubs_changed(now);
+  lookups_.review(now);
   kv_->handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());

@@ -23,7 +23,8 @@ std::string render_members(const doc::Members& document) {
     table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
                or_dash(render_tags(row.tags)), or_dash(accusers)});
   }
-  return table.text() + page_footer(document.members.size(), document.omitted);
+  return table.text() + page_footer(document.members.size(), document.omitted) +
+         (document.partial ? "incomplete: no hub has sent the other members\n" : "");
 }
 
 Outcome run_members(Context& context, const Arguments& arguments) {

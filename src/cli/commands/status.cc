@@ -74,6 +74,7 @@ Outcome print_peer(Context& context, const Arguments& arguments, const doc::Stat
 Outcome status_once(Context& context, const Arguments& arguments) {
   const auto target = paged_target(arguments, "/v1/status");
   if (!target) return Fail(target.error());
+  if (!arguments.positional.empty()) look_up_peer(context, arguments, arguments.positional[0]);
   // PEER may be on any page.
   const auto response = call_daemon(context, arguments,
                                     {"GET", arguments.positional.empty() ? *target : "/v1/status"});

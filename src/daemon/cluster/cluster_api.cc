@@ -24,10 +24,15 @@ bool ClusterApi::require_serf(std::string_view command, const Responder& respond
 }
 
 void ClusterApi::members(const local_api::Page& page, const Responder& responder) {
+  responder.ok(doc::encode(describe(host_.agent().members(), page)));
+}
+
+doc::Members ClusterApi::describe(std::span<const swim::MemberInfo> members,
+                                  const local_api::Page& page) const {
   const swim::Agent& agent = host_.agent();
   const ClockReading clocks = read_clocks();
   doc::Members out{.self = agent.swim().config().name, .app = std::string(app_name(agent.app()))};
-  for (const swim::MemberInfo& member : agent.members())
+  for (const swim::MemberInfo& member : members)
     out.members.push_back(member_document(member, agent, clocks));
   const auto text_of = [](const doc::Member& row) {
     std::string text = row.name + " " + row.address + " " + row.state;
@@ -36,7 +41,7 @@ void ClusterApi::members(const local_api::Page& page, const Responder& responder
   };
   for (const doc::Member& row : page.select(out.members, text_of))
     doc::Omitted::add(out.omitted, row.state);
-  responder.ok(doc::encode(out));
+  return out;
 }
 
 // ---- tags ----

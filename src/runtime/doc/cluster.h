@@ -23,7 +23,8 @@ struct Members {
   std::string app;
   std::vector<Member> members;
   std::optional<Omitted> omitted{};
-  GINNEL_FIELDS(self, app, members, omit_null(omitted))
+  bool partial = false;  // no hub has sent the members that this node does not use
+  GINNEL_FIELDS(self, app, members, omit_null(omitted), omit_empty(partial))
 };
 
 struct MemberTagsRequest {

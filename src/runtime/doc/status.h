@@ -39,7 +39,8 @@ struct Peer : PeerInfo {
 struct Peers {
   std::vector<Peer> peers;
   std::optional<Omitted> omitted{};
-  GINNEL_FIELDS(peers, omit_null(omitted))
+  bool partial = false;  // the network is large, and this node knows only some of it
+  GINNEL_FIELDS(peers, omit_null(omitted), omit_empty(partial))
 };
 
 struct Hub : node::HubStatus {
@@ -193,13 +194,16 @@ struct Status : HubRoles {
   std::optional<MasterSummary> master;
   std::vector<Peer> peers;
   std::optional<Omitted> omitted;
+  bool partial = false;         // as in Peers
+  bool needs_resolver = false;  // the hosts file cannot resolve the other nodes
   std::vector<Route> routes;
   std::optional<Exit> exit;
   std::optional<KvSummary> kv;
   std::optional<PendingPolicy> pending_policy;
   std::vector<Problem> health;
   GINNEL_FIELDS(network, self, uplinks, hubs, omit_null(witnesses), omit_null(provisional), master,
-                peers, omit_null(omitted), routes, exit, kv, pending_policy, health)
+                peers, omit_null(omitted), omit_empty(partial), omit_empty(needs_resolver), routes,
+                exit, kv, pending_policy, health)
 };
 
 }  // namespace ginnel::doc

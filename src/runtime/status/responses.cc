@@ -154,6 +154,7 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   const Instant now = io::now();
   doc::Status out = status_document(
       page.limit == 0u ? view.snapshot_without_peers(now) : view.snapshot(now), info, page);
+  out.partial = node.directory_client().is_partial();
   if (const node::NetworkRules& rules = node.access().network(); rules.rollback_at()) {
     out.pending_policy = {records::short_id(rules.in_effect()->hash),
                           *rules.rollback_at() - io::now()};
@@ -172,7 +173,9 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
 
 doc::Peers peers_response(const node::Node& node, const TrafficRates& rates,
                           const local_api::Page& page) {
-  return peer_rows(node.status().snapshot(io::now()).peers, rates, page);
+  doc::Peers out = peer_rows(node.status().snapshot(io::now()).peers, rates, page);
+  out.partial = node.directory_client().is_partial();
+  return out;
 }
 
 doc::Hubs hubs_response(const node::Node& node) {
