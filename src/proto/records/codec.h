@@ -103,6 +103,7 @@ class Decoder {
   }
   template <class T>
   void get(std::optional<T>& value) {
+    value.reset();
     if (integer() != 0) get(value.emplace());
   }
   template <class... T>

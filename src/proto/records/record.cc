@@ -125,7 +125,6 @@ RecordPtr parse_record(ConstBytes bytes) {
   auto record = bytes.size() <= kRecordBytesMax ? decode<Record>(bytes) : std::nullopt;
   if (!record || record->time > kSecondsMax || !std::visit(LimitCheck(), record->body))
     return nullptr;
-  if (!equal(record->bytes(), bytes)) return nullptr;
   record->size = bytes.size();
   record->hash = hash_of(bytes);
   return std::make_shared<const Record>(*std::move(record));
