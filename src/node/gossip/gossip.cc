@@ -149,8 +149,16 @@ void Gossip::set_targets(Targets targets) {
 }
 
 void Gossip::set_target(const Id& id, bool is_other, bool is_live) {
-  is_other ? targets_.others.insert(id) : targets_.others.erase(id);
-  is_live ? targets_.live.insert(id) : targets_.live.erase(id);
+  if (is_other) {
+    targets_.others.insert(id);
+  } else {
+    targets_.others.erase(id);
+  }
+  if (is_live) {
+    targets_.live.insert(id);
+  } else {
+    targets_.live.erase(id);
+  }
 }
 
 void Gossip::session_up(Instant now, const Id& peer, const Channels::Options& epochs) {

@@ -17,7 +17,6 @@ const RegisteredNode* PeerTable::upsert(Instant now, const PeerRecord& record,
   const bool is_new = !entries_.contains(record.id);
   if (is_new && entries_.size() >= kRegisteredNodesMax) return nullptr;
   RegisteredNode& entry = entries_[record.id];
-  entry.session_key = record.session_key;
   entry.chain = record.chain;
   if (entry.network_info != message.network_info)
     entry.network_info = SharedBytes(message.network_info);

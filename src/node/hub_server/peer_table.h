@@ -12,7 +12,6 @@ namespace ginnel::node {
 inline constexpr std::size_t kRegisteredNodesMax = 65'536;
 
 struct RegisteredNode {
-  crypto::SessionPublic session_key;
   SharedBytes chain;
   SharedBytes network_info;
   Endpoint endpoint;  // source of its REGISTER

@@ -382,9 +382,11 @@ void Registrar::store_due_peers(Instant now) {
   peers_stored_ = now;
   for (const Id& id : std::exchange(unsaved_peers_, {})) {
     const RegisteredNode* node = find_registered(id);
-    out_.store(kRegistrationRowPrefix + id.text(),
-               node ? write_stored_peers({{node->session_key, node->endpoint, node->chain}})
-                    : ByteVector());
+    const Peer* peer = directory_.find(id);
+    ByteVector row;
+    if (node && peer)
+      row = write_stored_peers({{peer->record.session_key, node->endpoint, peer->record.chain}});
+    out_.store(kRegistrationRowPrefix + id.text(), std::move(row));
   }
 }
 
