@@ -15,12 +15,11 @@ struct Work {
   std::uint64_t stored_bytes = 0;
 };
 
-// The handshakes' cost is constant only on average, which HandshakeHistory's test checks. The list
-// of subscribers is still written whole.
+// The handshakes' cost is constant only on average, which HandshakeHistory's test checks.
 std::uint64_t stored_bytes(const NodeHost& host) {
   std::uint64_t out = 0;
   for (const auto& [name, bytes] : host.stored_bytes()) {
-    if (name != node::kHandshakeRowPrefix && name != "subscribers") out += bytes;
+    if (name != node::kHandshakeRowPrefix) out += bytes;
   }
   return out;
 }
@@ -55,6 +54,17 @@ class HubWork final : Workload {
     const Work out = measure(55s, [] {});
     EXPECT_GT(session.key_pairs.back()->created(), before);
     return out;
+  }
+
+  // Restarts the hub, with only one peer returning, and returns the sessions that it starts with.
+  std::size_t restart_hub_early() {
+    for (const MachineId other : std::span(others_).subspan(1)) world_.crash(other);
+    for (int i = 0; i < 2; ++i) {
+      world_.run_for(2s);
+      world_.crash(hub_);
+      world_.start(hub_);
+    }
+    return network_.node(hub_)->sessions().all().size();
   }
 
  private:
@@ -100,6 +110,10 @@ TEST(HubWork, JoinRestartAndRekeyCostTheSameAtTwoSizes) {
     EXPECT_EQ(many.copied_principals, 0u);
     EXPECT_LE(many.stored_bytes, few.stored_bytes * 5 / 4);
   }
+}
+
+TEST(HubWork, RestartKeepsTheRowsOfNodesThatHaveNotReturnedYet) {
+  EXPECT_EQ(HubWork(5).restart_hub_early(), 5u);
 }
 
 }  // namespace

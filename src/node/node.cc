@@ -384,7 +384,7 @@ void Node::registrations_changed(Instant now) {
 
 // Components can sign further records in response.
 void Node::records_changed(Instant now) {
-  for (RecordChanges changes; !(changes = records_.take_changes()).empty();) {
+  for (RecordChanges changes; !(changes = records_.take_changes(now)).empty();) {
     if (changes.affects_trust) apply_trust(now);
     if (leases_.handle_records(now, changes)) apply_trust(now);
     if (changes.affects_trust || changes.has<records::HubInfo>()) {

@@ -148,7 +148,7 @@ void PeerCache::dial_all(Instant now) {
     Session* session = open_session(now, peer.chain);
     if (!session || !session->id) continue;
     if (peer.is_relay) mutable_directory_.set_relay(*session->id, true);
-    // A relay needs a direct path, and its candidates have vanished with the hubs' tables.
+    // A relay needs a direct path, and its candidates have vanished with the directory.
     const bool needs_path =
         peer.is_relay && !session->has_direct_path() && !session->uses_path(kTcp);
     if (!session->has_key_pair || needs_path) dial(now, *session, peer.endpoint);

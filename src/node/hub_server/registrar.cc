@@ -14,10 +14,13 @@ namespace {
 using wire::FrameType;
 using wire::RejectCode;
 
-// Minimum interval between peer list writes. A node is persisted by the time it is announced.
+// Minimum interval between writes of registrations. A node is persisted by the time it is
+// announced.
 constexpr Nanoseconds kPeersStoreInterval = directory::kCoalesceInterval;
 // Endpoint changes are written less often, because they are frequent in large networks.
 constexpr Nanoseconds kEndpointStoreInterval = 10s;
+// After a restart, the row of a node that has not returned is kept at least this long.
+constexpr Nanoseconds kRestoredRowLifetime = 2min;
 // Batches expiry checks, since with many nodes some deadline is always due.
 constexpr Nanoseconds kExpirySweepInterval = 250ms;
 // Maximum unacknowledged directory data per watcher. The rest is generated on demand.
@@ -79,9 +82,9 @@ void Registrar::start(Instant now, const PersistentState& stored) {
   server_.publish(now, self_.id, {.certificate = self_.chain, .keys = keys_of(self_)});
   for (const auto& [name, bytes] : stored.registrations) {
     for (const StoredPeer& peer : parse_stored_peers(bytes)) dial_stored_peer(now, peer);
-    // The next write deletes the row unless the node has returned.
-    if (const auto id = Id::parse(name.substr(name.find('/') + 1))) unsaved_peers_.insert(*id);
+    if (const auto id = Id::parse(name.substr(name.find('/') + 1))) restored_peers_.insert(*id);
   }
+  restored_until_ = now + kRestoredRowLifetime;
   server_.expect(directory_.peers().size(), now + kReconnectGrace);
 }
 
@@ -370,16 +373,19 @@ std::optional<Instant> Registrar::next_timeout() const {
 // Writes the first change immediately and coalesces those within the next `interval`.
 void Registrar::store_peer_within(Instant now, const Id& id, Nanoseconds interval) {
   unsaved_peers_.insert(id);
+  restored_peers_.erase(id);
   const Instant due = peers_stored_ ? *peers_stored_ + interval : now;
   if (!peers_due_ || due < *peers_due_) peers_due_ = due;
   store_due_peers(now);
 }
 
-// Persists the peer list when a write is due, so that a restarted hub can reconnect to its peers.
+// Stores the changed registrations when a write is due, so that a restarted hub can reconnect to
+// its peers.
 void Registrar::store_due_peers(Instant now) {
   if (!peers_due_ || *peers_due_ > now) return;
   peers_due_.reset();
   peers_stored_ = now;
+  if (now >= restored_until_) unsaved_peers_.merge(std::exchange(restored_peers_, {}));
   for (const Id& id : std::exchange(unsaved_peers_, {})) {
     const RegisteredNode* node = find_registered(id);
     const Peer* peer = directory_.find(id);

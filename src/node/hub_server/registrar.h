@@ -125,10 +125,12 @@ class Registrar final : Component, public RegisteredPeers {
   std::map<Id, Sighting> sightings_;
   std::set<Id> unsaved_sightings_;
   std::set<Id> unsaved_peers_;
+  std::set<Id> restored_peers_;  // stored before the restart, and not back yet
+  Instant restored_until_;
   KeyedTokenBucket<Id> update_limiter_{kUpdateRateLimit};
   std::optional<stun::BindingServer> stun_server_;
-  std::optional<Instant> peers_due_;     // next peer list write
-  std::optional<Instant> peers_stored_;  // last peer list write
+  std::optional<Instant> peers_due_;     // next write of registrations
+  std::optional<Instant> peers_stored_;  // last one
   std::list<wireguard::PeerHandle> undialed_;
   Instant last_expiry_sweep_;
   StallGrace stall_grace_;

@@ -8,6 +8,7 @@ using records::RecordPtr;
 
 // Leaves space on the control stream for the directory.
 constexpr std::size_t kRecordBacklogBytes = std::size_t{64} << 10;
+constexpr TokenBucket kDepartureLimit{4, 1s};
 constexpr Nanoseconds kRecordExpiryInterval = 10min;
 // A longer proof continues after the next rejection. This fits the receiver's signature budget.
 constexpr std::size_t kProofFramesMax = 4;
@@ -87,8 +88,11 @@ void RecordService::commit(const Id& source) {
           out_.store(row_name(*record), type == kAdded ? record->bytes() : ByteVector());
     const records::RecordSet::Entry* entry = authority_.set().find(record->hash);
     if (!entry) continue;
-    affects_trust |=
-        entry->audience == records::Audience::kEveryone && !record->get_if<records::HubInfo>();
+    if (record->get_if<records::Departure>()) {
+      has_departures_ = true;
+    } else if (entry->audience == records::Audience::kEveryone) {
+      affects_trust |= !record->get_if<records::HubInfo>();
+    }
     // This can change a link's scope, and bring back records that this node has rejected or
     // dropped.
     if (record->signer_type() == records::SignerType::kRoot) replicator_.sync_all();
@@ -339,6 +343,15 @@ void RecordService::send_frame(Session& session, wire::FrameType type,
 
 // --- Driver
 
+// A change of trust visits every peer, and many nodes can leave together without an admin.
+RecordChanges RecordService::take_changes(Instant now) {
+  if (has_departures_ && kDepartureLimit.try_consume(now, departures_bucket_)) {
+    has_departures_ = false;
+    changes_.affects_trust = true;
+  }
+  return std::exchange(changes_, {});
+}
+
 void RecordService::handle_timeout(Instant now) {
   // Needs no timer of its own, since heartbeats are far more frequent.
   if (next_expiry_ <= now) {
@@ -354,7 +367,8 @@ void RecordService::handle_timeout(Instant now) {
 
 std::optional<Instant> RecordService::next_timeout() const {
   if (!changes_.empty()) return Instant{};
-  return replicator_.next_timeout();
+  if (!has_departures_) return replicator_.next_timeout();
+  return earlier(kDepartureLimit.next_allowed(departures_bucket_), replicator_.next_timeout());
 }
 
 }  // namespace ginnel::node

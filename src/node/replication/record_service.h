@@ -51,7 +51,7 @@ class RecordService : Component {
   void retract(const records::Hash& lease);
   // The ticket after which all records are on disk, or nullopt if they are.
   std::optional<std::uint64_t> pending_ticket() const { return pending_ticket_; }
-  RecordChanges take_changes() { return std::exchange(changes_, {}); }
+  RecordChanges take_changes(Instant now);
 
   // --- State
   const records::SetDigest& digest() const {
@@ -124,6 +124,8 @@ class RecordService : Component {
   bool is_new_ = false;
   std::size_t proofs_sent_ = 0;
   Instant next_expiry_;
+  Instant departures_bucket_;
+  bool has_departures_ = false;  // that are not reported as a change of trust yet
 };
 
 }  // namespace ginnel::node

@@ -1,6 +1,13 @@
 #include "node/session/node_reaper.h"
 
 namespace ginnel::node {
+namespace {
+
+// A release scans the pins and the metadata, so a mass outage must not be handled in one turn.
+constexpr std::size_t kReleasesPerSweep = 32;
+constexpr Nanoseconds kBacklogSweepInterval = 100ms;
+
+}  // namespace
 
 bool NodeReaper::is_listed(const Id& id) const {
   const Peer* peer = directory_.find(id);
@@ -124,6 +131,10 @@ void NodeReaper::sweep(Instant now) {
   for (auto& [id, node] : tracked_) {
     if (is_present(now, id)) node.last_present = now;
     if (now - node.last_present < kEphemeralTimeout) continue;
+    if (released_.size() >= kReleasesPerSweep) {
+      next_sweep_ = now + kBacklogSweepInterval;
+      continue;
+    }
     if (const auto heir = find_heir(id)) heirs_[*heir] = now + kEphemeralTimeout;
     release_ephemeral(now, id, node.name);
   }

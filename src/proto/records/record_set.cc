@@ -18,7 +18,7 @@ enum SecondaryIndex : std::size_t {
 Subject::Subject(const Id& id) {
   Writer(bytes).u8(static_cast<std::uint8_t>(id.role())).array(id.uuid());
 }
-Subject::Subject(const Key& key) { Writer(bytes).put(key.bytes()); }
+Subject::Subject(const Key& key) : Subject(hash_of(key.bytes())) {}
 Subject::Subject(const Hash& hash) { Writer(bytes).array(hash); }
 
 bool RecordSet::IndexKey::operator<(const IndexKey& other) const {
@@ -63,7 +63,7 @@ void RecordSet::add(Entry entry) {
   Usage& usage = usage_[entry.account];
   ++usage.count;
   usage.bytes += record->size;
-  invalidate_digests(entry.audience);
+  invalidate_caches(entry.audience);
   changes_.push_back({Change::Type::kAdded, record});
   entries_.emplace(record->hash, std::move(entry));
 }
@@ -77,19 +77,20 @@ void RecordSet::erase(Hash hash) {
   Usage& usage = usage_[entry.account];
   usage.bytes -= entry.record->size;
   if (--usage.count == 0) usage_.erase(entry.account);
-  invalidate_digests(entry.audience);
+  invalidate_caches(entry.audience);
   changes_.push_back({Change::Type::kErased, entry.record});
 }
 
 void RecordSet::set_audience(const Hash& hash, Audience audience) {
   Entry& entry = entries_.at(hash);
   const Audience before = std::exchange(entry.audience, audience);
-  if (audience != before) invalidate_digests(std::min(audience, before));
+  if (audience != before) invalidate_caches(std::min(audience, before));
   if (audience < before) changes_.push_back({Change::Type::kAudienceWidened, entry.record});
 }
 
-void RecordSet::invalidate_digests(Audience changed) {
+void RecordSet::invalidate_caches(Audience changed) {
   digests_.erase(digests_.lower_bound(changed), digests_.end());
+  inventories_.erase(inventories_.lower_bound(changed), inventories_.end());
 }
 
 const RecordSet::Entry* RecordSet::find(const Hash& hash) const {
@@ -145,7 +146,10 @@ RecordSet::Usage RecordSet::usage(const Subject& account) const {
   return found == usage_.end() ? Usage() : found->second;
 }
 
-std::vector<Hash> RecordSet::inventory(Audience scope) const {
+const std::vector<Hash>& RecordSet::inventory(Audience scope) const {
+  const auto [cached, is_new] = inventories_.try_emplace(scope);
+  std::vector<Hash>& out = cached->second;
+  if (!is_new) return out;
   std::vector<std::tuple<Audience, std::size_t, std::uint64_t, Hash>> order;
   for (const auto& [hash, entry] : entries_) {
     if (entry.audience <= scope)
@@ -153,7 +157,6 @@ std::vector<Hash> RecordSet::inventory(Audience scope) const {
   }
   // Newer versions come first, so that the receiver never applies one that is superseded.
   std::ranges::sort(order);
-  std::vector<Hash> out;
   for (const auto& item : order) out.push_back(std::get<Hash>(item));
   return out;
 }

@@ -16,13 +16,13 @@ enum class Audience : std::uint8_t {
   kNobody,    // void
 };
 
-// What a record is about: an Id, a key or a hash, zero-padded.
+// What a record is about: an Id, a hash or the hash of a key, zero-padded.
 struct Subject {
   Subject() = default;
   Subject(const Id& id);
   Subject(const Key& key);
   Subject(const Hash& hash);
-  std::array<std::byte, 32> bytes{};
+  std::array<std::byte, std::max(sizeof(Hash), wire::kIdBytes)> bytes{};
   friend auto operator<=>(const Subject&, const Subject&) = default;
 };
 
@@ -71,14 +71,17 @@ class RecordSet {
   std::uint64_t additions() const { return additions_; }
 
   // The records for `scope`, with those that others depend on first.
-  std::vector<Hash> inventory(Audience scope) const;
+  const std::vector<Hash>& inventory(Audience scope) const;
   // Equal for two sets exactly if their inventories are. `scope` must not be kNobody.
   const SetDigest& digest(Audience scope) const;
 
  private:
   // A hub has four for each node, so the hash that orders them is not copied.
   struct IndexKey {
-    std::size_t kind = 0;
+    IndexKey(std::size_t index, const Subject& about, RecordPtr target)
+        : kind(static_cast<std::uint32_t>(index)), subject(about), record(std::move(target)) {}
+
+    std::uint32_t kind;
     Subject subject;
     RecordPtr record;  // null sorts first
     bool operator<(const IndexKey& other) const;
@@ -86,7 +89,7 @@ class RecordSet {
 
   static std::vector<IndexKey> index_keys(const Entry& entry);
   void count_node(const Entry& entry, int change);
-  void invalidate_digests(Audience changed);
+  void invalidate_caches(Audience changed);
 
   std::map<Hash, Entry> entries_;
   std::set<IndexKey> index_;
@@ -95,6 +98,7 @@ class RecordSet {
   std::uint64_t additions_ = 0;
   std::vector<Change> changes_;
   mutable std::map<Audience, SetDigest> digests_;
+  mutable std::map<Audience, std::vector<Hash>> inventories_;
 };
 
 }  // namespace ginnel::records

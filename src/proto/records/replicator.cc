@@ -59,11 +59,24 @@ void Replicator::announce(const Record& record, const Id& source) {
   const RecordSet::Entry* entry = authority_.set().find(record.hash);
   if (!entry) return;
   const bool is_urgent = source == self_ || (self_.is_hub() && record.is_administrative());
-  for (auto& [peer, link] : links_) {
-    if (peer == source || entry->audience > scope_with(peer)) continue;
-    (is_urgent ? link.transfers : link.offers).push(record.hash);
+  const auto offer = [&](const Id& peer) {
+    const auto link = links_.find(peer);
+    if (link == links_.end() || peer == source || entry->audience > scope_with(peer)) return;
+    Pending& pending = link->second.pending();
+    (is_urgent ? pending.transfers : pending.offers).push(record.hash);
     ready_.insert(peer);
+  };
+  if (entry->audience < Audience::kHistory) {
+    for (const auto& [peer, link] : links_) offer(peer);
+    return;
   }
+  // Each join adds such a record, so the other links must not be visited.
+  std::set<Id> keepers;
+  for (const auto& [id, hub] : authority_.hubs()) keepers.insert(id);
+  for (const auto& [key, admin] : authority_.admins()) {
+    if (!admin.removal) keepers.insert(admin.appointment->as<Appointment>().holder);
+  }
+  std::ranges::for_each(keepers, offer);
 }
 
 // --- Receiving
@@ -76,14 +89,14 @@ std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstB
   Link& link = found->second;
   ready_.insert(peer);
   if (const auto* request = std::get_if<message::Sync>(&*received)) {
-    link.request = *request;
+    link.pending().request = *request;
     // The digests can have matched when this side compared them.
     if (!link.has_synced && !link.is_syncing) link.needs_sync = true;
   } else if (const auto* have = std::get_if<message::Have>(&*received)) {
     handle_have(link, *have);
   } else if (const auto* want = std::get_if<message::Want>(&*received)) {
-    for (const Hash& hash : want->hashes) link.transfers.push(hash);
-    link.transfers.ends_sync |= want->is_last;
+    for (const Hash& hash : want->hashes) link.pending().transfers.push(hash);
+    link.pending().transfers.ends_sync |= want->is_last;
   } else if (const auto* transfer = std::get_if<message::Transfer>(&*received)) {
     handle_transfer(now, peer, link, *transfer);
   } else if (std::holds_alternative<message::Narrowed>(*received)) {
@@ -97,11 +110,11 @@ std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstB
 void Replicator::handle_have(Link& link, const message::Have& have) {
   for (const Hash& hash : have.hashes) {
     if (authority_.set().find(hash)) continue;
-    link.wants.push(hash);
+    link.pending().wants.push(hash);
     link.has_wanted = true;
   }
   if (!have.is_last) return;
-  link.wants.ends_sync = link.has_wanted;
+  link.pending().wants.ends_sync = link.has_wanted;
   if (!link.has_wanted) finish_sync(link);
 }
 
@@ -129,7 +142,7 @@ void Replicator::handle_transfer(Instant now, const Id& peer, Link& link,
     if (is_new(result)) link.has_gained = has_progressed = true;
     if (self_.is_hub() && !peer.is_hub() && record->is_administrative() &&
         authority_.set().find(record->hash))
-      link.receipts.push(record->hash);
+      link.pending().receipts.push(record->hash);
     return result != Insertion::kUnauthorized;
   };
   // A record can precede the one that authorizes its signer.
@@ -155,12 +168,13 @@ bool Replicator::take_token(Instant now, const Id& peer, Instant& bucket) {
 
 // Returns false if the two sides disagree on whether the peer holds an admin key.
 bool Replicator::answer_sync(const Id& peer, Link& link) {
-  const message::Sync request = *std::exchange(link.request, std::nullopt);
+  const message::Sync request = *std::exchange(link.pending().request, std::nullopt);
   const Audience scope = std::min(request.scope, scope_with(peer));
-  Queue& response = request.digest == kSendEverything ? link.transfers : link.offers;
+  Queue& response =
+      request.digest == kSendEverything ? link.pending().transfers : link.pending().offers;
   response.ends_sync = true;
   if (request.digest != authority_.set().digest(scope)) {
-    const std::vector<Hash> inventory = authority_.set().inventory(scope);
+    const std::vector<Hash>& inventory = authority_.set().inventory(scope);
     response.hashes.assign(inventory.begin(), inventory.end());
   }
   return scope == request.scope;
@@ -185,11 +199,12 @@ message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& 
 // Records go first, since an appointment among them widens the scope of a SYNC.
 std::optional<message::Message> Replicator::next_message(Instant now, const Id& peer, Link& link,
                                                          const Status& status) {
-  const bool may_answer = link.request && (status.is_complete || !link.request->has_lost_records);
+  const bool may_answer =
+      link.pending().request && (status.is_complete || !link.pending().request->has_lost_records);
   if (may_answer && take_token(now, peer, link.requests_bucket) && !answer_sync(peer, link))
     return message::Narrowed{};
-  if (link.transfers.is_due()) return next_transfer(now, peer, link.transfers);
-  if (link.wants.is_due()) return message::Want{link.wants.take()};
+  if (link.pending().transfers.is_due()) return next_transfer(now, peer, link.pending().transfers);
+  if (link.pending().wants.is_due()) return message::Want{link.pending().wants.take()};
   if (link.needs_sync && !link.is_syncing && take_token(now, peer, link.syncs_bucket)) {
     link.needs_sync = link.has_wanted = link.has_gained = link.has_skipped = false;
     link.is_syncing = true;
@@ -198,17 +213,18 @@ std::optional<message::Message> Replicator::next_message(Instant now, const Id& 
                          is_new ? kSendEverything : authority_.set().digest(scope_with(peer)),
                          !status.is_complete};
   }
-  if (link.offers.is_due()) return link.offers.take();
-  if (link.receipts.is_due() && status.is_durable)
-    return message::Stored{link.receipts.take().hashes};
+  if (link.pending().offers.is_due()) return link.pending().offers.take();
+  if (link.pending().receipts.is_due() && status.is_durable)
+    return message::Stored{link.pending().receipts.take().hashes};
   return std::nullopt;
 }
 
 std::optional<ByteVector> Replicator::poll_message(Instant now, const Id& peer,
                                                    const Status& status) {
   const auto link = links_.find(peer);
-  const auto next =
-      link == links_.end() ? std::nullopt : next_message(now, peer, link->second, status);
+  if (link == links_.end() || (!link->second.work && !link->second.needs_sync)) return std::nullopt;
+  const auto next = next_message(now, peer, link->second, status);
+  if (link->second.pending().empty()) link->second.work.reset();
   return next ? std::optional(encode(*next)) : std::nullopt;
 }
 

@@ -89,7 +89,7 @@ class Replicator {
   Drops take_drops() { return std::exchange(drops_, Drops()); }
 
  private:
-  // Hashes to send. An empty list does not allocate, which matters on a hub.
+  // Hashes to send.
   struct Queue {
     std::list<Hash> hashes;
     bool ends_sync = false;
@@ -97,15 +97,28 @@ class Replicator {
     void push(const Hash& hash);
     message::Have take();
   };
+  // What a link has to send. It is freed when empty, because a hub has many idle links.
+  struct Pending {
+    std::optional<message::Sync> request;
+    Queue offers, wants, transfers, receipts;
+    bool empty() const {
+      return !request && !offers.is_due() && !wants.is_due() && !transfers.is_due() &&
+             !receipts.is_due();
+    }
+  };
   struct Link {
+    Pending& pending() {
+      if (!work) work = std::make_unique<Pending>();
+      return *work;
+    }
+
     bool needs_sync = false;
     bool is_syncing = false;
     bool has_synced = false;
     bool has_wanted = false;   // during this sync
     bool has_gained = false;   // a record, during this sync
     bool has_skipped = false;  // a record whose signer was unknown
-    std::optional<message::Sync> request;
-    Queue offers, wants, transfers, receipts;
+    std::unique_ptr<Pending> work;
     Instant requests_bucket, syncs_bucket, records_bucket;
   };
 
