@@ -96,25 +96,33 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
   const bool is_invitation = std::holds_alternative<records::Invitation>(body);
   const std::size_t kept_max =
       is_invitation ? invitations_part(records::kKeptRecordsMax) : records::kKeptRecordsMax;
-  if (authority_.set().additions() >= next_compaction_ || kept_estimate_ >= kept_max) compact(now);
-  if (kept_estimate_ >= kept_max) return Fail(limit_error(has_fork_));
-  if (is_invitation &&
-      authority_.set().usage(public_key()).count >= invitations_part(records::kAdminQuota.count))
-    return Fail(limit_error(has_fork_));
-  return append(now, std::move(body), replaced ? replaced->version : 0);
+  // The record may bring back a node that has lapsed, so those get their tombstones only afterward.
+  if (kept_estimate_ >= kept_max) compact_chain(now, {});
+  const bool is_full = kept_estimate_ >= kept_max ||
+                       (is_invitation && authority_.set().usage(public_key()).count >=
+                                             invitations_part(records::kAdminQuota.count));
+  Result<records::RecordPtr, Error> record = Fail(limit_error(has_fork_));
+  if (!is_full) record = append(now, std::move(body), replaced ? replaced->version : 0);
+  if (authority_.set().additions() >= next_compaction_) compact(now);
+  return record;
 }
 
-// If signing fails, the next attempt covers the same records.
 void AdminSigner::compact(Instant now) {
-  const records::Collector& collector = records_.collector();
-  std::vector<records::Lapse> former = collector.settled_lapses(wall(now));
+  std::vector<records::Lapse> former = records_.collector().settled_lapses(wall(now));
   // An absence is only the hubs' word, and a stolen one could withhold a node's leases.
   if (!records_.is_synced_with_two_hubs())
     std::erase_if(former, [](const records::Lapse& lapse) { return lapse.is_absence; });
+  compact_chain(now, former);
+  // The work is proportional to the set, so the interval is too.
+  next_compaction_ = authority_.set().additions() +
+                     std::max(records::kCompactionBatch, authority_.set().entries().size() / 16);
+}
 
+// If signing fails, the next attempt covers the same records.
+void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& former) {
   std::optional<records::Compactor> chain;
   const auto read_chain = [&] {
-    chain.emplace(authority_, collector, public_key(), last_signed(), wall(now));
+    chain.emplace(authority_, records_.collector(), public_key(), last_signed(), wall(now));
   };
   const auto sign_all = [&](auto bodies) {
     for (auto& body : bodies) (void)append(now, std::move(body), 0);
@@ -131,9 +139,6 @@ void AdminSigner::compact(Instant now) {
                 std::string("the admin key has records that this node has not signed, so it was "
                             "copied or this node was restored from a backup; ") +
                     kForkRemedy);
-  // The work is proportional to the set, so the interval is too.
-  next_compaction_ = authority_.set().additions() +
-                     std::max(records::kCompactionBatch, authority_.set().entries().size() / 16);
 }
 
 // The head is local, so that this chain never comes to include a thief's records.

@@ -49,6 +49,7 @@ class AdminSigner : Component {
   std::string holders_hint() const;
   records::Key public_key() const { return crypto::derive_public_key(*own_.admin_key); }
   records::RecordPtr last_signed() const;
+  void compact_chain(Instant now, const std::vector<records::Lapse>& former);
   Result<records::RecordPtr, Error> append(Instant now, records::Body body,
                                            std::uint64_t after_version);
 

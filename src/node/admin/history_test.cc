@@ -266,6 +266,20 @@ TEST_F(HistoryTest, NodeIsRetiredOnlyAfterAYearOfAbsence) {
   EXPECT_TRUE(reaches("laptop", "admin"));
 }
 
+TEST_F(HistoryTest, CommandThatTriggersACompactionCanStillReadmitANode) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const std::string token = invite({.ttl = 600 * 24h, .uses = 1000});
+  const Id laptop = enroll_offline(token, "laptop").id();
+  pass_days(520);
+  for (std::size_t i = 0; i < records::kCompactionBatch; ++i)
+    leave(enroll_offline(token, "machine-" + std::to_string(i)));
+  wait(2s);
+  ASSERT_TRUE(admin().readmit(now(), "laptop"));
+  wait(2s);
+  ASSERT_FALSE(at("hub").authority().all<records::Tombstones>().empty());
+  EXPECT_FALSE(has_tombstone(laptop));
+}
+
 TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
   ASSERT_TRUE(add("alice", invite()));
   for (int i = 0; i < 6; ++i) {

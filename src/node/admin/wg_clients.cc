@@ -114,7 +114,8 @@ Result<records::WgClientState, Error> Administration::rebind_wg_client(
                        authority_.current<records::Rebinding>(client->id));
       !done)
     return Fail(done.error());
-  return find_client(client->id.text()).value();
+  if (auto rebound = find_client(client->id.text())) return *std::move(rebound);
+  return Fail(Error{Errc::kRevoked, "the client was revoked", "add it again without --replace"});
 }
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,
