@@ -130,7 +130,10 @@ void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& 
   };
   read_chain();
   sign_all(chain->plan_tombstones(former));
-  sign_all(chain->plan_summary());
+  // Another hub may have honored a token that looks unused here. At the limit, this cannot wait.
+  if (records_.is_synced_with_two_hubs() ||
+      chain->length() >= invitations_part(records::kKeptRecordsMax))
+    sign_all(chain->plan_summary());
 
   // Records that others have signed or replayed must not block a revocation.
   kept_estimate_ = chain->length();

@@ -356,7 +356,7 @@ TEST_F(HistoryTest, WithheldEnrollmentDoesNotStopTheSummaries) {
   ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
   const LocalIdentity late = force_enrollment("hub", invite(), "late", Address::v4(10, 66, 9, 9));
   const records::Certificate certificate = *records::parse_certificate(late.chain);
-  pass(2h);
+  pass_days(8);
   force_tombstones();
   pass_days(160);
   ASSERT_FALSE(at("admin").authority().set().find(certificate.invitation->hash));
@@ -371,6 +371,23 @@ TEST_F(HistoryTest, WithheldEnrollmentDoesNotStopTheSummaries) {
   const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
   ASSERT_EQ(plan.value().voided.size(), 1u) << "the fork still shows";
   EXPECT_EQ(plan->voided.front()->hash, certificate.invitation->hash);
+}
+
+TEST_F(HistoryTest, SummaryWaitsForTheLeasesOfAPartitionedHub) {
+  const records::Certificate late = *records::parse_certificate(
+      force_enrollment("hub-b", invite(), "late", Address::v4(10, 66, 9, 9)).chain);
+  stop("hub-b");
+  pass(2h);
+  force_tombstones();
+  const RecordPtr summary = at("admin").authority().current<records::Summary>();
+  ASSERT_TRUE(summary);
+  EXPECT_EQ(std::ranges::count(summary->as<records::Summary>().ancestors, late.invitation->hash),
+            1);
+
+  stop("hub-c");
+  pass_days(8);
+  force_tombstones();
+  EXPECT_EQ(at("admin").authority().current<records::Summary>(), summary);
 }
 
 TEST_F(HistoryTest, BranchFromBeforeARestoreCanStillBeKept) {
@@ -488,7 +505,6 @@ TEST_F(HistoryTest, BackdatedLeaseDoesNotHastenATombstone) {
 
 TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
   stop("hub-b");
-  stop("hub-c");
   const records::Certificate job =
       *records::parse_certificate(enroll_offline(invite({.is_ephemeral = true}), "job").chain);
   const auto is_held = [&] { return at("admin").authority().set().find(job.invitation->hash); };
@@ -520,7 +536,6 @@ TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
 
 TEST_F(HistoryTest, AnotherKeysTombstoneIsAuditedAndDoesNotOutlastARotation) {
   stop("hub-b");
-  stop("hub-c");
   ASSERT_TRUE(add("deputy", invite(), "hub"));
   appoint("deputy");
   const Id alice = enroll_offline(invite(), "alice").id(),

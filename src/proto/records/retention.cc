@@ -7,6 +7,9 @@
 namespace ginnel::records {
 namespace {
 
+// How long after a token's expiry the lease of a partitioned hub may still arrive.
+constexpr std::chrono::seconds kLateLeaseGrace = std::chrono::hours(24 * 7);
+
 struct Arrival {
   Hash record{};
   std::uint64_t time = 0;
@@ -128,7 +131,7 @@ bool Horizon::is_over(const Hash& invitation) const {
   if (!entry) return true;
   const Invitation& terms = entry->record->as<Invitation>();
   if (terms.role == Role::kHub || entry->audience == Audience::kEveryone) return false;
-  return terms.expiry != 0 && to_wall(terms.expiry) <= wall_;
+  return terms.expiry != 0 && to_wall(terms.expiry) + kLateLeaseGrace <= wall_;
 }
 
 bool Horizon::has_tombstone(const Key& identity) const {
