@@ -298,6 +298,45 @@ TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
   }
 }
 
+TEST_F(HistoryTest, FalseSponsorDoesNotMakeARunningNodeLookAbsent) {
+  const std::string token = invite();
+  pass(2h);  // so that no other hub vouches
+  LocalIdentity alice = force_enrollment("hub-b", token, "alice", Address::v4(10, 66, 9, 9));
+  records::Certificate certificate = *records::parse_certificate(alice.chain);
+  const records::SigningKey& stolen = machines_["hub-b"]->identity.identity;
+  records::Lease expired = certificate.grant();
+  expired.expiry = 1;
+  stop("hub-b");
+  // The node shows each hub a current lease, while the records have an expired one.
+  for (int i = 0; i < 13; ++i) {
+    certificate.lease = sign(stolen, certificate.grant());
+    ++certificate.sequence;
+    alice.chain = records::sign_certificate(certificate, alice.identity);
+    launch("alice", alice.clone());
+    wait(10s);
+    stop("alice");
+    inject("hub", sign(stolen, expired));
+    pass(40 * 24h);
+  }
+  force_tombstones();
+  EXPECT_FALSE(has_tombstone(alice.id()));
+  EXPECT_TRUE(at("admin").registry().vouchers_of(certificate).empty());
+}
+
+TEST_F(HistoryTest, PostdatedLeaseNeitherErasesANodeNorKeepsItForever) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const LocalIdentity alice =
+      force_enrollment("hub-b", invite(), "alice", Address::v4(10, 66, 9, 9));
+  inject("hub", records::sign_record(machines_["hub-b"]->identity.identity, identity_.network,
+                                     {1, records::kSecondsMax - 1'000'000},
+                                     records::parse_certificate(alice.chain)->grant()));
+  pass_days(40);
+  EXPECT_TRUE(at("hub").registry().is_retired("alice"));
+  pass_days(400);
+  force_tombstones();
+  EXPECT_TRUE(has_tombstone(alice.id()));
+}
+
 TEST_F(HistoryTest, ClientsThatHaveLostAccessGetTombstonesAndKeepTheirNames) {
   ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
   const Id offboarded = add_client("phone", "hub", "admin", {.owner = "carol"}).value().id;

@@ -343,7 +343,12 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
     lease.sponsor = own->grant().sponsor;
   } else {
     lease.sponsor = sponsor_for(base);
-    if (!lease.sponsor) return base;
+    if (!lease.sponsor) {
+      // This lease grants nothing, but it shows the admins that the node is not absent.
+      lease.sponsor = base.id();
+      if (!own || own->not_after() <= wall(now)) sign(now, lease);
+      return base;
+    }
   }
   return sign(now, lease);
 }

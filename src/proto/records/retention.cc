@@ -36,19 +36,39 @@ RecordPtr previous_policy(const Authority& authority) {
   return Authority::newest(policies);
 }
 
+bool is_postdated(const Record& lease, Wall wall) {
+  return to_wall(lease.time) > wall + kClockGrace;
+}
+
+// A hub in good standing has seen the node even if its lease grants nothing. A revoked hub's
+// postdated lease would keep the node forever.
+Wall last_expiry(const Authority& authority, const Member& member, Wall wall) {
+  Wall out{};
+  for (const RecordPtr& lease : authority.set().select(kind_of<Lease>(), member.id)) {
+    const auto membership = authority.membership_of(lease);
+    if (!membership) continue;
+    const Provenance from = membership->provenance();
+    if (authority.is_hub(from.issuer) ||
+        (!is_postdated(*lease, wall) && authority.check(from) == member.verdict))
+      out = std::max(out, membership->not_after());
+  }
+  return out;
+}
+
 std::optional<Lapse> lapse_of(const Authority& authority, const Member& member, Wall wall) {
   Lapse out{.id = member.id, .not_before = member.membership.invitation->time};
   switch (member.verdict) {
     case Verdict::kValid:
     case Verdict::kUnconfirmed: out.retired_name = member.name; [[fallthrough]];
     case Verdict::kAdminRemoved: {
-      if (wall < member.not_after || member.membership.terms().is_ephemeral) return std::nullopt;
+      const Wall not_after = last_expiry(authority, member, wall);
+      if (wall < not_after || member.membership.terms().is_ephemeral) return std::nullopt;
       // Any new lease or readmission starts the absence again.
       const RecordPtr readmission =
           authority.confirmation_of(hash_of(member.membership.grant().enrollment));
       out.is_absence = true;
-      out.key = hash_of(
-          encode(member.id, to_seconds(member.not_after), readmission ? readmission->version : 0));
+      out.key =
+          hash_of(encode(member.id, to_seconds(not_after), readmission ? readmission->version : 0));
       return out;
     }
     case Verdict::kInvitationRevoked:
@@ -256,21 +276,21 @@ bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
   if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
   const auto membership = authority_.membership_of(entry.record);
   if (!membership) return false;
+  const bool has_token_expired = to_wall(membership->terms().expiry) <= wall;
+  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
+  if (!membership->terms().is_ephemeral)
+    return has_token_expired && membership->not_after() <= wall &&
+           authority_.current<Departure>(entry.subject);
   // A revoked hub's postdated lease would keep its invitation forever. Other leases stay, because
   // this node's clock may be behind.
-  if (to_wall(record.time) > wall + kClockGrace && to_wall(membership->terms().expiry) <= wall &&
+  if (has_token_expired && is_postdated(record, wall) &&
       authority_.is_revoked(authority_.hub_id(record.signer)))
     return true;
   if (membership->not_after() > wall) return false;
-  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
-  if (!membership->terms().is_ephemeral)
-    return to_wall(membership->terms().expiry) <= wall &&
-           authority_.current<Departure>(entry.subject);
-  return std::ranges::none_of(authority_.set().select(kind_of<Lease>(), entry.subject),
-                              [&](const RecordPtr& other) {
-                                return to_wall(other->time) <= wall + kClockGrace &&
-                                       wall < to_wall(other->time) + kEphemeralLeaseLifetime;
-                              });
+  return std::ranges::none_of(
+      authority_.set().select(kind_of<Lease>(), entry.subject), [&](const RecordPtr& other) {
+        return !is_postdated(*other, wall) && wall < to_wall(other->time) + kEphemeralLeaseLifetime;
+      });
 }
 
 bool Collector::collect(Wall wall, bool has_admin_key) {
