@@ -573,6 +573,22 @@ TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
   EXPECT_FALSE(is_held());
 }
 
+TEST_F(HistoryTest, RemovalAccountsForAnEphemeralNodeThatASummaryHasMissed) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const std::string token = invite({.is_ephemeral = true});
+  pass_days(8);
+  force_tombstones();
+  const RecordPtr invitation =
+      records::parse_certificate(enroll_offline(token, "job").chain)->invitation;
+  wait(2s);
+  const RecordPtr summary = at("admin").authority().current<records::Summary>();
+  ASSERT_TRUE(summary);
+  ASSERT_EQ(std::ranges::count(summary->as<records::Summary>().ancestors, invitation->hash), 0);
+  skip_ahead(0s);  // a plan uses the clock as the driver has last set it
+  const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
+  EXPECT_EQ(std::ranges::count(plan.value().kept, invitation->hash, &records::Record::hash), 1);
+}
+
 TEST_F(HistoryTest, AnotherKeysTombstoneIsAuditedAndDoesNotOutlastARotation) {
   stop("hub-b");
   ASSERT_TRUE(add("deputy", invite(), "hub"));

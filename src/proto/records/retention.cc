@@ -110,6 +110,14 @@ std::vector<Lapse> find_lapses(const Authority& authority, Wall wall) {
   return out;
 }
 
+bool has_valid_lease(const Authority& authority, const Hash& invitation, Wall wall) {
+  return std::ranges::any_of(authority.set().leases_under(invitation), [&](const RecordPtr& lease) {
+    const auto membership = authority.membership_of(lease);
+    return membership && !is_postdated(*lease, wall) && wall < membership->not_after() &&
+           authority.check(membership->provenance()) == Verdict::kValid;
+  });
+}
+
 }  // namespace
 
 // --- What is obsolete
@@ -197,7 +205,8 @@ std::vector<RecordPtr> Horizon::retained(const Key& admin) const {
     const Record& record = *entry.record;
     if (record.signer != admin || is_collectible(record)) continue;
     const auto* terms = record.get_if<Invitation>();
-    const bool is_replay = terms && terms->is_ephemeral && is_dropped(record) && is_over(hash);
+    const bool is_replay = terms && terms->is_ephemeral && is_dropped(record) && is_over(hash) &&
+                           !has_valid_lease(authority_, hash, wall_);
     if (!is_replay) out.push_back(entry.record);
   }
   std::ranges::stable_sort(out, {}, [](const RecordPtr& record) {

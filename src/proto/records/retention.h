@@ -32,8 +32,8 @@ class Horizon {
   // Whether it is a summary of another branch, through which a removal can find records in use.
   bool anchors_branch(const Record& record) const;
   // The records of `admin` that are not collectible, by version. Omits the expired ephemeral
-  // invitations that the last summary has dropped, since a hub can replay any of them with a new
-  // lease.
+  // invitations that the last summary has dropped, which a hub can replay, unless a node has
+  // access through them.
   std::vector<RecordPtr> retained(const Key& admin) const;
 
  private:
