@@ -343,14 +343,20 @@ TEST_F(HistoryTest, ClientsThatHaveLostAccessGetTombstonesAndKeepTheirNames) {
   const Id ended =
       add_client("guest", "hub", "admin", {.end = records::to_seconds(wall() + 1h)}).value().id;
   const Id live = add_client("tablet").value().id;
+  ASSERT_TRUE(add("nas", invite(), "hub"));
+  const Id orphan = add_client("camera", "nas").value().id;
+  ASSERT_TRUE(admin().revoke(now(), "nas"));
+  stop("nas");
   ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::Offboarding{{"carol", 0}}));
   pass_days(160);
   force_tombstones();
   EXPECT_TRUE(has_tombstone(offboarded));
   EXPECT_FALSE(has_tombstone(ended));
+  EXPECT_FALSE(has_tombstone(orphan));
   pass_days(280);
   force_tombstones();
   EXPECT_TRUE(has_tombstone(ended));
+  EXPECT_TRUE(has_tombstone(orphan));
   EXPECT_FALSE(has_tombstone(live));
   EXPECT_FALSE(at("hub").authority().current<records::WgClient>(offboarded));
   EXPECT_TRUE(at("hub").registry().is_retired("phone"));

@@ -84,12 +84,14 @@ std::optional<Lapse> lapse_of(const Authority& authority, const Member& member, 
 
 std::optional<Lapse> lapse_of(const Authority& authority, const WgClientState& client, Wall wall) {
   if (authority.tombstones().contains(client.id)) return std::nullopt;
-  if (!client.is_revoked && wall < end_of(client.tenure)) return std::nullopt;
-  return Lapse{.id = client.id,
-               .retired_name = authority.is_revoked(client.id) ? "" : client.name,
-               .is_absence = !client.is_revoked,
-               .key = hash_of(encode(client.id, client.is_revoked, client.tenure.end)),
-               .not_before = client.record->time};
+  if (!client.is_revoked && !client.is_orphaned && wall < end_of(client.tenure))
+    return std::nullopt;
+  return Lapse{
+      .id = client.id,
+      .retired_name = authority.is_revoked(client.id) ? "" : client.name,
+      .is_absence = !client.is_revoked,
+      .key = hash_of(encode(client.id, client.is_revoked, client.tenure.end, client.gateway)),
+      .not_before = client.record->time};
 }
 
 std::vector<Lapse> find_lapses(const Authority& authority, Wall wall) {

@@ -59,7 +59,7 @@ class Horizon {
 struct Lapse {
   Id id;
   std::string retired_name{};
-  bool is_absence = false;  // it has only expired or ended, so an admin can bring it back
+  bool is_absence = false;  // expired, ended or orphaned, so an admin can bring it back
   Hash key{};               // changes with the reason
   std::uint64_t not_before = 0;
 };
