@@ -276,6 +276,29 @@ TEST_F(AdministrationTest, SpentTokensStaySpentWhenTheirHubsAreGone) {
   EXPECT_FALSE(add("third", ephemeral, "hub-d"));
 }
 
+TEST_F(AdministrationTest, NewHubNeitherVouchesForASpentEphemeralTokenNorCountsAUseTwice) {
+  const std::string spent = invite({.ttl = 100 * 24h, .is_ephemeral = true});
+  ASSERT_TRUE(add("job", spent));
+  wait(2s);
+  stop("job");
+  skip_ahead(25h);
+  wait(11min);
+  ASSERT_TRUE(add("runner", invite({.uses = 10, .is_ephemeral = true})));
+  const records::Certificate forged = *records::parse_certificate(
+      force_enrollment("hub-b", spent, "intruder", kSpareAddress).chain);
+  records::Lease lease = forged.grant();
+  lease.enrolled_at = records::to_seconds(wall() + 1h);
+  inject("hub-b", sign(machines_["hub-b"]->identity.identity, lease));
+  wait(2s);
+
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  wait(10s);
+  const records::Registry& registry = at("hub-d").registry();
+  ASSERT_TRUE(registry.find(forged.id()));
+  EXPECT_TRUE(registry.vouchers_of(forged).empty());
+  EXPECT_EQ(registry.uses_of(at("runner").self().provenance.invitation), 1u);
+}
+
 TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
   const std::string token = invite({.uses = 10, .is_ephemeral = true});
   ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));

@@ -47,6 +47,26 @@ TEST_F(OwnersTest, EndDateClosesLiveSessionsWithoutHubsAndSurvivesARestart) {
   }
 }
 
+TEST_F(OwnersTest, ForgottenEphemeralNodeCannotOverrideTheOwnerOfAToken) {
+  ASSERT_TRUE(add("job", invite({.is_ephemeral = true})));
+  wait(2s);
+  ASSERT_TRUE(change("job", {.owner = "alice"}));
+  stop("job");
+  skip_ahead(25h);
+  wait(11min);
+  ASSERT_FALSE(at("hub").registry().find(id_of("job")));
+  const auto rejoin = [&](const TenureOptions& tenure) {
+    LocalIdentity identity = machines_["job"]->identity.clone();
+    const bool has_joined = join(invite({.is_ephemeral = true, .tenure = tenure}), identity, "job",
+                                 machines_["hub"]->host->endpoint)
+                                .has_value();
+    wire_.remove(Address::v4(198, 51, 100, 99));
+    return has_joined;
+  };
+  EXPECT_FALSE(rejoin({.owner = "bob"}));
+  EXPECT_TRUE(rejoin({.owner = "alice"}));
+}
+
 TEST_F(OwnersTest, EndedNodeKeepsItsNameAndReturnsWhenExtended) {
   const std::string token = invite({.ttl = 72h, .uses = 2, .tenure = {.end = in(1h)}});
   ASSERT_TRUE(add("temp", token));

@@ -20,6 +20,10 @@ auto refusal(RejectCode code, std::string text) { return Fail(Rejection{code, st
 auto hub_is_full() {
   return refusal(RejectCode::kInternal, "the hub has reached its limit of nodes");
 }
+auto tenure_differs() {
+  return refusal(RejectCode::kNotAllowed,
+                 "this token has another owner or end date, and requires a new identity");
+}
 
 // Whether a node that has enrolled before can redeem a token with these terms.
 bool suits_known_identity(const records::Invitation& terms, const records::Member& known) {
@@ -137,8 +141,7 @@ LeaseIssuer::Admission LeaseIssuer::enroll_again(Instant now, const JoinRequest&
     return refusal(RejectCode::kNotAllowed, "this token requires a new identity");
   if (!request.has_redeemed_token() &&
       request.terms.tenure != authority_.tenure_of(member.membership.provenance()))
-    return refusal(RejectCode::kNotAllowed,
-                   "this token has another owner or end date, and requires a new identity");
+    return tenure_differs();
   return admit(now, request, member);
 }
 
@@ -161,6 +164,12 @@ LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& requ
 LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
                                           const std::optional<records::Member>& former) {
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
+  // An admin's changes outlast the leases of an ephemeral node, and would override the token.
+  const records::Tenure& invited = request.terms.tenure;
+  const records::Tenure actual = authority_.tenure_of(request.id, invited);
+  if (!request.known && ((!invited.owner.name.empty() && actual.owner != invited.owner) ||
+                         (invited.end != 0 && actual.end != invited.end)))
+    return tenure_differs();
   if (may_take_over(now, request)) reclaimer_->reclaim_if_stopped(now, request.enrollment.name);
   const auto has_suffix = choose_suffix(now, request);
   if (!has_suffix) return Fail(has_suffix.error());
@@ -425,6 +434,13 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
   const auto state = registry_.state_of(*membership.invitation, wall(now));
   if (state != records::InvitationState::kOpen && state != records::InvitationState::kUsed)
     return false;
+  // Only the counts that establish() copies show that an ephemeral token is spent. They include the
+  // nodes that are older than this hub, which must not be counted again.
+  if (membership.terms().is_ephemeral) {
+    const auto established = own_lease(authority_.hubs().at(self_.id));
+    if (!established || membership.grant().enrolled_at < established->grant().enrolled_at)
+      return false;
+  }
   // The uses include this one. If there are too many, this hub cannot tell which are genuine.
   const std::uint32_t limit = membership.terms().uses;
   if (registry_.uses_of(invitation) > limit || own_use_count(invitation) >= limit) return false;
