@@ -73,17 +73,6 @@ Result<records::Key, Error> AdminKeys::resolve(std::string_view text) const {
                     "use a fingerprint from `ginnel admin ls`"});
 }
 
-std::vector<RecordPtr> AdminKeys::history() const {
-  std::vector<RecordPtr> out;
-  for (const auto& [hash, entry] : authority_.set().entries()) {
-    if (entry.record->is_administrative()) out.push_back(entry.record);
-  }
-  std::ranges::stable_sort(out, {}, [](const RecordPtr& record) {
-    return std::pair(record->version, record->body.index());
-  });
-  return out;
-}
-
 Result<RootRequest, Error> AdminKeys::new_request() const {
   if (auto allowed = signer_.check_network("change admin keys"); !allowed)
     return Fail(allowed.error());

@@ -58,8 +58,6 @@ class AdminKeys : Component {
   }
   // Accepts a fingerprint or a name, preferring a key that is not removed. Fails with kUnknownPeer.
   Result<records::Key, Error> resolve(std::string_view admin) const;
-  // The administrative records that this node holds, including void ones, by version.
-  std::vector<records::RecordPtr> history() const;
 
   // For a key that this node holds. Errors: kSharedSecret, kUsage (too many keys, or a node that is
   // ephemeral or has an end date).

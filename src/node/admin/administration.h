@@ -151,7 +151,6 @@ class Administration : Component {
   Result<void, Error> sign_policy(Instant now, records::Policy policy,
                                   records::Policy::Origin origin,
                                   std::chrono::seconds confirm_timeout);
-  Result<std::set<records::Key>, Error> former_admin_keys(const std::string& owner) const;
   std::optional<records::WgClientState> find_client(std::string_view peer) const;
   Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
   Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);

@@ -81,20 +81,6 @@ std::optional<records::Owner> Administration::last_generation_of(const std::stri
   return std::ranges::max(found, {}, &records::Owner::generation);
 }
 
-// Fails if one is still valid. Only the root key can remove it, or a thief could remove all others.
-Result<std::set<records::Key>, Error> Administration::former_admin_keys(
-    const std::string& owner) const {
-  std::set<records::Key> out = admin_keys_owned_by(owner, authority_, registry_);
-  for (const auto& [key, admin] : authority_.admins()) {
-    if (admin.removal || !out.contains(key)) continue;
-    const std::string name = admin.appointment->as<records::Appointment>().name;
-    return Fail(Error{Errc::kConflict, owner + " still has the admin key " + name,
-                      "review `ginnel audit --admin " + name + "`, run `ginnel admin remove " +
-                          name + "`, and repeat this command"});
-  }
-  return out;
-}
-
 // The first record takes all access away. Revoking each known device too retires its name, and
 // prevails over a concurrent change of its owner.
 Result<void, Error> Administration::offboard(Instant now, const std::string& owner) {
@@ -108,8 +94,6 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
     return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
                       "run this on another node with an admin key, or change this node's owner"});
   const std::set<records::Key> keys = admin_keys_owned_by(owner, authority_, registry_);
-  // The root key is offline, so the revocations do not wait for it.
-  const auto removed = former_admin_keys(owner);
 
   std::vector<records::Body> bodies{records::Offboarding{*last}};
   for (const records::RecordPtr& token : registry_.open_invitations(wall(now))) {
@@ -130,7 +114,15 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   for (records::Body& body : bodies) {
     if (auto done = sign(now, std::move(body)); !done) return done;
   }
-  if (!removed) return Fail(removed.error());
+  // Only the root key can remove an admin key, or a thief could remove all others. It is offline,
+  // so the revocations do not wait for it.
+  for (const auto& [key, admin] : authority_.admins()) {
+    if (admin.removal || !keys.contains(key)) continue;
+    const std::string name = admin.appointment->as<records::Appointment>().name;
+    return Fail(Error{Errc::kConflict, owner + " still has the admin key " + name,
+                      "review `ginnel audit --admin " + name + "`, run `ginnel admin remove " +
+                          name + "`, and repeat this command"});
+  }
   return {};
 }
 

@@ -1,7 +1,7 @@
 // Decides which enrollments this hub countersigns, and with which name and address.
 //
 // Every hub signs a lease of its own for each enrollment that it sees within the invitation's uses
-// and lifetime. A node therefore does not depend on the hub that enrolled it.
+// and lifetime. Its other leases name a sponsor, and are valid only while that hub is.
 #pragma once
 #include "node/core/address_pool.h"
 #include "node/replication/record_service.h"
@@ -36,8 +36,8 @@ class LeaseIssuer : Component {
   void count_use(Instant now, const records::Membership& membership);
   // Sends a LEASE to the holder of a genuine certificate, if it is entitled to one.
   void renew(Instant now, Session& session, const records::Membership& presented);
-  // Follows the name and address in an admitted certificate, and learns of a node that this hub has
-  // forgotten in a restore.
+  // Stores the lease of an admitted certificate and follows its name and address. Keeps a lease of
+  // this hub for a permanent peer, so that no other hub can make it look absent.
   void handle_admitted(Instant now, const records::Membership& presented);
   // Pins and countersigns what other hubs have leased. Returns true if a node lost a conflict.
   bool handle_records(Instant now, const RecordChanges& changes);

@@ -156,7 +156,6 @@ class Authority {
   bool has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const;
 
   // record_types.cc
-  bool uses_replaced_confirmation() const;
   bool is_or_was_hub(const Id& id) const;
   bool may_lease(const Record& record) const;
   std::optional<Certificate> signer_certificate(const Record& record) const;

@@ -64,10 +64,8 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
   if (affects_admins(set_, *record)) {
     rebuild_admins();
     rebuild();
-  } else if (affects_authority(entry) || (has_compacted && uses_replaced_confirmation())) {
+  } else if (affects_authority(entry) || has_compacted) {
     rebuild();
-  } else if (has_compacted) {
-    update_audiences();
   } else if (is_setting(*record)) {
     update_audiences(set_.select(kind_of<Policy>()));
     update_audiences(set_.select(kind_of<PendingPolicy>()));
@@ -75,13 +73,6 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
     update_audiences(set_.select(record->body.index(), entry.subject));
   }
   return replaced ? Insertion::kReplaced : Insertion::kAdded;
-}
-
-bool Authority::uses_replaced_confirmation() const {
-  return std::ranges::any_of(set_.select(kind_of<Confirmation>()), [&](const RecordPtr& record) {
-    return set_.find(record->hash)->audience == Audience::kEveryone &&
-           tombstones_.replaces(*record);
-  });
 }
 
 // A restore merges two databases, which can leave several versions of a record.

@@ -171,7 +171,9 @@ class HostileMember : public NodeTest {
           << "learned a nonexistent hub";
     }
     for (const auto& node : {hub_, alice_, bob_}) {
-      for (const records::RecordPtr& record : node->node->admin_keys().history()) {
+      for (const auto& [hash, entry] : node->node->authority().set().entries()) {
+        const records::RecordPtr& record = entry.record;
+        if (!record->is_administrative()) continue;
         EXPECT_TRUE(record->get_if<records::Invitation>() ||
                     record->signer == records::root_key(identity_.network))
             << record->kind_name();
