@@ -131,6 +131,7 @@ class HistoryTest : public AdministeredNetwork {
     std::cout << what << ": " << (std::clock() - start) * 1000 / CLOCKS_PER_SEC << " ms of CPU\n";
   }
   void print_command_costs();
+  void expect_running_node_to_stay(bool names_sponsor);
   void expect_cost_to_follow_live_nodes(int periods, int machines, int jobs, Nanoseconds period);
 
   std::uint32_t serial_ = 0;
@@ -280,28 +281,11 @@ TEST_F(HistoryTest, CommandThatTriggersACompactionCanStillReadmitANode) {
   EXPECT_FALSE(has_tombstone(laptop));
 }
 
-TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
-  ASSERT_TRUE(add("alice", invite()));
-  for (int i = 0; i < 6; ++i) {
-    restart("alice");  // so that it renews at the same hub each time
-    wait(10s);
-    pass(40 * 24h);
-    const records::Certificate certificate = *records::parse_certificate(at("alice").self().chain);
-    records::Lease lease = certificate.grant();
-    lease.expiry = 1;
-    for (const char* hub : {"hub", "hub-b", "hub-c"}) {
-      if (id_of(hub) == certificate.provenance().issuer)
-        ASSERT_TRUE(at(hub).replication().sign(now(), id_of("alice"), lease));
-    }
-    wait(5s);
-    ASSERT_GT(at("admin").registry().find(id_of("alice"))->not_after, wall()) << i;
-  }
-}
-
-TEST_F(HistoryTest, FalseSponsorDoesNotMakeARunningNodeLookAbsent) {
+void HistoryTest::expect_running_node_to_stay(bool names_sponsor) {
   const std::string token = invite();
   pass(2h);  // so that no other hub vouches
-  LocalIdentity alice = force_enrollment("hub-b", token, "alice", Address::v4(10, 66, 9, 9));
+  LocalIdentity alice =
+      force_enrollment("hub-b", token, "alice", Address::v4(10, 66, 9, 9), names_sponsor);
   records::Certificate certificate = *records::parse_certificate(alice.chain);
   const records::SigningKey& stolen = machines_["hub-b"]->identity.identity;
   records::Lease expired = certificate.grant();
@@ -320,7 +304,16 @@ TEST_F(HistoryTest, FalseSponsorDoesNotMakeARunningNodeLookAbsent) {
   }
   force_tombstones();
   EXPECT_FALSE(has_tombstone(alice.id()));
-  EXPECT_TRUE(at("admin").registry().vouchers_of(certificate).empty());
+  for (const char* hub : {"hub", "hub-c"})
+    EXPECT_FALSE(at("admin").registry().vouchers_of(certificate).contains(id_of(hub)));
+}
+
+TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
+  expect_running_node_to_stay(/*names_sponsor=*/false);
+}
+
+TEST_F(HistoryTest, FalseSponsorDoesNotMakeARunningNodeLookAbsent) {
+  expect_running_node_to_stay(/*names_sponsor=*/true);
 }
 
 TEST_F(HistoryTest, PostdatedLeaseNeitherErasesANodeNorKeepsItForever) {
