@@ -131,6 +131,7 @@ class HistoryTest : public AdministeredNetwork {
     std::cout << what << ": " << (std::clock() - start) * 1000 / CLOCKS_PER_SEC << " ms of CPU\n";
   }
   void print_command_costs();
+  void expect_running_node_to_stay(bool names_sponsor);
   void expect_cost_to_follow_live_nodes(int periods, int machines, int jobs, Nanoseconds period);
 
   std::uint32_t serial_ = 0;
@@ -266,22 +267,67 @@ TEST_F(HistoryTest, NodeIsRetiredOnlyAfterAYearOfAbsence) {
   EXPECT_TRUE(reaches("laptop", "admin"));
 }
 
-TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
-  ASSERT_TRUE(add("alice", invite()));
-  for (int i = 0; i < 6; ++i) {
-    restart("alice");  // so that it renews at the same hub each time
+TEST_F(HistoryTest, CommandThatTriggersACompactionCanStillReadmitANode) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const std::string token = invite({.ttl = 600 * 24h, .uses = 1000});
+  const Id laptop = enroll_offline(token, "laptop").id();
+  pass_days(520);
+  for (std::size_t i = 0; i < records::kCompactionBatch; ++i)
+    leave(enroll_offline(token, "machine-" + std::to_string(i)));
+  wait(2s);
+  ASSERT_TRUE(admin().readmit(now(), "laptop"));
+  wait(2s);
+  ASSERT_FALSE(at("hub").authority().all<records::Tombstones>().empty());
+  EXPECT_FALSE(has_tombstone(laptop));
+}
+
+void HistoryTest::expect_running_node_to_stay(bool names_sponsor) {
+  const std::string token = invite();
+  pass(2h);  // so that no other hub vouches
+  LocalIdentity alice =
+      force_enrollment("hub-b", token, "alice", Address::v4(10, 66, 9, 9), names_sponsor);
+  records::Certificate certificate = *records::parse_certificate(alice.chain);
+  const records::SigningKey& stolen = machines_["hub-b"]->identity.identity;
+  records::Lease expired = certificate.grant();
+  expired.expiry = 1;
+  stop("hub-b");
+  // The node shows each hub a current lease, while the records have an expired one.
+  for (int i = 0; i < 13; ++i) {
+    certificate.lease = sign(stolen, certificate.grant());
+    ++certificate.sequence;
+    alice.chain = records::sign_certificate(certificate, alice.identity);
+    launch("alice", alice.clone());
     wait(10s);
+    stop("alice");
+    inject("hub", sign(stolen, expired));
     pass(40 * 24h);
-    const records::Certificate certificate = *records::parse_certificate(at("alice").self().chain);
-    records::Lease lease = certificate.grant();
-    lease.expiry = 1;
-    for (const char* hub : {"hub", "hub-b", "hub-c"}) {
-      if (id_of(hub) == certificate.provenance().issuer)
-        ASSERT_TRUE(at(hub).replication().sign(now(), id_of("alice"), lease));
-    }
-    wait(5s);
-    ASSERT_GT(at("admin").registry().find(id_of("alice"))->not_after, wall()) << i;
   }
+  force_tombstones();
+  EXPECT_FALSE(has_tombstone(alice.id()));
+  for (const char* hub : {"hub", "hub-c"})
+    EXPECT_FALSE(at("admin").registry().vouchers_of(certificate).contains(id_of(hub)));
+}
+
+TEST_F(HistoryTest, StolenHubCannotMakeARunningNodeLookAbsent) {
+  expect_running_node_to_stay(/*names_sponsor=*/false);
+}
+
+TEST_F(HistoryTest, FalseSponsorDoesNotMakeARunningNodeLookAbsent) {
+  expect_running_node_to_stay(/*names_sponsor=*/true);
+}
+
+TEST_F(HistoryTest, PostdatedLeaseNeitherErasesANodeNorKeepsItForever) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const LocalIdentity alice =
+      force_enrollment("hub-b", invite(), "alice", Address::v4(10, 66, 9, 9));
+  inject("hub", records::sign_record(machines_["hub-b"]->identity.identity, identity_.network,
+                                     {1, records::kSecondsMax - 1'000'000},
+                                     records::parse_certificate(alice.chain)->grant()));
+  pass_days(40);
+  EXPECT_TRUE(at("hub").registry().is_retired("alice"));
+  pass_days(400);
+  force_tombstones();
+  EXPECT_TRUE(has_tombstone(alice.id()));
 }
 
 TEST_F(HistoryTest, ClientsThatHaveLostAccessGetTombstonesAndKeepTheirNames) {
@@ -290,14 +336,20 @@ TEST_F(HistoryTest, ClientsThatHaveLostAccessGetTombstonesAndKeepTheirNames) {
   const Id ended =
       add_client("guest", "hub", "admin", {.end = records::to_seconds(wall() + 1h)}).value().id;
   const Id live = add_client("tablet").value().id;
+  ASSERT_TRUE(add("nas", invite(), "hub"));
+  const Id orphan = add_client("camera", "nas").value().id;
+  ASSERT_TRUE(admin().revoke(now(), "nas"));
+  stop("nas");
   ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::Offboarding{{"carol", 0}}));
   pass_days(160);
   force_tombstones();
   EXPECT_TRUE(has_tombstone(offboarded));
   EXPECT_FALSE(has_tombstone(ended));
+  EXPECT_FALSE(has_tombstone(orphan));
   pass_days(280);
   force_tombstones();
   EXPECT_TRUE(has_tombstone(ended));
+  EXPECT_TRUE(has_tombstone(orphan));
   EXPECT_FALSE(has_tombstone(live));
   EXPECT_FALSE(at("hub").authority().current<records::WgClient>(offboarded));
   EXPECT_TRUE(at("hub").registry().is_retired("phone"));
@@ -342,7 +394,7 @@ TEST_F(HistoryTest, WithheldEnrollmentDoesNotStopTheSummaries) {
   ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
   const LocalIdentity late = force_enrollment("hub", invite(), "late", Address::v4(10, 66, 9, 9));
   const records::Certificate certificate = *records::parse_certificate(late.chain);
-  pass(2h);
+  pass_days(8);
   force_tombstones();
   pass_days(160);
   ASSERT_FALSE(at("admin").authority().set().find(certificate.invitation->hash));
@@ -357,6 +409,23 @@ TEST_F(HistoryTest, WithheldEnrollmentDoesNotStopTheSummaries) {
   const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
   ASSERT_EQ(plan.value().voided.size(), 1u) << "the fork still shows";
   EXPECT_EQ(plan->voided.front()->hash, certificate.invitation->hash);
+}
+
+TEST_F(HistoryTest, SummaryWaitsForTheLeasesOfAPartitionedHub) {
+  const records::Certificate late = *records::parse_certificate(
+      force_enrollment("hub-b", invite(), "late", Address::v4(10, 66, 9, 9)).chain);
+  stop("hub-b");
+  pass(2h);
+  force_tombstones();
+  const RecordPtr summary = at("admin").authority().current<records::Summary>();
+  ASSERT_TRUE(summary);
+  EXPECT_EQ(std::ranges::count(summary->as<records::Summary>().ancestors, late.invitation->hash),
+            1);
+
+  stop("hub-c");
+  pass_days(8);
+  force_tombstones();
+  EXPECT_EQ(at("admin").authority().current<records::Summary>(), summary);
 }
 
 TEST_F(HistoryTest, BranchFromBeforeARestoreCanStillBeKept) {
@@ -474,7 +543,6 @@ TEST_F(HistoryTest, BackdatedLeaseDoesNotHastenATombstone) {
 
 TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
   stop("hub-b");
-  stop("hub-c");
   const records::Certificate job =
       *records::parse_certificate(enroll_offline(invite({.is_ephemeral = true}), "job").chain);
   const auto is_held = [&] { return at("admin").authority().set().find(job.invitation->hash); };
@@ -504,9 +572,24 @@ TEST_F(HistoryTest, ReplayedInvitationIsNotAForkAndEndsWithTheStolenHub) {
   EXPECT_FALSE(is_held());
 }
 
+TEST_F(HistoryTest, RemovalAccountsForAnEphemeralNodeThatASummaryHasMissed) {
+  ASSERT_NO_FATAL_FAILURE(retire_other_hubs());
+  const std::string token = invite({.is_ephemeral = true});
+  pass_days(8);
+  force_tombstones();
+  const RecordPtr invitation =
+      records::parse_certificate(enroll_offline(token, "job").chain)->invitation;
+  wait(2s);
+  const RecordPtr summary = at("admin").authority().current<records::Summary>();
+  ASSERT_TRUE(summary);
+  ASSERT_EQ(std::ranges::count(summary->as<records::Summary>().ancestors, invitation->hash), 0);
+  skip_ahead(0s);  // a plan uses the clock as the driver has last set it
+  const auto plan = at("admin").admin_keys().plan_removal("admin", {.last_good = {head()}});
+  EXPECT_EQ(std::ranges::count(plan.value().kept, invitation->hash, &records::Record::hash), 1);
+}
+
 TEST_F(HistoryTest, AnotherKeysTombstoneIsAuditedAndDoesNotOutlastARotation) {
   stop("hub-b");
-  stop("hub-c");
   ASSERT_TRUE(add("deputy", invite(), "hub"));
   appoint("deputy");
   const Id alice = enroll_offline(invite(), "alice").id(),

@@ -7,6 +7,9 @@
 namespace ginnel::records {
 namespace {
 
+// How long after a token's expiry the lease of a partitioned hub may still arrive.
+constexpr std::chrono::seconds kLateLeaseGrace = std::chrono::hours(24 * 7);
+
 struct Arrival {
   Hash record{};
   std::uint64_t time = 0;
@@ -33,19 +36,39 @@ RecordPtr previous_policy(const Authority& authority) {
   return Authority::newest(policies);
 }
 
+bool is_postdated(const Record& lease, Wall wall) {
+  return to_wall(lease.time) > wall + kClockGrace;
+}
+
+// A hub in good standing has seen the node even if its lease grants nothing. A revoked hub's
+// postdated lease would keep the node forever.
+Wall last_expiry(const Authority& authority, const Member& member, Wall wall) {
+  Wall out{};
+  for (const RecordPtr& lease : authority.set().select(kind_of<Lease>(), member.id)) {
+    const auto membership = authority.membership_of(lease);
+    if (!membership) continue;
+    const Provenance from = membership->provenance();
+    if (authority.is_hub(from.issuer) ||
+        (!is_postdated(*lease, wall) && authority.check(from) == member.verdict))
+      out = std::max(out, membership->not_after());
+  }
+  return out;
+}
+
 std::optional<Lapse> lapse_of(const Authority& authority, const Member& member, Wall wall) {
   Lapse out{.id = member.id, .not_before = member.membership.invitation->time};
   switch (member.verdict) {
     case Verdict::kValid:
     case Verdict::kUnconfirmed: out.retired_name = member.name; [[fallthrough]];
     case Verdict::kAdminRemoved: {
-      if (wall < member.not_after || member.membership.terms().is_ephemeral) return std::nullopt;
+      const Wall not_after = last_expiry(authority, member, wall);
+      if (wall < not_after || member.membership.terms().is_ephemeral) return std::nullopt;
       // Any new lease or readmission starts the absence again.
       const RecordPtr readmission =
           authority.confirmation_of(hash_of(member.membership.grant().enrollment));
       out.is_absence = true;
-      out.key = hash_of(
-          encode(member.id, to_seconds(member.not_after), readmission ? readmission->version : 0));
+      out.key =
+          hash_of(encode(member.id, to_seconds(not_after), readmission ? readmission->version : 0));
       return out;
     }
     case Verdict::kInvitationRevoked:
@@ -61,12 +84,14 @@ std::optional<Lapse> lapse_of(const Authority& authority, const Member& member, 
 
 std::optional<Lapse> lapse_of(const Authority& authority, const WgClientState& client, Wall wall) {
   if (authority.tombstones().contains(client.id)) return std::nullopt;
-  if (!client.is_revoked && wall < end_of(client.tenure)) return std::nullopt;
-  return Lapse{.id = client.id,
-               .retired_name = authority.is_revoked(client.id) ? "" : client.name,
-               .is_absence = !client.is_revoked,
-               .key = hash_of(encode(client.id, client.is_revoked, client.tenure.end)),
-               .not_before = client.record->time};
+  if (!client.is_revoked && !client.is_orphaned && wall < end_of(client.tenure))
+    return std::nullopt;
+  return Lapse{
+      .id = client.id,
+      .retired_name = authority.is_revoked(client.id) ? "" : client.name,
+      .is_absence = !client.is_revoked,
+      .key = hash_of(encode(client.id, client.is_revoked, client.tenure.end, client.gateway)),
+      .not_before = client.record->time};
 }
 
 std::vector<Lapse> find_lapses(const Authority& authority, Wall wall) {
@@ -85,6 +110,14 @@ std::vector<Lapse> find_lapses(const Authority& authority, Wall wall) {
       out.push_back({*id, "", true, hash_of(encode(*id)), record->time});
   }
   return out;
+}
+
+bool has_valid_lease(const Authority& authority, const Hash& invitation, Wall wall) {
+  return std::ranges::any_of(authority.set().leases_under(invitation), [&](const RecordPtr& lease) {
+    const auto membership = authority.membership_of(lease);
+    return membership && !is_postdated(*lease, wall) && wall < membership->not_after() &&
+           authority.check(membership->provenance()) == Verdict::kValid;
+  });
 }
 
 }  // namespace
@@ -128,7 +161,7 @@ bool Horizon::is_over(const Hash& invitation) const {
   if (!entry) return true;
   const Invitation& terms = entry->record->as<Invitation>();
   if (terms.role == Role::kHub || entry->audience == Audience::kEveryone) return false;
-  return terms.expiry != 0 && to_wall(terms.expiry) <= wall_;
+  return terms.expiry != 0 && to_wall(terms.expiry) + kLateLeaseGrace <= wall_;
 }
 
 bool Horizon::has_tombstone(const Key& identity) const {
@@ -174,7 +207,8 @@ std::vector<RecordPtr> Horizon::retained(const Key& admin) const {
     const Record& record = *entry.record;
     if (record.signer != admin || is_collectible(record)) continue;
     const auto* terms = record.get_if<Invitation>();
-    const bool is_replay = terms && terms->is_ephemeral && is_dropped(record) && is_over(hash);
+    const bool is_replay = terms && terms->is_ephemeral && is_dropped(record) && is_over(hash) &&
+                           !has_valid_lease(authority_, hash, wall_);
     if (!is_replay) out.push_back(entry.record);
   }
   std::ranges::stable_sort(out, {}, [](const RecordPtr& record) {
@@ -253,21 +287,21 @@ bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
   if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
   const auto membership = authority_.membership_of(entry.record);
   if (!membership) return false;
+  const bool has_token_expired = to_wall(membership->terms().expiry) <= wall;
+  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
+  if (!membership->terms().is_ephemeral)
+    return has_token_expired && membership->not_after() <= wall &&
+           authority_.current<Departure>(entry.subject);
   // A revoked hub's postdated lease would keep its invitation forever. Other leases stay, because
   // this node's clock may be behind.
-  if (to_wall(record.time) > wall + kClockGrace && to_wall(membership->terms().expiry) <= wall &&
+  if (has_token_expired && is_postdated(record, wall) &&
       authority_.is_revoked(authority_.hub_id(record.signer)))
     return true;
   if (membership->not_after() > wall) return false;
-  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
-  if (!membership->terms().is_ephemeral)
-    return to_wall(membership->terms().expiry) <= wall &&
-           authority_.current<Departure>(entry.subject);
-  return std::ranges::none_of(authority_.set().select(kind_of<Lease>(), entry.subject),
-                              [&](const RecordPtr& other) {
-                                return to_wall(other->time) <= wall + kClockGrace &&
-                                       wall < to_wall(other->time) + kEphemeralLeaseLifetime;
-                              });
+  return std::ranges::none_of(
+      authority_.set().select(kind_of<Lease>(), entry.subject), [&](const RecordPtr& other) {
+        return !is_postdated(*other, wall) && wall < to_wall(other->time) + kEphemeralLeaseLifetime;
+      });
 }
 
 bool Collector::collect(Wall wall, bool has_admin_key) {
