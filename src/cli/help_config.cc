@@ -202,7 +202,8 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"wireguard.peer.endpoint",
                    "HOST:PORT of the client. If unset, the client must initiate."},
     KeyDescription{"wireguard.peer.allowed_ips",
-                   "Address ranges that belong to the client, such as 10.66.9.1/32."},
+                   "Address ranges that belong to the client. In the overlay, only single "
+                   "addresses, such as 10.66.9.1/32."},
     KeyDescription{"wireguard.peer.psk_file", "File containing an optional preshared key."},
     KeyDescription{"wireguard.peer.tags", "The client's ACL tags, such as role=ops."},
     KeyDescription{"wireguard.peer.keepalive",

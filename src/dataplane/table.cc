@@ -88,12 +88,9 @@ const Prefix* ForwardingTable::find_range(const Address& address) const {
 }
 
 bool ForwardingTable::needs_lookup(const Address& address) const {
-  for (const Prefix& overlay : lookup_ranges_) {
-    if (!overlay.contains(address) || routes_.find(Prefix::host(address))) continue;
-    const Prefix* range = find_range(address);
-    return !range || range->length <= overlay.length;
-  }
-  return false;
+  const auto contains_address = [&](const Prefix& overlay) { return overlay.contains(address); };
+  return std::ranges::any_of(lookup_ranges_, contains_address) &&
+         !routes_.find(Prefix::host(address));
 }
 
 const Destination* ForwardingTable::route(const Address& address) const {

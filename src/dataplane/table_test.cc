@@ -35,7 +35,8 @@ TEST(ForwardingTable, UnknownOverlayAddressNeedsALookupEvenWithAnExitNode) {
   EXPECT_FALSE(needs_lookup("10.66.0.8"));
   routes.table->set_lookup_ranges({*Prefix::parse("10.66.0.0/16")});
   EXPECT_TRUE(needs_lookup("10.66.0.8"));
-  for (const char* address : {"10.66.0.1", "10.66.0.7", "10.66.9.1", "10.67.0.1"})
+  EXPECT_TRUE(needs_lookup("10.66.9.1"));
+  for (const char* address : {"10.66.0.1", "10.66.0.7", "10.67.0.1"})
     EXPECT_FALSE(needs_lookup(address)) << address;
 }
 

@@ -208,8 +208,6 @@ void ForwardingTableBuilder::update_route(const Prefix& prefix) {
   if (const Peer* peer = prefix.is_host() ? directory_.find_address(prefix.address) : nullptr) {
     const Session* session = find(peer->record.id);
     if (is_reachable(*peer, session)) return route_to(prefix, session);
-    // Do not leak this peer's packets to a WireGuard client with a covering prefix.
-    if (wg_clients_.find_by_address(prefix.address)) return table_.set_route(prefix, std::nullopt);
   }
   if (const auto client = client_ranges_.find(prefix); client != client_ranges_.end())
     return route_to(prefix, find(client->second));

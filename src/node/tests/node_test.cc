@@ -479,32 +479,6 @@ TEST_F(NodeTest, ForwardsIpPacketsAndDropsSpoofedSources) {
             1u);
 }
 
-TEST_F(NodeTest, WgClientPrefixDoesNotCaptureOfflineNodeAddress) {
-  const auto alice = join_and_start("alice");
-  ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*hub_, "alice"); }));
-  WgClientConfig site;
-  site.name = "site";
-  site.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-  site.allowed = {kOverlay};
-  ASSERT_TRUE(hub_->node->wg_clients().add(wire_.now(), site));
-  const auto peer_of = [&](const Address& address) {
-    const dataplane::ForwardingTable table(hub_->node->forwarding_table());
-    const auto* to = table.route(address);
-    return to ? to->peer.value() : 0;
-  };
-  const Address unassigned = *Address::parse("10.66.9.9");
-  const Address alice_address = alice->node->self().addresses[0];
-  EXPECT_NE(peer_of(unassigned), 0u);
-  EXPECT_NE(peer_of(alice_address), 0u);
-  EXPECT_NE(peer_of(alice_address), peer_of(unassigned));
-  wire_.run(1s, [] { return false; });
-  alice->node->leave(wire_.now());
-  wire_.run(2 * kOneWayDelay, [] { return false; });
-  alice->host->down = true;
-  wire_.run(10s, [] { return false; });
-  EXPECT_EQ(peer_of(alice_address), 0u);
-}
-
 // Regression test: without a hub to report liveness, idle peers flapped between online and down.
 TEST_F(NodeTest, IdlePeerStaysOnlineWithoutHub) {
   const auto alice = join_and_start("alice");

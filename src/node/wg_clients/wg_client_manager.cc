@@ -138,6 +138,15 @@ std::vector<Id> WgClientManager::online_clients(Instant now) const {
 
 // --- Tunnels
 
+// With such a range, a client could intercept and spoof the members that this node does not know.
+bool WgClientManager::overlaps_overlay(const Prefix& range) const {
+  const Prefix overlay_v6 = Prefix::make(wire::overlay_ipv6(trust_.network(), self_.id), 48);
+  return std::ranges::any_of(
+      std::array{config_.overlay_v4, overlay_v6}, [&](const Prefix& overlay) {
+        return overlay.contains(range.address) || range.contains(overlay.address);
+      });
+}
+
 Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
   const bool is_name_of_node = client.name == self_.name || directory_.find_name(client.name);
   if (find_name(client.name) || (is_name_of_node && !client.has_mesh_access)) {
@@ -154,6 +163,11 @@ Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
            directory_.find_address(address) || find_by_address(address);
   };
   for (const Prefix& prefix : client.allowed) {
+    if (!prefix.is_host() && overlaps_overlay(prefix)) {
+      return Fail(add_client_error(
+          Errc::kAddressInUse, client,
+          prefix.text() + " overlaps the overlay, in which only single addresses are allowed"));
+    }
     const bool host_taken = prefix.is_host() && is_taken(prefix.address);
     if (host_taken || std::ranges::count(sessions_.wg_client_prefixes(), prefix) > 0) {
       return Fail(add_client_error(Errc::kAddressInUse, client,

@@ -49,6 +49,7 @@ class WgClientManager : Component {
 
  private:
   Result<void, Error> check(const WgClientConfig& client) const;
+  bool overlaps_overlay(const Prefix& range) const;
   bool is_key_of_node(const crypto::SessionPublic& key) const;
   bool is_usable(const Address& address) const;
   void update_tunnels(Instant now);

@@ -174,15 +174,6 @@ TEST_F(WgClientInteropTest, DropsDisallowedSource) {
   EXPECT_EQ(node_received_, 1);
 }
 
-TEST_F(WgClientInteropTest, WidePrefixExcludesLocalAddress) {
-  client_config_.allowed = {kClientTestOverlay};
-  start();
-  client_sends();
-  run(1s);
-  client_sends(own_);
-  EXPECT_EQ(node_received_, 1);
-}
-
 TEST_F(WgClientInteropTest, RequiresMatchingPresharedKey) {
   client_config_.preshared.emplace().fill(std::byte{7});
   start();
@@ -274,7 +265,7 @@ TEST_F(WgClientInteropTest, AddsClientAtRuntime) {
   const WgClientConfig later = client_config_;
   client_config_.name = "other";
   client_config_.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-  client_config_.allowed = {*Prefix::parse("10.66.201.0/24")};
+  client_config_.allowed = {*Prefix::parse("10.77.201.0/24")};
   start();
   ASSERT_TRUE(node_->wg_clients().add(now_, later));
   client_sends();
@@ -325,7 +316,7 @@ TEST_F(WgClientInteropTest, RecordOpensTunnelAndRevocationClosesIt) {
 
 // The data plane must agree with the control thread.
 TEST_F(WgClientInteropTest, ForwardingTableHasClientPrefixesExceptLocalAddress) {
-  client_config_.allowed = {kClientTestOverlay, *Prefix::parse("fd00:1::/64")};
+  client_config_.allowed = {Prefix::host(kWgClientAddress), *Prefix::parse("fd00:1::/64")};
   start();
   client_sends();
   run(1s);
