@@ -79,7 +79,8 @@ void TransmitLoop::punt_to_control(ControlItem::Kind kind, ConstBytes read,
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
     const Bytes segment = Bytes(segment_).first(packet->write_segment(i, segment_));
     // After link repair fills a gap, TCP bursts a whole window. Drops here would not be repaired.
-    if (deps_.control.is_full() && is_tcp(segment)) {
+    // Unrouted packets have passed no access check, and must not delay the others.
+    if (kind == ControlItem::Kind::kTunPacket && deps_.control.is_full() && is_tcp(segment)) {
       send();
       deps_.control.wait_for_space(kControlQueueTimeout);
     }
