@@ -28,7 +28,11 @@ std::optional<std::uint64_t> Lookups::start(Instant now, Lookup lookup) {
 bool Lookups::hold(Instant now, const Address& destination, ConstBytes packet,
                    std::optional<wireguard::PeerHandle> client) {
   if (!client_.is_on_demand() || !resolver_.look_up(destination)) return false;
-  if (packets_.size() >= kPacketsMax) {
+  const auto shares_quota = [&](const Waiting<Packet>& held) {
+    return held.value.client == client && (client || held.value.destination == destination);
+  };
+  if (packets_.size() >= kPacketsMax ||
+      std::ranges::count_if(packets_, shares_quota) >= kPacketQuota) {
     out_.count_drop(DropReason::kSessionQueue);
     return true;
   }

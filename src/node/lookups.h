@@ -19,8 +19,10 @@ class Lookups : Component {
  public:
   // Further calls proceed without waiting.
   static constexpr std::size_t kCallsMax = 1024;
-  // Further packets are dropped.
+  // Further packets are dropped. The quota applies to each WireGuard client, and to each
+  // destination of the host's own packets.
   static constexpr std::size_t kPacketsMax = 256;
+  static constexpr std::ptrdiff_t kPacketQuota = kPacketsMax / 4;
 
   struct Packet {
     Address destination;

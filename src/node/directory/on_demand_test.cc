@@ -309,10 +309,30 @@ TEST_F(OnDemand, BoundedNumberOfPacketsWaitForALookup) {
   };
   send(*bob->node->self().ipv4());
   EXPECT_EQ(count_packets(bob), 1);
-  for (std::size_t i = 0; i <= Lookups::kPacketsMax; ++i) send(Address::v4(10, 66, 255, 254));
+  for (std::size_t i = 0; i <= Lookups::kPacketsMax; ++i)
+    send(Address::v4(10, 66, 255, static_cast<std::uint8_t>(i % 8)));
   EXPECT_GT(count_packets(alice), 0) << "ICMP errors";
   EXPECT_EQ(drops(DropReason::kNoRoute), Lookups::kPacketsMax);
   EXPECT_EQ(drops(DropReason::kSessionQueue), 1u);
+}
+
+TEST_F(OnDemand, NoClientOrDestinationTakesAllWaitingPackets) {
+  const Host bob = add("bob"), alice = add("alice");
+  const auto packet_to = [&](const Address& to) {
+    return dataplane::testing::make_packet(
+        {.source = *alice->node->self().ipv4(), .destination = to});
+  };
+  for (std::size_t i = 0; i < Lookups::kPacketsMax; ++i) {
+    const Address scanned = Address::v4(10, 66, 254, static_cast<std::uint8_t>(i));
+    ASSERT_TRUE(alice->node->lookups().hold(wire_.now(), scanned, packet_to(scanned),
+                                            wireguard::PeerHandle(999)));
+    alice->node->handle_unrouted_packet(wire_.now(), packet_to(Address::v4(10, 66, 255, 254)));
+  }
+  alice->node->handle_unrouted_packet(wire_.now(), packet_to(*bob->node->self().ipv4()));
+  EXPECT_TRUE(wire_.run(5s, [&] {
+    return std::ranges::any_of(
+        bob->events, [](const Event& event) { return std::holds_alternative<TunPacket>(event); });
+  }));
 }
 
 class WithoutHubs : public OnDemand, public ::testing::WithParamInterface<std::uint32_t> {
