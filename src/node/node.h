@@ -341,13 +341,13 @@ class Node final : ChangeObserver,
   RouteManager routes_;
   Connector connector_;
   ForwardingTableBuilder table_builder_;
+  dataplane::IcmpErrorGenerator icmp_;
   AclEnforcer access_;
   StatusView status_;
   LinkMap link_map_;
   SightingService sightings_;
   PeerResolver resolver_;
   Lookups lookups_;
-  dataplane::IcmpErrorGenerator icmp_;
   SessionManager session_manager_;
   PacketBuilder packets_;
   PortSearchManager port_searches_;

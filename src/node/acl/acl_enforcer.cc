@@ -164,8 +164,7 @@ bool AclEnforcer::allow_outbound(Instant now, ConstBytes packet, const dataplane
 ConstBytes AclEnforcer::deny(Instant now, acl::Direction direction, const acl::Flow& flow,
                              ConstBytes packet, const dataplane::IpPacket& ip) {
   record_denial(direction, flow);
-  if (!icmp_) icmp_ = std::make_unique<dataplane::IcmpErrorGenerator>();
-  const ConstBytes icmp_error = icmp_->prohibited(now, packet.first(ip.size), ip);
+  const ConstBytes icmp_error = icmp_.prohibited(now, packet.first(ip.size), ip);
   return icmp_error.empty() ? icmp_error : icmp_error.subspan(dataplane::kVnetHeaderBytes);
 }
 

@@ -12,12 +12,14 @@ namespace ginnel::node {
 class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
  public:
   AclEnforcer(const NodeContext& context, const LocalIdentity& own, const TrustStore& trust,
-              const RecordService& records, const ForwardingTableBuilder& tables)
+              const RecordService& records, const ForwardingTableBuilder& tables,
+              dataplane::IcmpErrorGenerator& icmp)
       : Component(context),
         names_(context.services.names),
         own_(own),
         trust_(trust),
         tables_(tables),
+        icmp_(icmp),
         network_(context, trust.authority(), records) {}
 
   // --- Application API
@@ -88,6 +90,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   const LocalIdentity& own_;
   const TrustStore& trust_;
   const ForwardingTableBuilder& tables_;
+  dataplane::IcmpErrorGenerator& icmp_;
   NetworkRules network_;
   acl::Rules local_rules_;
 
@@ -96,7 +99,6 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   mutable std::shared_ptr<acl::FlowTables> flows_;
   mutable bool policy_changed_ = false;
 
-  std::unique_ptr<dataplane::IcmpErrorGenerator> icmp_;  // created on the first denial
   std::vector<Denial> unreported_;
   DenialLog log_;
 };
