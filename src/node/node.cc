@@ -213,13 +213,13 @@ void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<
 
 void Node::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) {
   if (uplinks == local_endpoints_.uplinks()) return;
-  state_.out.forwarding_changed();
+  state_.out.paths_changed();
   if (uplinks_.set_uplinks(now, std::move(uplinks))) handle_uplink_change(now);
 }
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (!local_endpoints_.set_tunnels(std::move(tunnels))) return;
-  state_.out.forwarding_changed();  // the source addresses
+  state_.out.paths_changed();  // the source addresses
   hub_client_.refresh_endpoints(now);
   paths_.refresh_all(now);
 }
@@ -269,7 +269,7 @@ void Node::reprobe_all_paths(Instant now) {
 // The hubs come first, because their relays carry the traffic until direct paths are found again.
 // Any packet tells a hub the new address.
 void Node::handle_uplink_change(Instant now) {
-  state_.out.forwarding_changed();
+  state_.out.paths_changed();
   for (const auto& [handle, hub] : state_.sessions.hubs()) {
     const auto endpoint = uplinks_.endpoint_of(*hub);
     if (!endpoint || !hub->is_direct()) continue;

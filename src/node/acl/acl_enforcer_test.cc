@@ -155,6 +155,16 @@ TEST_F(AclEnforcerTest, NoFilterWithoutRules) {
   EXPECT_FALSE(bob_->node->forwarding_table().gate());
 }
 
+TEST_F(AclEnforcerTest, HubOutageKeepsTheFilter) {
+  set(kPingOnly);
+  const auto filter = bob_->node->access().access_policy();
+  bob_->events.clear();
+  hub_->host->down = true;
+  run_for(5min);
+  EXPECT_EQ(bob_->node->access().access_policy(), filter);
+  EXPECT_EQ(count<AccessReduced>(bob_), 0);
+}
+
 TEST_F(AclEnforcerTest, UnconfirmedRulesRollBackEverywhereSimultaneously) {
   set(kPingOnly);
   set({}, 60s);

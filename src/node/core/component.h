@@ -50,7 +50,7 @@ class Component {
   void wake(const Session& session) { sessions_.wake(session); }
   // The paths of other sessions may depend on that of a relay.
   void path_changed(const Session& session) {
-    if (session.relay_slot()) return out_.forwarding_changed();
+    if (session.relay_slot()) return out_.paths_changed();
     out_.forwarding_changed(session.handle);
   }
   void emit(Event event) { out_.emit(std::move(event)); }

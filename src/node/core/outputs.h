@@ -62,6 +62,10 @@ class Outputs {
   // Rebuilds the forwarding table and the packet filter, which visits every peer.
   void forwarding_changed() {
     acl_changes_.is_all = true;
+    paths_changed();
+  }
+  // Rebuilds only the table. A new filter would have all streams and queued messages rechecked.
+  void paths_changed() {
     if (forwarding_threads_) table_changes().is_all = true;
   }
   // These update only what depends on one directory entry, session or contact.

@@ -241,7 +241,7 @@ void DirectoryClient::review_at(Instant at) {
 // Cheap enough to run after any change.
 void DirectoryClient::review(Instant now) {
   watches_.review_size();
-  if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.forwarding_changed();
+  if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.paths_changed();
   if (hub_.registered_count() > 0) has_last_node_left_ = false;
   const bool before = was_complete_;
   const auto is_selective = [&](const auto& entry) {

@@ -43,7 +43,7 @@ void SourceSelector::prune() {
   if (contacts_.size() < 2 * sessions_.all().size() + kSpareContacts) return;
   std::erase_if(contacts_,
                 [&](const auto& entry) { return !is_on_route(entry.first, entry.second); });
-  out_.forwarding_changed();
+  out_.paths_changed();
 }
 
 void SourceSelector::handle_addresses_changed(const std::vector<Address>& before) {
@@ -51,7 +51,7 @@ void SourceSelector::handle_addresses_changed(const std::vector<Address>& before
     if (local_endpoints_.has_address(address)) continue;
     std::erase_if(contacts_, [&](const auto& entry) { return entry.second.local == address; });
   }
-  out_.forwarding_changed();
+  out_.paths_changed();
 }
 
 bool SourceSelector::is_on_route(const Endpoint& remote, const Contact& contact) const {

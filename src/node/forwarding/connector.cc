@@ -32,7 +32,7 @@ void Connector::handle_hubs_changed(Instant now, bool has_online_hub) {
   if (!config_.stop_without_hubs || config_.hub) return;
   const bool lost = !has_online_hub;
   if (std::exchange(stopped_, lost) == lost) return;
-  out_.forwarding_changed();
+  out_.paths_changed();
   if (lost) {
     return out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kHubUnreachable)),
                        "all hubs unreachable: peer traffic suspended (network.when_hubs_lost)");

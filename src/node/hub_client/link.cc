@@ -236,7 +236,7 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
   }
   const auto slot_before = hub.relay_slot();
   if (!hub.hub.link->handle_registered(now, message)) return;
-  if (hub.relay_slot() != slot_before) out_.forwarding_changed();
+  if (hub.relay_slot() != slot_before) out_.paths_changed();
   set_observed(now, hub, message.observed);
   hub.hub.rejection.reset();
   if (!was_online) {
@@ -316,7 +316,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   if (is_new_outage || !idle_.is_idle()) local_endpoints_.nat().reprobe(now);
   if (!hub.id) return;
   mutable_directory_.remove_hub(*hub.id);
-  out_.forwarding_changed();
+  out_.paths_changed();
   emit(HubChanged{*hub.id, false, hub.hub.rejection ? diagnose(hub) : std::nullopt});
   observer_->hubs_changed(now);
   paths_.refresh_all(now);

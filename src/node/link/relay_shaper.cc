@@ -54,7 +54,7 @@ void RelayShaper::handle_frame(Instant now, const Session& hub, ConstBytes body)
 }
 
 void RelayShaper::set_rate(HubShaper& shaper, const wire::RelayRate& rate) {
-  if (applies_to_ip(shaper.rate) != applies_to_ip(rate)) out_.forwarding_changed();
+  if (applies_to_ip(shaper.rate) != applies_to_ip(rate)) out_.paths_changed();
   shaper.rate = rate;
 }
 

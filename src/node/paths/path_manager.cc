@@ -246,7 +246,7 @@ void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes bod
   if (!advice) return;
   double rate = advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
   if (*advice == wire::kRelayOff && relay.is_to_hub()) rate = 0;
-  if ((rate == 0) != (relay.path.relay_rate == 0)) out_.forwarding_changed();
+  if ((rate == 0) != (relay.path.relay_rate == 0)) out_.paths_changed();
   // The bindings of a peer relay are refreshed periodically.
   if (std::exchange(relay.path.relay_rate, rate) != rate && relay.is_to_hub()) refresh_all(now);
 }

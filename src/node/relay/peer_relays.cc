@@ -94,7 +94,7 @@ void PeerRelays::request_bindings(Instant now, Session& session) {
 
 void PeerRelays::set_slot(Session& relay, const wire::RelayBound& bound) {
   const RelaySlot slot{relay::Index(bound.relay_index), bound.relay_key};
-  if (std::exchange(relay.relay.slot, slot) != slot) out_.forwarding_changed();
+  if (std::exchange(relay.relay.slot, slot) != slot) out_.paths_changed();
   in_use_.insert(relay.handle);
 }
 
@@ -156,7 +156,7 @@ void PeerRelays::release_unused_slots() {
     Session& relay = *find(handle);
     if (relay.id && needed.contains(*relay.id)) return false;
     relay.relay.slot.reset();
-    out_.forwarding_changed();
+    out_.paths_changed();
     return true;
   });
 }

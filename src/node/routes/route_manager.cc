@@ -211,7 +211,7 @@ void RouteManager::check_routers(Instant now) {
     const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
     if (!next || next->record.id == routers.current) continue;
     routers.current = next->record.id;
-    out_.forwarding_changed();
+    out_.paths_changed();
     emit(RoutesChanged{});
   }
 }
