@@ -294,12 +294,15 @@ void Daemon::open_names() {
   options.look_up = std::bind_front(&OverlayDns::look_up, &overlay_dns_);
   options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
   if (const auto stored = store().get(kShortNamesRecord); stored && *stored) {
-    const auto names = records::decode<std::vector<std::string>>(**stored);
-    if (names) options.remembered.insert(names->begin(), names->end());
+    const auto rows = records::decode<std::vector<std::string>>(**stored);
+    if (rows && !rows->empty())
+      options.remembered = {rows->front(), ShortNames::NameSet(rows->begin() + 1, rows->end())};
   }
-  options.remember = [this](const ShortNames::NameSet& names) {
+  options.remember = [this](const ShortNames::Remembered& remembered) {
+    std::vector<std::string> rows{remembered.search_domains};
+    rows.insert(rows.end(), remembered.names.begin(), remembered.names.end());
     // After a failure, the next run checks the names again.
-    (void)store().put(kShortNamesRecord, records::encode(std::vector(names.begin(), names.end())));
+    (void)store().put(kShortNamesRecord, records::encode(rows));
   };
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });

@@ -160,7 +160,7 @@ bool NamePublisher::prepare(const std::string& name) {
 
 ShortNames::NameSet NamePublisher::select_short_names() {
   const bool had_all_checked = short_names_.unchecked() == 0;
-  ShortNames::NameSet out = short_names_.select(table_);
+  ShortNames::NameSet out = short_names_.select(table_, read_search_domains());
   if (had_all_checked && short_names_.unchecked() > 0) {
     spdlog::warn(
         "names: more than {} members have chosen their own names, so new ones resolve only as "

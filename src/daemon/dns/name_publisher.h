@@ -32,8 +32,8 @@ struct NamePublisherOptions {
   // If it returns false, the query for that name waits for NamePublisher::resume().
   std::function<bool(const NameTable&, const std::string&)> look_up;
   // Keep ShortNames::remembered() across restarts.
-  ShortNames::NameSet remembered;
-  std::function<void(const ShortNames::NameSet&)> remember;
+  ShortNames::Remembered remembered;
+  std::function<void(const ShortNames::Remembered&)> remember;
 };
 
 class NamePublisher {

@@ -42,6 +42,12 @@ class Resolver {
     }
     return out;
   }
+  std::string search_domains() const {
+    std::string out;
+    for (const char* const* next = state_.dnsrch; *next != nullptr; ++next)
+      out += (out.empty() ? "" : " ") + std::string(*next);
+    return out;
+  }
   NameStatus query(const std::string& name, ns_type type, const std::vector<Address>& own);
   bool ready() const { return ready_; }
 
@@ -80,6 +86,8 @@ NameStatus Resolver::query(const std::string& name, ns_type type, const std::vec
 }
 
 }  // namespace
+
+std::string read_search_domains() { return Resolver().search_domains(); }
 
 NameStatus query_resolver(const std::string& own_domain, const std::string& name,
                           const std::vector<Address>& own) {

@@ -41,7 +41,7 @@ struct ShortNames::Shared {
 };
 
 ShortNames::ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup,
-                       NameSet remembered)
+                       Remembered remembered)
     : changed_(std::move(changed)),
       remembered_(std::move(remembered)),
       shared_(std::make_shared<Shared>()) {
@@ -68,9 +68,20 @@ std::optional<bool> ShortNames::check(const std::string& name, const std::vector
   return std::nullopt;
 }
 
-ShortNames::NameSet ShortNames::select(const NameTable& table) {
+// Only names that were revealed before are checked, so kSelfChosenMax does not apply.
+void ShortNames::recheck(const NameTable& table, const std::string& search_domains) {
+  for (const auto& [name, own] : table.names()) {
+    if (remembered_.names.contains(name) || checked_.contains(name)) start_check(name, own);
+  }
+  remembered_ = {search_domains, {}};
+  checked_.clear();
+}
+
+ShortNames::NameSet ShortNames::select(const NameTable& table, const std::string& search_domains) {
+  // A pending check may have used the former domains.
+  if (search_domains != remembered_.search_domains && !is_pending()) recheck(table, search_domains);
   const auto is_absent = [&](const std::string& name) { return !table.names().contains(name); };
-  if (remembered_.size() > kRememberedMax) std::erase_if(remembered_, is_absent);
+  if (remembered_.names.size() > kRememberedMax) std::erase_if(remembered_.names, is_absent);
   if (checked_.size() > kRememberedMax)
     std::erase_if(checked_, [&](const auto& entry) { return is_absent(entry.first); });
   const bool may_check = table.self_chosen().size() <= kSelfChosenMax;
@@ -86,7 +97,7 @@ ShortNames::NameSet ShortNames::select(const NameTable& table) {
 
 bool ShortNames::select_self_chosen(const std::string& name, const std::vector<Address>& own,
                                     bool may_check) {
-  if (remembered_.contains(name)) return true;
+  if (remembered_.names.contains(name)) return true;
   const auto found = checked_.find(name);
   if (found == checked_.end()) {
     if (may_check) start_check(name, own);
@@ -94,7 +105,7 @@ bool ShortNames::select_self_chosen(const std::string& name, const std::vector<A
     return false;
   }
   switch (found->second.status) {
-    case NameStatus::kUnused: remembered_.insert(name); return true;
+    case NameStatus::kUnused: remembered_.names.insert(name); return true;
     case NameStatus::kUnknown:
       if (found->second.expires_at <= io::now()) start_check(name, own);
       return true;

@@ -30,11 +30,19 @@ enum class NameStatus : std::uint8_t {
 // `own` lists its overlay addresses. Blocks for a few seconds at most.
 NameStatus query_resolver(const std::string& own_domain, const std::string& name,
                           const std::vector<Address>& own);
+// The search domains that query_resolver() would use now, separated by spaces.
+std::string read_search_domains();
 
 class ShortNames {
  public:
   using Lookup = std::function<NameStatus(const std::string&, const std::vector<Address>&)>;
   using NameSet = std::set<std::string>;
+  // The names that select() has found to be unused under these search domains.
+  struct Remembered {
+    std::string search_domains;
+    NameSet names;
+    friend bool operator==(const Remembered&, const Remembered&) = default;
+  };
   // How long check() relies on a result, and on the lack of one.
   static constexpr Nanoseconds kRecheckInterval = 600s;
   static constexpr Nanoseconds kRetryInterval = 60s;
@@ -45,7 +53,7 @@ class ShortNames {
 
   // `remembered` is that of an earlier run. Calls `changed` when checks have completed.
   ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup,
-             NameSet remembered = {});
+             Remembered remembered);
   ~ShortNames();
   ShortNames(const ShortNames&) = delete;
 
@@ -53,13 +61,12 @@ class ShortNames {
   // whether it is available, or nullopt while it is being checked.
   std::optional<bool> check(const std::string& name, const std::vector<Address>& own);
   // For /etc/hosts, which needs all names in advance. Trusts those that an admin has assigned. The
-  // others are checked once, and excluded until then.
-  NameSet select(const NameTable& table);
+  // others are checked once and whenever the search domains change, and excluded until then.
+  NameSet select(const NameTable& table, const std::string& search_domains);
 
   // Returns true while `name` (or any name, if empty) is being checked.
   bool is_pending(std::string_view name = {}) const;
-  // The names that select() has found to be unused, and does not check again.
-  const NameSet& remembered() const { return remembered_; }
+  const Remembered& remembered() const { return remembered_; }
   // The number of names that the last select() has excluded because of kSelfChosenMax.
   std::size_t unchecked() const { return unchecked_; }
   NameSet claimed_by_other_networks() const;
@@ -73,12 +80,13 @@ class ShortNames {
   static void run(const std::shared_ptr<Shared>& shared);
   void start_check(const std::string& name, const std::vector<Address>& own);
   void handle_results(const std::map<std::string, NameStatus>& results);
+  void recheck(const NameTable& table, const std::string& search_domains);
   bool select_self_chosen(const std::string& name, const std::vector<Address>& own, bool may_check);
 
   std::function<void()> changed_;
   std::map<std::string, Checked> checked_;
   NameSet pending_;
-  NameSet remembered_;
+  Remembered remembered_;
   std::size_t unchecked_ = 0;
   std::shared_ptr<Shared> shared_;  // shared with the thread
 };

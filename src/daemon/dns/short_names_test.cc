@@ -13,7 +13,7 @@ const Address kBob = Address::v4(10, 66, 0, 3);
 
 class ShortNamesTest : public ::testing::Test {
  protected:
-  void start(NameSet remembered = {}) {
+  void start(ShortNames::Remembered remembered = {}) {
     const auto lookup = [this](const std::string& name, const auto&) {
       is_blocked_.wait(true);
       ++lookups_;
@@ -29,9 +29,9 @@ class ShortNamesTest : public ::testing::Test {
     while (names_->is_pending()) loop_->run_once(10ms);
   }
   NameSet select() {
-    (void)names_->select(table_);
+    (void)names_->select(table_, search_domains_);
     finish_checks();
-    return names_->select(table_);
+    return names_->select(table_, search_domains_);
   }
   bool check(const std::string& name) {
     (void)names_->check(name, {kBob});
@@ -44,6 +44,7 @@ class ShortNamesTest : public ::testing::Test {
   std::atomic<bool> is_blocked_{false};
   std::atomic<int> lookups_{0};
   int changes_ = 0;
+  std::string search_domains_ = "home.example";
   NameTable table_{"home", {}};
   std::optional<ShortNames> names_;
 };
@@ -51,7 +52,7 @@ class ShortNamesTest : public ::testing::Test {
 TEST_F(ShortNamesTest, NeverShadowsExistingName) {
   add("bob");
   add("intranet");
-  EXPECT_TRUE(names_->select(table_).empty());  // not checked yet
+  EXPECT_TRUE(names_->select(table_, search_domains_).empty());  // not checked yet
   // `up` and `wait --peer bob` rely on this to return only once bob resolves.
   EXPECT_TRUE(names_->is_pending("bob"));
   EXPECT_EQ(select(), NameSet{"bob"});
@@ -73,6 +74,20 @@ TEST_F(ShortNamesTest, ChecksSelfChosenNameOnceEvenAcrossRestarts) {
   start(names_->remembered());
   EXPECT_EQ(select(), (NameSet{"bob", "db"}));
   EXPECT_EQ(lookups_, 1);
+}
+
+TEST_F(ShortNamesTest, ChecksAgainWhenTheSearchDomainsChange) {
+  add("git");
+  EXPECT_EQ(select(), NameSet{"git"});
+  for (std::size_t i = 0; i < ShortNames::kSelfChosenMax; ++i) add("node" + std::to_string(i));
+  start(names_->remembered());
+  search_domains_ = "office.example";
+  status_ = NameStatus::kInUse;
+  EXPECT_EQ(select(), NameSet{});
+  search_domains_ = "home.example";
+  status_ = NameStatus::kUnused;
+  EXPECT_EQ(select(), NameSet{"git"});
+  EXPECT_EQ(lookups_, 3);
 }
 
 TEST_F(ShortNamesTest, LargeNetworkKeepsItsNamesAndRevealsNoMore) {
@@ -99,12 +114,12 @@ TEST_F(ShortNamesTest, DeadResolverIsQueriedOnceAndBlocksNothing) {
   status_ = NameStatus::kUnknown;
   is_blocked_ = true;
   for (const char* name : {"alice", "bob", "carol"}) add(name);
-  (void)names_->select(table_);
+  (void)names_->select(table_, search_domains_);
   is_blocked_ = false;
   is_blocked_.notify_all();
   EXPECT_EQ(select(), (NameSet{"alice", "bob", "carol"}));
   EXPECT_EQ(lookups_, 1);
-  EXPECT_TRUE(names_->remembered().empty());
+  EXPECT_TRUE(names_->remembered().names.empty());
 }
 
 TEST_F(ShortNamesTest, ExcludesReservedNames) {
