@@ -312,7 +312,8 @@ GINNEL_EXPORT int ginnel_subscribers(ginnel_node* node, const char* channel,
 /** Like ginnel_subscribers, for the nodes that respond to requests. */
 GINNEL_EXPORT int ginnel_responders(ginnel_node* node, const char* channel, ginnel_text_fn callback,
                                     void* user, ginnel_error* error);
-/** Sends an unreliable datagram of up to ginnel_max_datagram bytes, delivered at most once. */
+/** Sends an unreliable datagram of up to ginnel_max_datagram bytes, delivered at most once. May
+ * wait up to 3 s for the hubs to look up an unknown peer. */
 GINNEL_EXPORT int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,
                                        const void* data, size_t size, ginnel_error* error);
 /** Returns the largest datagram payload for this peer, in bytes. */

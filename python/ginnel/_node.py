@@ -314,7 +314,10 @@ class Node(NodeHandle):
         return self._blocking(lambda: self._collect(_native.TextFn, decode, lib.ginnel_responders, c_string(channel)))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
-        """Sends an unreliable datagram of up to `max_datagram(peer)` bytes, delivered at most once."""
+        """Sends an unreliable datagram of up to `max_datagram(peer)` bytes, delivered at most once.
+
+        May block for up to 3 s while the hubs look up an unknown peer.
+        """
         raw = to_bytes(data)
         check(lib.ginnel_send_datagram, self._checked_handle(), c_string(peer), c_string(channel),
               raw, len(raw))

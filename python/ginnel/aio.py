@@ -128,7 +128,7 @@ class Node:
         await self._sends.submit(channel, lambda: self._node.publish(channel, data))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
-        """See `ginnel.Node.send_datagram()`."""
+        """See `ginnel.Node.send_datagram()`. Its lookup of an unknown peer blocks the event loop."""
         self._node.send_datagram(peer, channel, data)
 
     async def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
