@@ -143,7 +143,7 @@ void Node::handle_deferred(Instant now, Backlog::Item& item) {
 void Node::run_backlog(Instant now) {
   backlog_.start_turn();
   while (auto item = backlog_.pop()) handle_deferred(now, *item);
-  while (!backlog_.is_turn_spent() && hub_.has_undialed_peers()) {
+  while (!backlog_.is_turn_spent() && hub_.can_dial_next_peer()) {
     hub_.dial_next_peer(now);
     backlog_.charge(Backlog::kHandshakeCost);
   }

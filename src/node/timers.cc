@@ -209,7 +209,7 @@ void Node::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> Node::next_timeout() const {
-  if (!backlog_.empty() || hub_.has_undialed_peers() || state_.sessions.is_turn_spent())
+  if (!backlog_.empty() || hub_.can_dial_next_peer() || state_.sessions.is_turn_spent())
     return Instant{};  // immediately
   return TimerTable::earliest(*this, std::make_index_sequence<std::size(TimerTable::kEntries)>());
 }

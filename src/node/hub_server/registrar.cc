@@ -172,6 +172,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
                             .probe_port = config_.hub->probe_port};
   (void)sessions_.push_frame(session, response);
   relay_.send_rate(*session.id);
+  dialing_.stop(session.handle);
   if (has_moved || has_renewed) store_peer_within(now, *session.id, kEndpointStoreInterval);
   if (is_new) {
     record_seen(now, *session.id, now).has_stopped = false;
@@ -355,6 +356,8 @@ std::optional<Instant> Registrar::next_expiry_sweep() const {
 
 void Registrar::handle_timeout(Instant now) {
   if (!config_.hub) return;
+  while (dialing_.take_expired(now)) {
+  }
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) expire_silent_nodes(now);
   for (const Id& id : server_.take_due(now)) {
     if (id == self_.id) observer_->registrations_changed(now);
@@ -367,7 +370,7 @@ void Registrar::handle_timeout(Instant now) {
 
 std::optional<Instant> Registrar::next_timeout() const {
   return earlier(earlier(next_expiry_sweep(), server_.next_timeout()),
-                 earlier(peers_due_, advertise_at_));
+                 earlier(earlier(peers_due_, advertise_at_), dialing_.next()));
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.
@@ -410,7 +413,9 @@ void Registrar::dial_stored_peer(Instant now, const StoredPeer& peer) {
 void Registrar::dial_next_peer(Instant now) {
   const Session* session = find(undialed_.front());
   undialed_.pop_front();
-  if (session && !session->has_key_pair) device_.start_handshake(now, session->handle);
+  if (!session || session->has_key_pair) return;
+  device_.start_handshake(now, session->handle);
+  dialing_.set(session->handle, now + kDialTimeout);
 }
 
 }  // namespace ginnel::node

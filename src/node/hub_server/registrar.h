@@ -54,7 +54,7 @@ class Registrar final : Component, public RegisteredPeers {
   // Requires Config::hub.
   void start(Instant now, const PersistentState& stored);
   // Reconnects to the previously registered nodes, at the caller's pace.
-  bool has_undialed_peers() const { return !undialed_.empty(); }
+  bool can_dial_next_peer() const { return !undialed_.empty() && dialing_.size() < kDialsMax; }
   void dial_next_peer(Instant now);
 
   // --- Queries
@@ -100,6 +100,10 @@ class Registrar final : Component, public RegisteredPeers {
   std::optional<Instant> next_timeout() const;
 
  private:
+  // Retransmissions to all nodes at once would crowd out the connections that are being completed.
+  static constexpr std::size_t kDialsMax = 256;
+  static constexpr Nanoseconds kDialTimeout = 1s;
+
   void start_stun();
   void dial_stored_peer(Instant now, const StoredPeer& peer);
   Sighting& record_seen(Instant now, const Id& id, Instant seen);
@@ -132,6 +136,7 @@ class Registrar final : Component, public RegisteredPeers {
   std::optional<Instant> peers_due_;     // next write of registrations
   std::optional<Instant> peers_stored_;  // last one
   std::list<wireguard::PeerHandle> undialed_;
+  DeadlineQueue<wireguard::PeerHandle> dialing_;  // until it registers, or kDialTimeout
   Instant last_expiry_sweep_;
   StallGrace stall_grace_;
   Instant last_seen_stored_;
