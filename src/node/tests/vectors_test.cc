@@ -128,7 +128,7 @@ TEST(BodyVectors, Replication) {
   expect("sync", Sync{records::Audience::kViaHubs, {1}, true});
   expect("have", Have{{first.hash}, true});
   expect("want", Want{{{first.hash}, true}});
-  expect("transfer", Transfer{{{first.bytes, 2000}}, true});
+  expect("transfer", Transfer{{{first.bytes(), 2000}}, true});
   expect("stored", Stored{{first.hash}});
   expect_bytes("PROOF", records::encode_records(std::span(samples.all).first(1)));
   expect_bytes("LEASE", records::encode_records(samples.membership.list()));
@@ -153,11 +153,12 @@ TEST(BodyVectors, Directory) {
                                                 keys,
                                                 parse_profile(profile)->keys(),
                                                 {{node_id(), kCertificate}}}));
-  expect_bytes("DIRECTORY",
-               directory::encode(Update{
-                   Begin(), Entry{node_id(), true, 0x0a0b0c, {std::byte{4}}, hash_of({}), profile},
-                   Removal{hub_id(), Removal::Reason::kLeft}, Overflow{kAll},
-                   Synced{7, Completeness::kPartial}}));
+  expect_bytes(
+      "DIRECTORY",
+      directory::encode(Update{
+          Begin(), Entry{node_id(), true, 0x0a0b0c, ByteVector{std::byte{4}}, hash_of({}), profile},
+          Removal{hub_id(), Removal::Reason::kLeft}, Overflow{kAll},
+          Synced{7, Completeness::kPartial}}));
 }
 
 TEST(BodyVectors, Election) {
