@@ -116,8 +116,9 @@ TEST(Load, BulkTransferAddsLittleLatencyToSmallMessages) {
     env.record(loss);
     const Nanoseconds extra = loss > 0 ? 15ms : 0ms;
     EXPECT_LE(env.recorder.percentile("chat", 50), 40ms + extra) << loss;
-    // While it probes for bandwidth, BBR can queue up to one RTT.
-    EXPECT_LE(env.recorder.percentile("chat", 95), 75ms + extra) << loss;
+    // While it probes for bandwidth, BBR can queue up to one RTT. The message also waits for the
+    // packet in transmission and for its own, 2.4 ms each.
+    EXPECT_LE(env.recorder.percentile("chat", 95), 80ms + extra) << loss;
     EXPECT_GE(env.mbits("bulk"), loss > 0 ? 4.2 : 4.4) << loss;  // 4.6 is the maximum goodput
   }
 }
