@@ -102,8 +102,8 @@ struct SlowUplink {
 };
 
 // Excludes the handshake and startup from the samples.
-void warm_up(SlowUplink& env) {
-  env.run_chat(3s, [&] { env.saturate(); });
+void warm_up(SlowUplink& env, Nanoseconds duration = 3s) {
+  env.run_chat(duration, [&] { env.saturate(); });
   env.recorder.samples.clear();
 }
 
@@ -129,7 +129,7 @@ TEST(Load, SingleStreamFillsLossyHighRttPath) {
   for (const double loss : {0.0, 0.01, 0.02}) {
     SlowUplink env(
         {.delay = 62'500us, .loss = loss, .rate_bits = 50'000'000, .queue_bytes = 625'000});
-    warm_up(env);
+    warm_up(env, 8s);  // the first trial can overflow the queue
     env.run_chat(kLoadDuration, [&] { env.saturate(); });
     env.record(loss);
     EXPECT_GE(env.mbits("bulk"), loss == 0 ? 42 : 30) << loss;  // the maximum is 46 Mbit/s
