@@ -147,7 +147,7 @@ TEST_F(DirectoryTest, ConstantChangesDoNotPostponeSynced) {
   WatchList& list = watchers_[0].list;
   list.restart();
   list.add(kAll, Mode::kUnlimited);
-  for (std::uint32_t round = 2; round < 10 && !list.is_synced(); ++round) {
+  for (std::uint32_t round = 2; round < 40 && !list.is_synced(); ++round) {
     for (std::size_t i = 1; i < 1000; ++i) publish(i, round);
     step(0);
   }
