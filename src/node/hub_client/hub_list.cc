@@ -198,9 +198,14 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
   ConfiguredHub& hub = configured_[index];
   certificate_fetcher_.stop(index);
   hub.refetch_at = now + kKeyRefetchInterval;
-  if (hub.key && hub.key != key) drop_hub(now, *hub.key, "hub key changed");
+  const auto former = hub.key != key ? hub.key : std::nullopt;
+  const Session* known = find_by_key(key);
+  const bool is_another_hub = known && known->is_to_hub();
+  if (former) drop_hub(now, *former, "hub key changed");
   hub.key = key;
   connect(now, key);
+  // The former hub may have moved and left its address to this one.
+  if (former && is_another_hub) connect_learned(now, *former);
 }
 
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
