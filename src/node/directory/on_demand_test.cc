@@ -417,6 +417,7 @@ TEST_P(RandomFaults, EveryViewBecomesExact) {
       for (const auto& listener : client.listeners(channels[channel])) listed.insert(listener.id);
       EXPECT_EQ(listed, expected) << peer->node->self().name;
     }
+    run_for(1s);  // one hub's answer makes a channel current
     for (const auto& [id, known] : peer->node->directory().peers())
       EXPECT_EQ(known.hubs.size(), id.is_hub() ? 1u : 2u) << known.record.name;
     for (const MemberInfo& member : peer->node->cluster().members())
