@@ -199,13 +199,14 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
   certificate_fetcher_.stop(index);
   hub.refetch_at = now + kKeyRefetchInterval;
   const auto former = hub.key != key ? hub.key : std::nullopt;
+  // The former hub may have moved, and left its address to another one that is known already.
   const Session* known = find_by_key(key);
-  const bool is_another_hub = known && known->is_to_hub();
-  if (former) drop_hub(now, *former, "hub key changed");
+  const bool has_moved =
+      former && known && known->is_to_hub() && !learned_.endpoints_of(*former).empty();
+  if (former && !has_moved) drop_hub(now, *former, "hub key changed");
   hub.key = key;
   connect(now, key);
-  // The former hub may have moved and left its address to this one.
-  if (former && is_another_hub) connect_learned(now, *former);
+  if (has_moved) connect_learned(now, *former);
 }
 
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
