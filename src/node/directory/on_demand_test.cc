@@ -426,6 +426,26 @@ TEST_P(RandomFaults, EveryViewBecomesExact) {
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomFaults, ::testing::Range(0, sweep_size(4, 24)));
 
+TEST_F(OnDemand, HubServesANodeAgainThatHadGivenUpOnIt) {
+  gossip_.reset();
+  watch_limit_ = 256;
+  add_bystanders(2);
+  auto [config, identity] = enroll("hub-b", Role::kHub);
+  const Endpoint at{Address::v4(203, 0, 113, 20), 7700};
+  config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
+  const Host second = start(std::move(config), std::move(identity), at, 5);
+  const auto is_listed_twice = [&] {
+    return bystanders_[0]->node->directory().find(bystanders_[1]->identity.id())->hubs.size() == 2;
+  };
+  ASSERT_TRUE(wire_.run(30s, is_listed_twice));
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return from.address == at.address || to.address == at.address;
+  };
+  run_for(LearnedHubs::kSilenceMax + 5min);
+  wire_.drop = nullptr;
+  EXPECT_TRUE(wire_.run(5min, is_listed_twice));
+}
+
 TEST_F(OnDemand, RestoredHubKeepsRefusingOlderTokens) {
   const Host alice = add("alice");
   const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();

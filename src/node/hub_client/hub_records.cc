@@ -64,6 +64,7 @@ void HubClient::drop_hub(Instant now, const crypto::SessionPublic& key, const ch
   Session* session = find_by_key(key);
   if (!session || !session->is_to_hub()) return;
   mark_lost(now, *session);
+  if (session->id) sessions_.forget(*session->id);  // the hub may still have its streams
   session_control_->drop_session(session->handle, {Errc::kUnreachable, reason, ""});
 }
 

@@ -48,7 +48,8 @@ Session& SessionManager::add_session(wireguard::PeerHandle handle,
                                      const crypto::SessionPublic& key) {
   const Peer* peer = directory_.find_session_key(key);
   if (peer && !admission_.verify(peer->record.id)) peer = nullptr;
-  Session& out = sessions_.add(handle, key, !peer || peer->record.is_ephemeral);
+  Session& out =
+      sessions_.add(handle, key, !peer || peer->record.is_ephemeral || peer->record.id.is_hub());
   if (peer && !find(peer->record.id)) sessions_.bind(out, peer->record.id);
   out_.forwarding_changed(handle);
   return out;
