@@ -101,14 +101,15 @@ void ApiRouter::peers(const local_api::Page& page, const Responder& responder) {
 }
 
 void ApiRouter::nodes(const RoutedRequest& call) {
-  const auto list = [&node = daemon_.node(), target = call.request.target]() -> admin::Response {
+  const auto list_nodes = [&node = daemon_.node(),
+                           target = call.request.target]() -> admin::Response {
     auto rows = admin::list_nodes(node);
     if (!rows) return Fail(rows.error());
     const auto selected = select_nodes(*std::move(rows), target);
     if (!selected) return Fail(selected.error());
     return doc::encode(*selected);
   };
-  daemon_.admin().list(list, admin::respond_to(call.responder));
+  daemon_.admin().list(page, admin::respond_to(call.responder));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
