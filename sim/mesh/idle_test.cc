@@ -149,6 +149,21 @@ TEST_F(IdleNodes, UseEndsTheBackoff) {
   EXPECT_TRUE(wait(10min, [&] { return is_bob_registered(); }));
 }
 
+TEST_F(IdleNodes, StayIdleThroughHubOutageInLargeNetwork) {
+  network_.set_watch_limit(0);
+  start(1);
+  world_.run_for(5min);
+  world_.crash(hub());
+  datagrams_.clear();
+  world_.run_for(1min);
+  ASSERT_TRUE(at(bob_).hub_client().is_lost());
+  EXPECT_LE(datagrams_[bob_], 40);
+  world_.start(hub());
+  EXPECT_TRUE(wait(1s, [&] { return at(bob_).hub_client().has_online_hub(); }));
+  world_.run_for(1s);
+  EXPECT_TRUE(at(bob_).idle().is_idle());
+}
+
 TEST_F(IdleNodes, EagerNodeIdlesDespiteAnUnreachablePeer) {
   start(1, metered);
   world_.run_for(30s);

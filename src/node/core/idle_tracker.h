@@ -31,12 +31,19 @@ class IdleTracker {
     last_use_ = now;
     if (is_idle()) next_ = std::min(*next_, now);
   }
+  // Makes an idle node retry soon, without making it active.
+  void restart_backoff(Instant now) {
+    if (!is_idle()) return;
+    restarts_backoff_ = true;
+    next_ = std::min(*next_, now);
+  }
   // Returns true if the results below have changed.
   bool handle_timeout(Instant now) {
     if (!next_ || now < *next_) return false;
     const bool is_active = now < last_use_ + profile_.idle_after;
+    const Nanoseconds doubled = std::exchange(restarts_backoff_, false) ? 0ns : 2 * backoff_;
     const Nanoseconds delay =
-        is_active ? 0ns : std::clamp(2 * backoff_, kBackoffMin, profile_.backoff_max);
+        is_active ? 0ns : std::clamp(doubled, kBackoffMin, profile_.backoff_max);
     next_ = is_active ? last_use_ + profile_.idle_after : now + 2 * delay;
     return std::exchange(backoff_, delay) != delay;
   }
@@ -57,6 +64,7 @@ class IdleTracker {
   Instant last_use_;
   std::optional<Instant> next_;
   Nanoseconds backoff_{};
+  bool restarts_backoff_ = false;
 };
 
 }  // namespace ginnel::node

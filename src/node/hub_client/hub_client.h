@@ -31,6 +31,7 @@ class HubClient : Component {
         admission_(node.services.admission),
         registered_(node.services.registered),
         observer_(node.services.observer),
+        directory_service_(node.services.directory),
         own_(own),
         trust_(trust),
         records_(records),
@@ -173,6 +174,7 @@ class HubClient : Component {
   void refresh_hub_keys(Instant now);
   std::vector<HubStatus> unidentified_hubs() const;
 
+  void record_hub_change(Instant now);
   void apply_interval(Instant now, Session& hub);
   void try_next_endpoint(Instant now, Session& hub);
   bool is_registered_here(const Session& hub) const;
@@ -193,6 +195,7 @@ class HubClient : Component {
   Service<AdmissionPolicy> admission_;
   Service<RegisteredPeers> registered_;
   Service<ChangeObserver> observer_;
+  Service<DirectoryService> directory_service_;
   const LocalIdentity& own_;
   const TrustStore& trust_;
   RecordService& records_;

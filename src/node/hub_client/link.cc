@@ -188,6 +188,14 @@ void HubClient::handle_idle_change(Instant now) {
   }
 }
 
+// All nodes lose or regain a hub together. In a large network, the idle ones therefore stay idle,
+// or their handshakes and heartbeats would overwhelm it. A restarted hub dials them at its own
+// pace.
+void HubClient::record_hub_change(Instant now) {
+  if (directory_service_->is_partial()) return idle_.restart_backoff(now);
+  idle_.record_use(now);
+}
+
 // Between rare heartbeats, keepalives hold the NAT mapping open at a quarter of the cost.
 void HubClient::apply_interval(Instant now, Session& hub) {
   HubLink& link = *hub.hub.link;
@@ -240,7 +248,7 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
   set_observed(now, hub, message.observed);
   hub.hub.rejection.reset();
   if (!was_online) {
-    idle_.record_use(now);
+    record_hub_change(now);
     apply_interval(now, hub);
     announce_to(now, hub);  // the first link report had no RTT
     emit(HubChanged{*hub.id, true});
@@ -308,7 +316,7 @@ void HubClient::handle_failed(Instant now, Session& hub) {
 void HubClient::mark_lost(Instant now, Session& hub) {
   // An outage restarts the backoff; a failed attempt to end it does not.
   const bool is_new_outage = hub.has_key_pair || hub.is_to_online_hub();
-  if (is_new_outage) idle_.record_use(now);
+  if (is_new_outage) record_hub_change(now);
   hub.hub.link->session_down();
   hub.has_key_pair = false;
   paths_.close(now, hub);

@@ -60,8 +60,11 @@ bool HubLink::heartbeat_due(Instant now) const {
 }
 
 wire::Heartbeat HubLink::next_heartbeat(Instant now) {
+  // An idle node waits longer for a response, so it can afford to slow down.
+  const bool slows_down = is_suspect_ && agreed_interval_ > active_interval();
+  const Nanoseconds retry = slows_down ? kIdleHeartbeatRetry : kHeartbeatRetry;
   // handle_heartbeat_ack changes this to the normal interval.
-  next_heartbeat_ = now + std::max(kHeartbeatRetry, 2 * heartbeats_.rtt().value_or(0ns));
+  next_heartbeat_ = now + std::max(retry, 2 * heartbeats_.rtt().value_or(0ns));
   wire::Heartbeat out;
   last_heartbeat_ = now;
   ++unanswered_;

@@ -24,6 +24,7 @@ class HubLink {
 
   // Retry quickly so that one lost packet is not mistaken for a lost hub.
   static constexpr Nanoseconds kHeartbeatRetry = 500ms;
+  static constexpr Nanoseconds kIdleHeartbeatRetry = 2s;
   // Data ACKs extend the timeout by at most this much, because they may come from peers rather than
   // from the hub.
   static constexpr Nanoseconds kDataAckGrace = 14s;

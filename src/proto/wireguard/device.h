@@ -150,8 +150,8 @@ class Device {
   void start_handshake(Instant now, PeerHandle peer);
   // Retransmits an overdue initiation early. Call when a Ginnel peer becomes reachable again.
   void expedite_handshake(Instant now, PeerHandle peer);
-  // Sets the minimum interval between initiations to a Ginnel peer that has no usable keys and has
-  // ignored the first three. Lowering it retries immediately.
+  // Sets the minimum interval between initiations to a Ginnel peer that has ignored the first
+  // three, unless it still sends with the current keys. Lowering it retries immediately.
   void set_retry_backoff(Instant now, Nanoseconds backoff);
 
   // Handles any WireGuard message. Decrypts in place.

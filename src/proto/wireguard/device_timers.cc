@@ -44,7 +44,9 @@ void Device::send_initiation(Peer& peer, Instant now) {
   peer.last_handshake_sent = now;
   peer.activity->record_sent(now, Activity::Packet::kKeepalive);
   Instant next = peer.next_initiation(config_, jitter());
-  if (peer.timing == Timing::kGinnel && attempt.sent >= 3 && !peer.sending_pair(now))
+  const bool is_responsive =
+      peer.sending_pair(now) && peer.activity->last_received() > attempt.started;
+  if (peer.timing == Timing::kGinnel && attempt.sent >= 3 && !is_responsive)
     next = std::max(next, now + retry_backoff_);
   peer.timers.set(PeerTimer::kRetransmit, next);
 }
