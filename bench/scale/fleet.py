@@ -31,6 +31,10 @@ LIMITS = [(ONE_HUB, 1000, "join", 60), (ONE_HUB, 10_000, "hub_memory", 400), (ON
 PROBE_GROWTH_MAX = 1.25  # from 500 to 10,000 nodes
 
 
+class GeneratorError(Exception):
+    """The generator did not keep up, so the hub had less work than it should."""
+
+
 def measure(network, options):
     """Yields (key of FIGURES, value). Values are means over the probes, and maxima over the hubs."""
     yield "join", seconds_for(network.join)
@@ -44,11 +48,14 @@ def measure(network, options):
     yield "probe_start", traffic.bytes() / PROBES / 1000
 
     time.sleep(options.settle_seconds)
+    network.generator_problem()  # lag only lengthens the times to join and to return
     traffic, cpu_before = TrafficCounter(PROBE_PREFIX), list(map(cpu_seconds, network.hubs))
     time.sleep(options.idle_seconds)
     yield "probe_traffic", traffic.bytes() / PROBES / options.idle_seconds
     cpu = max(cpu_seconds(hub) - before for hub, before in zip(network.hubs, cpu_before))
     yield "hub_cpu", 100 * cpu / options.idle_seconds
+    if problem := network.generator_problem():
+        raise GeneratorError(problem)
     yield "hub_memory", max(map(resident_megabytes, network.hubs))
     yield "probe_memory", statistics.mean(map(resident_megabytes, network.probes))
 
@@ -64,8 +71,9 @@ def run(kind, options, nodes, hubs):
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="fleet-", dir=options.dir))
         network = kind(options, nodes, hubs, directory, stack)
         try:
-            figures = dict(measure(network, options))
-            problem = network.generator_problem()
+            figures, problem = dict(measure(network, options)), None
+        except GeneratorError as error:
+            problem = str(error)
         except TimeoutError as error:
             problem = f"{error} took over {options.limit} s"
     print(f"{kind.__name__}, {hubs} hubs, {nodes} nodes: {problem or figures}", file=sys.stderr)

@@ -8,7 +8,8 @@
 //   join N        enrolls and starts the nodes, N at a time
 //   hubs N        waits until every node is registered with N hubs
 //   restarted N   likewise, and one of those hubs has restarted since the last such command
-//   lag 0         prints the longest delay of a timer or datagram in ms, and the datagrams lost
+//   lag 0         prints the longest delay of a timer or datagram since the last such command,
+//                 in ms, and the datagrams lost
 #include <unistd.h>
 
 #include <cstdlib>
@@ -60,6 +61,13 @@ struct Member {
   std::vector<std::uint64_t> hub_epochs{};  // at the last wait_for_hubs()
 };
 
+struct Arrival {
+  PathId path;
+  Endpoint from;
+  Address local;
+  ByteVector bytes;
+};
+
 // Sends from a member's address.
 struct MemberOutbox {
   runtime::SocketOutbox& shared;
@@ -79,21 +87,24 @@ class Generator {
       poller_->add(fd, {.read = true}, static_cast<std::uint64_t>(fd));
   }
 
+  // Handles datagrams and timers in the order of their arrival. Otherwise a node would retransmit a
+  // request whose response is only waiting behind those for other nodes.
   // Returns true if standard input is readable.
   bool turn(Nanoseconds wait_max = 100ms) {
     std::array<io::Poller::Event, 3> events;
-    const Nanoseconds wait = deadlines_.next().value_or(io::now() + wait_max) - io::now();
-    const bool was_drained = is_drained_;
+    const Instant entered = io::now();
+    const Nanoseconds wait = deadlines_.next().value_or(entered + wait_max) - entered;
     const auto ready = poller_->wait(events, std::clamp(wait, 0ns, wait_max));
-    // What arrives during the wait is read at once, unless the process is kept from running.
-    if (was_drained) drained_at_ = std::min(io::now(), drained_at_ + wait_max);
     const Instant start = io::now();
-    const std::size_t received = receive(*main_, kSocket) + receive(*probe_, node::kProbeSocket);
-    lag_ = std::max(lag_, io::now() - drained_at_);
-    is_drained_ = received < kBatchDatagrams;
-    if (is_drained_) drained_at_ = start;
-    run_timers();
+    const Nanoseconds slept = std::min(start - entered, wait_max);
+    std::vector<Arrival> arrivals;
+    read(*main_, kSocket, arrivals);
+    read(*probe_, node::kProbeSocket, arrivals);
+    for (Arrival& arrival : arrivals) deliver(arrival);
+    run_timers(start);
     outbox_.flush();
+    lag_ = std::max(lag_, io::now() - std::exchange(last_start_, start) - slept);
+    is_busy_ = arrivals.size() >= kBatchDatagrams;
     return std::ranges::count(ready, std::uint64_t{STDIN_FILENO}, &io::Poller::Event::tag) > 0;
   }
 
@@ -101,7 +112,7 @@ class Generator {
   void join(std::size_t concurrency) {
     while (started_ < count_) {
       const bool may_add = members_.size() < std::min(count_, started_ + concurrency);
-      if (may_add && is_drained_) add_member();
+      if (may_add && !is_busy_) add_member();
       turn(may_add ? 0ms : 100ms);
     }
   }
@@ -116,8 +127,9 @@ class Generator {
     }
   }
 
-  std::string describe_lag() const {
-    return std::to_string(lag_ / 1ms) + " " + std::to_string(main_->drops() + probe_->drops());
+  std::string take_lag() {
+    return std::to_string(std::exchange(lag_, 0ns) / 1ms) + " " +
+           std::to_string(main_->drops() + probe_->drops());
   }
 
  private:
@@ -179,30 +191,30 @@ class Generator {
     if (next) deadlines_.set(index, std::max(*next, now));
   }
 
-  // Returns the number of batch entries.
-  std::size_t receive(io::UdpSocket& socket, PathId path) {
-    const auto entries = socket.receive(batch_);
-    for (const io::Received& entry : entries) {
-      const std::size_t index = to_number(entry.local) - to_number(kFirstAddress);
-      if (index >= members_.size()) continue;
-      Member& member = members_[index];
-      entry.for_each_datagram([&](Bytes bytes) {
-        if (member.joiner) member.joiner->handle_datagram(io::now(), path, entry.from, bytes);
-        if (member.node)
-          member.node->handle_datagram(io::now(), path, entry.from, bytes, entry.local);
-      });
-      pump(index);
+  // Reads all waiting datagrams.
+  void read(io::UdpSocket& socket, PathId path, std::vector<Arrival>& out) {
+    for (std::size_t count = kBatchDatagrams; count == kBatchDatagrams;) {
+      const auto entries = socket.receive(batch_);
+      count = entries.size();
+      for (const io::Received& entry : entries) {
+        entry.for_each_datagram(
+            [&](Bytes bytes) { out.push_back({path, entry.from, entry.local, to_vector(bytes)}); });
+      }
     }
-    return entries.size();
   }
 
-  void run_timers() {
-    const Instant start = io::now();
-    for (std::size_t i = 0; i < kBatchDatagrams; ++i) {
-      const auto due = deadlines_.next();
-      const auto index = deadlines_.take_expired(start);
-      if (!index) return;
-      lag_ = std::max(lag_, io::now() - *due);
+  void deliver(Arrival& arrival) {
+    auto& [path, from, local, bytes] = arrival;
+    const std::size_t index = to_number(local) - to_number(kFirstAddress);
+    if (index >= members_.size()) return;
+    Member& member = members_[index];
+    if (member.joiner) member.joiner->handle_datagram(io::now(), path, from, bytes);
+    if (member.node) member.node->handle_datagram(io::now(), path, from, bytes, local);
+    pump(index);
+  }
+
+  void run_timers(Instant due) {
+    while (const auto index = deadlines_.take_expired(due)) {
       Member& member = members_[*index];
       if (member.joiner) member.joiner->handle_timeout(io::now());
       if (member.node) member.node->handle_timeout(io::now());
@@ -221,8 +233,8 @@ class Generator {
   std::deque<Member> members_;  // a Joiner refers to its member's identity
   std::size_t started_ = 0;
   DeadlineQueue<std::size_t> deadlines_;
-  bool is_drained_ = true;
-  Instant drained_at_ = io::now();  // no waiting datagram is older
+  bool is_busy_ = false;
+  Instant last_start_ = io::now();  // no waiting datagram or timer is older
   Nanoseconds lag_{};
 };
 
@@ -242,7 +254,7 @@ int main(int argc, char** argv) {
     if (command == "join") generator.join(number);
     if (command == "hubs") generator.wait_for_hubs(number, false);
     if (command == "restarted") generator.wait_for_hubs(number, true);
-    if (command == "lag") std::cout << generator.describe_lag();
+    if (command == "lag") std::cout << generator.take_lag();
     std::cout << std::endl;
   }
 }
