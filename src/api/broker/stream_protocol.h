@@ -16,12 +16,14 @@ namespace ginnel::broker {
 
 // How far a writer may be ahead of its node, and the node ahead of a reader.
 inline constexpr std::size_t kStreamWindowBytes = std::size_t{1} << 20;
-// While the streams of a client buffer this much in one direction, their windows are reduced, so
-// that stalled streams neither exhaust memory nor stop the others.
+// The windows of a client shrink as its streams buffer more in one direction, so that stalled
+// streams neither exhaust memory nor stop the others. From this amount on, they are smallest.
 inline constexpr std::size_t kStreamBufferBytesMax = std::size_t{32} << 20;
 inline constexpr std::size_t kReducedStreamWindowBytes = std::size_t{16} << 10;
 inline constexpr std::size_t stream_window(std::size_t buffered_bytes) {
-  return buffered_bytes < kStreamBufferBytesMax ? kStreamWindowBytes : kReducedStreamWindowBytes;
+  if (buffered_bytes < 2 * kStreamWindowBytes) return kStreamWindowBytes;
+  if (buffered_bytes < kStreamBufferBytesMax) return kStreamWindowBytes / 16;
+  return kReducedStreamWindowBytes;
 }
 
 // --- Commands

@@ -50,6 +50,9 @@ inline constexpr std::size_t kStreamGuaranteedBytes = std::size_t{16} << 10;
 // Cap on a stream's unsent or unread bytes while other streams use half the peer's quota. Keeps
 // stalled streams from starving active ones.
 inline constexpr std::size_t kStreamBacklogBytes = std::size_t{128} << 10;
+// Byte streams are often paused, as downloads are. Their backlog is therefore also capped while the
+// node's other streams buffer this much in the same direction.
+inline constexpr std::size_t kByteStreamPressureBytes = std::size_t{2} << 20;
 // Reserved for receiving. Lets one peer's largest message arrive while another uses its full quota,
 // and prevents deadlock between two nodes whose budgets are full of messages for each other.
 inline constexpr std::size_t kReceiveReserveBytes = kPeerBytesMax + kLargestMessageBytes;
@@ -67,6 +70,8 @@ class MemoryBudget {
   void release_receive(std::size_t bytes) { release(receive_bytes_, bytes); }
 
   std::size_t used() const { return send_bytes_ + receive_bytes_; }
+  std::size_t send_bytes() const { return send_bytes_; }
+  std::size_t window_bytes() const { return window_bytes_; }
   std::size_t receive_available() const { return limit_ - std::min(used(), limit_); }
   std::size_t send_available() const {
     const std::size_t max_bytes = limit_ - reserve_;
@@ -141,6 +146,7 @@ class PeerBudget {
     return available(window_bytes_, kPeerWindowBytes, node_budget_.window_available());
   }
   void mark_exhausted() { node_budget_.mark_exhausted(); }
+  const MemoryBudget& node() const { return node_budget_; }
 
  private:
   static std::size_t available(std::size_t used, std::size_t peer_limit,

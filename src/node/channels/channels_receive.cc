@@ -89,7 +89,10 @@ void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open
     kcp_stream.use_reply_reserve();
     kcp_stream.pull();
   }
-  if (kcp_stream.key->is_stream()) return events_.push_back(KcpStreamOpened{*kcp_stream.key});
+  if (kcp_stream.key->is_stream()) {
+    kcp_stream.mark_byte_stream();
+    return events_.push_back(KcpStreamOpened{*kcp_stream.key});
+  }
   for (auto& [number, other] : in_) {
     if (other->key == kcp_stream.key && number < kcp_stream.number()) other->is_reset = true;
     if (other->key == kcp_stream.key && number > kcp_stream.number()) kcp_stream.is_reset = true;

@@ -84,6 +84,7 @@ void KcpReceiveStream<Decoder>::pull() {
     stored_.erase(stored_.begin());
     front_offset_ = 0;
   }
+  if (is_byte_stream_) update_throttle();
   // The window is advertised whenever the peer's idea of it is off by a quarter.
   const int advertised = static_cast<int>(std::max(advertised_end_, next_) - next_);
   const int current = window();
@@ -179,11 +180,24 @@ std::size_t KcpReceiveStream<Decoder>::buffer_limit() const {
   return std::min({share, max_bytes, std::size_t{window_max_}});
 }
 
+// A reader that falls behind under pressure is throttled until it has caught up. Segments in flight
+// are still accepted, since dropping them would look like congestion.
+template <class Decoder>
+void KcpReceiveStream<Decoder>::update_throttle() {
+  if (!is_ready()) {
+    is_throttled_ = false;
+  } else if (backlog_bytes() >= kStreamBacklogBytes) {
+    const std::size_t own_bytes = stored_cost_ + ready_bytes_;
+    is_throttled_ |= budget_.node().window_bytes() > own_bytes + kByteStreamPressureBytes;
+  }
+}
+
 // The window starts at una, so out-of-order segments do not reduce it.
 template <class Decoder>
 std::uint16_t KcpReceiveStream<Decoder>::window() const {
   static_assert(kLossyWindowMax / kBaseKcpPacketBytes < kWindowSegmentsMax);
-  const std::size_t limit = buffer_limit();
+  const std::size_t limit =
+      std::min(buffer_limit(), is_throttled_ ? kStreamBacklogBytes : SIZE_MAX);
   const std::size_t free_bytes = limit - std::min(limit, backlog_bytes());
   return static_cast<std::uint16_t>(free_bytes / segment_cost(segment_bytes_max_));
 }

@@ -40,6 +40,7 @@ class KcpReceiveStream {
   // since the last call. They are charged again before reading resumes.
   void release_stalled();
   void use_reply_reserve() { extra_quota_ = kReplyReserveBytes; }
+  void mark_byte_stream() { is_byte_stream_ = true; }
 
   void request_window_update() { owes_window_update_ = true; }
   // Writes a WINS segment if one is due and fits, and returns its header.
@@ -82,6 +83,7 @@ class KcpReceiveStream {
   std::size_t decoded_bytes() const;
   std::size_t backlog_bytes() const;
   std::size_t buffer_limit() const;
+  void update_throttle();
   std::uint16_t window() const;
 
   const std::uint32_t number_;
@@ -104,6 +106,8 @@ class KcpReceiveStream {
   std::uint32_t extra_quota_ = 0;
   bool owes_window_update_ = false;
   bool notified_ = false;
+  bool is_byte_stream_ = false;
+  bool is_throttled_ = false;  // the advertised window is at most kStreamBacklogBytes
 };
 
 extern template class KcpReceiveStream<wire::KcpStreamReader>;

@@ -24,10 +24,14 @@ void KcpSendStream::set_bdp(std::size_t bdp_bytes, bool is_lossy) {
   path_window_ = static_cast<std::uint32_t>(std::min(round_trips * bdp_bytes, max_bytes));
 }
 
+bool KcpSendStream::is_under_pressure() const {
+  if (budget_.send_available() + charged_ < kPeerBytesMax / 2) return true;
+  return key_.is_stream() && budget_.node().send_bytes() > charged_ + kByteStreamPressureBytes;
+}
+
 std::size_t KcpSendStream::window() const {
-  const bool under_pressure = budget_.send_available() + charged_ < kPeerBytesMax / 2;
   const std::size_t base = std::max<std::size_t>(path_window_, kChannelWindowBytes);
-  if (!under_pressure) return base;
+  if (!is_under_pressure()) return base;
   const auto unsent = static_cast<std::size_t>(write_offset_ - unsent_.offset);
   const std::size_t sent = outstanding_ - std::min(outstanding_, unsent);
   return std::min(base, sent + kStreamBacklogBytes);

@@ -105,6 +105,7 @@ class KcpSendStream {
     std::uint32_t transmissions = 0;
   };
 
+  bool is_under_pressure() const;
   std::size_t window() const;  // the limit of outstanding_
   std::size_t guaranteed_bytes() const;
   std::size_t extra_quota() const {
