@@ -2,6 +2,7 @@
 #pragma once
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "node/channels/channels.h"
@@ -61,12 +62,24 @@ auto entries_for_peer(const std::map<StreamId, Entry>& entries, const Id& peer) 
                entries.upper_bound({peer, true, UINT64_MAX})};
 }
 
+// The progress of an open to kAnyAlias. No data precedes the acceptance of a stream, so it is
+// always safe to try another listener.
+struct ListenerSearch {
+  std::set<Id> avoided;  // by the caller; chosen only if there is no other
+  std::optional<Id> choice{};
+  Instant review_at{};
+  std::map<Id, int> timeouts{};
+  std::set<Id> rejected_by{};
+  std::optional<Error> rejection{};  // the latest
+};
+
 struct PendingOpen {
   std::string peer_text;
   std::string channel;
   Instant deadline;
   Instant resolve_deadline;    // fail if the name is still unknown
   std::optional<StreamId> id;  // set once the request is sent
+  std::optional<ListenerSearch> search{};
 };
 
 }  // namespace ginnel::node

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 
+#include "node/messaging/record_table.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/proxy_stream.h"
 #include "proto/wire/signing.h"
@@ -16,6 +17,12 @@ namespace ginnel::node {
 namespace {
 
 using Code = wire::StreamReset::Code;
+
+// An open to kAnyAlias waits this long for a listener that is just starting.
+constexpr Nanoseconds kStreamListenerGrace = 3s;
+constexpr Nanoseconds kStreamListenerPollInterval = 200ms;
+// Then another listener is tried. It grows with each attempt, so that slow paths still succeed.
+constexpr Nanoseconds kStreamAttemptTimeout = 1s;
 
 KcpStreamKey outgoing_key(const StreamId& id, const std::string& channel) {
   return {id.locally_initiated ? KcpStreamKind::kStream : KcpStreamKind::kStreamReverse, channel,
@@ -50,7 +57,7 @@ Error stream_closed_error() { return {Errc::kClosed, "the stream was reset", ""}
 // --- Opening
 
 void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
-                   Nanoseconds timeout) {
+                   Nanoseconds timeout, std::set<Id> avoided) {
   if (!wire::is_valid_channel(channel)) {
     return emit(
         StreamOpened{call, Fail(Error{Errc::kUsage, "channel name must be 1 to 64 bytes", ""})});
@@ -64,11 +71,12 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
         call, Fail(Error{Errc::kWouldBlock, "too many streams" + target + " are being opened",
                          "wait for some to complete"})});
   }
-  pending_opens_.emplace(call, PendingOpen{std::string(peer),
-                                           std::string(channel),
-                                           now + timeout,
-                                           now + std::min(timeout, config_.resolve_timeout),
-                                           {}});
+  const bool is_any = peer == kAnyAlias;
+  const Nanoseconds grace = is_any ? kStreamListenerGrace : config_.resolve_timeout;
+  PendingOpen pending{
+      std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
+  if (is_any) pending.search = ListenerSearch{std::move(avoided)};
+  pending_opens_.emplace(call, std::move(pending));
   retry_pending_opens(now);
 }
 
@@ -79,9 +87,76 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
   emit(StreamOpened{call, std::move(result)});
 }
 
+void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
+  PendingOpen& pending = pending_opens_.at(call);
+  if (!pending.search || !pending.search->choice) return complete_open(call, Fail(reason));
+  if (pending.id) retire(*std::exchange(pending.id, std::nullopt));
+  ListenerSearch& search = *pending.search;
+  search.rejected_by.insert(*std::exchange(search.choice, std::nullopt));
+  search.rejection = reason;
+  search.review_at = Instant();
+}
+
+// Fewest open streams, with round-robin among equals. A node that may be dead comes last.
+std::optional<Id> Streams::best_listener(const PendingOpen& pending) {
+  const ListenerSearch& search = *pending.search;
+  auto candidates = subscriptions_.listeners({KcpStreamKind::kStream, pending.channel});
+  std::erase_if(candidates, [&](const auto& node) {
+    return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
+  });
+  if (candidates.empty()) return std::nullopt;
+  if (last_choices_.size() > directory_.peers().size()) last_choices_.clear();
+  const auto rank = [&](const ChannelDirectory::Listener& node) {
+    const Session* session = find(node.id);
+    const bool is_unresponsive =
+        session && (session->messages.is_peer_stopping || session->messages.is_peer_silent());
+    const auto open = std::ranges::count_if(entries_for_peer(streams_, node.id), [&](auto& entry) {
+      return entry.second.channel == pending.channel && entry.second.is_open();
+    });
+    return std::tuple(search.timeouts.contains(node.id) ? search.timeouts.at(node.id) : 0,
+                      search.avoided.contains(node.id), is_unresponsive, node.is_suspect, open,
+                      last_choices_[node.id]);
+  };
+  return std::ranges::min_element(candidates, {}, rank)->id;
+}
+
+// Chooses a listener, or replaces one that has not responded. Returns an error to give up.
+std::optional<Error> Streams::review_listener(Instant now, PendingOpen& pending) {
+  ListenerSearch& search = *pending.search;
+  (void)subscriptions_.coverage(now, {KcpStreamKind::kStream, pending.channel});
+  if (search.choice) ++search.timeouts[*search.choice];
+  if (const auto best = best_listener(pending); best && best != search.choice) {
+    if (pending.id) {
+      send_reset(*pending.id, pending.channel, Code::kApplication);
+      retire(*std::exchange(pending.id, std::nullopt));
+    }
+    search.choice = best;
+    last_choices_[*best] = ids_.allocate();
+  }
+  if (search.choice) {
+    search.review_at = now + kStreamAttemptTimeout * (1 + search.timeouts[*search.choice]);
+    return std::nullopt;
+  }
+  search.rejected_by.clear();
+  search.review_at = now + kStreamListenerPollInterval;
+  const Error error = no_stream_listener_error(now, pending);
+  if (now < pending.resolve_deadline || error.code == Errc::kHubUnreachable) return std::nullopt;
+  return error;
+}
+
+Error Streams::no_stream_listener_error(Instant now, const PendingOpen& pending) const {
+  if (pending.search->rejection) return *pending.search->rejection;
+  const auto known = subscriptions_.known_listeners(now, {KcpStreamKind::kStream, pending.channel});
+  if (!known) return known.error();
+  return {Errc::kNotServed, "no other reachable node accepts streams on channel " + pending.channel,
+          ""};
+}
+
 // Does not open the KCP stream until the peer's epoch is confirmed.
 std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
-  const auto peer = names_->resolve(pending.peer_text);
+  if (pending.search && !pending.search->choice) return std::nullopt;
+  const auto peer =
+      names_->resolve(pending.search ? pending.search->choice->text() : pending.peer_text);
   if (!peer) {
     if (names_->is_unresolvable(pending.peer_text) || pending.resolve_deadline <= now)
       return peer.error();
@@ -107,10 +182,12 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
 void Streams::retry_pending_opens(Instant now) {
   std::vector<std::pair<std::uint64_t, Error>> failed;
   for (auto& [call, pending] : pending_opens_) {
-    if (pending.id) continue;
-    if (auto error = try_open(now, pending)) failed.emplace_back(call, *std::move(error));
+    std::optional<Error> error;
+    if (pending.search && pending.search->review_at <= now) error = review_listener(now, pending);
+    if (!error && !pending.id) error = try_open(now, pending);
+    if (error) failed.emplace_back(call, *std::move(error));
   }
-  for (auto& [call, error] : failed) complete_open(call, Fail(std::move(error)));
+  for (const auto& [call, error] : failed) fail_attempt(call, error);
 }
 
 void Streams::handle_timeout(Instant now) {
@@ -122,8 +199,13 @@ void Streams::handle_timeout(Instant now) {
   }
   for (const std::uint64_t call : expired) {
     const PendingOpen& pending = pending_opens_.at(call);
+    if (pending.search && !pending.search->choice) {
+      complete_open(call, Fail(no_stream_listener_error(now, pending)));
+      continue;
+    }
     if (pending.id) send_reset(*pending.id, pending.channel, Code::kApplication);
-    const std::string name = pending.peer_text;
+    const Peer* chosen = pending.search ? directory_.find(*pending.search->choice) : nullptr;
+    const std::string name = chosen ? chosen->record.name : pending.peer_text;
     complete_open(call, Fail(Error{Errc::kTimeout, name + " did not respond in time",
                                    "for details, run: ginnel why " + name}));
   }
@@ -204,8 +286,11 @@ std::optional<Instant> Streams::next_timeout() const {
   std::optional<Instant> out;
   for (const auto& [call, pending] : pending_opens_) {
     out = earlier(out, pending.deadline);
-    if (!pending.id && !names_->resolve(pending.peer_text))
+    if (pending.search) {
+      out = earlier(out, pending.search->review_at);
+    } else if (!pending.id && !names_->resolve(pending.peer_text)) {
       out = earlier(out, pending.resolve_deadline);
+    }
   }
   return out;
 }
@@ -415,7 +500,7 @@ void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
   const auto pending = find_pending_open(id);
   if (pending == pending_opens_.end()) salvage(*session.messages.channels, id, stream);
   session.messages.channels->discard_stream(incoming_key(id, stream.channel));
-  if (pending != pending_opens_.end()) return complete_open(pending->first, Fail(reason));
+  if (pending != pending_opens_.end()) return fail_attempt(pending->first, reason);
   fail_stream(id, stream, reason);
 }
 
@@ -479,11 +564,13 @@ void Streams::fail_all(const Session& session, const Error& reason) {
     if (pending == pending_opens_.end() && session.messages.channels)
       salvage(*session.messages.channels, id, stream);
     send_reset(id, stream.channel, Code::kPeerTimeout);
-    if (pending != pending_opens_.end()) {
+    if (pending == pending_opens_.end()) {
+      fail_stream(id, stream, reason);
+    } else if (pending->second.search) {
+      fail_attempt(pending->first, reason);
+    } else {
       pending->second.id.reset();
       retire(id);
-    } else {
-      fail_stream(id, stream, reason);
     }
   }
 }

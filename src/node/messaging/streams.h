@@ -25,9 +25,9 @@ class Streams : Component {
 
   // Emits one StreamOpened, tagged with `call`, within `timeout`. Succeeds once a remote
   // application accepts the stream. Errors: kNotServed, kRefused, kTimeout, kUnknownPeer,
-  // kWouldBlock, kUsage, kDenied (ACL).
+  // kWouldBlock, kUsage, kDenied (ACL), kHubUnreachable. For `avoided`, see ListenerSearch.
   void open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
-            Nanoseconds timeout);
+            Nanoseconds timeout, std::set<Id> avoided = {});
   void cancel(std::uint64_t call);
   // StreamIncoming is emitted only for subscribed channels.
   void subscribe(std::string_view channel);
@@ -77,6 +77,10 @@ class Streams : Component {
   using PendingOpens = std::map<std::uint64_t, PendingOpen>;
   void complete_open(std::uint64_t call, Result<StreamId, Error> result);
   std::optional<Error> try_open(Instant now, PendingOpen& pending);
+  std::optional<Error> review_listener(Instant now, PendingOpen& pending);
+  std::optional<Id> best_listener(const PendingOpen& pending);
+  Error no_stream_listener_error(Instant now, const PendingOpen& pending) const;
+  void fail_attempt(std::uint64_t call, const Error& reason);
   PendingOpens::iterator find_pending_open(const StreamId& id);
   void handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream);
   Result<ConstBytes, Error> peek(const StreamId& id, Stream& stream);
@@ -97,8 +101,9 @@ class Streams : Component {
   Service<ChannelAcl> acl_;
   MessageIds& ids_;
   Subscriptions& subscriptions_;
-  std::map<StreamId, Stream> streams_;  // kStreamsMax per peer, plus unreleased ones
-  PendingOpens pending_opens_;          // by call
+  std::map<StreamId, Stream> streams_;        // kStreamsMax per peer, plus unreleased ones
+  PendingOpens pending_opens_;                // by call
+  std::map<Id, std::uint64_t> last_choices_;  // of kAnyAlias, for round-robin
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

@@ -1,6 +1,15 @@
 #include "node/messaging/subscriptions.h"
 
+#include "proto/wire/proxy_stream.h"
+
 namespace ginnel::node {
+namespace {
+
+bool is_advertised(const KcpStreamKey& key) {
+  return !is_reserved_channel(key.channel) && key.channel != wire::kProxyChannelPrefix;
+}
+
+}  // namespace
 
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
@@ -15,12 +24,12 @@ Error clock_conflict_error(const Id& listener) {
 
 void Subscriptions::add(const KcpStreamKey& pattern) {
   ++counts_[pattern];
-  has_changed_ |= !pattern.is_stream();
+  has_changed_ |= is_advertised(pattern);
 }
 
 void Subscriptions::remove(const KcpStreamKey& pattern) {
   if (counts_[pattern]-- <= 1) counts_.erase(pattern);
-  has_changed_ |= !pattern.is_stream();
+  has_changed_ |= is_advertised(pattern);
 }
 
 Result<std::vector<Id>, Error> Subscriptions::known_listeners(
@@ -52,7 +61,7 @@ void Subscriptions::advertise(Instant now) {
   if (!has_changed_) return;
   std::vector<KcpStreamKey> keys;
   for (const auto& [key, count] : counts_.entries()) {
-    if (!key.is_stream() && !is_reserved_channel(key.channel)) keys.push_back(key);
+    if (is_advertised(key)) keys.push_back(key);
   }
   has_changed_ = false;
   channels_->advertise(now, keys);
