@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <map>
 
 namespace ginnel {
 namespace {
@@ -164,6 +165,90 @@ TEST_F(SimulatedStreams, FailureDestroysAHandlerThatHoldsItsStream) {
   EXPECT_EQ(capture.use_count(), 2);
   writer_->reset();
   EXPECT_TRUE(net_.run_until([&] { return capture.use_count() == 1; }));
+}
+
+// Downloads pause either all at once, or each after it has reached its full rate.
+TEST_F(SimulatedStreams, PausedDownloadsBufferLittleAtBothEnds) {
+  constexpr std::size_t kDownloads = 40, kBytesPerDownloadMax = 450'000;
+  const std::vector<std::byte> data(64 << 10);
+  std::vector<std::byte> buffer(1 << 20);
+  for (const std::size_t bytes_before_pause : {0, 1'000'000}) {
+    std::vector<std::pair<Stream, Stream>> downloads;
+    std::size_t written = 0, read = 0;
+    const auto fill = [&] {
+      for (auto& [writer, reader] : downloads) {
+        while (const auto size = writer.write(data)) written += *size;
+      }
+      return false;
+    };
+    while (downloads.size() < kDownloads) {
+      open();
+      downloads.emplace_back(*writer_, *reader_);
+      const std::size_t target = read + bytes_before_pause;
+      ASSERT_TRUE(net_.run_until([&] {
+        if (read >= target) return true;
+        read += reader_->read(buffer).value_or(0);
+        return fill();
+      }));
+    }
+    net_.run_until(fill, 10s);
+    std::size_t at_sender = 0;
+    for (auto& [writer, reader] : downloads) {
+      at_sender += writer.unacknowledged();
+      reader.reset();
+    }
+    EXPECT_LT(at_sender, kDownloads * kBytesPerDownloadMax);
+    EXPECT_LT(written - read - at_sender, kDownloads * kBytesPerDownloadMax);
+    net_.run_for(1s);
+  }
+}
+
+class SimulatedAnyStream : public ::testing::Test {
+ protected:
+  void listen(const std::string& name) {
+    listeners_[name] = net_[name].on_stream("web", [this, name](Stream stream) {
+      accepted_by_ = name;
+      streams_.push_back(std::move(stream));
+    });
+  }
+  // Returns the name of the listener, or that of the error.
+  std::string finish(Future<Result<Stream, Error>> opening) {
+    auto stream = opening.get();
+    if (!stream) return std::string(code_name(stream.error().code));
+    streams_.push_back(*std::move(stream));
+    return accepted_by_;
+  }
+  std::string open() { return finish(net_["a"].open_stream(kAnyResponder, "web", 10s)); }
+
+  sim::Network net_;
+  std::map<std::string, Subscription> listeners_;
+  std::vector<Stream> streams_;
+  std::string accepted_by_;
+};
+
+TEST_F(SimulatedAnyStream, BalancesAmongTheOtherNodes) {
+  for (const char* name : {"a", "b", "c"}) listen(name);
+  net_.run_for(3s);
+  std::map<std::string, int> counts;
+  for (int i = 0; i < 10; ++i) ++counts[open()];
+  EXPECT_EQ(counts, (std::map<std::string, int>{{"b", 5}, {"c", 5}}));
+}
+
+TEST_F(SimulatedAnyStream, MovesOnFromListenersThatRefuseOrAreSilent) {
+  for (const char* name : {"a", "b", "c", "d"}) listen(name);
+  net_.run_for(3s);
+  for (const char* other : {"a", "hub"}) net_.link("b", other, {.loss = 1});
+  listeners_.erase("c");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(open(), "d");
+}
+
+TEST_F(SimulatedAnyStream, WaitsBrieflyForAListener) {
+  ASSERT_TRUE(net_["b"].wait_online(10s));
+  EXPECT_EQ(open(), "E_NOT_SERVED");
+  auto opening = net_["a"].open_stream(kAnyResponder, "web", 10s);
+  net_.run_for(1s);
+  listen("b");
+  EXPECT_EQ(finish(std::move(opening)), "b");
 }
 
 class SimulatedConnection : public ::testing::Test {

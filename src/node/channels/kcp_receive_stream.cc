@@ -7,10 +7,16 @@ namespace {
 
 // A duplicate this far behind is not a deliberate copy of a small message.
 constexpr int kStaleDuplicateSegments = 16;
+// Under pressure, a byte stream earns one byte of window for this many that it has carried.
+constexpr std::uint64_t kBytesPerWindowByte = 8;
 // Smaller messages wait in their segments, where they need less memory than in separate buffers.
 constexpr std::size_t kDecodeAheadBytesMin = 1024;
 
 std::size_t segment_cost(std::size_t bytes) { return bytes + kQueueEntryOverheadBytes; }
+
+bool is_under_pressure(const PeerBudget& budget, std::size_t own_bytes) {
+  return budget.node().window_bytes() > own_bytes + kByteStreamPressureBytes;
+}
 
 }  // namespace
 
@@ -187,8 +193,7 @@ void KcpReceiveStream<Decoder>::update_throttle() {
   if (!is_ready()) {
     is_throttled_ = false;
   } else if (backlog_bytes() >= kStreamBacklogBytes) {
-    const std::size_t own_bytes = stored_cost_ + ready_bytes_;
-    is_throttled_ |= budget_.node().window_bytes() > own_bytes + kByteStreamPressureBytes;
+    is_throttled_ |= is_under_pressure(budget_, stored_cost_ + ready_bytes_);
   }
 }
 
@@ -196,8 +201,13 @@ void KcpReceiveStream<Decoder>::update_throttle() {
 template <class Decoder>
 std::uint16_t KcpReceiveStream<Decoder>::window() const {
   static_assert(kLossyWindowMax / kBaseKcpPacketBytes < kWindowSegmentsMax);
-  const std::size_t limit =
-      std::min(buffer_limit(), is_throttled_ ? kStreamBacklogBytes : SIZE_MAX);
+  std::size_t limit = buffer_limit();
+  if (is_throttled_) {
+    limit = std::min(limit, kStreamBacklogBytes);
+  } else if (is_byte_stream_ && is_under_pressure(budget_, stored_cost_ + ready_bytes_)) {
+    const std::uint64_t earned = next_ * segment_bytes_max_ / kBytesPerWindowByte;
+    limit = static_cast<std::size_t>(std::min<std::uint64_t>(limit, kStreamBacklogBytes + earned));
+  }
   const std::size_t free_bytes = limit - std::min(limit, backlog_bytes());
   return static_cast<std::uint16_t>(free_bytes / segment_cost(segment_bytes_max_));
 }
