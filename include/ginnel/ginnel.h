@@ -19,6 +19,7 @@
 /// - message.h: messages and requests
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
+/// - socket.h: ordinary sockets, for existing servers and clients
 /// - lock.h: distributed locks and the Master
 /// - kv.h: linearizable, durable key-value store
 /// - metadata.h: eventually consistent data on every node
@@ -39,6 +40,7 @@
 #include <ginnel/outbox.h>
 #include <ginnel/query.h>
 #include <ginnel/result.h>
+#include <ginnel/socket.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
 #include <ginnel/types.h>

@@ -574,6 +574,58 @@ GINNEL_EXPORT void ginnel_stream_on_writable(ginnel_stream* stream, ginnel_ready
 GINNEL_EXPORT void ginnel_stream_free(ginnel_stream* stream);
 
 /** @} */
+/** @name Sockets
+ * Ordinary sockets to and from peers. socket.h describes their behavior. The caller closes each
+ * descriptor that it receives, which is blocking and close-on-exec. On Windows, these functions
+ * fail with GINNEL_E_USAGE.
+ * @{ */
+
+/** The size of a buffer for the path of a Unix socket. */
+#define GINNEL_SOCKET_PATH_SIZE 108
+
+/** Accepts the peers' connections to `port` on a listening Unix socket, until the result is
+ * unsubscribed. `path` receives the socket's file and may be NULL. If `fd` is NULL, the server must
+ * create its own socket at `path`. */
+GINNEL_EXPORT ginnel_subscription* ginnel_listen(ginnel_node* node, uint16_t port, int* fd,
+                                                 char path[GINNEL_SOCKET_PATH_SIZE],
+                                                 ginnel_error* error);
+
+/** The verified identity of a peer. */
+typedef struct ginnel_identity {
+  size_t size;             /**< Size of this struct. */
+  const char* id;          /**< The peer's Id. */
+  const char* name;        /**< Empty unless the access rules accept it as the peer's. */
+  const char* const* tags; /**< ACL tags, as alternating keys and values that end with NULL. */
+  const char* owner;       /**< Empty if the node has none. */
+} ginnel_identity;
+/** Receives the result of ginnel_whois. */
+typedef void (*ginnel_identity_fn)(void* user, const ginnel_identity* identity);
+/** Synchronously reports the peer behind a socket that was accepted from ginnel_listen. Fails with
+ * GINNEL_E_UNKNOWN_PEER if the connection is not from a peer, or has ended. */
+GINNEL_EXPORT int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
+                               ginnel_error* error);
+/** Like ginnel_whois, given the socket's remote address: a path, optionally after "unix:". The
+ * server must listen on no other Unix socket, whose clients could choose that address. */
+GINNEL_EXPORT int ginnel_whois_address(ginnel_node* node, const char* address,
+                                       ginnel_identity_fn callback, void* user,
+                                       ginnel_error* error);
+
+/** Connects to a port on which `peer`, which may be "@any", listens. Returns the socket, or -1. */
+GINNEL_EXPORT int ginnel_dial(ginnel_node* node, const char* peer, uint16_t port,
+                              int64_t timeout_ms, ginnel_error* error);
+/** Receives either a socket or, with -1, an error. */
+typedef void (*ginnel_dialed_fn)(void* user, int fd, const ginnel_error* error);
+/** Non-blocking version of ginnel_dial. `done` is called once. */
+GINNEL_EXPORT int ginnel_dial_async(ginnel_node* node, const char* peer, uint16_t port,
+                                    int64_t timeout_ms, ginnel_dialed_fn done, void* user,
+                                    ginnel_error* error);
+/** Dials `peer` for each connection to the Unix socket `path`, until the result is unsubscribed. */
+GINNEL_EXPORT ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer,
+                                                  uint16_t port, int64_t timeout_ms,
+                                                  char path[GINNEL_SOCKET_PATH_SIZE],
+                                                  ginnel_error* error);
+
+/** @} */
 /** @name Metadata
  * An eventually consistent store in which the last writer wins. See metadata.h for the errors.
  * @{ */
@@ -767,6 +819,7 @@ typedef struct ginnel_result {
   const ginnel_failed* failed; /**< The failures of an acknowledged send. */
   size_t failed_count;         /**< Number of entries in `failed`. */
   ginnel_stream* stream;       /**< The opened stream, which the caller must free. */
+  int fd;                      /**< The dialed socket, which the caller must close. */
 } ginnel_result;
 /** Like ginnel_send_request, but returns a future. */
 GINNEL_EXPORT ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer,
@@ -782,6 +835,9 @@ GINNEL_EXPORT ginnel_future* ginnel_send_acked_future(ginnel_node* node, const c
 GINNEL_EXPORT ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer,
                                                        const char* channel, int64_t timeout_ms,
                                                        ginnel_error* error);
+/** Like ginnel_dial, but returns a future. */
+GINNEL_EXPORT ginnel_future* ginnel_dial_future(ginnel_node* node, const char* peer, uint16_t port,
+                                                int64_t timeout_ms, ginnel_error* error);
 /** Returns the result, or NULL if it is still pending after `timeout_ms`. Inside a callback of an
  * external loop, it ignores the timeout. Call it before ginnel_close. */
 GINNEL_EXPORT const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms);

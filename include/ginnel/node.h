@@ -44,6 +44,7 @@
 #include <ginnel/metadata.h>
 #include <ginnel/outbox.h>
 #include <ginnel/query.h>
+#include <ginnel/socket.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
 #include <ginnel/types.h>
@@ -369,17 +370,51 @@ class GINNEL_EXPORT Node {
                                            const QueryOptions& options = {});
 
   /// Opens a stream, which the remote application must accept within `timeout`. At most 256 streams
-  /// can be open between two nodes.
+  /// can be open between two nodes. kAnyResponder selects the other node with a stream handler that
+  /// has the fewest streams from this one, and moves on if it refuses or is silent.
   ///
   /// Errors: kTimeout, kNotServed (no stream handler on this channel), kRefused (the peer is at its
   /// limit), kUnknownPeer, kWouldBlock (256 streams open or 1024 opening), kUsage (invalid channel,
-  /// or `peer` is this node), kLimit (1024 streams are still held at either end), kClosed.
+  /// or `peer` is this node), kLimit (1024 streams are still held at either end), kDenied,
+  /// kHubUnreachable (the listeners are unknown), kClosed.
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
   /// Callback version. `done` runs on the handler thread.
   void open_stream(std::string_view peer, std::string_view channel,
                    std::chrono::nanoseconds timeout,
                    std::function<void(Result<Stream, Error>)> done);
+
+  /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h). The
+  /// port is not one of this host. If it has several listeners on this node, the earliest serves
+  /// it.
+  ///
+  /// Errors: kUsage (port 0, or on Windows), kFile (no private directory or descriptor), kLimit,
+  /// kClosed.
+  Result<ListeningSocket, Error> listen(std::uint16_t port);
+  /// Returns the identity of the peer behind a socket that was accepted from listen(). Changes of
+  /// its name, tags or owner take effect with the next data that it sends.
+  ///
+  /// Errors: kUnknownPeer (the connection is not from a peer, or has ended), kClosed.
+  Result<PeerIdentity, Error> whois(int accepted_socket);
+  /// Like whois(int), given the socket's remote address: a path, optionally after "unix:". The
+  /// server must listen on no other Unix socket, whose clients could choose that address.
+  Result<PeerIdentity, Error> whois(std::string_view remote_address);
+  /// Connects to a port on which `peer` listens, and returns a TCP socket whose other end is this
+  /// node. With kAnyResponder, listeners are tried until a server accepts the connection.
+  ///
+  /// Errors: those of open_stream(), kRefused (the text says why), kFile (no descriptor or loopback
+  /// interface), kUsage (on Windows).
+  Future<Result<Socket, Error>> dial(std::string_view peer, std::uint16_t port,
+                                     std::chrono::nanoseconds timeout);
+  /// Callback version. `done` runs on the handler thread.
+  void dial(std::string_view peer, std::uint16_t port, std::chrono::nanoseconds timeout,
+            std::function<void(Result<Socket, Error>)> done);
+  /// For clients that make their own connections: each one to the returned path is dialed to
+  /// `peer`. If that fails within `timeout`, it is closed and the reason is logged.
+  ///
+  /// Errors: those of listen().
+  Result<SocketPath, Error> forward(std::string_view peer, std::uint16_t port,
+                                    std::chrono::nanoseconds timeout = std::chrono::seconds(10));
 
   /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once. May wait
   /// up to 3 s for the hubs to look up an unknown peer.

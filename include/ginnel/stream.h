@@ -30,7 +30,8 @@ namespace ginnel {
 
 namespace api {
 struct StreamHandle;
-}
+class StreamConnection;
+}  // namespace api
 
 /// A shared handle to a byte stream. See stream.h.
 class GINNEL_EXPORT Stream {
@@ -86,6 +87,8 @@ class GINNEL_EXPORT Stream {
   std::size_t unacknowledged() const;
 
  private:
+  friend api::StreamConnection;
+
   std::shared_ptr<api::StreamHandle> impl_;
 };
 

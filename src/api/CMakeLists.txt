@@ -42,3 +42,4 @@ ginnel_module(memberlist COLD
 
 add_subdirectory(c)
 add_subdirectory(outbox)
+add_subdirectory(sockets)

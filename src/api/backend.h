@@ -20,10 +20,12 @@ namespace ginnel::api {
 
 class Backend {
  public:
-  // An object with its own thread that uses the client, such as an outbox.
+  // An object that uses the client, such as an outbox.
   class Dependent {
    public:
     virtual ~Dependent() = default;
+    // Passes what it still holds to the client, which is about to close.
+    virtual void drain(Nanoseconds) {}
     virtual void close() = 0;
   };
 
@@ -37,6 +39,9 @@ class Backend {
     if (closed_.exchange(true)) return std::nullopt;
     executor_->stop();
     const Instant deadline = executor_->now() + std::clamp(linger.value_or(linger_), 0ns, kWaitMax);
+    std::shared_ptr<Dependent> sockets;
+    executor_->call([&] { sockets = sockets_; });
+    if (sockets) sockets->drain((deadline - executor_->now()) / 2);
     const auto failures = client_.close(deadline);
     close_dependents();  // handlers could use them until now
     disconnect(deadline - executor_->now());
@@ -60,6 +65,8 @@ class Backend {
       if (const auto dependent = weak.lock()) dependent->close();
     }
   }
+  // The state behind Node::listen() and dial(), which the first use creates. I/O thread only.
+  std::shared_ptr<Dependent>& sockets() { return sockets_; }
   // The state directory, or an empty string unless the node is embedded and permanent.
   const std::string& directory() const { return directory_; }
   void set_directory(std::string path) { directory_ = std::move(path); }
@@ -106,6 +113,7 @@ class Backend {
   std::atomic<bool> closed_{false};
   std::mutex dependents_mutex_;
   std::vector<std::weak_ptr<Dependent>> dependents_;
+  std::shared_ptr<Dependent> sockets_;
   std::string directory_;
 };
 

@@ -12,6 +12,10 @@
 #include "api/handler_queue.h"
 #include "base/instant.h"
 
+namespace ginnel::io {
+class EventLoop;
+}
+
 namespace ginnel::api {
 
 // Handlers yield to other channels, and to an external loop's I/O, after this time.
@@ -55,6 +59,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual bool call(const Task& task) = 0;
   // Runs posted tasks now if they would otherwise wait for this thread to poll. Runs no handlers.
   virtual void run_posted() {}
+  // Null in the simulator.
+  virtual io::EventLoop* event_loop() { return nullptr; }
 
   // --- Handler thread
 

@@ -6,7 +6,7 @@ ginnel_module(apps COLD
     file_transfer/file_acceptor.cc file_transfer/file_hash.cc file_transfer/file_writer.cc
     file_transfer/inbox.cc file_transfer/incoming_stream.cc file_transfer/node_stream.cc
     file_transfer/outgoing_files.cc file_transfer/send_job.cc file_transfer/source.cc
-    port_forward/bridge.cc port_forward/forwarder.cc port_forward/service.cc
-  DEPS ginnel_transfer_protocol ginnel_io ginnel_backends
+    port_forward/options.cc
+  DEPS ginnel_transfer_protocol ginnel_io ginnel_backends ginnel_sockets
   TESTS file_transfer/disk_space_test.cc file_transfer/file_writer_test.cc
-    file_transfer/files_test.cc port_forward/task_queue_test.cc)
+    file_transfer/files_test.cc)

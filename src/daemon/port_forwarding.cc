@@ -19,7 +19,6 @@ int PortForwarding::LogBuffer::sync() {
 
 PortForwarding::PortForwarding(std::unique_ptr<io::EventLoop> loop, std::filesystem::path socket)
     : socket_(std::move(socket)), loop_(std::move(loop)) {
-  loop_->after_iteration([this] { tasks_.run(); });
   thread_ = io::thread_without_signals([this] { loop_->run(); });
 }
 
@@ -29,7 +28,7 @@ PortForwarding::~PortForwarding() {
 }
 
 void PortForwarding::configure(Settings settings) {
-  tasks_.post([this, latest = std::move(settings)] {
+  loop_->post_unbounded([this, latest = std::move(settings)] {
     for (auto& [forward, forwarder] : forwarders_) forwarder.stop_listening();
     settings_ = latest;
     apply();
@@ -46,6 +45,7 @@ void PortForwarding::apply() {
                     code_name(client.error().code));
       return loop_->set(retry_, io::now() + kAttachRetryDelay);
     }
+    client_ = &(*client)->client();
     node_ = Node(*std::move(client));
   }
   std::erase_if(subscriptions_, [&](const auto& entry) {
@@ -55,20 +55,15 @@ void PortForwarding::apply() {
     if (!subscriptions_.contains(port)) serve(port);
   }
   for (const auto& [forward, listener] : settings_.forwards) {
-    const apps::Forwarder::Options options{forward.peer, forward.port};
-    forwarders_.try_emplace(forward, *node_, *loop_, tasks_, log_, options)
-        .first->second.listen(*listener);
+    const auto options = apps::forward_options(*node_, log_, {forward.peer, forward.port});
+    forwarders_.try_emplace(forward, *loop_, *client_, options).first->second.listen(listener);
   }
 }
 
 void PortForwarding::serve(const ServedPort& port) {
-  const apps::Service::Options options{port.second, {}};
-  apps::Service& service =
-      services_.try_emplace(port, *node_, *loop_, tasks_, log_, options).first->second;
-  const auto on_stream = [this, &service](const Stream& stream) {
-    tasks_.post([&service, stream] { service.accept(stream); });
-  };
-  subscriptions_.emplace(port, node_->on_stream(apps::forward_channel(port.first), on_stream));
+  const auto options = apps::serve_options(*node_, log_, port.second, {});
+  api::PortService& service = services_.try_emplace(port, *loop_, options).first->second;
+  subscriptions_.emplace(port, apps::serve_port(*node_, port.first, *loop_, service));
 }
 
 }  // namespace ginnel::daemon

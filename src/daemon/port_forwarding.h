@@ -8,8 +8,7 @@
 #include <sstream>
 #include <thread>
 
-#include "apps/port_forward/forwarder.h"
-#include "apps/port_forward/service.h"
+#include "apps/port_forward/options.h"
 #include "runtime/config/config.h"
 
 namespace ginnel::daemon {
@@ -40,14 +39,14 @@ class PortForwarding {
   const std::filesystem::path socket_;
   std::unique_ptr<io::EventLoop> loop_;
   io::Alarm retry_ = loop_->add_alarm([this] { apply(); });
-  apps::TaskQueue tasks_{*loop_};
   LogBuffer log_buffer_;
   std::ostream log_{&log_buffer_};
   std::optional<Node> node_;
+  api::Client* client_ = nullptr;  // that of node_
   Settings settings_;
   // These two also retain entries that a reload has removed, because they own open connections.
-  std::map<ServedPort, apps::Service> services_;
-  std::map<config::PortForward, apps::Forwarder> forwarders_;
+  std::map<ServedPort, api::PortService> services_;
+  std::map<config::PortForward, api::PortForwarder> forwarders_;
   std::map<ServedPort, Subscription> subscriptions_;
   std::thread thread_;
 };

@@ -182,7 +182,7 @@ void ProxyStreams::transmit(const node::StreamId& id, Entry& entry, State& state
     queue.pop(*written);
   }
   if (queue.is_empty() && queue.has_ended()) entry.is_finished = streams_.finish(id).has_value();
-  state.is_in_flight = streams_.unacknowledged(id) > 0;
+  state.in_flight = streams_.unacknowledged(id);
   const node::StreamProgress& progress = streams_.progress(id);
   if (progress.error || (progress.peer_read && !entry.is_finished)) state.error = ECONNRESET;
 }

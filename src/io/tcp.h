@@ -47,6 +47,13 @@ class TcpStream {
   std::string swap_congestion_control(const std::string& name);
   // The connection fails if data stays unacknowledged this long.
   void set_user_timeout(Nanoseconds timeout);
+  // Probes an idle connection, which fails after `timeout` of silence. Returns false unless this is
+  // a TCP socket. Linux only.
+  bool enable_keepalive(Nanoseconds timeout);
+  // For how long the other end has ignored repeated probes or retransmissions. Linux only.
+  Nanoseconds unanswered_for() const;
+  // Fixes the size of the receive buffer. Linux only.
+  void limit_received(std::size_t bytes);
   // Meaningful once a dialed stream has become writable.
   bool is_connected() const { return take_error() == 0; }
   // Makes close send RST and discard unsent data.
@@ -66,6 +73,7 @@ class TcpStream {
   int fd() const { return fd_.get(); }
   Endpoint local() const;
   const Endpoint& peer() const { return peer_; }
+  Fd release() { return std::move(fd_); }
 
  private:
   Fd fd_;
@@ -77,6 +85,8 @@ class TcpListener {
   // "[::]" is dual-stack and "0.0.0.0" is IPv4 only. Port 0 selects an ephemeral port.
   // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
   static Result<std::unique_ptr<TcpListener>, Error> open(const Endpoint& bind);
+  // Adopts a non-blocking socket, which may also be a Unix socket.
+  TcpListener(Fd fd, const Endpoint& local) : fd_(std::move(fd)), local_(local) {}
 
   enum class AcceptError : std::uint8_t {
     kWouldBlock,
@@ -92,7 +102,6 @@ class TcpListener {
   const Endpoint& local() const { return local_; }
 
  private:
-  TcpListener(Fd fd, const Endpoint& local) : fd_(std::move(fd)), local_(local) {}
   Fd fd_;
   Endpoint local_;
 };

@@ -2,6 +2,7 @@ if(NOT WIN32)
   set(linux_sources local_api/client.cc)
   set(linux_tests engine/search_sockets_linux_test.cc)
   add_subdirectory(api_server)
+  add_subdirectory(bridge)
 endif()
 
 # Runtime support shared by embedded nodes and the daemon.

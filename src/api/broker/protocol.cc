@@ -44,6 +44,8 @@ auto fields(Is<StreamWrite> auto& v) { return std::tie(v.stream, v.data); }
 auto fields(Is<StreamConsumed> auto& v) { return std::tie(v.stream, v.bytes_read); }
 auto fields(Is<StreamClose> auto& v) { return std::tie(v.stream, v.bytes_read, v.is_reset); }
 auto fields(Is<StreamAccepted> auto& v) { return std::tie(v.stream, v.listener, v.peer); }
+auto fields(Is<StreamIdentity> auto& v) { return std::tie(v.stream, v.peer); }
+auto fields(Is<PeerIdentity> auto& v) { return std::tie(v.id, v.name, v.tags, v.owner); }
 auto fields(Is<StreamData> auto& v) { return std::tie(v.stream, v.data, v.error); }
 auto fields(Is<StreamStatus> auto& v) {
   return std::tie(v.stream, v.credit, v.acknowledged, v.peer_read, v.error);

@@ -91,8 +91,8 @@ struct Call {
     kTryLock,
     kProvisionalLock,  // also accepts an unfenced grant from a provisional Master
     kProvisionalTryLock,
-    kOpenStream,
-    kKvRead,  // `data` is a kv::Operation, and the result is a kv::Response
+    kOpenStream,  // `data` is the concatenated Id strings of the listeners that @any avoids
+    kKvRead,      // `data` is a kv::Operation, and the result is a kv::Response
     kKvWrite,
     kDelayedKvRead,  // waits kKvRetryDelay first
     kQuery,          // `channel` is its name; see QueryData

@@ -11,8 +11,14 @@ void StreamBroker::open(Instant now, ClientId client, const Call& call) {
     const Error error{Errc::kUsage, "channel " + call.channel + " is reserved", ""};
     return notify_(client, Completed{call.call, error});
   }
+  std::set<Id> avoided;
+  for (Reader r(*call.data); avoided.size() < kAvoidedListenersMax;) {
+    const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));
+    if (!id) break;
+    avoided.insert(*id);
+  }
   opening_.emplace(++next_id_, Key{client, call.call});
-  core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout);
+  core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout, std::move(avoided));
 }
 
 void StreamBroker::handle_opened(const node::StreamOpened& opened) {
@@ -45,8 +51,27 @@ void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
       held_.has_capacity(id.peer) && held_.usage(id.peer) < node::kIncomingMax;
   if (!has_capacity || entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
   if (!core_.streams().accept(id)) return;
-  notify_(key.client, StreamAccepted{key.number, listener.number, id.peer});
-  deliver(add(key, id));
+  Entry& entry = add(key, id);
+  entry.peer = identity_of(id.peer);
+  notify_(key.client, StreamAccepted{key.number, listener.number, entry.peer});
+  deliver(entry);
+}
+
+// An application sees exactly what the access rules see.
+PeerIdentity StreamBroker::identity_of(const Id& peer) const {
+  const acl::Principal principal = core_.access().principal_of(peer);
+  return {peer,
+          principal.holds_name ? principal.name : "",
+          {principal.tags.begin(), principal.tags.end()},
+          principal.owner};
+}
+
+void StreamBroker::update_identity(Entry& entry) {
+  if (entry.id.locally_initiated) return;
+  PeerIdentity current = identity_of(entry.id.peer);
+  if (current == entry.peer) return;
+  entry.peer = std::move(current);
+  notify_(entry.key.client, StreamIdentity{entry.key.number, entry.peer});
 }
 
 StreamBroker::Entry& StreamBroker::add(const Key& key, const node::StreamId& id) {
@@ -169,6 +194,7 @@ void StreamBroker::deliver(Entry& entry) {
     return entry.delivered - entry.consumed < stream_window(buffered) ||
            (buffered < kStreamBufferBytesMax && core_.streams().is_terminated(entry.id));
   };
+  update_identity(entry);
   while (!entry.is_end_delivered && has_window()) {
     auto chunk = core_.streams().take(entry.id);
     if (!chunk && chunk.error().code == Errc::kWouldBlock) return;

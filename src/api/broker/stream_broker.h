@@ -40,6 +40,7 @@ class StreamBroker {
   struct Entry {
     Key key;
     node::StreamId id;
+    PeerIdentity peer = {};  // as the client knows it; only for incoming streams
     std::list<StreamWrite> backlog = {};
     std::size_t backlog_offset = 0;  // into its first write
     std::size_t backlog_cost = 0;
@@ -62,6 +63,8 @@ class StreamBroker {
   Entry& add(const Key& key, const node::StreamId& id);
   Entry* find(const node::StreamId& id);
   bool consume(Entry& entry, std::uint64_t bytes_read);
+  PeerIdentity identity_of(const Id& peer) const;
+  void update_identity(Entry& entry);
   void deliver(Entry& entry);
   void write_backlog(Entry& entry);
   void transmit(Entry& entry);

@@ -4,7 +4,7 @@
 // opened it, and the Broker numbers incoming ones. All counters are totals since the stream opened.
 #pragma once
 #include <ginnel/error.h>
-#include <ginnel/id.h>
+#include <ginnel/socket.h>
 
 #include <memory>
 #include <optional>
@@ -25,6 +25,9 @@ inline constexpr std::size_t stream_window(std::size_t buffered_bytes) {
   if (buffered_bytes < kStreamBufferBytesMax) return kStreamWindowBytes / 16;
   return kReducedStreamWindowBytes;
 }
+
+// See Call::Kind::kOpenStream. Further ones are ignored.
+inline constexpr std::size_t kAvoidedListenersMax = 64;
 
 // --- Commands
 
@@ -59,7 +62,12 @@ using StreamCommand = std::variant<StreamListen, StreamWrite, StreamConsumed, St
 struct StreamAccepted {
   std::uint64_t stream = 0;
   std::uint64_t listener = 0;
-  Id peer;
+  PeerIdentity peer;
+};
+// The identity has changed since an incoming stream was accepted. Precedes further data.
+struct StreamIdentity {
+  std::uint64_t stream = 0;
+  PeerIdentity peer;
 };
 struct StreamData {
   std::uint64_t stream = 0;
@@ -77,6 +85,7 @@ struct StreamStatus {
 struct StreamRemoved {
   std::uint64_t stream = 0;
 };
-using StreamNotification = std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved>;
+using StreamNotification =
+    std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved, StreamIdentity>;
 
 }  // namespace ginnel::broker

@@ -48,6 +48,10 @@ class PendingResult : public Pinnable<ginnel_future> {
     if (!node) return store(Error{Errc::kClosed, "the node was closed", ""});
     result_.stream = make_stream(*std::move(stream), node);
   }
+  void store(Result<Socket, Error> socket) {
+    result_.fd = socket ? socket->release() : -1;
+    if (!socket) store(socket.error());
+  }
   void store(std::vector<Failed> failures) {
     const auto entries = failures_.emplace(std::move(failures)).get();
     result_.failed = entries.data();
@@ -57,7 +61,7 @@ class PendingResult : public Pinnable<ginnel_future> {
 
   std::shared_ptr<NodeLink> link_;
   std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
-               Future<std::vector<Failed>>>
+               Future<Result<Socket, Error>>, Future<std::vector<Failed>>>
       future_;
   ginnel_result result_{};  // points into the members below
   std::optional<ginnel_error> error_;
@@ -114,6 +118,12 @@ ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer, co
   return start_future(node, peer && channel, error, [&] {
     return node->node.open_stream(peer, channel, to_timeout(timeout_ms));
   });
+}
+
+ginnel_future* ginnel_dial_future(ginnel_node* node, const char* peer, uint16_t port,
+                                  int64_t timeout_ms, ginnel_error* error) {
+  return start_future(node, peer, error,
+                      [&] { return node->node.dial(peer, port, to_timeout(timeout_ms)); });
 }
 
 const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {

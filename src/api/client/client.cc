@@ -134,7 +134,7 @@ Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Ha
 
 Subscription Client::listen(std::string_view channel, Listener<Stream>::Handler handler) {
   if (auto error = check_arguments({}, channel, 0)) return Subscription(*std::move(error));
-  return confirm(streams_->listen(channel, std::move(handler)));
+  return confirm(streams_->listen(channel, std::move(handler), StreamTable::Thread::kHandler));
 }
 
 Subscription Client::watch_events(WatchTable::Kind kind,
@@ -157,12 +157,16 @@ Subscription Client::confirm(Subscription subscription) {
 }
 
 void Client::open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                         std::function<void(Result<Stream, Error>)> done) {
+                         std::function<void(Result<Stream, Error>)> done,
+                         const std::set<Id>& avoided) {
   const std::string name(channel);
-  start({0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout},
+  std::string ids;
+  for (const Id& id : avoided) ids += id.text();
+  start({0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout,
+         broker::make_payload(to_vector(bytes_of(ids)))},
         [streams = streams_, name, done = std::move(done)](const broker::Completed& result) {
           if (result.error) return done(Fail(*result.error));
-          done(streams->adopt(result.call, result.peer, name));
+          done(streams->adopt(result.call, {result.peer, {}, {}, {}}, name));
         });
 }
 

@@ -59,7 +59,8 @@ class Client {
   Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
   void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                   std::function<void(Result<Stream, Error>)> done);
+                   std::function<void(Result<Stream, Error>)> done,
+                   const std::set<Id>& avoided = {});
   Result<void, Error> flush(Nanoseconds timeout);
   const std::shared_ptr<SendQueue>& outgoing() const { return out_; }
 
@@ -73,6 +74,10 @@ class Client {
 
   // --- I/O thread
 
+  // Like listen(), but does not wait, and `handler` runs on this thread.
+  Subscription listen_on_io_thread(std::string_view channel, Listener<Stream>::Handler handler) {
+    return streams_->listen(channel, std::move(handler), StreamTable::Thread::kIo);
+  }
   void handle(broker::Notification notification);
   void handle_disconnect(const Error& reason);
   void handle_reconnect();

@@ -32,6 +32,9 @@ struct StreamTable::State {
   std::size_t backlog() const { return static_cast<std::size_t>(cost - credit); }
 
   std::uint64_t number = 0;
+  PeerIdentity peer;
+  std::function<void()> waker;
+  bool is_socket = false;  // see set_waker()
   bool is_closed = false;  // no further commands may be sent
   bool is_reset = false;   // by the application, which therefore knows of any loss
   bool is_error_seen = false;
@@ -53,14 +56,15 @@ struct StreamTable::State {
 
 // --- Opening
 
-Subscription StreamTable::listen(std::string_view channel, Listener<Stream>::Handler handler) {
+Subscription StreamTable::listen(std::string_view channel, Listener<Stream>::Handler handler,
+                                 Thread thread) {
   if (executor_->is_muted()) return Subscription(node_closed_error());
   const auto listener = Listener<Stream>::make(executor_, std::move(handler));
   const Guard lock(mutex_);
   if (acceptors_.size() >= broker::kSubscriptionsMax)
     return Subscription(Error{Errc::kLimit, "too many stream handlers (limit 16384)", ""});
   const std::uint64_t number = ++last_acceptor_;
-  acceptors_.emplace(number, Acceptor{std::string(channel), listener});
+  acceptors_.emplace(number, Acceptor{std::string(channel), listener, thread});
   out_->push(broker::StreamListen{number, std::string(channel)});
   return Subscription([weak = weak_from_this(), number, listener] {
     if (const auto self = weak.lock()) self->remove_acceptor(number);
@@ -87,11 +91,12 @@ void StreamTable::stop_listening() {
     out_->push(broker::StreamListen{number, acceptor.channel, false});
 }
 
-Stream StreamTable::adopt(std::uint64_t number, const Id& peer, std::string channel) {
+Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel) {
   const auto state = std::make_shared<State>();
   state->number = number;
+  state->peer = peer;
   Stream stream(std::shared_ptr<StreamHandle>(
-      new StreamHandle{shared_from_this(), state, peer, std::move(channel)}));
+      new StreamHandle{shared_from_this(), state, peer.id, std::move(channel)}));
   const Guard lock(mutex_);
   streams_.emplace(number, state);
   return stream;
@@ -104,7 +109,20 @@ void StreamTable::accept(const broker::StreamAccepted& accepted) {
   const Acceptor acceptor = it == acceptors_.end() ? Acceptor() : it->second;
   lock.unlock();
   Stream stream = adopt(accepted.stream, accepted.peer, acceptor.channel);
-  if (acceptor.listener) acceptor.listener->post(1, std::move(stream));
+  if (acceptor.thread == Thread::kIo) {
+    acceptor.listener->call(stream);
+  } else if (acceptor.listener) {
+    acceptor.listener->post(1, std::move(stream));
+  }
+}
+
+void StreamTable::apply(State& stream, const broker::StreamIdentity& identity) {
+  stream.peer = identity.peer;
+}
+
+PeerIdentity StreamTable::identity(const State& stream) const {
+  const Guard lock(mutex_);
+  return stream.peer;
 }
 
 void StreamTable::handle(broker::StreamNotification notification) {
@@ -263,9 +281,21 @@ void StreamTable::set_handler(State& stream, Direction direction, std::function<
   if (listener) listener->close();
 }
 
+void StreamTable::set_waker(State& stream, std::function<void()> waker) {
+  const Guard lock(mutex_);
+  stream.waker = std::move(waker);
+  stream.is_socket = true;
+}
+
+StreamTable::Status StreamTable::status(const State& stream) const {
+  const Guard lock(mutex_);
+  return {stream.in.error ? stream.in.error : stream.out.error, stream.in.has_fin};
+}
+
 // Once no call can block any more, this destroys the handlers, which may hold the last handle.
 void StreamTable::signal(State& stream) {
   if (is_closed_) return;  // the executor would run tasks on this thread
+  if (stream.waker) stream.waker();
   const bool has_ended = stream.in.has_ended() && stream.out.has_ended();
   const auto update = [&](State::Side& side, bool is_ready) {
     const auto& handler = side.handler;
@@ -353,6 +383,7 @@ void StreamTable::abort(const Error& reason) {
 
 void StreamTable::record_undelivered(State& stream, const Error& reason) {
   if (std::exchange(stream.is_outcome_known, true)) return;
+  if (stream.is_socket && reason.code != Errc::kClosed) return;
   ++losses_.undelivered;
   last_failure_ = reason;
   if (stream.is_error_seen) return;
@@ -361,7 +392,8 @@ void StreamTable::record_undelivered(State& stream, const Error& reason) {
 }
 
 void StreamTable::record_unread(State& stream) {
-  if (!stream.is_reset && !std::exchange(stream.has_unread, true)) ++losses_.unread;
+  if (stream.is_reset || stream.is_socket) return;
+  if (!std::exchange(stream.has_unread, true)) ++losses_.unread;
 }
 
 // Returns `error`, and notes that the application now knows of the stream's failure.

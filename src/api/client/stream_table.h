@@ -15,6 +15,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
  public:
   struct State;
   enum class Direction : std::uint8_t { kRead, kWrite };
+  enum class Thread : std::uint8_t { kHandler, kIo };
   // Counts of streams.
   struct Losses {
     std::size_t undelivered = 0;  // since the last take_failure()
@@ -28,7 +29,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   // --- Application threads
 
   // Errors: kLimit, kClosed.
-  Subscription listen(std::string_view channel, Listener<Stream>::Handler handler);
+  Subscription listen(std::string_view channel, Listener<Stream>::Handler handler, Thread thread);
   // See ginnel::Stream.
   Result<std::size_t, Error> write(State& stream, ConstBytes data);
   Result<std::size_t, Error> read(State& stream, Bytes buffer);
@@ -37,6 +38,16 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   void set_handler(State& stream, Direction direction, std::function<void()> handler);
   std::size_t unacknowledged(const State& stream) const;
   bool in_handler() const { return executor_->in_handler(); }
+  // For a stream that stands in for a socket, whose user learns of aborts from that socket. `waker`
+  // is called after every change, on any thread and under the mutex, until it is replaced.
+  void set_waker(State& stream, std::function<void()> waker);
+  struct Status {
+    std::optional<Error> error;  // of either direction
+    bool has_fin = false;        // the peer's data is complete
+  };
+  Status status(const State& stream) const;
+  // Complete only for an incoming stream.
+  PeerIdentity identity(const State& stream) const;
   // Called when the last handle is destroyed.
   void release(State& stream);
 
@@ -52,7 +63,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   // --- I/O thread
 
   // Returns the first handle of a stream that the Broker has opened.
-  Stream adopt(std::uint64_t number, const Id& peer, std::string channel);
+  Stream adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel);
   void handle(broker::StreamNotification notification);
   // Fails all streams. kClosed is permanent.
   void abort(const Error& reason);
@@ -63,6 +74,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   struct Acceptor {
     std::string channel;
     std::shared_ptr<Listener<Stream>> listener;
+    Thread thread = Thread::kHandler;
   };
 
   void remove_acceptor(std::uint64_t number);
@@ -71,6 +83,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   void apply(State& stream, broker::StreamData& received);
   void apply(State& stream, const broker::StreamStatus& status);
   void apply(State& stream, const broker::StreamRemoved& removed);
+  void apply(State& stream, const broker::StreamIdentity& identity);
   void push_write(State& stream, ConstBytes data);
   void credit_writes(State& stream, std::uint64_t credit);
   void report_consumed(State& stream);

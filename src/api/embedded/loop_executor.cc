@@ -83,6 +83,7 @@ class ThreadedExecutor final : public Executor {
   Instant now() const override { return io::now(); }
   bool is_forked() const override { return handle_.is_forked(); }
 
+  io::EventLoop* event_loop() override { return &events_; }
   void post(Task task) override { handle_.post(std::move(task)); }
   bool call(const Task& task) override {
     if (is_forked()) return false;
@@ -174,6 +175,7 @@ class PolledExecutor final : public InlineExecutor {
   }
   Instant now() const override { return io::now(); }
   bool is_forked() const override { return handle_.is_forked(); }
+  io::EventLoop* event_loop() override { return &events_; }
   void post(Task task) override {
     has_work_ = true;
     handle_.post(std::move(task));

@@ -5,8 +5,7 @@
 #include <charconv>
 
 #include "api/daemon_client/daemon_client.h"
-#include "apps/port_forward/forwarder.h"
-#include "apps/port_forward/service.h"
+#include "apps/port_forward/options.h"
 #include "cli/allow_list.h"
 #include "cli/command.h"
 #include "cli/commands/nc.h"
@@ -51,10 +50,10 @@ std::optional<Endpoint> parse_local_endpoint(const std::string& text) {
 // State shared by `forward` and `serve`, which run until Ctrl-C.
 struct ForwardRuntime {
   std::unique_ptr<io::EventLoop> loop;
-  apps::TaskQueue tasks{*loop};
   LossyOutputBuffer log_buffer{STDERR_FILENO};
   std::ostream log{&log_buffer};
-  Node node;  // destroyed first, because its threads still use `tasks`
+  api::Client& client;  // that of `node`
+  Node node;            // destroyed first, because its threads still use `loop`
 
   int run(const Context& context) {
     if (context.interrupt_fd >= 0) {
@@ -62,7 +61,6 @@ struct ForwardRuntime {
     }
     const io::Alarm retry = loop->add_alarm([] {});  // only causes an iteration
     loop->after_iteration([this, retry] {
-      tasks.run();
       if (!log_buffer.has_unreported_drops()) return;
       log.flush();
       loop->set(retry, io::now() + 1s);
@@ -80,8 +78,8 @@ Result<std::unique_ptr<ForwardRuntime>, Error> start_forward_runtime(const Conte
   if (!node) return Fail(node.error());
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
-  return std::unique_ptr<ForwardRuntime>(
-      new ForwardRuntime{.loop = *std::move(loop), .node = Node(*std::move(node))});
+  return std::unique_ptr<ForwardRuntime>(new ForwardRuntime{
+      .loop = *std::move(loop), .client = (*node)->client(), .node = Node(*std::move(node))});
 }
 
 Outcome run_forward(Context& context, const Arguments& arguments) {
@@ -105,17 +103,18 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
   Outcome known = retry_if_unknown_peer(context, arguments, [&]() -> Outcome {
-    if (state.node.path(remote.host)) return 0;
+    if (remote.host == kAnyResponder || state.node.path(remote.host)) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: no peer named " + remote.host, "ginnel peers"});
   });
   if (!known) return known;
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
-  apps::Forwarder forwarder(state.node, *state.loop, state.tasks, state.log,
-                            {remote.host, *remote.port});
-  forwarder.listen(**listener);
-  state.log << "forward: " << (*listener)->local().text() << " -> " << remote.host << ":"
-            << *remote.port << "\n"
+  const Endpoint bound = (*listener)->local();
+  api::PortForwarder forwarder(
+      *state.loop, state.client,
+      apps::forward_options(state.node, state.log, {remote.host, *remote.port}));
+  forwarder.listen(*std::move(listener));
+  state.log << "forward: " << bound.text() << " -> " << remote.host << ":" << *remote.port << "\n"
             << std::flush;
   return state.run(context);
 }
@@ -149,12 +148,11 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   ForwardRuntime& state = **running;
   auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());
-  warn_if_served(context, arguments, apps::forward_channel(port),
+  warn_if_served(context, arguments, api::forward_channel(port),
                  "connections to port " + std::to_string(port));
-  apps::Service service(state.node, *state.loop, state.tasks, state.log, {to, *std::move(allow)});
-  const auto streams = state.node.on_stream(apps::forward_channel(port), [&](Stream stream) {
-    state.tasks.post([&service, stream = std::move(stream)] { service.accept(stream); });
-  });
+  api::PortService service(*state.loop,
+                           apps::serve_options(state.node, state.log, to, *std::move(allow)));
+  const auto streams = apps::serve_port(state.node, port, *state.loop, service);
   state.log << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
             << std::flush;
   return state.run(context);
@@ -179,7 +177,8 @@ std::vector<Command> forward_commands() {
        .args_min = 2,
        .args_max = 2,
        .run = run_forward,
-       .notes = "The peer must expose the port with `ginnel serve`."},
+       .notes = "The peer must expose the port with `ginnel serve` or a program's listen(). PEER "
+                "may be @any."},
       {.name = "serve",
        .synopsis = "PORT",
        .summary = "Expose a local TCP port to peers",

@@ -1,51 +1,11 @@
-// A non-blocking TCP connection, of the kernel, the userspace stack or a Ginnel stream. Not
-// thread-safe.
+// The gateway's connections are those of the bridge.
 #pragma once
-#include <functional>
-#include <memory>
-
-#include "io/tcp.h"
+#include "runtime/bridge/connection.h"
 
 namespace ginnel::gateway {
 
-/// Tells the owner of a connection to try again. It must only schedule that work, because it can be
-/// called from within the TCP stack.
-using Waker = std::function<void()>;
-
-/// Destroying a connection before shutdown_write() resets it, so that the other end cannot mistake
-/// truncated data for complete data.
-class Connection {
- public:
-  using Status = io::TcpStream::Status;
-  using IoResult = io::TcpStream::IoResult;
-
-  Connection() = default;
-  Connection(const Connection&) = delete;
-  virtual ~Connection() = default;
-
-  /// `waker` is called when connecting ends, and when a call that would have blocked may succeed.
-  void set_waker(Waker waker) { waker_ = std::move(waker); }
-
-  /// Data that arrived before a failure can still be read.
-  virtual IoResult read(Bytes out) = 0;
-  virtual IoResult write(ConstBytes bytes) = 0;
-  virtual void shutdown_write() = 0;
-
-  virtual bool is_connecting() const = 0;
-  /// The errno value with which the connection failed, or 0.
-  virtual int error() const = 0;
-  virtual bool has_unacknowledged() const = 0;
-
- protected:
-  void wake() const {
-    if (waker_) waker_();
-  }
-
- private:
-  Waker waker_;
-};
-
-/// A connection that may still be connecting, or an errno value.
-using DialResult = Result<std::unique_ptr<Connection>, int>;
+using bridge::Connection;
+using bridge::DialResult;
+using bridge::Waker;
 
 }  // namespace ginnel::gateway

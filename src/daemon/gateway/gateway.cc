@@ -3,10 +3,10 @@
 #include <fcntl.h>
 #include <pthread.h>
 
-#include "daemon/gateway/host_connection.h"
 #include "daemon/gateway/tun_bridge.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
+#include "runtime/bridge/socket_connection.h"
 
 namespace ginnel::gateway {
 namespace {
@@ -104,7 +104,8 @@ void Gateway::accept_proxy_client() {
   if (client) {
     // With route_localnet, which kube-proxy sets, other hosts can reach a loopback address.
     if (!client->peer().address.is_loopback()) return drops_.count(Drop::kUnsupported);
-    add_session(std::nullopt, std::make_unique<HostConnection>(*loop_, *std::move(client)));
+    add_session(std::nullopt,
+                std::make_unique<bridge::SocketConnection>(*loop_, *std::move(client)));
   } else if (client.error() == io::TcpListener::AcceptError::kExhausted) {
     pause_proxy();
   }
@@ -121,8 +122,9 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
       socket->write(bytes_of(response(Fail(Error{Errc::kLimit, text, "close some of them"}))));
       return;
     }
-    add_session(std::nullopt, std::make_unique<HostConnection>(*loop_, std::move(*socket)), to,
-                response, Splice::Framing::kLengthPrefix);
+    add_session(std::nullopt,
+                std::make_unique<bridge::SocketConnection>(*loop_, std::move(*socket)), to,
+                response, bridge::Splice::Framing::kLengthPrefix);
   });
 }
 
@@ -192,7 +194,9 @@ void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> don
 // user.
 DialResult Gateway::dial(const Endpoint& to) {
   if (!is_routable(to.address)) return Fail(ENETUNREACH);
-  if (options_.tun) return HostConnection::dial(*loop_, to, options_.tun->name());
+  if (options_.tun)
+    return bridge::SocketConnection::dial(*loop_,
+                                          io::TcpStream::dial_via(to, options_.tun->name()));
   if (std::ranges::count(settings_.addresses, to.address) > 0) return dial_served(to.port);
   const auto source = std::ranges::find(settings_.addresses, to.address.is_v4(), &Address::is_v4);
   if (source == settings_.addresses.end()) return Fail(ENETUNREACH);
@@ -215,7 +219,7 @@ DialResult Gateway::dial_as(const Address& source, const Endpoint& to) {
 DialResult Gateway::dial_served(std::uint16_t port) {
   const auto found = settings_.served.find(port);
   if (found == settings_.served.end()) return Fail(ECONNREFUSED);
-  return HostConnection::dial(*loop_, found->second);
+  return bridge::SocketConnection::dial(*loop_, io::TcpStream::dial(found->second));
 }
 
 }  // namespace ginnel::gateway

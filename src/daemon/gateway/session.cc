@@ -8,7 +8,7 @@ Session::Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> clie
 }
 
 Session::Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client, Target target,
-                 ResponseFormat format, Splice::Framing framing)
+                 ResponseFormat format, bridge::Splice::Framing framing)
     : Session(overlay, std::move(waker), std::move(client)) {
   format_ = std::move(format);
   framing_ = framing;

@@ -2,7 +2,7 @@
 // Each constructor starts at one of these stages. Not thread-safe.
 #pragma once
 #include "daemon/gateway/dialer.h"
-#include "daemon/gateway/splice.h"
+#include "runtime/bridge/splice.h"
 
 namespace ginnel::gateway {
 
@@ -17,7 +17,7 @@ class Session {
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client);
   /// Serves a client whose request has already been read.
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client, Target target,
-          ResponseFormat format, Splice::Framing framing = Splice::Framing::kNone);
+          ResponseFormat format, bridge::Splice::Framing framing = bridge::Splice::Framing::kNone);
   /// Joins two connections.
   Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client,
           std::unique_ptr<Connection> server);
@@ -39,9 +39,9 @@ class Session {
   ProxyHandshake handshake_;
   std::optional<Instant> handshake_deadline_;
   ResponseFormat format_;  // null for a client of the proxy
-  Splice::Framing framing_ = Splice::Framing::kNone;
+  bridge::Splice::Framing framing_ = bridge::Splice::Framing::kNone;
   std::optional<Dialer> dialer_;
-  std::optional<Splice> splice_;
+  std::optional<bridge::Splice> splice_;
 };
 
 }  // namespace ginnel::gateway

@@ -24,12 +24,13 @@ class FakeConnection : public Connection {
   // One byte at a time, to cover every way in which a message can be split.
   IoResult read(Bytes out) override {
     if (socket_.input.empty())
-      return {error() ? Status::kFailed : socket_.input_ended ? Status::kEof : Status::kWouldBlock};
+      return {socket_.input_ended ? Status::kEof : error() ? Status::kFailed : Status::kWouldBlock};
     out[0] = static_cast<std::byte>(socket_.input[0]);
     socket_.input.erase(0, 1);
     return {Status::kOk, 1};
   }
   IoResult write(ConstBytes bytes) override {
+    if (socket_.error != 0) return {Status::kFailed};
     if (socket_.is_full) return {Status::kWouldBlock};
     socket_.output += as_string_view(bytes);
     return {Status::kOk, bytes.size()};
@@ -37,7 +38,8 @@ class FakeConnection : public Connection {
   void shutdown_write() override { socket_.output_ended = true; }
   bool is_connecting() const override { return socket_.is_connecting; }
   int error() const override { return socket_.error; }
-  bool has_unacknowledged() const override { return socket_.is_full; }
+  bool has_complete_input() const override { return socket_.input_ended; }
+  std::size_t unacknowledged() const override { return socket_.is_full; }
 
  private:
   FakeSocket& socket_;
@@ -102,9 +104,9 @@ TEST_F(SessionTest, HalfClosedConnectionLastsWhileItMakesProgress) {
   EXPECT_TRUE(advance());
   EXPECT_TRUE(server.output_ended);
   server.input = "late";
-  EXPECT_TRUE(advance(Splice::kHalfClosedTimeout));
+  EXPECT_TRUE(advance(bridge::Splice::kHalfClosedTimeout));
   EXPECT_EQ(client.output, "late");
-  EXPECT_FALSE(advance(Splice::kHalfClosedTimeout));
+  EXPECT_FALSE(advance(bridge::Splice::kHalfClosedTimeout));
   EXPECT_FALSE(client.output_ended);
 }
 
@@ -122,7 +124,27 @@ TEST_F(SessionTest, GivesUpOnAStalledClientAfterAReset) {
   establish().error = ECONNRESET;
   client.is_full = true;
   EXPECT_TRUE(advance());
-  EXPECT_FALSE(advance(Splice::kDrainTimeout));
+  EXPECT_FALSE(advance(bridge::Splice::kDrainTimeout));
+}
+
+TEST_F(SessionTest, CompleteResponseWaitsForAPausedClientThatIsStillSending) {
+  establish() = {.input = "bye", .input_ended = true, .error = EPIPE};
+  client = {.input = "late", .is_full = true};
+  EXPECT_TRUE(advance());
+  EXPECT_EQ(client.input, "");
+  EXPECT_TRUE(advance(2 * bridge::Splice::kDrainTimeout));
+  client.is_full = false;
+  EXPECT_FALSE(advance());
+  EXPECT_EQ(client.output, "bye");
+  EXPECT_TRUE(client.output_ended);
+}
+
+TEST_F(SessionTest, LastsUntilItsDataIsAcknowledged) {
+  FakeSocket& server = establish() = {.input_ended = true, .is_full = true};
+  client.input_ended = true;
+  EXPECT_TRUE(advance());
+  server.is_full = false;
+  EXPECT_FALSE(advance());
 }
 
 TEST(ProxyHandshake, RetainsDataSentWithTheRequest) {

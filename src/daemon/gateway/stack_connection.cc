@@ -71,7 +71,7 @@ void StackConnection::shutdown_write() {
   release_if_closed();
 }
 
-bool StackConnection::has_unacknowledged() const { return pcb_ && tcp_sndqueuelen(pcb_) > 0; }
+std::size_t StackConnection::unacknowledged() const { return pcb_ ? tcp_sndqueuelen(pcb_) : 0; }
 
 void StackConnection::handle_connected() {
   is_connecting_ = false;

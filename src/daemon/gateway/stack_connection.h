@@ -18,7 +18,7 @@ class StackConnection final : public Connection {
   void shutdown_write() override;
   bool is_connecting() const override { return is_connecting_; }
   int error() const override { return error_; }
-  bool has_unacknowledged() const override;
+  std::size_t unacknowledged() const override;
 
   void handle_connected();
   /// Ends a connection attempt with the errno value `reason`.

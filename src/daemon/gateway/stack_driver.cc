@@ -11,11 +11,11 @@
 
 #include "base/reader.h"
 #include "daemon/gateway/sandbox.h"
-#include "daemon/gateway/splice.h"
 #include "daemon/gateway/stack_link.h"
 #include "daemon/gateway/tcp_stack.h"
 #include "io/clock.h"
 #include "io/entropy.h"
+#include "runtime/bridge/splice.h"
 #include "runtime/forwarding/tun_batch.h"
 
 namespace ginnel::gateway {
@@ -66,7 +66,7 @@ class StackDriver {
   struct Entry {
     std::unique_ptr<LinkConnection> daemon;
     std::unique_ptr<Connection> peer;
-    std::optional<Splice> splice;
+    std::optional<bridge::Splice> splice;
     bool is_woken = true;
 
     bool advance(Instant now);

@@ -96,7 +96,7 @@ class LinkConnection final : public Connection {
   bool is_connecting() const override { return is_connecting_; }
   int error() const override { return error_; }
   /// A reset cannot overtake data on the link.
-  bool has_unacknowledged() const override { return false; }
+  std::size_t unacknowledged() const override { return 0; }
 
  private:
   friend StackLink;

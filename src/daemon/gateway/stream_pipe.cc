@@ -50,9 +50,8 @@ class StreamConnection final : public Connection {
   int error() const override {
     return pipe_->with_state([](State& state) { return state.error; });
   }
-  bool has_unacknowledged() const override {
-    return pipe_->with_state(
-        [](State& state) { return state.is_in_flight || !state.to_peer.is_empty(); });
+  std::size_t unacknowledged() const override {
+    return pipe_->with_state([](State& state) { return state.in_flight + state.to_peer.size(); });
   }
 
  private:

@@ -38,7 +38,7 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
   struct State {
     Queue from_peer, to_peer;
     bool is_connecting = false;
-    bool is_in_flight = false;  ///< The stream has unacknowledged data.
+    std::size_t in_flight = 0;  ///< The stream's unacknowledged bytes.
     bool is_abandoned = false;  ///< The Connection has been destroyed.
     int error = 0;              ///< An errno value.
   };

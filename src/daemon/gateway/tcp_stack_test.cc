@@ -126,7 +126,7 @@ TEST_F(TcpStackTest, SurvivesAnAcknowledgedWindowProbe) {
   ++next.acknowledged;
   exchange(next);
   run_for(5s);
-  EXPECT_FALSE(connection->has_unacknowledged());
+  EXPECT_EQ(connection->unacknowledged(), 0u);
 }
 
 TEST_F(TcpStackTest, NeverSendsToLocalAddresses) {
@@ -231,7 +231,7 @@ TEST_F(TcpStackTest, SurvivesAScaledWindowDuringThePersistTimer) {
   run_for(30s);
   next.acknowledged += 250;
   exchange(next);
-  EXPECT_FALSE(connection->has_unacknowledged());
+  EXPECT_EQ(connection->unacknowledged(), 0u);
 }
 
 TEST_F(TcpStackTest, ReceivesTheLargestCoalescedPacket) {

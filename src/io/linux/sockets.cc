@@ -86,6 +86,29 @@ void TcpStream::set_user_timeout(Nanoseconds timeout) {
   set_option(fd_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(count));
 }
 
+bool TcpStream::enable_keepalive(Nanoseconds timeout) {
+  constexpr int kProbes = 4;
+  const int interval = std::max(1, static_cast<int>(timeout / 1s) / (2 * kProbes));
+  return set_option(fd(), IPPROTO_TCP, TCP_KEEPIDLE, kProbes * interval) &&
+         set_option(fd(), IPPROTO_TCP, TCP_KEEPINTVL, interval) &&
+         set_option(fd(), IPPROTO_TCP, TCP_KEEPCNT, kProbes) &&
+         set_option(fd(), SOL_SOCKET, SO_KEEPALIVE, 1);
+}
+
+// Window probes become minutes apart, so silence alone proves nothing.
+Nanoseconds TcpStream::unanswered_for() const {
+  constexpr int kAttemptsMin = 3;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0ns;
+  if (std::max(info.tcpi_probes, info.tcpi_retransmits) < kAttemptsMin) return 0ns;
+  return std::chrono::milliseconds(info.tcpi_last_ack_recv);
+}
+
+void TcpStream::limit_received(std::size_t bytes) {
+  set_option(fd(), SOL_SOCKET, SO_RCVBUF, static_cast<int>(bytes));
+}
+
 void TcpStream::limit_unsent(std::size_t bytes) {
   set_option(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
 }

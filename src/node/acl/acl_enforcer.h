@@ -29,6 +29,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   NetworkRules& network() { return network_; }
   const NetworkRules& network() const { return network_; }
   acl::Policy policy() const { return {network_.active(), local_rules_}; }
+  acl::Principal principal_of(const Id& id) const;
   // Returns all named principals, starting with this node.
   std::vector<acl::Principal> principals() const;
   // Looks up a name, Id or address. Hubs and admins also find offline nodes. Fails with
@@ -75,7 +76,6 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
     acl::Service service;
   };
   bool has_no_rules() const { return local_rules_.empty() && network_.active().empty(); }
-  acl::Principal principal_of(const Id& id) const;
   bool update_nodes(const std::set<Id>& ids) const;
   void rebuild_policy() const;
   ConstBytes deny(Instant now, acl::Direction direction, const acl::Flow& flow, ConstBytes packet,

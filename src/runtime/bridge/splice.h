@@ -1,16 +1,17 @@
 // Copies data between two connections, with backpressure and half-close. If one fails, the data
-// received from it is delivered before the other is reset. Not thread-safe.
+// received from it is delivered before the other is reset. A splice lasts until its data has been
+// acknowledged, so that a limit on splices also bounds the kernel's memory. Not thread-safe.
 #pragma once
-#include "daemon/gateway/connection.h"
+#include "runtime/bridge/connection.h"
 
-namespace ginnel::gateway {
+namespace ginnel::bridge {
 
 class Splice {
  public:
   static constexpr std::size_t kBufferBytes = 64 << 10;  ///< Per direction.
-  /// The time allowed without progress after a failure.
+  /// The time allowed without progress after a failure that has truncated the data.
   static constexpr Nanoseconds kDrainTimeout = 10s;
-  /// The time allowed without progress after one direction has ended, when keepalives stop.
+  /// The time allowed without progress after one direction has ended.
   static constexpr Nanoseconds kHalfClosedTimeout = 1h;
 
   /// A Unix socket cannot be reset. With kLengthPrefix, each piece of data for the client follows
@@ -24,13 +25,16 @@ class Splice {
   /// Call when a connection wakes and at next_timeout(). Returns false when the splice has ended.
   bool advance(Instant now);
   std::optional<Instant> next_timeout() const { return next_timeout_; }
+  /// Whether all that the client has sent so far was passed on.
+  bool is_upload_idle() const { return upload_.is_idle(); }
 
  private:
+  enum class Step : std::uint8_t { kBlocked, kDiscarded, kCopied };
   class Direction {
    public:
     Direction(Connection& source, Connection& target, ConstBytes pending, Framing framing);
-    // Returns true if it made progress.
-    bool copy();
+    Step copy();
+    bool is_idle() const { return has_ended_ || (pending_.empty() && !source_.has_input()); }
     bool has_ended() const { return has_ended_; }
     // Returns true if nothing more can reach the target.
     bool is_drained() const;
@@ -49,11 +53,15 @@ class Splice {
     bool has_ended_ = false;
   };
 
+  bool drain(Instant now, Nanoseconds timeout);
+  bool check_ending(Instant now);
+
   std::unique_ptr<Connection> client_, server_;
   Direction upload_, download_;
   bool has_failed_ = false;
+  std::size_t unacknowledged_ = 0;  // as of the last drain()
   Instant last_progress_;
   std::optional<Instant> next_timeout_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::bridge

@@ -1,0 +1,83 @@
+/// @file
+/// Ordinary sockets to and from peers, for servers and clients that know nothing about Ginnel.
+///
+/// @code
+///   auto web = node.listen(80).value();
+///   const int connection = ::accept(web.socket.fd(), nullptr, nullptr);
+///   if (auto caller = node.whois(connection)) std::puts(caller->name.c_str());
+///
+///   auto socket = other.dial("web", 80, 10s).get().value();
+/// @endcode
+///
+/// Each connection travels on a Stream, so it survives path changes and roaming. Access rules treat
+/// it as `tcp/PORT`, and ports are shared with `ginnel serve` and `ginnel forward`. The node's I/O
+/// thread moves the data, so with Loop::kExternal, the thread that polls must not block on a
+/// socket.
+///
+/// A truncated connection ends with ECONNRESET on a socket from Node::dial(). The others are Unix
+/// sockets, which cannot be reset: they reach the end of file, and writes fail. A server can tell
+/// the difference, because Node::whois() then fails. A connection is also reset after an hour
+/// without data once one direction has ended.
+///
+/// Node::close() delivers what was written to the sockets, and then ends their connections.
+/// Node::flush() does not cover them. A forked child may use the sockets, but not the node.
+#pragma once
+#include <ginnel/export.h>
+#include <ginnel/id.h>
+#include <ginnel/subscription.h>
+
+#include <map>
+#include <string>
+#include <utility>
+
+namespace ginnel {
+
+/// Owns the descriptor of a socket, which is initially blocking and close-on-exec.
+class GINNEL_EXPORT Socket {
+ public:
+  /// Takes ownership of `fd`, unless it is negative.
+  explicit Socket(int fd = -1) : fd_(fd) {}
+  /// Move constructor.
+  Socket(Socket&& other) noexcept : fd_(other.release()) {}
+  /// Closes this socket and takes over `other`.
+  Socket& operator=(Socket&& other) noexcept {
+    Socket previous(std::exchange(fd_, other.release()));
+    return *this;
+  }
+  ~Socket();
+
+  /// Returns the descriptor, or -1.
+  int fd() const { return fd_; }
+  /// Passes the descriptor to the caller, who must close it.
+  int release() { return std::exchange(fd_, -1); }
+
+ private:
+  int fd_;
+};
+
+/// A Unix socket in a directory that only this user can enter.
+struct SocketPath {
+  std::string path;  ///< The socket's file.
+  /// Canceling it stops new connections and removes the directory. Open connections continue.
+  Subscription subscription;
+};
+
+/// The result of Node::listen().
+struct ListeningSocket : SocketPath {
+  /// Listens at `path`. A server that insists on creating its own socket may close this one and
+  /// replace the file. Callers are refused while nothing listens there.
+  Socket socket;
+};
+
+/// Who a peer is, according to its certificate and the network's admins.
+struct PeerIdentity {
+  Id id;                                    ///< The peer's Id.
+  std::string name;                         ///< Empty unless the access rules accept it as such.
+  std::map<std::string, std::string> tags;  ///< ACL tags, which the peer cannot set itself.
+  std::string owner;                        ///< Empty if the node has none.
+
+  /// Compares all fields.
+  friend bool operator==(const PeerIdentity&, const PeerIdentity&) = default;
+};
+
+}  // namespace ginnel

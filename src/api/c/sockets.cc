@@ -1,0 +1,90 @@
+// C API: sockets.
+#include "api/c/handles.h"
+
+namespace ginnel::c {
+namespace {
+
+ginnel_subscription* keep_path(SocketPath& from, char* path) {
+  if (path) copy_text(from.path, path, GINNEL_SOCKET_PATH_SIZE);
+  return new ginnel_subscription{std::move(from.subscription)};
+}
+
+void report_identity(ginnel_identity_fn callback, void* user, const PeerIdentity& peer) {
+  std::vector<const char*> tags;
+  for (const auto& [key, value] : peer.tags) tags.insert(tags.end(), {key.c_str(), value.c_str()});
+  tags.push_back(nullptr);
+  const std::string id = peer.id.text();
+  const ginnel_identity view{sizeof view, id.c_str(), peer.name.c_str(), tags.data(),
+                             peer.owner.c_str()};
+  callback(user, &view);
+}
+
+}  // namespace
+}  // namespace ginnel::c
+
+using namespace ginnel::c;
+
+extern "C" {
+
+ginnel_subscription* ginnel_listen(ginnel_node* node, uint16_t port, int* fd,
+                                   char path[GINNEL_SOCKET_PATH_SIZE], ginnel_error* error) {
+  ginnel_subscription* out = nullptr;
+  call(
+      node && (fd || path), error, [&] { return node->node.listen(port); },
+      [&](ginnel::ListeningSocket listener) {
+        out = keep_path(listener, path);
+        if (fd) *fd = listener.socket.release();
+      });
+  return out;
+}
+
+ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer, uint16_t port,
+                                    int64_t timeout_ms, char path[GINNEL_SOCKET_PATH_SIZE],
+                                    ginnel_error* error) {
+  ginnel_subscription* out = nullptr;
+  call(
+      node && peer && path, error,
+      [&] { return node->node.forward(peer, port, to_timeout(timeout_ms)); },
+      [&](ginnel::SocketPath forwarded) { out = keep_path(forwarded, path); });
+  return out;
+}
+
+int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
+                 ginnel_error* error) {
+  return call(
+      node && callback, error, [&] { return node->node.whois(fd); },
+      std::bind_front(report_identity, callback, user));
+}
+
+int ginnel_whois_address(ginnel_node* node, const char* address, ginnel_identity_fn callback,
+                         void* user, ginnel_error* error) {
+  return call(
+      node && address && callback, error, [&] { return node->node.whois(address); },
+      std::bind_front(report_identity, callback, user));
+}
+
+int ginnel_dial(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms,
+                ginnel_error* error) {
+  int fd = -1;
+  call(
+      node && peer, error,
+      [&] { return node->node.dial(peer, port, to_timeout(timeout_ms)).get(); },
+      [&](ginnel::Socket socket) { fd = socket.release(); });
+  return fd;
+}
+
+int ginnel_dial_async(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms,
+                      ginnel_dialed_fn done, void* user, ginnel_error* error) {
+  return catch_exceptions(error, [&]() -> int {
+    if (!node || !peer || !done) return usage_error(error, "node, peer and done are required");
+    node->node.dial(peer, port, to_timeout(timeout_ms),
+                    [done, user](ginnel::Result<ginnel::Socket, ginnel::Error> socket) {
+                      if (socket) return done(user, socket->release(), nullptr);
+                      const ginnel_error failed = to_c_error(socket.error());
+                      done(user, -1, &failed);
+                    });
+    return GINNEL_OK;
+  });
+}
+
+}  // extern "C"

@@ -1,0 +1,116 @@
+#include "api/sockets/dial.h"
+
+#include "api/sockets/connect_status.h"
+#include "io/clock.h"
+
+namespace ginnel::api {
+namespace {
+
+// A closed stream counts toward the limit until the close is acknowledged, so retry briefly.
+constexpr Nanoseconds kCapacityRetryDelay = 50ms;
+// A daemon accepts streams even for a hung program. Longer than PortService::kConnectTimeout.
+constexpr Nanoseconds kStatusTimeoutForAny = 3s;
+
+Error refusal_error(ConnectStatus status) {
+  switch (status) {
+    case ConnectStatus::kNotAllowed:
+      return {Errc::kRefused, "`ginnel serve` on the peer does not allow this node",
+              "add this node to its --allow"};
+    case ConnectStatus::kUnreachable:
+      return {Errc::kRefused, "the peer cannot reach the server behind the port",
+              "check the log of the program that serves it"};
+    case ConnectStatus::kTooMany:
+      return {Errc::kRefused, "the peer has reached its connection limit",
+              "check that its server is still accepting and reading"};
+    case ConnectStatus::kConnected:
+    case ConnectStatus::kNoListener: break;
+  }
+  return {Errc::kRefused, "the port is served, but nothing is listening on the target",
+          "start the server on the peer"};
+}
+
+}  // namespace
+
+Dial::Dial(io::EventLoop& loop, Client& client, PeerPort to, Nanoseconds timeout, Done done)
+    : loop_(loop),
+      client_(client),
+      to_(std::move(to)),
+      deadline_(io::now() + std::clamp(timeout, 0ns, kWaitMax)),
+      retry_until_(io::now() + std::clamp(timeout, 0ns, kWaitMax) / 3),
+      done_(std::move(done)) {
+  open();
+}
+
+void Dial::advance() {
+  if (stream_) return read_status();
+  open();
+}
+
+void Dial::open() {
+  const auto opened = [&loop = loop_, weak = std::weak_ptr(self_)](Result<Stream, Error> result) {
+    loop.post_unbounded([weak, stream = std::move(result)] {
+      if (const auto self = weak.lock()) (*self)->handle_opened(stream);
+    });
+  };
+  client_.open_stream(to_.peer, forward_channel(to_.port), deadline_ - io::now(), opened,
+                      refused_by_);
+}
+
+void Dial::handle_opened(Result<Stream, Error> stream) {
+  const Instant now = io::now();
+  if (stream) {
+    stream_ = std::make_unique<StreamConnection>(loop_, *std::move(stream));
+    stream_->set_waker([this] { loop_.set(alarm_, io::now()); });
+    status_deadline_ =
+        has_alternative() ? std::min(deadline_, now + kStatusTimeoutForAny) : deadline_;
+    return read_status();
+  }
+  Error error = stream.error();
+  const bool is_full = error.code == Errc::kWouldBlock || error.code == Errc::kRefused;
+  if (is_full && now < retry_until_) return loop_.set(alarm_, now + kCapacityRetryDelay);
+  if (is_full) error.code = Errc::kRefused;
+  if (error.code == Errc::kNotServed)
+    error.text = "port " + std::to_string(to_.port) + " is not served";
+  finish(Fail(std::move(error)));
+}
+
+void Dial::read_status() {
+  using Status = bridge::Connection::Status;
+  std::array byte{static_cast<std::byte>(ConnectStatus::kNoListener)};
+  const Status result = stream_->read(byte).status;
+  if (result == Status::kWouldBlock) {
+    if (io::now() < status_deadline_) return loop_.set(alarm_, status_deadline_);
+    return handle_refusal({Errc::kTimeout, "the peer's program did not respond in time", ""});
+  }
+  if (result == Status::kFailed) {
+    Error error = stream_->status().error.value();
+    if (error.code == Errc::kCancelled) error.code = Errc::kRefused;
+    return handle_refusal(std::move(error));
+  }
+  const auto status = static_cast<ConnectStatus>(byte[0]);
+  if (status != ConnectStatus::kConnected) return handle_refusal(refusal_error(status));
+  stream_->set_waker(nullptr);
+  finish(std::move(stream_));
+}
+
+// The node returns to a listener that has refused only if it finds no other.
+bool Dial::has_alternative() const {
+  return to_.peer == kAnyResponder && !refused_by_.contains(stream_->peer()) &&
+         refused_by_.size() < broker::kAvoidedListenersMax;
+}
+
+void Dial::handle_refusal(Error error) {
+  if (!has_alternative() || io::now() >= deadline_) return finish(Fail(std::move(error)));
+  refused_by_.insert(std::exchange(stream_, nullptr)->peer());
+  loop_.set(alarm_, std::nullopt);
+  open();
+}
+
+void Dial::finish(Outcome outcome) {
+  stream_.reset();
+  loop_.set(alarm_, std::nullopt);
+  const Done done = done_;
+  done(std::move(outcome));
+}
+
+}  // namespace ginnel::api

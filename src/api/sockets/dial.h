@@ -1,0 +1,48 @@
+// Opens a stream to a peer's PortService, and waits until that has connected to its server. With
+// kAnyResponder, it tries the listeners in turn until one has refused twice. Event loop thread
+// only.
+#pragma once
+#include "api/client/client.h"
+#include "api/sockets/stream_bridge.h"
+
+namespace ginnel::api {
+
+struct PeerPort {
+  std::string peer;
+  std::uint16_t port = 0;
+};
+
+class Dial {
+ public:
+  using Outcome = Result<std::unique_ptr<StreamConnection>, Error>;
+  // Called once, from the loop, unless the Dial is destroyed first. May destroy it.
+  using Done = std::function<void(Outcome)>;
+
+  // `loop` must outlive the client's calls.
+  Dial(io::EventLoop& loop, Client& client, PeerPort to, Nanoseconds timeout, Done done);
+  ~Dial() { loop_.remove(alarm_); }
+  Dial(const Dial&) = delete;
+
+ private:
+  void advance();
+  void open();
+  void handle_opened(Result<Stream, Error> stream);
+  void read_status();
+  void handle_refusal(Error error);
+  bool has_alternative() const;
+  void finish(Outcome outcome);
+
+  io::EventLoop& loop_;
+  Client& client_;
+  const PeerPort to_;
+  const Instant deadline_;
+  const Instant retry_until_;  // while a stream limit is reached
+  const Done done_;
+  const io::Alarm alarm_ = loop_.add_alarm([this] { advance(); });
+  const std::shared_ptr<Dial*> self_ = std::make_shared<Dial*>(this);  // for weak pointers
+  std::unique_ptr<StreamConnection> stream_;                           // awaits the status
+  Instant status_deadline_;
+  std::set<Id> refused_by_;
+};
+
+}  // namespace ginnel::api

@@ -1,0 +1,79 @@
+#include "api/sockets/port_forwarder.h"
+
+#include "base/token_bucket.h"
+#include "io/clock.h"
+#include "runtime/bridge/socket_connection.h"
+
+namespace ginnel::api {
+namespace {
+
+constexpr Nanoseconds kAcceptRetryDelay = 50ms;
+constexpr TokenBucket kSaturatedLogLimit(1, 1min);
+
+}  // namespace
+
+PortForwarder::~PortForwarder() {
+  stop_listening();
+  loop_.remove(accept_alarm_);
+}
+
+void PortForwarder::listen(std::shared_ptr<io::TcpListener> listener) {
+  if (loop_.watch(listener->fd(), {.read = true}, [this](io::Ready) { accept(); }))
+    listener_ = std::move(listener);
+}
+
+void PortForwarder::stop_listening() {
+  if (listener_) loop_.unwatch(listener_->fd());
+  listener_.reset();
+}
+
+void PortForwarder::set_accepting(bool is_accepting) {
+  if (listener_) loop_.set_interest(listener_->fd(), {.read = is_accepting});
+}
+
+void PortForwarder::report_saturated(const std::string& reason) {
+  if (kSaturatedLogLimit.try_consume(io::now(), log_limit_state_))
+    options_.on_saturated(reason + "; new connections are queued");
+}
+
+void PortForwarder::accept() {
+  for (;;) {
+    if (pending_.size() + bridges_.size() >= kConnectionsMax) {
+      report_saturated(std::to_string(kConnectionsMax) + " connections are open");
+      return set_accepting(false);
+    }
+    if (pending_.size() >= kPendingMax) return set_accepting(false);
+    auto client = listener_->accept();
+    if (!client && client.error() == io::TcpListener::AcceptError::kExhausted) {
+      report_saturated("out of file descriptors (ulimit -n)");
+      loop_.set(accept_alarm_, io::now() + kAcceptRetryDelay);
+      set_accepting(false);
+    }
+    if (!client) return;
+    const std::uint64_t id = next_id_++;
+    PendingConnection& pending = pending_[id];
+    pending.client = std::make_unique<bridge::SocketConnection>(loop_, *std::move(client));
+    pending.dial.emplace(loop_, client_, options_.to, options_.timeout(),
+                         std::bind_front(&PortForwarder::handle_dialed, this, id));
+  }
+}
+
+void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
+  auto client = std::move(pending_.at(id).client);
+  pending_.erase(id);
+  set_accepting(true);
+  if (!stream) return options_.on_failed(stream.error());
+  const auto on_closed = [this, id](const std::optional<Error>& error) {
+    if (error) options_.on_failed({error->code, "connection broken: " + error->text, error->hint});
+    bridges_.erase(id);
+    set_accepting(true);
+  };
+  bridges_.try_emplace(id, loop_, std::move(client), *std::move(stream), on_closed);
+}
+
+bool PortForwarder::is_flushed() const {
+  return pending_.empty() &&
+         std::ranges::all_of(bridges_, [](const auto& entry) { return entry.second.is_flushed(); });
+}
+
+}  // namespace ginnel::api

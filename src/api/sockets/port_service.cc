@@ -1,0 +1,113 @@
+#include "api/sockets/port_service.h"
+
+#include "base/token_bucket.h"
+#include "io/clock.h"
+#include "io/system_error.h"
+#include "runtime/bridge/socket_connection.h"
+
+namespace ginnel::api {
+namespace {
+
+// Nothing signals that the backlog of a Unix socket has space again.
+constexpr Nanoseconds kBacklogRetryDelay = 10ms;
+// Keeps peers from flooding the log.
+constexpr TokenBucket kRejectionLogLimit(10, 10s);
+
+// Never blocks: a new stream always has buffer space for one byte.
+void send_status(StreamConnection& stream, ConnectStatus status) {
+  (void)stream.write(std::array{static_cast<std::byte>(status)});
+}
+
+ConnectStatus status_of(int error) {
+  switch (error) {
+    case ECONNREFUSED:
+    case ENOENT: return ConnectStatus::kNoListener;
+    case EAGAIN:
+    case EMFILE:
+    case ENFILE: return ConnectStatus::kTooMany;
+    default: return ConnectStatus::kUnreachable;
+  }
+}
+
+}  // namespace
+
+PortService::~PortService() {
+  for (const auto& [id, pending] : pending_) loop_.remove(pending.alarm);
+}
+
+void PortService::accept(Stream incoming) {
+  const Id peer = incoming.peer();
+  auto stream = std::make_unique<StreamConnection>(loop_, std::move(incoming));
+  if (options_.is_allowed && !options_.is_allowed(peer))
+    return reject(std::move(stream), ConnectStatus::kNotAllowed, "not in --allow");
+  if (!quota_.has_capacity(peer))
+    return reject(std::move(stream), ConnectStatus::kTooMany, "too many connections");
+  quota_.add(peer);
+  const std::uint64_t id = next_id_++;
+  pending_[id] = {std::move(stream), nullptr, io::now() + kConnectTimeout,
+                  loop_.add_alarm([this, id] { advance(id); })};
+  advance(id);
+}
+
+// A finished stream still delivers its data after its handle is gone.
+void PortService::reject(std::unique_ptr<StreamConnection> stream, ConnectStatus status,
+                         const std::string& reason) {
+  if (kRejectionLogLimit.try_consume(io::now(), log_limit_state_))
+    options_.on_rejected(stream->peer(), reason);
+  send_status(*stream, status);
+  stream->shutdown_write();
+}
+
+// Starts or continues connecting. Returns 0, EINPROGRESS or the errno value of the failure.
+int PortService::connect(std::uint64_t id, PendingConnection& pending) {
+  if (!pending.server) {
+    auto dialed = bridge::SocketConnection::dial(loop_, options_.connect(id));
+    if (!dialed) return dialed.error();
+    pending.server = *std::move(dialed);
+    pending.server->set_waker([this, alarm = pending.alarm] { loop_.set(alarm, io::now()); });
+  }
+  if (pending.server->is_connecting()) return EINPROGRESS;
+  // These errors follow a successful handshake, so there may be data to deliver.
+  const int error = pending.server->error();
+  return error == ECONNRESET || error == EPIPE ? 0 : error;
+}
+
+void PortService::advance(std::uint64_t id) {
+  PendingConnection& pending = pending_.at(id);
+  const int error = connect(id, pending);
+  const Instant now = io::now();
+  if (error == EAGAIN && now < pending.deadline)
+    return loop_.set(pending.alarm, now + kBacklogRetryDelay);
+  if (error == EINPROGRESS && now < pending.deadline)
+    return loop_.set(pending.alarm, pending.deadline);
+
+  auto [stream, server, deadline, alarm] = std::move(pending_.extract(id).mapped());
+  loop_.remove(alarm);
+  const Id peer = stream->peer();
+  if (error != 0) {
+    quota_.remove(peer);
+    const std::string cause = io::errno_text(error == EINPROGRESS ? ETIMEDOUT : error);
+    return reject(std::move(stream), status_of(error), options_.target + ": " + cause);
+  }
+  send_status(*stream, ConnectStatus::kConnected);
+  bridges_.try_emplace(id, loop_, std::move(server), std::move(stream),
+                       [this, id, peer](const std::optional<Error>&) {
+                         quota_.remove(peer);
+                         bridges_.erase(id);
+                       });
+}
+
+// The server can accept a connection before this thread has seen it complete.
+std::optional<PeerIdentity> PortService::identity(std::uint64_t id) const {
+  if (const auto it = pending_.find(id); it != pending_.end()) return it->second.stream->identity();
+  if (const auto it = bridges_.find(id); it != bridges_.end())
+    return it->second.stream().identity();
+  return std::nullopt;
+}
+
+bool PortService::is_flushed() const {
+  return pending_.empty() &&
+         std::ranges::all_of(bridges_, [](const auto& entry) { return entry.second.is_flushed(); });
+}
+
+}  // namespace ginnel::api

@@ -1,0 +1,287 @@
+// A node's sockets are served on its I/O thread. That needs no further thread, works with an
+// external loop, and closes the bridge's descriptors in a forked child.
+#include "api/sockets/socket_table.h"
+
+#include <charconv>
+#include <list>
+
+#include "api/sockets/port_forwarder.h"
+#include "api/sockets/port_service.h"
+#include "io/linux/private_socket.h"
+#include "io/system_error.h"
+#include "runtime/bridge/socket_connection.h"
+
+namespace ginnel::api {
+namespace {
+
+Socket to_socket(io::Fd fd) {
+  io::set_blocking(fd.get());
+  return Socket(fd.release());
+}
+
+// I/O thread only, except for drain() and close().
+class SocketTable final : public Backend::Dependent {
+ public:
+  // A listen() or forward(). It is kept after its cancellation until its connections have ended.
+  struct Entry {
+    std::string directory;
+    std::optional<io::PrivateSocket> socket;  // until canceled
+    Subscription streams{};
+    std::optional<PortService> service{};
+    std::optional<PortForwarder> forwarder{};
+
+    void cancel() {
+      streams.cancel();
+      if (forwarder) forwarder->stop_listening();
+      socket.reset();
+    }
+  };
+  struct NewEntry {
+    std::shared_ptr<Entry> entry;
+    io::Fd listener;
+  };
+
+  explicit SocketTable(Backend& backend)
+      : executor_(backend.executor()), client_(backend.client()), loop_(*executor_->event_loop()) {}
+
+  // Calls `work` on the I/O thread. Returns false if the node is closed.
+  static bool with(Backend& backend, const std::function<void(SocketTable&)>& work);
+
+  Result<ListeningSocket, Error> listen(std::uint16_t port);
+  Result<SocketPath, Error> forward(const PeerPort& to, Nanoseconds timeout);
+  void dial(PeerPort to, Nanoseconds timeout, DialCallback done);
+  std::optional<PeerIdentity> identity(std::string_view address) const;
+
+  void drain(Nanoseconds timeout) override;
+  void close() override;
+
+ private:
+  struct PendingDial {
+    DialCallback done;
+    std::optional<Dial> dial;
+  };
+
+  Result<NewEntry, Error> add_entry();
+  SocketPath path_of(const std::shared_ptr<Entry>& entry) const;
+  Result<Socket, Error> attach_socket(std::uint64_t id, std::unique_ptr<StreamConnection> stream);
+  bool is_flushed() const;
+
+  const std::shared_ptr<Executor> executor_;
+  Client& client_;
+  io::EventLoop& loop_;
+  std::list<std::shared_ptr<Entry>> entries_;  // subscriptions hold weak pointers
+  std::unique_ptr<io::TcpListener> loopback_;
+  std::uint64_t next_id_ = 1;
+  std::map<std::uint64_t, PendingDial> dials_;
+  std::map<std::uint64_t, StreamBridge> bridges_;
+  bool is_closed_ = false;
+};
+
+bool SocketTable::with(Backend& backend, const std::function<void(SocketTable&)>& work) {
+  bool is_open = false;
+  backend.executor()->call([&] {
+    if (!backend.sockets() && backend.executor()->event_loop()) {
+      const auto created = std::make_shared<SocketTable>(backend);
+      if (backend.add_dependent(created)) backend.sockets() = created;
+    }
+    auto* const table = static_cast<SocketTable*>(backend.sockets().get());
+    is_open = table && !table->is_closed_;
+    if (is_open) work(*table);
+  });
+  return is_open;
+}
+
+// --- Unix sockets
+
+Result<SocketTable::NewEntry, Error> SocketTable::add_entry() {
+  entries_.remove_if([](const auto& entry) {
+    if (entry->socket) return false;
+    return entry->service ? entry->service->is_empty() : entry->forwarder->is_empty();
+  });
+  auto socket = io::PrivateSocket::create();
+  if (!socket) return Fail(socket.error());
+  io::Fd listener = socket->listen();
+  if (!listener) return Fail(io::system_error(errno, Errc::kFile, "listen on " + socket->path()));
+  const auto entry = entries_.emplace_back(std::make_shared<Entry>());
+  entry->directory = socket->directory();
+  entry->socket.emplace(*std::move(socket));
+  return NewEntry{entry, std::move(listener)};
+}
+
+SocketPath SocketTable::path_of(const std::shared_ptr<Entry>& entry) const {
+  return {entry->socket->path(), Subscription([executor = executor_, weak = std::weak_ptr(entry)] {
+            executor->call([&] {
+              if (const auto held = weak.lock()) held->cancel();
+            });
+          })};
+}
+
+Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
+  auto added = add_entry();
+  if (!added) return Fail(added.error());
+  Entry& entry = *added->entry;
+  const auto connect = [&entry](std::uint64_t id) -> std::optional<io::TcpStream> {
+    if (!entry.socket) {
+      errno = ECONNREFUSED;
+      return std::nullopt;
+    }
+    io::Fd fd = entry.socket->connect(std::to_string(id));
+    return fd ? std::optional(io::TcpStream(std::move(fd), {})) : std::nullopt;
+  };
+  const auto on_rejected = [this, port](const Id& peer, const std::string& reason) {
+    executor_->warn("port " + std::to_string(port) + ": rejected " + peer.text() + ": " + reason);
+  };
+  entry.service.emplace(loop_, PortService::Options{connect, "the server", nullptr, on_rejected});
+  entry.streams = client_.listen_on_io_thread(
+      forward_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
+  if (const auto status = entry.streams.status(); !status) {
+    entry.cancel();
+    return Fail(status.error());
+  }
+  return ListeningSocket{path_of(added->entry), to_socket(std::move(added->listener))};
+}
+
+Result<SocketPath, Error> SocketTable::forward(const PeerPort& to, Nanoseconds timeout) {
+  auto added = add_entry();
+  if (!added) return Fail(added.error());
+  const auto warn = [this, to](const std::string& text) {
+    executor_->warn("forward to " + to.peer + ":" + std::to_string(to.port) + ": " + text);
+  };
+  const auto on_failed = [warn](const Error& error) {
+    warn(error.text + " [" + std::string(code_name(error.code)) + "]");
+  };
+  PortForwarder& forwarder = added->entry->forwarder.emplace(
+      loop_, client_, PortForwarder::Options{to, [timeout] { return timeout; }, on_failed, warn});
+  forwarder.listen(std::make_shared<io::TcpListener>(std::move(added->listener), Endpoint()));
+  return path_of(added->entry);
+}
+
+// The address is DIRECTORY/ID. The directory is random and ids only grow, so none is ever reused.
+std::optional<PeerIdentity> SocketTable::identity(std::string_view address) const {
+  const std::string_view name = address.substr(address.rfind('/') + 1);
+  std::uint64_t id = 0;
+  std::from_chars(name.data(), name.data() + name.size(), id);
+  for (const auto& entry : entries_) {
+    if (entry->service && address == entry->directory + "/" + std::to_string(id))
+      return entry->service->identity(id);
+  }
+  return std::nullopt;
+}
+
+// --- Dialing
+
+void SocketTable::dial(PeerPort to, Nanoseconds timeout, DialCallback done) {
+  const std::uint64_t id = next_id_++;
+  PendingDial& pending = dials_[id];
+  pending.done = std::move(done);
+  pending.dial.emplace(loop_, client_, std::move(to), timeout, [this, id](Dial::Outcome stream) {
+    const DialCallback finish = std::move(dials_.extract(id).mapped().done);
+    if (!stream) return finish(Fail(stream.error()));
+    finish(attach_socket(id, *std::move(stream)));
+  });
+}
+
+// A pair of TCP sockets, because a Unix socket cannot be reset. Other users can connect to the
+// listener too, so only the connection from `near` is kept.
+Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
+                                                 std::unique_ptr<StreamConnection> stream) {
+  constexpr int kAcceptsMax = 1024;              // exceeds the backlog
+  constexpr Nanoseconds kHandshakeTimeout = 1s;  // it normally ends within connect()
+  const auto failure = [](int error) {
+    return Fail(io::system_error(error, Errc::kFile, "create a loopback connection"));
+  };
+  if (!loopback_) {
+    auto listener = io::TcpListener::open({*Address::parse("127.0.0.1"), 0});
+    if (!listener) return Fail(Error{Errc::kFile, listener.error().text, ""});
+    loopback_ = *std::move(listener);
+  }
+  for (int i = 0; i < kAcceptsMax && loopback_->accept(); ++i) {
+  }
+  auto near = io::TcpStream::dial(loopback_->local());
+  if (!near) return failure(errno);
+  for (int i = 0; i < kAcceptsMax && io::wait_readable(loopback_->fd(), kHandshakeTimeout); ++i) {
+    auto far = loopback_->accept();
+    if (!far && far.error() == io::TcpListener::AcceptError::kExhausted) return failure(errno);
+    if (!far || far->peer() != near->local()) continue;
+    bridges_.try_emplace(id, loop_,
+                         std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
+                         std::move(stream), [this, id](const auto&) { bridges_.erase(id); });
+    bridge::limit_buffers(*near);
+    return to_socket(near->release());
+  }
+  return failure(ETIMEDOUT);
+}
+
+// --- Closing
+
+bool SocketTable::is_flushed() const {
+  const auto is_entry_flushed = [](const auto& entry) {
+    return entry->service ? entry->service->is_flushed() : entry->forwarder->is_flushed();
+  };
+  return std::ranges::all_of(entries_, is_entry_flushed) &&
+         std::ranges::all_of(bridges_, [](const auto& entry) { return entry.second.is_flushed(); });
+}
+
+void SocketTable::drain(Nanoseconds timeout) {
+  executor_->call([this] {
+    for (const auto& entry : entries_) entry->streams.cancel();
+  });
+  const auto is_drained = [this] {
+    bool result = true;
+    executor_->call([&] { result = is_flushed(); });
+    return result;
+  };
+  executor_->wait_until(is_drained, timeout, Executor::Handlers::kRun);
+}
+
+void SocketTable::close() {
+  executor_->call([this] {
+    is_closed_ = true;
+    for (const auto& entry : entries_) entry->cancel();
+    entries_.clear();
+    bridges_.clear();
+    loopback_.reset();
+    for (const auto& [id, pending] : std::exchange(dials_, {}))
+      pending.done(Fail(node_closed_error()));
+  });
+}
+
+}  // namespace
+
+Result<ListeningSocket, Error> listen(Backend& backend, std::uint16_t port) {
+  Result<ListeningSocket, Error> out = Fail(node_closed_error());
+  SocketTable::with(backend, [&](SocketTable& table) { out = table.listen(port); });
+  if (out) (void)backend.client().query({});  // waits until the node has the subscription
+  return out;
+}
+
+Result<SocketPath, Error> forward(Backend& backend, std::string_view peer, std::uint16_t port,
+                                  Nanoseconds timeout) {
+  Result<SocketPath, Error> out = Fail(node_closed_error());
+  const PeerPort to{std::string(peer), port};
+  SocketTable::with(backend, [&](SocketTable& table) { out = table.forward(to, timeout); });
+  return out;
+}
+
+void dial(Backend& backend, std::string_view peer, std::uint16_t port, Nanoseconds timeout,
+          const DialCallback& done) {
+  const PeerPort to{std::string(peer), port};
+  if (!SocketTable::with(backend, [&](SocketTable& table) { table.dial(to, timeout, done); }))
+    done(Fail(node_closed_error()));
+}
+
+Result<PeerIdentity, Error> whois(Backend& backend, std::string_view address) {
+  constexpr std::string_view kScheme = "unix:";
+  if (address.starts_with(kScheme)) address.remove_prefix(kScheme.size());
+  std::optional<PeerIdentity> found;
+  if (!SocketTable::with(backend, [&](SocketTable& table) { found = table.identity(address); }))
+    return Fail(node_closed_error());
+  if (found) return *std::move(found);
+  return Fail(Error{Errc::kUnknownPeer, "the connection is not from a peer, or has ended", ""});
+}
+
+Result<PeerIdentity, Error> whois(Backend& backend, int socket) {
+  return whois(backend, io::own_peer_address(socket));
+}
+
+}  // namespace ginnel::api

@@ -1,0 +1,5 @@
+# Copies data between two connections, for the library's sockets, port forwarding and the gateway.
+ginnel_module(bridge
+  SOURCES socket_connection.cc splice.cc
+  DEPS ginnel_io
+  TESTS bridge_test.cc)
