@@ -34,6 +34,7 @@ from ._node import Node, token_from_env, version
 from ._outbox import Expired, Outbox
 from ._metadata import Metadata, Value
 from ._query import QueryResult
+from ._socket import Identity, ListeningSocket, SocketPath
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
@@ -43,4 +44,4 @@ __version__ = version()
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
            "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
-           "QueryResult", "Endpoints", "token_from_env", "version"]
+           "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "token_from_env", "version"]

@@ -108,7 +108,12 @@ class Batch(c.Structure):
 
 class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
-                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P)]
+                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("fd", c.c_int)]
+
+
+class Identity(c.Structure):
+    _fields_ = [("size", S), ("id", c.c_char_p), ("name", c.c_char_p), ("tags", c.POINTER(c.c_char_p)),
+                ("owner", c.c_char_p)]
 
 
 class Bytes(c.Structure):
@@ -139,6 +144,8 @@ ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
 OpenedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 StreamFn = c.CFUNCTYPE(None, P, P)
+IdentityFn = c.CFUNCTYPE(None, P, c.POINTER(Identity))
+DialedFn = c.CFUNCTYPE(None, P, c.c_int, c.POINTER(Error))
 ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
 KvEntryFn = c.CFUNCTYPE(None, P, c.POINTER(KvEntry))
@@ -233,6 +240,13 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_stream_on_readable": (None, [P, ReadyFn, P]),
     "ginnel_stream_on_writable": (None, [P, ReadyFn, P]),
     "ginnel_stream_free": (None, [P]),
+    "ginnel_listen": (P, [P, c.c_uint16, c.POINTER(c.c_int), P, E]),
+    "ginnel_whois": (c.c_int, [P, c.c_int, IdentityFn, P, E]),
+    "ginnel_whois_address": (c.c_int, [P, T, IdentityFn, P, E]),
+    "ginnel_dial": (c.c_int, [P, T, c.c_uint16, I64, E]),
+    "ginnel_dial_async": (c.c_int, [P, T, c.c_uint16, I64, DialedFn, P, E]),
+    "ginnel_dial_future": (P, [P, T, c.c_uint16, I64, E]),
+    "ginnel_forward": (P, [P, T, c.c_uint16, I64, P, E]),
     "ginnel_kv_get": (c.c_int, [P, T, I64, KvEntryFn, P, E]),
     "ginnel_kv_list": (c.c_int, [P, T, T, S, I64, c.POINTER(c.c_uint64), KvEntryFn, P, E]),
     "ginnel_kv_put": (c.c_int, [P, T, T, S, c.POINTER(KvWriteOptions), c.POINTER(c.c_uint64), E]),
@@ -353,6 +367,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
 }
 ABI_VERSION = 2
 MESSAGE_ID_SIZE = 65
+SOCKET_PATH_SIZE = 108
 
 
 def _find_library() -> str:

@@ -5,13 +5,14 @@ import atexit
 import ctypes as c
 import itertools
 import os
+import socket
 import threading
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from . import _native, _types
+from . import _native, _socket, _types
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath,
                     c_callback, c_string, check, check_in_slices, create_handle, decode, get_string, log_callback,
                     milliseconds, or_error, reject_async, retired_callbacks, run_interruptibly, to_bytes,
@@ -24,6 +25,7 @@ from ._native import lib
 from ._outbox import Expired, Outbox, report_to
 from ._metadata import Metadata
 from ._query import Members, QueryResult, query_callback, run_query
+from ._socket import Connection, Identity, ListeningSocket, SocketPath, checked_port
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -360,7 +362,7 @@ class Node(NodeHandle):
                          wait_for_responder)
 
     def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
-        """Opens a `Stream` and returns it once the remote application has accepted it."""
+        """Opens a `Stream` and returns it once the remote application has accepted it. `peer` may be `"@any"`."""
         return self._wait(lambda result: Stream(_succeeded(result).stream),
                           lib.ginnel_open_stream_future, c_string(peer), c_string(channel), milliseconds(timeout))
 
@@ -369,6 +371,47 @@ class Node(NodeHandle):
         """Like `open_stream()`, but returns immediately and later calls `done` as a handler."""
         self._start_call(_native.OpenedFn, done, or_error(Stream),
                          lib.ginnel_open_stream_async, c_string(peer), c_string(channel), milliseconds(timeout))
+
+    def listen(self, port: int) -> ListeningSocket:
+        """Returns a listening Unix socket that accepts the peers' connections to `port`. Linux only.
+
+        Such a socket cannot be reset, so a truncated connection just ends. `whois()` then fails.
+        """
+        return _socket.listen(self, port)
+
+    def listen_path(self, port: int) -> SocketPath:
+        """Like `listen()`, for a server that creates its own socket at a path, as grpcio does."""
+        return _socket.listen_path(self, port)
+
+    def whois(self, connection: Connection) -> Identity:
+        """Returns the `Identity` of the peer behind an accepted socket, given that or its remote address.
+
+        Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or has ended. Pass an address only if
+        the server listens on no other Unix socket, whose clients could choose it.
+        """
+        return _socket.whois(self, connection)
+
+    def dial(self, peer: str, port: int, timeout: float | None = 10) -> socket.socket:
+        """Returns a TCP socket that is connected to a port on which `peer` listens. Linux only.
+
+        With `"@any"`, listeners are tried until a server accepts. A truncated connection is reset.
+        """
+        return self._wait(lambda result: socket.socket(fileno=_succeeded(result).fd), lib.ginnel_dial_future,
+                          c_string(peer), checked_port(port), milliseconds(timeout))
+
+    def start_dial(self, peer: str, port: int, timeout: float | None = 10, *,
+                   done: Handler[socket.socket | GinnelError]) -> None:
+        """Like `dial()`, but returns immediately and later calls `done` as a handler."""
+        self._start_call(_native.DialedFn, done,
+                         lambda fd, error: GinnelError._from_c(error[0]) if error else socket.socket(fileno=fd),
+                         lib.ginnel_dial_async, c_string(peer), checked_port(port), milliseconds(timeout))
+
+    def forward(self, peer: str, port: int, timeout: float | None = 10) -> SocketPath:
+        """For clients that make their own connections: calls `dial()` for each one to the returned path.
+
+        If that fails, the connection is closed and the reason is logged.
+        """
+        return _socket.forward(self, peer, port, timeout)
 
     def on_message(self, channel: str, handler: Handler[Message]) -> Subscription:
         """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails.

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import socket
 import weakref
 from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
 from typing import Any, Generic, ParamSpec
@@ -31,6 +32,7 @@ from ._lock import Lock
 from ._message import Message, Request
 from ._metadata import Value
 from ._query import Members, QueryResult
+from ._socket import Connection, Identity, ListeningSocket, SocketPath
 from ._stream import CHUNK_BYTES
 from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -146,6 +148,29 @@ class Node:
         """See `ginnel.Node.open_stream()`."""
         return self._adopt(await completion(
             lambda done: self._node.start_open_stream(peer, channel, timeout, done=done), _stream.Stream.reset))
+
+    def listen(self, port: int) -> ListeningSocket:
+        """See `ginnel.Node.listen()`. Pass the result as `sock` to `asyncio.start_server()` or `create_server()`."""
+        return self._node.listen(port)
+
+    def listen_path(self, port: int) -> SocketPath:
+        """See `ginnel.Node.listen_path()`."""
+        return self._node.listen_path(port)
+
+    def whois(self, connection: Connection) -> Identity:
+        """See `ginnel.Node.whois()`. A transport has the socket as `get_extra_info("socket")`."""
+        return self._node.whois(connection)
+
+    async def dial(self, peer: str, port: int, timeout: float | None = 10) -> socket.socket:
+        """See `ginnel.Node.dial()`. Pass the result as `sock` to `asyncio.open_connection()` or `create_connection()`."""
+        out: socket.socket = await completion(
+            lambda done: self._node.start_dial(peer, port, timeout, done=done), socket.socket.close)
+        out.setblocking(False)
+        return out
+
+    def forward(self, peer: str, port: int, timeout: float | None = 10) -> SocketPath:
+        """See `ginnel.Node.forward()`."""
+        return self._node.forward(peer, port, timeout)
 
     async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
                           on_expired: Handler[_outbox.Expired] | None = None) -> Outbox:

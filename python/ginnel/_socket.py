@@ -1,0 +1,100 @@
+"""Ordinary sockets to and from peers."""
+from __future__ import annotations
+
+import ctypes as c
+import os
+import socket
+from typing import Any, NamedTuple, Protocol, Union
+
+from . import _native
+from ._call import c_string, create_handle, decode, from_string_array, milliseconds
+from ._handle import NodeHandle, Subscription
+from ._native import lib
+
+
+class _HasFileno(Protocol):
+    def fileno(self) -> int: ...
+
+
+Connection = Union[_HasFileno, int, str, bytes, None]
+
+
+class Identity(NamedTuple):
+    """Who a peer is, according to its certificate and the network's admins.
+
+    - `id`: the peer's Id.
+    - `name`: empty unless the access rules accept it as the peer's.
+    - `tags`: a dict of its ACL tags, which it cannot set itself.
+    - `owner`: empty if the node has none.
+    """
+
+    id: str
+    name: str
+    tags: dict[str, str]
+    owner: str
+
+
+class SocketPath(Subscription):
+    """The file `path` of a Unix socket, in a directory that only this user can enter.
+
+    Canceling it stops new connections and removes the directory. Open connections continue.
+    """
+
+    def __init__(self, node: NodeHandle, handle: int, path: bytes) -> None:
+        super().__init__(node, handle, None)
+        self.path = os.fsdecode(path)
+
+
+class ListeningSocket(socket.socket):
+    """The `socket.socket` that `Node.listen()` returns. Closing it also withdraws the port from the network."""
+
+    _port: SocketPath | None = None
+
+    def close(self) -> None:
+        """Closes the socket. Accepted connections continue."""
+        if self._port:
+            self._port.cancel()
+        super().close()
+
+
+def listen_path(node: NodeHandle, port: int, fd: c.c_int | None = None) -> SocketPath:
+    path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)
+    return SocketPath(node, create_handle(lib.ginnel_listen, node._checked_handle(), checked_port(port), fd, path),
+                      path.value)
+
+
+def listen(node: NodeHandle, port: int) -> ListeningSocket:
+    fd = c.c_int()
+    subscription = listen_path(node, port, fd)
+    out = ListeningSocket(fileno=fd.value)
+    out._port = subscription
+    return out
+
+
+def forward(node: NodeHandle, peer: str, port: int, timeout: float | None) -> SocketPath:
+    path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)
+    handle = create_handle(lib.ginnel_forward, node._checked_handle(), c_string(peer), checked_port(port),
+                           milliseconds(timeout), path)
+    return SocketPath(node, handle, path.value)
+
+
+def whois(node: NodeHandle, connection: Connection) -> Identity:
+    if isinstance(connection, (str, bytes)) or connection is None:
+        address = os.fsencode(connection or "")
+        # An abstract address starts with NUL, and is never one of the node's.
+        function, argument = lib.ginnel_whois_address, b"" if 0 in address else address
+        return node._collect(_native.IdentityFn, _to_identity, function, argument)[0]
+    fd = connection if isinstance(connection, int) else connection.fileno()
+    return node._collect(_native.IdentityFn, _to_identity, lib.ginnel_whois, fd)[0]
+
+
+def checked_port(port: int) -> int:
+    if not 0 < port < 1 << 16:  # ctypes would truncate it
+        raise ValueError("a port must be from 1 to 65535")
+    return port
+
+
+def _to_identity(view: Any) -> Identity:
+    peer = view[0]
+    tags = from_string_array(peer.tags)
+    return Identity(decode(peer.id), decode(peer.name), dict(zip(tags[::2], tags[1::2])), decode(peer.owner))
