@@ -3,6 +3,7 @@
 // usage: messaging_bench SYSTEM TARGET server INDEX | messaging_bench SYSTEM TARGET client SERVERS
 #include <ginnel/ginnel.h>
 #include <nats/nats.h>
+#include <sys/socket.h>
 #include <zmq.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <cstdlib>
 #include <deque>
 #include <iostream>
+#include <semaphore>
 #include <thread>
 
 namespace {
@@ -22,6 +24,8 @@ constexpr std::chrono::milliseconds kTimeout = 30s;
 constexpr std::size_t kSmallBytes = 64;
 // Durable sends that may wait for their commit at one time.
 constexpr std::size_t kDurablePipeline = 2048;
+constexpr std::uint16_t kBulkPort = 9;
+constexpr std::size_t kBulkReadBytes = 64 << 10;
 
 void require(bool ok, const char* operation) {
   if (!ok) throw std::runtime_error(std::string(operation) + " failed");
@@ -51,6 +55,10 @@ class System {
   virtual void publish(std::string_view data) = 0;
   virtual void send_durable(std::string_view) { require(false, "durable send"); }
   virtual void flush_durable() {}
+  // These write `data` while `proceed` returns true, and wait until the server has read it all.
+  using Proceed = std::function<bool()>;
+  virtual void send_stream(std::string_view, const Proceed&) { require(false, "stream"); }
+  virtual void send_socket(std::string_view, const Proceed&) { require(false, "socket"); }
   virtual std::string request(std::size_t server, std::string_view data) = 0;
 
  protected:
@@ -70,6 +78,9 @@ class Ginnel final : public System {
         node_.on_message(mode_, [this](const ginnel::Message&) { counter_.add(); });
     const auto count = node_.on_request(
         "count", [this](const ginnel::Request& r) { r.reply(counter_.reply()).value(); });
+    const auto streams = node_.on_stream("bulk", discard_stream);
+    const auto listener = node_.listen(kBulkPort).value();
+    const std::jthread sockets(discard_sockets, listener.socket.fd());
     std::cout << "ready" << std::endl;
     node_.run();
   }
@@ -97,6 +108,33 @@ class Ginnel final : public System {
     while (!commits_.empty()) wait_for_commit();
     outbox_->flush(kTimeout).value();
   }
+  void send_stream(std::string_view data, const Proceed& proceed) override {
+    auto stream = node_.open_stream(first_server_, "bulk", kTimeout).get().value();
+    const auto ready = std::make_shared<std::counting_semaphore<>>(0);
+    stream.on_writable([ready] { ready->release(); });
+    stream.on_readable([ready] { ready->release(); });
+    const auto retry = [&](const auto& attempt) {
+      for (;; ready->acquire()) {
+        const auto size = attempt();
+        if (size || size.error().code != ginnel::Errc::kWouldBlock) return size.value();
+      }
+    };
+    while (proceed()) {
+      for (auto rest = std::as_bytes(std::span(data)); !rest.empty();)
+        rest = rest.subspan(retry([&] { return stream.write(rest); }));
+    }
+    stream.finish().value();
+    std::array<std::byte, 1> end;
+    retry([&] { return stream.read(end); });
+  }
+  void send_socket(std::string_view data, const Proceed& proceed) override {
+    const auto socket = node_.dial(first_server_, kBulkPort, kTimeout).get().value();
+    while (proceed())
+      require(::send(socket.fd(), data.data(), data.size(), 0) == std::ssize(data), "send");
+    ::shutdown(socket.fd(), SHUT_WR);
+    char end = 0;
+    require(::recv(socket.fd(), &end, 1, 0) == 0, "recv");
+  }
   std::string request(std::size_t server, std::string_view data) override {
     return node_.request(name(server), "count", data, kTimeout).get().value().text();
   }
@@ -105,6 +143,20 @@ class Ginnel final : public System {
   static ginnel::Result<ginnel::Node, ginnel::Error> open(const std::string& mode,
                                                           const std::string& dir) {
     return mode == "attached" ? ginnel::Node::attach(dir) : ginnel::Node::open({.dir = dir});
+  }
+  static void discard_stream(ginnel::Stream stream) {
+    stream.on_readable([stream, buffer = std::vector<std::byte>(kBulkReadBytes)]() mutable {
+      for (auto size = stream.read(buffer); size; size = stream.read(buffer)) {
+        if (*size == 0) return stream.finish().value();
+      }
+    });
+  }
+  static void discard_sockets(int listener) {
+    for (std::vector<char> buffer(kBulkReadBytes);;) {
+      const ginnel::Socket socket(::accept(listener, nullptr, nullptr));
+      while (::recv(socket.fd(), buffer.data(), buffer.size(), 0) > 0) {
+      }
+    }
   }
   std::string name(std::size_t server) const { return mode_ + "-" + std::to_string(server); }
   void wait_for_commit() {
@@ -274,6 +326,8 @@ class Client {
 
   double run(const std::string& command, const std::string& data, double limit) {
     if (command == "request") return median_rtt(data, Seconds(limit)).count();
+    if (command == "stream") return bulk_rate(&System::send_stream, data, Seconds(limit));
+    if (command == "socket") return bulk_rate(&System::send_socket, data, Seconds(limit));
     const bool to_all = command == "publish";
     const bool is_durable = command == "durable";
     const auto send = is_durable ? &System::send_durable
@@ -292,6 +346,16 @@ class Client {
   }
 
  private:
+  double bulk_rate(decltype(&System::send_stream) send, const std::string& data, Seconds duration) {
+    const auto start = Clock::now();
+    double count = 0;
+    (system_.*send)(data, [&] {
+      if (Clock::now() - start >= duration) return false;
+      ++count;
+      return true;
+    });
+    return count / Seconds(Clock::now() - start).count();
+  }
   void wait_for_delivery() {
     for (std::size_t i = 0; i < sent_.size(); ++i) {
       while (std::stoull(system_.request(i, "?")) != sent_[i]) std::this_thread::sleep_for(1ms);

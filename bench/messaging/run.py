@@ -7,6 +7,7 @@ A client then reads lines of `COMMAND BYTES LIMIT` and answers each with a numbe
   send, publish  deliveries per second over LIMIT seconds, timed until every message was received
   request        the median round trip in seconds, over LIMIT seconds
   durable        like send, through an outbox under /var/tmp, timed until that is empty again
+  stream, socket writes per second to a raw stream, or through dial and listen, timed until all were read
 
 The systems take turns within each round, so that a change in the machine's load affects them all.
 """
@@ -38,7 +39,10 @@ TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "64k": Test("64 KiB, MB/s", "send", 65536, 65536e-6),
          "request": Test("Median request, µs", "request", 64, 1e6),
          "fanout": Test("64 B to 8 peers, k deliveries/s", "publish", 64, 1e-3, FANOUT_SYSTEMS),
-         "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached"))}
+         "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached")),
+         "stream": Test("Stream, MB/s", "stream", 65536, 65536e-6, ("embedded", "attached")),
+         "socket": Test("Socket, MB/s", "socket", 65536, 65536e-6, ("embedded", "attached"))}
+SOCKET_TARGET = 0.7  # of the same system's raw stream
 # (system, rival): the minimum ratio for each test, or the maximum for requests.
 TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.5},
            ("embedded", "nats"): {"request": 1},
@@ -136,6 +140,12 @@ def ratio_cell(samples, system, rival, test):
     return f"{ratio:.2f}" if is_met else f"{ratio:.2f} (**target {target}**)"
 
 
+def socket_row(samples, system, tests):
+    ratio = reporting.ratio(samples[system, "socket"], samples[system, "stream"])
+    cell = f"{ratio:.2f}" if ratio >= SOCKET_TARGET else f"{ratio:.2f} (**target {SOCKET_TARGET}**)"
+    return [f"{SHORT_NAMES[system]}, socket/stream", *(cell if test == "socket" else "" for test in tests)]
+
+
 def report(samples, options):
     medians = {key: statistics.median(values) for key, values in samples.items()}
     tests = options.tests
@@ -143,6 +153,8 @@ def report(samples, options):
             for system in options.systems]
     rows += [[f"{SHORT_NAMES[system]}/{SHORT_NAMES[rival]}", *(ratio_cell(samples, system, rival, test) for test in tests)]
              for system, rival in TARGETS]
+    rows += [socket_row(samples, system, tests) for system in options.systems
+             if (system, "socket") in samples and (system, "stream") in samples]
     header = [f"{options.rounds} rounds of {options.seconds} s", *(TESTS[test].title for test in tests)]
     plotted = {test: {label: medians.get((system, test)) for system, label in PLOTTED.items()} for test in tests}
     reporting.save(options, reporting.table(header, rows), plotted=plotted)
