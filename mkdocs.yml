@@ -38,6 +38,7 @@ nav:
       - guides/moving.md
       - guides/messages.md
       - guides/library.md
+      - guides/sockets.md
       - guides/job-queue.md
       - guides/kv.md
       - guides/durable-send.md

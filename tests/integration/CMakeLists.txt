@@ -7,6 +7,10 @@ add_executable(conformance programs/conformance.cc)
 target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
 ginnel_compile_as(test conformance)
 
+add_executable(beast_peer programs/beast_peer.cc)
+target_link_libraries(beast_peer PRIVATE ginnel::ginnel Boost::headers)
+ginnel_compile_as(test beast_peer)
+
 add_executable(invariant_worker programs/invariant/worker.cc programs/invariant/worker_main.cc)
 target_link_libraries(invariant_worker PRIVATE ginnel::ginnel)
 ginnel_compile_as(test invariant_worker)
@@ -53,6 +57,7 @@ if(GINNEL_SANITIZE)
   # UBSan reads a vptr through a pipe, and reports it as invalid if no descriptor is left.
   set(options_gossip -k "not test_file_descriptor_exhaustion")
   set(options_port_forward -k "not test_a_connection_waits_for_descriptors")
+  set(options_sockets -k "not descriptors and not grpc")  # grpcio is not instrumented, and leaks
   pkg_check_modules(GINNEL_LIBPYTHON QUIET IMPORTED_TARGET python3-embed)
 endif()
 if(GINNEL_LIBPYTHON_FOUND)
@@ -62,9 +67,12 @@ if(GINNEL_LIBPYTHON_FOUND)
   target_link_options(sanitized_python PRIVATE LINKER:--no-as-needed)  # the runtime wraps libstdc++
   set(pytest $<TARGET_FILE:sanitized_python> -m pytest)
 endif()
+if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # that guide needs the module in the system's Python
+  list(APPEND options_guides --deselect "integration/test_guides.py::test_guide[sockets]")
+endif()
 if(NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
-    large_network outbox policy python readme telemetry)
+    large_network outbox policy python readme sockets telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.

@@ -1,6 +1,7 @@
 """TCP port forwarding with `serve` and `forward`: data transfer, backpressure, errors, resets and limits."""
 import concurrent.futures
 import contextlib
+import ctypes
 import fcntl
 import hashlib
 import os
@@ -177,6 +178,21 @@ def test_connection_is_queued_at_the_limit(alice, bob, echo):
         assert full.wait_for("256 connections are open"), full.output
         threading.Timer(0.1, last.close).start()
         assert round_trip(other.port(), b"y") == b"y", "the queued connection proceeds when another closes"
+
+
+@pytest.mark.slow
+def test_vanished_clients_release_their_streams(alice, bob, echo):
+    attach_filter, drop_all = 26, ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
+    with (Command(bob, "serve", str(echo.port)), Command(alice, "forward", "0", f"bob:{echo.port}") as forward,
+          contextlib.ExitStack() as stack):
+        for count in range(260):
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT))
+            if count < 256:
+                client.sendall(b"x")
+                client.recv(1)
+            client.setsockopt(socket.SOL_SOCKET, attach_filter, struct.pack("HP", 1, ctypes.addressof(drop_all)))
+        assert forward.wait_for("256 connections are open"), forward.output
+        assert exchange(socket.create_connection(("127.0.0.1", forward.port()), timeout=300), b"y") == b"y"
 
 
 def test_a_connection_waits_for_descriptors(alice, bob, echo):

@@ -228,6 +228,19 @@ class Walkthrough:
                             {"GINNEL_DIR": host.home + "/python"})
         self.build_c()
 
+    def start_web_service(self, lines):
+        host = self.installed
+        with open(os.path.join(host.home, "service.py"), "w", encoding="utf-8") as out:
+            out.write("\n".join(lines))
+        token = self.hosts["hub"].run("ginnel invite").strip()
+        host.run_in_background("/usr/bin/python3 -u service.py", {"GINNEL_TOKEN": token}).wait_for("Running on")
+        host.run("ginnel wait --peer web --timeout 60")
+
+    def call_web_service(self, lines):
+        forward, curl = (line.removeprefix("alice$ ") for line in lines)
+        self.hosts["alice"].run_in_background(forward.removesuffix("&")).wait_for(" -> ")
+        assert self.hosts["alice"].run(curl) == re.search(r'prints "(.*)"', curl)[1] + "\n"
+
     def defer_cpp(self, _):
         """The C++ block is built by run_cpp."""
 
@@ -238,6 +251,8 @@ STEPS = [  # (start of the block, handler), in execution order
     ("#include <ginnel/ginnel.h>", Walkthrough.defer_cpp),
     ("find_package(ginnel REQUIRED)", Walkthrough.run_cpp),
     ("import ginnel", Walkthrough.run_python),
+    ("from aiohttp import web", Walkthrough.start_web_service),
+    ("alice$ ginnel forward", Walkthrough.call_web_service),
 ]
 UNPRIVILEGED_STEPS = 2  # the example programs are built only as root
 
@@ -252,7 +267,7 @@ def test_every_block_is_run_or_exempt():
 
 
 @pytest.mark.root
-@pytest.mark.requires("tun", "ip")
+@pytest.mark.requires("tun", "ip", "curl")
 @pytest.mark.parametrize("user", [False, True], ids=["privileged", "unprivileged"])
 def test_blocks_run(build_dir, workdir, private_network, private_mounts, user):
     call("ip", "link", "add", "readme", "up", "type", "bridge")

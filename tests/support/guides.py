@@ -180,7 +180,8 @@ class GuideRunner:
         """Returns the process and a function that reads its output so far."""
         log = self.stack.enter_context(tempfile.TemporaryFile())
         environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/mnt/home",
-                       "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1"}
+                       "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1",
+                       "PYTHONPATH": os.path.join(os.path.dirname(self.ginnel), "python")}
         process = subprocess.Popen(self._host(step.host).shell(f"cd {self.workdir}; {step.command}"),
                                    env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         return process, lambda: os.pread(log.fileno(), 1 << 20, 0).decode(errors="replace")

@@ -1,0 +1,424 @@
+"""Ordinary sockets over a node: identities, endings and resources, and existing servers and clients."""
+import asyncio
+import contextlib
+import os
+import resource
+import socket
+import stat
+import struct
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import aiohttp
+import httpx
+import pytest
+from aiohttp import web
+
+from support.daemon import start_peer
+from support.lab import World
+from support.polling import TIMEOUT, wait_for
+from support.program import Program
+
+PORT = 80
+
+
+@pytest.fixture(scope="module")
+def join(api, shared_hub, module_workdir):
+    """Returns a new embedded node, given its name and the flags of its invitation."""
+    def start(name, *flags, **options):
+        token = shared_hub.run("invite", *flags).strip()
+        node = stack.enter_context(api.Node.join(token, name, f"{module_workdir}/{name}", **options))
+        assert node.wait_online(TIMEOUT)
+        return node
+
+    with contextlib.ExitStack() as stack:
+        yield start
+
+
+@pytest.fixture(scope="module", params=["embedded", "attached"])
+def nodes(request, api, join, ginnel, shared_hub, module_workdir):
+    """A server's node and a client's, which has a tag and an owner."""
+    flags = "--tag", "team=ops", "--owner", "carol"
+    if request.param == "embedded":
+        yield join("server"), join("client", *flags)
+        return
+    daemons = [start_peer(ginnel, module_workdir, name, shared_hub.run("invite", *options))
+               for name, options in (("server-d", ()), ("client-d", flags))]
+    with api.Node.attach(daemons[0].dir) as server, api.Node.attach(daemons[1].dir) as client:
+        assert server.wait_online(TIMEOUT) and client.wait_online(TIMEOUT)
+        yield server, client
+    for daemon in daemons:
+        daemon.shut_down()
+
+
+def connect(client, name, listener):
+    """Returns the dialed and the accepted socket."""
+    dialed = client.dial(name, PORT, TIMEOUT)
+    accepted = listener.accept()[0]
+    for end in (dialed, accepted):
+        end.settimeout(TIMEOUT)
+    return dialed, accepted
+
+
+@pytest.fixture
+def connection(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(client, server.name, listener)
+    with dialed, accepted:
+        yield dialed, accepted
+
+
+def read_all(connection):
+    """Returns the data, and "end" or "reset"."""
+    data = bytearray()
+    try:
+        while chunk := connection.recv(1 << 16):
+            data += chunk
+    except ConnectionResetError:
+        return data, "reset"
+    return data, "end"
+
+
+def error_of(call, *arguments):
+    with pytest.raises(Exception) as caught:
+        call(*arguments)
+    return f"{caught.value.name}: {caught.value.text}"
+
+
+def test_half_close_and_backpressure(connection):
+    dialed, accepted = connection
+    data, sent = os.urandom(24 << 20), 0
+    dialed.settimeout(0.3)
+    with pytest.raises(TimeoutError):
+        while sent < len(data):
+            sent += dialed.send(data[sent:sent + (1 << 16)])
+    dialed.shutdown(socket.SHUT_WR)
+    assert read_all(accepted) == (data[:sent], "end")
+    accepted.sendall(b"done")
+    accepted.close()
+    dialed.settimeout(TIMEOUT)
+    assert read_all(dialed) == (b"done", "end")
+
+
+def test_truncation_is_not_an_end(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(client, server.name, listener)
+        with dialed, accepted:
+            dialed.sendall(b"unread")
+            accepted.recv(1)
+            accepted.sendall(b"partial")
+            accepted.close()
+            assert read_all(dialed) == (b"partial", "reset")
+        dialed, accepted = connect(client, server.name, listener)
+        with dialed, accepted:
+            dialed.shutdown(socket.SHUT_WR)
+            assert read_all(accepted) == (b"", "end") and server.whois(accepted)
+        dialed, accepted = connect(client, server.name, listener)
+        with dialed, accepted:
+            dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            dialed.close()
+            read_all(accepted)
+            assert error_of(server.whois, accepted).startswith("E_UNKNOWN_PEER")
+
+
+def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, shared_hub):
+    (server, client), (dialed, accepted) = nodes, connection
+    client.change_tags({"claimed": "yes"})
+    assert server.whois(accepted) == (client.id, client.name, {"team": "ops"}, "carol")
+    assert server.whois(accepted.getpeername()) == server.whois(accepted)
+
+    def tags():
+        dialed.sendall(b"x")
+        accepted.recv(1)
+        return server.whois(accepted).tags
+
+    with api.Node.attach(shared_hub.dir) as admin:
+        admin.tag(client.name, {"team": "dev"})
+    wait_for("the open connection has the new tag", lambda: tags() == {"team": "dev"})
+
+
+def test_whois_fails_closed(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener, contextlib.ExitStack() as stack:
+        directory = os.path.dirname(listener.getsockname())
+        assert stat.S_IMODE(os.stat(directory).st_mode) == 0o700
+        dialed, accepted = map(stack.enter_context, connect(client, server.name, listener))
+        address = accepted.getpeername()
+        impostor = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.bind(sys.argv[1]); s.connect(sys.argv[2])"
+        subprocess.run([sys.executable, "-c", impostor, address, listener.getsockname()], check=True)
+        os.unlink(address)
+        stack.enter_context(socket.socket(socket.AF_UNIX)).connect(listener.getsockname())
+        forged, unnamed = (stack.enter_context(listener.accept()[0]) for _ in range(2))
+        assert forged.getpeername() == address
+        for other in (forged, unnamed, dialed, listener, -1, None, "", b"\0a", "unix:", address + "0", directory):
+            assert error_of(server.whois, other).startswith("E_UNKNOWN_PEER"), other
+        assert error_of(client.whois, accepted).startswith("E_UNKNOWN_PEER"), "another node's connection"
+
+        dialed.close()
+        accepted.close()
+        later = [stack.enter_context(end) for end in connect(client, server.name, listener)]
+        assert later[1].getpeername() != address
+
+        def is_forgotten():
+            with contextlib.suppress(Exception):
+                return not server.whois(address)
+            return True
+
+        wait_for("the address of an ended connection is unknown", is_forgotten)
+    assert not os.path.exists(directory)
+
+
+def test_dial_says_why_it_failed(nodes):
+    server, client = nodes
+    assert error_of(client.dial, server.name, 81) == "E_NOT_SERVED: port 81 is not served"
+    assert error_of(client.dial, "nobody", 81, 0.2).startswith("E_UNKNOWN_PEER")
+    with server.listen_path(81):
+        for peer in (server.name, "@any"):
+            assert error_of(client.dial, peer, 81) == "E_REFUSED: the port is served, but nothing is listening on the target"
+
+
+def test_any_skips_a_listener_whose_server_is_down(nodes, api, bob):
+    server, client = nodes
+    with api.Node.attach(bob.dir) as other, other.listen_path(82), server.listen(82) as listener:
+        wait_for("the server is known", lambda: can_dial(client, 82))
+        for _ in range(4):
+            client.dial("@any", 82, TIMEOUT).close()
+            listener.accept()[0].close()
+
+
+def can_dial(client, port):
+    with contextlib.suppress(Exception), client.dial("@any", port):
+        return True
+    return False
+
+
+def test_a_forked_child_holds_no_connection_open(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(client, server.name, listener)
+        release, hold = os.pipe()
+        if (child := os.fork()) == 0:
+            try:
+                accepted.close()
+                listener.close()
+                os.close(hold)
+                os.read(release, 1)
+                os._exit(not error_of(client.dial, "@any", PORT).startswith("E_CLOSED"))
+            finally:
+                os._exit(2)
+        with dialed, accepted, open(release), open(hold, "w"):
+            dialed.sendall(b"unread")
+            accepted.recv(1)
+            accepted.close()
+            assert read_all(dialed) == (b"", "reset")
+        assert os.waitpid(child, 0)[1] == 0
+        assert os.path.exists(listener.getsockname())
+
+
+def test_running_out_of_descriptors_fails_only_new_calls(nodes, connection):
+    (server, client), (dialed, accepted) = nodes, connection
+    with server.listen(PORT) as listener:
+        limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (3, limit[1]))
+        try:
+            errors = error_of(client.dial, server.name, PORT), error_of(server.listen, 81)
+            dialed.sendall(b"x")
+            received = accepted.recv(1)
+        finally:
+            resource.setrlimit(resource.RLIMIT_NOFILE, limit)
+        assert "connection limit" in errors[0] and "Too many open files" in errors[1] and received == b"x"
+        for end in connect(client, server.name, listener):
+            end.close()
+
+
+def test_close_delivers_what_was_written(nodes, join):
+    server, _ = nodes
+    leaving, data = join(f"leaving-{server.name}"), os.urandom(3 << 20)
+    with server.listen(PORT) as listener, ThreadPoolExecutor() as pool:
+        dialed, accepted = connect(leaving, server.name, listener)
+        path = leaving.forward(server.name, PORT).path
+        with dialed, accepted:
+            received = pool.submit(read_all, accepted)
+            dialed.sendall(data)
+            dialed.close()
+            assert leaving.close(TIMEOUT) == 0
+            assert received.result() == (data, "end")
+    assert not os.path.exists(os.path.dirname(path))
+
+
+def test_the_next_listener_removes_the_directory_of_a_killed_program(api, bob, artifact):
+    code = "import ginnel, os, sys; print(ginnel.Node.attach(sys.argv[1]).listen_path(1).path, flush=True); os._exit(0)"
+    path = subprocess.check_output([sys.executable, "-c", code, bob.dir], text=True,
+                                   env=os.environ | {"PYTHONPATH": artifact("python")})
+    with api.Node.attach(bob.dir) as node, node.listen(2) as first, node.listen(3):
+        assert not os.path.exists(os.path.dirname(path)) and os.path.exists(first.getsockname())
+
+
+def test_a_blocked_handler_does_not_stall_sockets(nodes):
+    server, client = nodes
+
+    def accept_and_read(_):
+        with listener.accept()[0] as accepted:
+            return read_all(accepted)[0]
+
+    with server.listen(PORT) as listener, server.on_request("accept", accept_and_read), ThreadPoolExecutor() as pool:
+        reply = pool.submit(client.request, server.name, "accept", "", TIMEOUT)
+        with client.dial(server.name, PORT, TIMEOUT) as dialed:
+            dialed.sendall(b"hello")
+        assert reply.result().data == b"hello"
+
+
+def test_external_loop(nodes, join):
+    server, _ = nodes
+    polled = join(f"polled-{server.name}", external=True)
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(polled, server.name, listener)
+        with dialed, accepted:
+            dialed.sendall(b"hello")
+            dialed.close()
+            assert polled.close(TIMEOUT) == 0
+            assert read_all(accepted) == (b"hello", "end")
+
+
+def test_asyncio_streams(api, alice, bob):
+    async def main():
+        async with await api.aio.Node.attach(bob.dir) as server, await api.aio.Node.attach(alice.dir) as client:
+            async def greet(reader, writer):
+                writer.write(await reader.read() + server.whois(writer.get_extra_info("socket")).name.encode())
+                writer.close()
+
+            async with await asyncio.start_server(greet, sock=server.listen(PORT)):
+                threads = threading.active_count()
+                waits = [asyncio.create_task(client.dial("nobody", PORT)) for _ in range(20)]
+                reader, writer = await asyncio.open_connection(sock=await client.dial("bob", PORT, TIMEOUT))
+                assert threading.active_count() < threads + len(waits) / 2
+                for wait in waits:
+                    wait.cancel()
+                writer.write(b"hello, ")
+                writer.write_eof()
+                assert await reader.read() == b"hello, alice"
+                writer.close()
+
+    asyncio.run(asyncio.wait_for(main(), TIMEOUT))
+
+
+def test_beast(artifact, alice, bob):
+    program = artifact("beast_peer")
+    server = Program([program, "serve", bob.dir, "83"], os.environ)
+    server.wait_for("ready", TIMEOUT)
+    assert subprocess.check_output([program, "get", alice.dir, "83"], text=True) == "hello, alice\n"
+    server.assert_success()
+
+
+@contextlib.asynccontextmanager
+async def aiohttp_server(node):
+    async def hello(request):
+        return web.Response(text=f"{node.name} greets {node.whois(request.remote).name}")
+
+    app = web.Application()
+    app.router.add_get("/", hello)
+    runner = web.AppRunner(app)
+    await runner.setup()
+    await web.SockSite(runner, node.listen(PORT)).start()
+    try:
+        yield
+    finally:
+        await runner.cleanup()
+
+
+@contextlib.contextmanager
+def grpc_call(server_node, client_node):
+    """Yields a function that sends one message on a streaming call, and returns the reply."""
+    import grpc
+
+    def greet(requests, context):
+        return (request + server_node.whois(context.peer()).name.encode() for request in requests)
+
+    server = grpc.server(ThreadPoolExecutor(1), [grpc.method_handlers_generic_handler(
+        "Greeter", {"Greet": grpc.stream_stream_rpc_method_handler(greet)})])
+    with server_node.listen_path(50051) as served, client_node.forward(server_node.name, 50051, TIMEOUT) as forwarded:
+        server.add_insecure_port(f"unix:{served.path}")
+        server.start()
+        with grpc.insecure_channel(f"unix:{forwarded.path}") as channel:
+            permits = threading.Semaphore(0)
+            requests = iter(lambda: permits.acquire(timeout=TIMEOUT) and b"hello, ", False)
+            replies = channel.stream_stream("/Greeter/Greet")(requests)
+            try:
+                yield lambda: permits.release() or next(replies)
+            finally:
+                replies.cancel()
+                permits.release()
+        server.stop(0).wait()
+
+
+@pytest.fixture
+def behind_nats(api, workdir, exit_stack):
+    """The lab, and a function that starts or restarts a node at one of its sites."""
+    world = exit_stack.enter_context(World(["portrestricted", "portrestricted", "symmetric"]))
+    with world.hubs[0].ns.entered():  # a node's threads inherit the namespace
+        hub = exit_stack.enter_context(api.Node.create("hub", f"{workdir}/hub", f"{world.hubs[0].addresses[0]}:7700"))
+
+    def start(name, site):
+        with world.sites[site].peers[0].ns.entered():
+            node = exit_stack.enter_context(api.Node.join(hub.invite(), name, f"{workdir}/{name}"))
+        assert node.wait_online(TIMEOUT)
+        return node
+
+    return world, start
+
+
+@pytest.mark.netns
+def test_grpc_call_survives_an_address_change(behind_nats):
+    world, start = behind_nats
+    with grpc_call(start("web", 1), start("client", 0)) as greet:
+        assert greet() == b"hello, client"
+        world.roam(world.sites[0])
+        assert greet() == b"hello, client"
+
+
+@pytest.mark.netns
+def test_http_clients_survive_a_rolling_restart_and_an_address_change(behind_nats):
+    world, start = behind_nats
+    client = start("client", 0)
+    path = client.forward("@any", PORT, TIMEOUT).path
+
+    def new_httpx():
+        return httpx.AsyncClient(transport=httpx.AsyncHTTPTransport(uds=path), timeout=TIMEOUT, trust_env=False)
+
+    async def greeters():
+        """Makes new connections with both clients."""
+        async with new_httpx() as first, aiohttp.ClientSession(connector=aiohttp.UnixConnector(path)) as second:
+            texts = (await first.get("http://web/")).text, await (await second.get("http://web/")).text()
+        return {text.removesuffix(" greets client") for text in texts}
+
+    async def serve(name, site):
+        stack = contextlib.AsyncExitStack()
+        node = await asyncio.to_thread(start, name, site)
+        stack.push_async_callback(asyncio.to_thread, node.close)
+        await stack.enter_async_context(aiohttp_server(node))
+        while name not in await greeters():
+            await asyncio.sleep(0.05)
+        return stack
+
+    async def main():
+        sites = {"web1": 1, "web2": 2}
+        servers = {name: await serve(name, site) for name, site in sites.items()}
+        for name, site in sites.items():
+            stopping = asyncio.create_task(servers[name].aclose())
+            await asyncio.sleep(0)  # closes the listening socket
+            while not stopping.done():
+                assert await greeters() == sites.keys() - {name}
+            await stopping
+            servers[name] = await serve(name, site)
+        async with new_httpx() as persistent:
+            before = (await persistent.get("http://web/")).content
+            await asyncio.to_thread(world.roam, world.sites[0])
+            assert (await persistent.get("http://web/")).content == before
+        for server in servers.values():
+            await server.aclose()
+
+    asyncio.run(asyncio.wait_for(main(), 3 * TIMEOUT))
