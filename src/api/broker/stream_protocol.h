@@ -4,7 +4,7 @@
 // opened it, and the Broker numbers incoming ones. All counters are totals since the stream opened.
 #pragma once
 #include <ginnel/error.h>
-#include <ginnel/id.h>
+#include <ginnel/socket.h>
 
 #include <memory>
 #include <optional>
@@ -16,13 +16,18 @@ namespace ginnel::broker {
 
 // How far a writer may be ahead of its node, and the node ahead of a reader.
 inline constexpr std::size_t kStreamWindowBytes = std::size_t{1} << 20;
-// While the streams of a client buffer this much in one direction, their windows are reduced, so
-// that stalled streams neither exhaust memory nor stop the others.
+// The windows of a client shrink as its streams buffer more in one direction, so that stalled
+// streams neither exhaust memory nor stop the others. From this amount on, they are smallest.
 inline constexpr std::size_t kStreamBufferBytesMax = std::size_t{32} << 20;
 inline constexpr std::size_t kReducedStreamWindowBytes = std::size_t{16} << 10;
 inline constexpr std::size_t stream_window(std::size_t buffered_bytes) {
-  return buffered_bytes < kStreamBufferBytesMax ? kStreamWindowBytes : kReducedStreamWindowBytes;
+  if (buffered_bytes < 2 * kStreamWindowBytes) return kStreamWindowBytes;
+  if (buffered_bytes < kStreamBufferBytesMax) return kStreamWindowBytes / 16;
+  return kReducedStreamWindowBytes;
 }
+
+// See Call::Kind::kOpenStream. Further ones are ignored.
+inline constexpr std::size_t kAvoidedListenersMax = 64;
 
 // --- Commands
 
@@ -57,7 +62,12 @@ using StreamCommand = std::variant<StreamListen, StreamWrite, StreamConsumed, St
 struct StreamAccepted {
   std::uint64_t stream = 0;
   std::uint64_t listener = 0;
-  Id peer;
+  PeerIdentity peer;
+};
+// The identity has changed since an incoming stream was accepted. Precedes further data.
+struct StreamIdentity {
+  std::uint64_t stream = 0;
+  PeerIdentity peer;
 };
 struct StreamData {
   std::uint64_t stream = 0;
@@ -75,6 +85,7 @@ struct StreamStatus {
 struct StreamRemoved {
   std::uint64_t stream = 0;
 };
-using StreamNotification = std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved>;
+using StreamNotification =
+    std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved, StreamIdentity>;
 
 }  // namespace ginnel::broker
