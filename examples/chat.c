@@ -21,10 +21,11 @@ static void on_chat(void* user, const ginnel_message* message) {
   fflush(stdout);
 }
 
-static void on_acked(void* user, const ginnel_failed* failed, size_t count) {
+static void on_acked(void* user, const ginnel_result* result) {
+  const ginnel_failed* failed = result->failed;
   struct chat_state* chat_state = user;
   size_t i;
-  for (i = 0; i < count; ++i)
+  for (i = 0; i < result->failed_count; ++i)
     fprintf(stderr, "not delivered to %s: %s\n", failed[i].peer, failed[i].error->text);
   --chat_state->pending;
 }
@@ -32,10 +33,13 @@ static void on_acked(void* user, const ginnel_failed* failed, size_t count) {
 /* Returns 0 on EOF. */
 static int send_line(struct chat_state* chat_state) {
   char line[4096];
+  ginnel_future* sent;
   if (!fgets(line, sizeof line, stdin)) return 0;
   ++chat_state->pending;
-  ginnel_send_acked(chat_state->node, chat_state->peers, chat_state->peer_count, "chat", line,
-                    strcspn(line, "\n"), 10000, on_acked, chat_state, NULL);
+  sent = ginnel_send_acked(chat_state->node, chat_state->peers, chat_state->peer_count, "chat",
+                           line, strcspn(line, "\n"), 10000);
+  ginnel_future_then(sent, on_acked, chat_state);
+  ginnel_future_free(sent);
   return 1;
 }
 

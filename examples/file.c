@@ -9,13 +9,6 @@
 
 enum { kChunkBytes = 256 << 10, kTimeoutMs = 20000 };
 
-struct download {
-  ginnel_node* node;
-  const char* peer;
-  FILE* file;
-  int complete;
-};
-
 static int fail(const ginnel_error* error) {
   fprintf(stderr, "file: %s\n  %s\n", error->text, error->hint);
   return 1;
@@ -43,35 +36,29 @@ static int serve(ginnel_node* node, FILE* file) {
   return 0;
 }
 
-static void on_chunk(void* user, const ginnel_message* chunk, const ginnel_error* error);
-
-static void request_next_chunk(struct download* download) {
-  ginnel_error error = GINNEL_ERROR_INIT;
+/* Appends the next chunk. Returns its size, which is 0 at the end, or -1. */
+static long fetch_chunk(ginnel_node* node, const char* peer, FILE* file) {
   char offset[32];
-  const int size = snprintf(offset, sizeof offset, "%ld", ftell(download->file));
-  if (ginnel_send_request(download->node, download->peer, "file", offset, (size_t)size, kTimeoutMs,
-                          0, on_chunk, download, &error))
-    on_chunk(download, NULL, &error);
-}
-
-static void on_chunk(void* user, const ginnel_message* chunk, const ginnel_error* error) {
-  struct download* download = user;
-  if (chunk && chunk->data_size > 0 &&
-      fwrite(chunk->data, 1, chunk->data_size, download->file) == chunk->data_size) {
-    request_next_chunk(download);
-    return;
+  const int size = snprintf(offset, sizeof offset, "%ld", ftell(file));
+  ginnel_future* call =
+      ginnel_send_request(node, peer, "file", offset, (size_t)size, kTimeoutMs, 0);
+  const ginnel_result* result = ginnel_future_wait(call, -1);
+  const ginnel_message* chunk = result->reply;
+  long count = -1;
+  if (!chunk) {
+    fail(result->error);
+  } else if (chunk->data_size == 0 || fwrite(chunk->data, chunk->data_size, 1, file) == 1) {
+    count = (long)chunk->data_size;
   }
-  if (error) fail(error);
-  download->complete = chunk && chunk->data_size == 0;
-  ginnel_stop(download->node);
+  ginnel_future_free(call);
+  return count;
 }
 
 static int fetch(ginnel_node* node, const char* peer, FILE* file) {
-  struct download download = {node, peer, file, 0};
-  request_next_chunk(&download);
-  ginnel_run(node); /* until the callback calls ginnel_stop() */
-  if (download.complete) printf("%ld bytes\n", ftell(file));
-  return !download.complete;
+  long count;
+  while ((count = fetch_chunk(node, peer, file)) > 0) continue;
+  if (count == 0) printf("%ld bytes\n", ftell(file));
+  return count != 0;
 }
 
 int main(int argc, char** argv) {

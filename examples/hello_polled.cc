@@ -29,12 +29,12 @@ struct Greeting {
 
   void send() {
     in_flight = true;
-    node.send_acked({peer}, "hello", std::as_bytes(std::span(text)), deadline - Clock::now(),
-                    [this](std::vector<ginnel::Failed> failed) {
-                      in_flight = false;
-                      acked = failed.empty();
-                      next_attempt = Clock::now() + kRetryDelay;
-                    });
+    node.send_acked({peer}, "hello", std::as_bytes(std::span(text)), deadline - Clock::now())
+        .then([this](std::vector<ginnel::Failed> failed) {
+          in_flight = false;
+          acked = failed.empty();
+          next_attempt = Clock::now() + kRetryDelay;
+        });
   }
   bool is_done() const { return acked && received; }
 };

@@ -18,7 +18,7 @@ void run_hub(const std::string& address) {
   auto hub = Node::create({.name = "hub", .listen = address, .control_socket = true}).value();
   const auto results = hub.on_message(
       "results", [](const ginnel::Message& result) { std::cout << result.text() << std::endl; });
-  std::cout << hub.invite({.uses = 10}).value() << std::endl;
+  std::cout << hub.admin().invite({.uses = 10}).value() << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
     if (line.starts_with('=')) {
       hub.kv().put("config/greeting", line.substr(1)).value();
@@ -31,7 +31,7 @@ void run_hub(const std::string& address) {
 void dispatch(Node& node, const ginnel::KvEntry& job, std::uint64_t fence) {
   const auto result = node.request(ginnel::kAnyResponder, "jobs", job.data, 5s).get();
   if (result && node.send_acked({"hub"}, "results", result->data(), 5s).get().empty())
-    (void)node.kv().erase(job.key, {.expected_revision = job.revision, .fence = fence});
+    (void)node.kv().erase(job.key, {.expected_revision = job.revision, .fence = fence}).get();
 }
 
 void wait_for_job(Node& node) {
@@ -48,7 +48,7 @@ void lead(Node& node) {
   if (!lock) return;
   std::cout << "leading\n" << std::flush;
   for (std::string after; lock->is_held();) {
-    const auto jobs = node.kv().list("jobs/", {.after = after, .limit = 32});
+    const auto jobs = node.kv().list("jobs/", {.after = after, .limit = 32}).get();
     if (!jobs) return;
     if (jobs->entries.empty()) {
       if (after.empty()) {
@@ -59,7 +59,7 @@ void lead(Node& node) {
       after.clear();
       continue;
     }
-    if (!node.kv().put("leader", node.name(), {.fence = lock->fence()})) return;
+    if (!node.kv().put("leader", node.name(), {.fence = lock->fence()}).get()) return;
     after = jobs->entries.back().key;
     std::vector<std::jthread> batch;
     for (const auto& job : jobs->entries)

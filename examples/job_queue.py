@@ -34,7 +34,7 @@ async def input_lines() -> AsyncIterator[str]:
 async def run_hub(address: str) -> None:
     async with await aio.Node.create("hub", listen=address, control_socket=True) as hub:
         hub.on_message("results", lambda result: print(result.text, flush=True))
-        print(await hub.invite(uses=10), flush=True)
+        print(await hub.admin().invite(uses=10), flush=True)
         async for line in input_lines():
             if line.startswith("="):
                 await hub.kv.put("config/greeting", line[1:])

@@ -15,7 +15,7 @@ int main(int argc, char** argv) {
   }
   const std::string dir = argv[1];
   auto hub = Node::create({.name = "hub", .dir = dir + "/hub", .listen = "127.0.0.1:0"}).value();
-  const std::string token = hub.invite({.uses = 2}).value();
+  const std::string token = hub.admin().invite({.uses = 2}).value();
   auto alice = Node::join({.token = token, .name = "alice", .dir = dir + "/alice"}).value();
   auto bob = Node::join({.token = token, .name = "bob", .dir = dir + "/bob"}).value();
 

@@ -47,19 +47,20 @@ static int serve(ginnel_node* node) {
   return 0;
 }
 
-static void on_reply(void* user, const ginnel_message* reply, const ginnel_error* error) {
+static void on_reply(void* user, const ginnel_result* result) {
+  const ginnel_message* reply = result->reply;
   struct pending_call* pending_call = user;
   if (reply) {
     printf("%.*s\n", (int)reply->data_size, (const char*)reply->data);
     pending_call->succeeded = 1;
   } else {
-    fail(error);
+    fail(result->error);
   }
   ginnel_stop(pending_call->node);
 }
 
 static int request_sum(ginnel_node* node, const char* peer, char** numbers, int count) {
-  ginnel_error error = GINNEL_ERROR_INIT;
+  ginnel_future* call;
   struct pending_call pending_call = {node, 0};
   char text[256] = "";
   int i;
@@ -67,9 +68,9 @@ static int request_sum(ginnel_node* node, const char* peer, char** numbers, int 
     const size_t used = strlen(text);
     snprintf(text + used, sizeof text - used, i ? " %s" : "%s", numbers[i]);
   }
-  if (ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, 0, on_reply,
-                          &pending_call, &error))
-    return fail(&error);
+  call = ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, 0);
+  ginnel_future_then(call, on_reply, &pending_call);
+  ginnel_future_free(call);
   ginnel_run(node); /* until the callback calls ginnel_stop() */
   return !pending_call.succeeded;
 }

@@ -39,7 +39,7 @@ TEST(Counter, DeliversAllStepsOverLossyLink) {
   net.run_for(10s);
   EXPECT_EQ(a.received(), 100);
   EXPECT_EQ(b.received(), 100);
-  EXPECT_GE(net["a"].path("b")->rtt.value(), 80ms);  // confirms that the link is used
+  EXPECT_GE(net["a"].path("b").get()->rtt.value(), 80ms);  // confirms that the link is used
 }
 
 TEST(Counter, FailsOverToRelayWhenLinkIsCut) {
@@ -52,7 +52,7 @@ TEST(Counter, FailsOverToRelayWhenLinkIsCut) {
   net.link("a", "b", {.loss = 1});
   a.step();
   EXPECT_TRUE(net.run_until([&] { return b.received() == 2; }, 30s));
-  EXPECT_EQ(net["a"].path("b")->kind, ginnel::PathKind::kRelayUdp);
+  EXPECT_EQ(net["a"].path("b").get()->kind, ginnel::PathKind::kRelayUdp);
 }
 
 TEST(Counter, WorksBehindNats) {
@@ -84,7 +84,7 @@ TEST(Counter, SupportsRequestsAndBlockingCalls) {
   const auto twice = server.on_request("twice", [](const ginnel::Request& request) {
     (void)request.reply(request.text() + request.text());
   });
-  EXPECT_TRUE(net["client"].wait_online(10s));
+  EXPECT_TRUE(net["client"].wait_online(10s).get());
   auto reply = net["client"].request("server", "twice", "ab", 10s);
   ASSERT_TRUE(net.run_until([&] { return reply.wait_for(0s) == std::future_status::ready; }));
   EXPECT_EQ(reply.get().value().text(), "abab");
@@ -96,7 +96,7 @@ TEST(Configuration, RepeatedWriteAppliesOnce) {
   net.link("hub", "a", {.rtt = 200ms});
   ginnel::Kv kv = net["a"].kv();
   const std::string id = kv.new_request_id().value();
-  EXPECT_EQ(kv.put("color", "blue", {.request_id = id, .timeout = 150ms}).error().code,
+  EXPECT_EQ(kv.put("color", "blue", {.request_id = id, .timeout = 150ms}).get().error().code,
             ginnel::Errc::kOutcomeUnknown);
   net.run_for(1s);
   const auto later = net["hub"].kv().put("color", "red").value();
@@ -110,8 +110,8 @@ TEST(Configuration, NewNodeWaitsForExistingValue) {
   net["hub"].metadata().put("color", "blue").value();
   net.link("hub", "late", {.rtt = 150ms});
   ginnel::Metadata metadata = net["late"].metadata();
-  EXPECT_EQ(metadata.wait_synced(0s).error().code, ginnel::Errc::kTimeout);
-  EXPECT_TRUE(metadata.wait_synced(30s));
+  EXPECT_EQ(metadata.wait_synced(0s).get().error().code, ginnel::Errc::kTimeout);
+  EXPECT_TRUE(metadata.wait_synced(30s).get());
   EXPECT_EQ(metadata.get("color").value()->text(), "blue");
 }
 

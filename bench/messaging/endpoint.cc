@@ -104,7 +104,7 @@ class Ginnel final : public System {
  private:
   static ginnel::Result<ginnel::Node, ginnel::Error> open(const std::string& mode,
                                                           const std::string& dir) {
-    return mode == "attached" ? ginnel::Node::attach(dir) : ginnel::Node::open({.dir = dir});
+    return mode == "attached" ? ginnel::Node::attach({dir}) : ginnel::Node::open({.dir = dir});
   }
   std::string name(std::size_t server) const { return mode_ + "-" + std::to_string(server); }
   void wait_for_commit() {

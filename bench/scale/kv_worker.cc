@@ -72,7 +72,7 @@ class Fleet {
   }
   void wait_for_members(int count) {
     wait_for_each([&](const ginnel::Node& node) {
-      return std::ranges::count(node.members(), ginnel::MemberState::kAlive,
+      return std::ranges::count(node.members().value(), ginnel::MemberState::kAlive,
                                 &ginnel::MemberInfo::state) == count;
     });
   }
@@ -82,7 +82,7 @@ class Fleet {
     std::minstd_rand random;
     int commits = 0, writing = count_;
     const std::function<void(ginnel::Kv)> put_next = [&](ginnel::Kv kv) {
-      kv.put("key" + std::to_string(random() % kKeys), value, {}, [&, kv](const auto& revision) {
+      kv.put("key" + std::to_string(random() % kKeys), value).then([&, kv](const auto& revision) {
         exit_on_error(revision);
         if (std::chrono::steady_clock::now() < deadline) {
           ++commits;
@@ -109,7 +109,7 @@ class Fleet {
   }
   void put(int number) {
     const std::string text = std::to_string(number);
-    nodes_[0].kv().put("watched", std::as_bytes(std::span(text)), {}, exit_on_error<std::uint64_t>);
+    nodes_[0].kv().put("watched", text).then(exit_on_error<std::uint64_t>);
   }
   void wait_until_seen(int number) {
     while (seen_[number] < count_) turn();

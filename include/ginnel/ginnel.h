@@ -16,6 +16,8 @@
 /// @endcode
 ///
 /// - node.h: join a network, send, receive and query status
+/// - future.h: the result of a call that waits
+/// - admin.h: tokens, nodes and the policy
 /// - message.h: messages and requests
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
@@ -27,6 +29,7 @@
 /// - error.h, result.h: error handling
 /// - id.h: node identifiers
 #pragma once
+#include <ginnel/admin.h>
 #include <ginnel/connection.h>
 #include <ginnel/error.h>
 #include <ginnel/id.h>

@@ -16,6 +16,8 @@
  *
  * - Errors: a function that takes a ginnel_error returns GINNEL_OK (0) or an error code, or else a
  *   handle that is NULL on failure. Details are written to the ginnel_error, which may be NULL.
+ * - Calls that wait return a ginnel_future, which reports their errors. Block with ginnel_await or
+ *   ginnel_future_wait, or register a callback with ginnel_future_then.
  * - Ownership: each handle type has its own free function, which must be called once and accepts
  *   NULL. Callback arguments are valid until the callback returns, except for requests and
  *   streams, which the callback owns and must free.
@@ -56,6 +58,8 @@ typedef struct ginnel_request ginnel_request;
 typedef struct ginnel_stream ginnel_stream;
 /** An acquired lock. Free it with ginnel_lock_free(). */
 typedef struct ginnel_lock ginnel_lock;
+/** A call in progress. Free it with ginnel_future_free() or ginnel_await(). */
+typedef struct ginnel_future ginnel_future;
 
 /** @name Errors
  * @{ */
@@ -167,7 +171,7 @@ typedef void (*ginnel_text_fn)(void* user, const char* text);
 /** Node options. NULL or 0 selects a field's default. */
 typedef struct ginnel_options {
   size_t size;                 /**< Size of this struct. */
-  const char* token;           /**< From `ginnel invite`; only needed to enroll. */
+  const char* token;           /**< From ginnel_admin_invite; only needed to enroll. */
   const char* name;            /**< Default: the host name. */
   const char* dir;             /**< State directory. Default: $XDG_STATE_HOME/ginnel/NAME. */
   const char* listen;          /**< "ADDR:PORT". Default: the port saved in `dir`. */
@@ -193,17 +197,17 @@ GINNEL_EXPORT ginnel_node* ginnel_join(const ginnel_options* options, ginnel_err
 GINNEL_EXPORT ginnel_node* ginnel_create(const ginnel_options* options, ginnel_error* error);
 /** Like ginnel_join, but never enrolls: the state directory must already have an identity. */
 GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error);
-/** Connects to the daemon whose state directory is `dir`. NULL selects the CLI's default. */
-GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
-/** Like ginnel_attach, with a choice of ginnel_loop. */
-GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
-/** Waits until the callbacks have processed all received messages. Returns 0 on timeout or inside a
- * callback. Closing does this too. */
-GINNEL_EXPORT int ginnel_drain(ginnel_node* node, int64_t timeout_ms);
+/** Connects to the daemon whose state directory is `dir`, waiting up to `timeout_ms` for it to
+ * start. NULL selects the CLI's default. `loop` is a ginnel_loop. */
+GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, int loop, int64_t timeout_ms,
+                                         ginnel_error* error);
+/** Waits until the callbacks have processed all received messages. Fails with GINNEL_E_USAGE inside
+ * a callback. Closing does this too. */
+GINNEL_EXPORT ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms);
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
- * `linger_ms` for sent messages to be handled, for received ones and for unanswered requests.
- * Stores the number of undelivered messages in `*undelivered` unless that is NULL. Fails with
- * GINNEL_E_USAGE inside a callback. */
+ * `linger_ms` for sent messages to be handled, for received ones, unanswered requests and accepted
+ * streams. Stores the number of undelivered messages in `*undelivered` unless that is NULL. Fails
+ * with GINNEL_E_USAGE inside a callback. */
 GINNEL_EXPORT int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
                                   ginnel_error* error);
 /** After ginnel_shutdown, returns the number of received messages that the program never saw. They
@@ -219,13 +223,13 @@ GINNEL_EXPORT void ginnel_close(ginnel_node* node);
 GINNEL_EXPORT size_t ginnel_id(const ginnel_node* node, char* out, size_t size);
 /** Copies the node's name to `out`, like ginnel_id(). */
 GINNEL_EXPORT size_t ginnel_name(const ginnel_node* node, char* out, size_t size);
-/** Returns 1 once the node has registered with a hub, or 0 on timeout. */
-GINNEL_EXPORT int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
+/** Waits until the node has registered with a hub. After the timeout, fails with the reason. */
+GINNEL_EXPORT ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
 
 /** @} */
 /** @name Administration
  * These fail with GINNEL_E_DENIED on a node without an admin key. `passphrase` is that key's, or
- * NULL. On a peer, they block until a hub has stored the change.
+ * NULL. On a peer, they wait until a hub has stored the change. See admin.h.
  * @{ */
 
 /** The terms of a token. NULL or 0 selects a field's default. */
@@ -243,46 +247,44 @@ typedef struct ginnel_invitation {
 } ginnel_invitation;
 /** Initializer for a ginnel_invitation that selects all defaults. */
 #define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, NULL, 0, NULL, NULL}
-/** Calls `callback` synchronously with a new token. `invitation` may be NULL. */
-GINNEL_EXPORT int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation,
-                                ginnel_text_fn callback, void* user, ginnel_error* error);
+/** The result's `text` is a new token. `invitation` may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_invite(ginnel_node* node,
+                                                 const ginnel_invitation* invitation);
 /** Cancels a token, given itself or its id. If `revoke_nodes` is nonzero, also revokes every node
  * that it has enrolled. */
-GINNEL_EXPORT int ginnel_cancel_invite(ginnel_node* node, const char* token, int revoke_nodes,
-                                       const char* passphrase, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_cancel_invite(ginnel_node* node, const char* token,
+                                                        int revoke_nodes, const char* passphrase);
 /** Permanently revokes the node with this name or Id. */
-GINNEL_EXPORT int ginnel_revoke(ginnel_node* node, const char* peer, const char* passphrase,
-                                ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_revoke(ginnel_node* node, const char* peer,
+                                                 const char* passphrase);
 /** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) ACL tags of a node. Either list
  * may be NULL. */
-GINNEL_EXPORT int ginnel_tag(ginnel_node* node, const char* peer, const char* const* set,
-                             const char* const* del, const char* passphrase, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_tag(ginnel_node* node, const char* peer,
+                                              const char* const* set, const char* const* del,
+                                              const char* passphrase);
 /** Renames a node. */
-GINNEL_EXPORT int ginnel_rename(ginnel_node* node, const char* peer, const char* name,
-                                const char* passphrase, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_rename(ginnel_node* node, const char* peer,
+                                                 const char* name, const char* passphrase);
 /** Validates the text of a policy file and runs its tests, without a network. */
 GINNEL_EXPORT int ginnel_check_policy(const char* toml, ginnel_error* error);
-/** Calls `callback` synchronously with the policy in effect, as the text of a policy file. */
-GINNEL_EXPORT int ginnel_policy(ginnel_node* node, ginnel_text_fn callback, void* user,
-                                ginnel_error* error);
-/** Calls `callback` synchronously with the lines that applying `toml` would remove and add. */
-GINNEL_EXPORT int ginnel_diff_policy(ginnel_node* node, const char* toml, ginnel_text_fn callback,
-                                     void* user, ginnel_error* error);
+/** The result's `text` is the policy in effect, as the text of a policy file. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_policy(ginnel_node* node);
+/** The result's `text` has the lines that applying `toml` would remove and add. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_diff_policy(ginnel_node* node, const char* toml);
 /** Replaces the network's policy. Unless `trial_ms` is 0, every node reverts after that time if
  * the change is not confirmed. */
-GINNEL_EXPORT int ginnel_apply_policy(ginnel_node* node, const char* toml, int64_t trial_ms,
-                                      const char* passphrase, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_apply_policy(ginnel_node* node, const char* toml,
+                                                       int64_t trial_ms, const char* passphrase);
 /** Keeps the pending policy that this node has applied. */
-GINNEL_EXPORT int ginnel_confirm_policy(ginnel_node* node, const char* passphrase,
-                                        ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_confirm_policy(ginnel_node* node, const char* passphrase);
 /** Returns to the policy with `id` in the audit log. If `id` is NULL, undoes the last change. */
-GINNEL_EXPORT int ginnel_rollback_policy(ginnel_node* node, const char* id, const char* passphrase,
-                                         ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_rollback_policy(ginnel_node* node, const char* id,
+                                                          const char* passphrase);
 /** Generates an admin key on this node and appoints it with the root key. `name` defaults to that
  * of the node. `passphrase` encrypts the new key. All strings but the first may be NULL. */
-GINNEL_EXPORT int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file,
-                                       const char* root_passphrase, const char* name,
-                                       const char* passphrase, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_admin_add_key(ginnel_node* node, const char* root_key_file,
+                                                  const char* root_passphrase, const char* name,
+                                                  const char* passphrase);
 
 /** @} */
 /** @name Sending
@@ -302,20 +304,19 @@ GINNEL_EXPORT int ginnel_send_wait(ginnel_node* node, const char* peer, const ch
  * GINNEL_E_HUB_UNREACHABLE if the node cannot learn them within network.retain. */
 GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const void* data,
                                  size_t size, int64_t timeout_ms, ginnel_error* error);
-/** Waits until the receiving applications have handled everything queued so far. Returns
+/** Waits until the receiving applications have handled everything queued so far. Fails with
  * GINNEL_E_TIMEOUT, or the error of a message that has failed since the previous flush. */
-GINNEL_EXPORT int ginnel_flush(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
-/** Calls `callback` synchronously with the Id of each live node that subscribes to `channel`.
- * Blocks for up to 10 s while they are unknown, then fails with GINNEL_E_HUB_UNREACHABLE. */
-GINNEL_EXPORT int ginnel_subscribers(ginnel_node* node, const char* channel,
-                                     ginnel_text_fn callback, void* user, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms);
+/** The result's `items` are the Id strings of the live nodes that subscribe to `channel`. Waits for
+ * up to 10 s while they are unknown, then fails with GINNEL_E_HUB_UNREACHABLE. */
+GINNEL_EXPORT ginnel_future* ginnel_subscribers(ginnel_node* node, const char* channel);
 /** Like ginnel_subscribers, for the nodes that respond to requests. */
-GINNEL_EXPORT int ginnel_responders(ginnel_node* node, const char* channel, ginnel_text_fn callback,
-                                    void* user, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_responders(ginnel_node* node, const char* channel);
 /** Sends an unreliable datagram of up to ginnel_max_datagram bytes, delivered at most once. May
  * wait up to 3 s for the hubs to look up an unknown peer. */
-GINNEL_EXPORT int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,
-                                       const void* data, size_t size, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_send_datagram(ginnel_node* node, const char* peer,
+                                                  const char* channel, const void* data,
+                                                  size_t size);
 /** Returns the largest datagram payload for this peer, in bytes. */
 GINNEL_EXPORT size_t ginnel_max_datagram(const ginnel_node* node, const char* peer);
 
@@ -325,15 +326,12 @@ typedef struct ginnel_failed {
   const char* peer;          /**< As given by the caller. */
   const ginnel_error* error; /**< Cause of the failure. */
 } ginnel_failed;
-/** `count` is 0 if the application on every peer consumed the message. */
-typedef void (*ginnel_acked_fn)(void* user, const ginnel_failed* failed, size_t count);
-/** Sends a message to one or more peers with application-level acknowledgment. `done` is called
- * once, no later than the timeout. If `done` is NULL, blocks and returns the error of the first
- * peer that failed. The peer GINNEL_ANY selects one subscriber. */
-GINNEL_EXPORT int ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
-                                    const char* channel, const void* data, size_t size,
-                                    int64_t timeout_ms, ginnel_acked_fn done, void* user,
-                                    ginnel_error* error);
+/** Sends a message to one or more peers with application-level acknowledgment. The result lists
+ * those that `failed`, and has the first one's error. The peer GINNEL_ANY selects one subscriber.
+ */
+GINNEL_EXPORT ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers,
+                                               size_t peer_count, const char* channel,
+                                               const void* data, size_t size, int64_t timeout_ms);
 
 /** @} */
 /** @name Receiving
@@ -369,7 +367,9 @@ GINNEL_EXPORT void ginnel_delivery_complete(ginnel_delivery* delivery);
 /** Returns a deferred message unprocessed. To leave it for the next subscriber, unsubscribe first
  * and decline that sender's later messages too. Otherwise its sender gets an error. */
 GINNEL_EXPORT void ginnel_delivery_decline(ginnel_delivery* delivery);
-/** Frees a delivery. Unless it was completed or declined, the message counts as seen, and an
+/** Tells the sender that processing was interrupted, so that the outcome is unknown. */
+GINNEL_EXPORT void ginnel_delivery_abort(ginnel_delivery* delivery);
+/** Frees a delivery. Without one of the calls above, the message counts as seen, and an
  * acknowledged send fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_delivery_free(ginnel_delivery* delivery);
 
@@ -405,6 +405,9 @@ GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
  * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
  * few milliseconds, so that other senders get their turn. */
 GINNEL_EXPORT void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed);
+/** Instead of ginnel_inbox_settle: defers the batch's first message, like ginnel_defer, and puts
+ * the others back. */
+GINNEL_EXPORT ginnel_delivery* ginnel_inbox_defer(ginnel_inbox* inbox);
 /** Like ginnel_inbox_open, for requests. */
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open_requests(ginnel_node* node, const char* channel,
                                                        ginnel_inbox_fn ready, void* user,
@@ -464,12 +467,10 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 /** Request flag: wait for a responder instead of failing with GINNEL_E_NOT_SERVED. */
 #define GINNEL_WAIT_FOR_RESPONDER 1
 
-/** Exactly one of `reply` and `error` is NULL. */
-typedef void (*ginnel_reply_fn)(void* user, const ginnel_message* reply, const ginnel_error* error);
-/** Sends a request. `done` is called once, no later than the timeout. */
-GINNEL_EXPORT int ginnel_send_request(ginnel_node* node, const char* peer, const char* channel,
-                                      const void* data, size_t size, int64_t timeout_ms, int flags,
-                                      ginnel_reply_fn done, void* user, ginnel_error* error);
+/** Sends a request. The result has its `reply`. */
+GINNEL_EXPORT ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer,
+                                                 const char* channel, const void* data, size_t size,
+                                                 int64_t timeout_ms, int flags);
 
 /** The handler owns `request`. It may reply to it and free it at any time, from any thread. */
 typedef void (*ginnel_request_fn)(void* user, const ginnel_message* message,
@@ -503,7 +504,9 @@ GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
  * A stream is a reliable, ordered, flow-controlled, bidirectional byte stream to a peer.
  *
  * @code
- *   ginnel_stream *stream = ginnel_open_stream(node, "bob", "logs", 10000, &error);
+ *   ginnel_future *opening = ginnel_open_stream(node, "bob", "logs", 10000);
+ *   ginnel_stream *stream = ginnel_future_wait(opening, -1)->stream;
+ *   ginnel_future_free(opening);
  *   ginnel_stream_write(stream, text, size, -1, NULL, &error);
  *   ginnel_stream_finish(stream, &error);
  *   while (!ginnel_stream_read(stream, buf, sizeof buf, -1, &count, &error) && count > 0) ...
@@ -517,16 +520,9 @@ GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
  * ginnel_flush and ginnel_close wait for written data, even that of freed streams.
  * @{ */
 
-/** Opens a stream and blocks until a ginnel_on_stream handler on the peer accepts it. */
-GINNEL_EXPORT ginnel_stream* ginnel_open_stream(ginnel_node* node, const char* peer,
-                                                const char* channel, int64_t timeout_ms,
-                                                ginnel_error* error);
-/** Exactly one of `stream` and `error` is NULL. The callback owns `stream` and must free it. */
-typedef void (*ginnel_opened_fn)(void* user, ginnel_stream* stream, const ginnel_error* error);
-/** Non-blocking version of ginnel_open_stream. `done` is called once, no later than the timeout. */
-GINNEL_EXPORT int ginnel_open_stream_async(ginnel_node* node, const char* peer, const char* channel,
-                                           int64_t timeout_ms, ginnel_opened_fn done, void* user,
-                                           ginnel_error* error);
+/** The result has the `stream` once a ginnel_on_stream handler on the peer has accepted it. */
+GINNEL_EXPORT ginnel_future* ginnel_open_stream(ginnel_node* node, const char* peer,
+                                                const char* channel, int64_t timeout_ms);
 /** The handler owns `stream` and must eventually free it. A handler cannot block on the stream;
  * with GINNEL_LOOP_MANAGED, hand it to another thread for that. */
 typedef void (*ginnel_stream_fn)(void* user, ginnel_stream* stream);
@@ -597,14 +593,13 @@ typedef struct ginnel_value {
 typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
 
 /** Waits for the first sync. Until then, reads may miss existing keys. */
-GINNEL_EXPORT int ginnel_metadata_wait_synced(ginnel_metadata* metadata, int64_t timeout_ms,
-                                              ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_metadata_wait_synced(ginnel_metadata* metadata,
+                                                         int64_t timeout_ms);
 /** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). */
-GINNEL_EXPORT int ginnel_metadata_put(ginnel_metadata* metadata, const char* key, const void* data,
-                                      size_t size, ginnel_error* error);
-/** Deletes a key, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_metadata_delete(ginnel_metadata* metadata, const char* key,
-                                         ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_metadata_put(ginnel_metadata* metadata, const char* key,
+                                                 const void* data, size_t size);
+/** Deletes a key, or fails with GINNEL_E_UNKNOWN_KEY. */
+GINNEL_EXPORT ginnel_future* ginnel_metadata_delete(ginnel_metadata* metadata, const char* key);
 /** Calls `callback` synchronously with the value, or returns GINNEL_E_UNKNOWN_KEY. */
 GINNEL_EXPORT int ginnel_metadata_get(ginnel_metadata* metadata, const char* key,
                                       ginnel_value_fn callback, void* user, ginnel_error* error);
@@ -620,8 +615,8 @@ GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metada
                                                          ginnel_error* error);
 
 /** Like ginnel_metadata_put(), for the published value. */
-GINNEL_EXPORT int ginnel_metadata_publish(ginnel_metadata* metadata, const void* data, size_t size,
-                                          ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_metadata_publish(ginnel_metadata* metadata, const void* data,
+                                                     size_t size);
 /** Like ginnel_metadata_get(), for the published value. */
 GINNEL_EXPORT int ginnel_metadata_read(ginnel_metadata* metadata, ginnel_value_fn callback,
                                        void* user, ginnel_error* error);
@@ -657,20 +652,12 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_ma
 
 /** Called when a lock is lost. */
 typedef void (*ginnel_lost_fn)(void* user, const ginnel_error* reason);
-/** Blocks until the network-wide lock `name` is acquired. With a timeout of 0, fails with
+/** The result has the network-wide `lock` with this name. With a timeout of 0, fails with
  * GINNEL_E_WOULD_BLOCK if the lock is held. `lost` may be NULL; it is called once if the lock is
  * lost, at least 2 s before the lock is granted again. */
-GINNEL_EXPORT ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* name,
-                                               int64_t timeout_ms, ginnel_lost_fn lost, void* user,
-                                               ginnel_error* error);
-/** Exactly one of `lock` and `error` is NULL. The callback owns `lock` and must free it. */
-typedef void (*ginnel_locked_fn)(void* user, ginnel_lock* lock, const ginnel_error* error);
-/** Non-blocking version of ginnel_lock_acquire. `done` is called once. Unless `wait` is NULL, it
- * receives a handle to free with ginnel_unsubscribe, which fails a pending wait with
- * GINNEL_E_CLOSED. */
-GINNEL_EXPORT int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
-                                            ginnel_lost_fn lost, ginnel_subscription** wait,
-                                            ginnel_locked_fn done, void* user, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_lock_acquire(ginnel_node* node, const char* name,
+                                                 int64_t timeout_ms, ginnel_lost_fn lost,
+                                                 void* user);
 /** Returns the fencing token, which increases with each grant. A store that rejects tokens below
  * the highest it has seen is safe from a stalled process that has unknowingly lost the lock. */
 GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
@@ -689,8 +676,6 @@ GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
  * a thread for disk I/O, even with GINNEL_LOOP_EXTERNAL.
  * @{ */
 
-/** The buffer size for the id of a durable message, including the NUL. */
-#define GINNEL_MESSAGE_ID_SIZE 65
 /** A TTL that never ends. */
 #define GINNEL_NO_TTL (-1)
 
@@ -726,24 +711,16 @@ typedef struct ginnel_outbox_options {
 GINNEL_EXPORT ginnel_outbox* ginnel_outbox_open(ginnel_node* node,
                                                 const ginnel_outbox_options* options,
                                                 ginnel_error* error);
-/** Blocks until the message has been synced to disk. `peer` may be `@any`. `ttl_ms` is positive or
- * GINNEL_NO_TTL. `id` is NULL or has GINNEL_MESSAGE_ID_SIZE bytes. Fails with GINNEL_E_LIMIT if the
- * outbox is full, and with GINNEL_E_FILE if the disk is full or has failed. */
-GINNEL_EXPORT int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                                     const void* data, size_t size, int64_t ttl_ms, char* id,
-                                     ginnel_error* error);
-/** Exactly one of `id` and `error` is NULL. */
-typedef void (*ginnel_stored_fn)(void* user, const char* id, const ginnel_error* error);
-/** Like ginnel_outbox_send, but calls `done` once with the result. Pending calls share a commit.
- * Blocks only while 16 MiB of messages wait for the disk. */
-GINNEL_EXPORT int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer,
-                                           const char* channel, const void* data, size_t size,
-                                           int64_t ttl_ms, ginnel_stored_fn done, void* user,
-                                           ginnel_error* error);
+/** The result's `text` is the message's id, once it has been synced to disk. `peer` may be `@any`.
+ * `ttl_ms` is positive or GINNEL_NO_TTL. Fails with GINNEL_E_LIMIT if the outbox is full, and with
+ * GINNEL_E_FILE if the disk is full or has failed. Pending calls share a commit. Blocks only while
+ * 16 MiB of messages wait for the disk. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer,
+                                                const char* channel, const void* data, size_t size,
+                                                int64_t ttl_ms);
 /** Waits until each message sent so far has been acknowledged or reported as expired. After
  * GINNEL_E_TIMEOUT, the messages stay stored. */
-GINNEL_EXPORT int ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms,
-                                      ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);
 /** Returns the number of stored messages. */
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
 /** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
@@ -754,11 +731,16 @@ GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
 
 /** @} */
 /** @name Futures
- * A future's result does not pass through the handler thread, so a callback may wait for it.
+ * A call starts at once. Its result does not pass through the handler thread, so a callback may
+ * wait for it. If an argument is NULL or invalid, a call returns NULL, which these functions treat
+ * as a future that has failed with GINNEL_E_USAGE. A future may outlive its node. It is for one
+ * thread at a time, except that ginnel_future_cancel may interrupt a wait.
+ *
+ * @code
+ *   if (ginnel_await(ginnel_flush(node, 5000), &error)) puts(error.text);
+ * @endcode
  * @{ */
 
-/** A call in progress. Not thread-safe. Free it with ginnel_future_free(). */
-typedef struct ginnel_future ginnel_future;
 /** The result of a future, valid until that is freed. Fields of other calls are zero. */
 typedef struct ginnel_result {
   size_t size;                 /**< Size of this struct. */
@@ -767,30 +749,29 @@ typedef struct ginnel_result {
   const ginnel_failed* failed; /**< The failures of an acknowledged send. */
   size_t failed_count;         /**< Number of entries in `failed`. */
   ginnel_stream* stream;       /**< The opened stream, which the caller must free. */
+  ginnel_lock* lock;           /**< The acquired lock, which the caller must free. */
+  const char* text;            /**< A token, a policy or an id. */
+  uint64_t revision;           /**< Of the key-value store. */
+  const void* const* items;    /**< A list. Each call names the type of its items. */
+  size_t item_count;           /**< Number of entries in `items`. */
 } ginnel_result;
-/** Like ginnel_send_request, but returns a future. */
-GINNEL_EXPORT ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer,
-                                                   const char* channel, const void* data,
-                                                   size_t size, int64_t timeout_ms, int flags,
-                                                   ginnel_error* error);
-/** Like ginnel_send_acked, but returns a future. */
-GINNEL_EXPORT ginnel_future* ginnel_send_acked_future(ginnel_node* node, const char* const* peers,
-                                                      size_t peer_count, const char* channel,
-                                                      const void* data, size_t size,
-                                                      int64_t timeout_ms, ginnel_error* error);
-/** Like ginnel_open_stream, but returns a future. */
-GINNEL_EXPORT ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer,
-                                                       const char* channel, int64_t timeout_ms,
-                                                       ginnel_error* error);
-/** Returns the result, or NULL if it is still pending after `timeout_ms`. Inside a callback of an
- * external loop, it ignores the timeout. Call it before ginnel_close. */
+/** Receives the result of a future. */
+typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);
+/** Returns the result, or NULL if it is still pending after `timeout_ms`. */
 GINNEL_EXPORT const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms);
-/** Frees a future. A pending call continues, and its result is discarded. */
+/** Instead of waiting: calls `done` exactly once as a callback, even if the future is freed or the
+ * node is closed first. */
+GINNEL_EXPORT void ginnel_future_then(ginnel_future* future, ginnel_result_fn done, void* user);
+/** Ends the call with GINNEL_E_CANCELLED, unless it has ended. See ginnel::Future::cancel(). */
+GINNEL_EXPORT void ginnel_future_cancel(ginnel_future* future);
+/** Frees a future. A pending call continues. */
 GINNEL_EXPORT void ginnel_future_free(ginnel_future* future);
+/** Waits for a future, frees it along with any stream or lock, and returns its error code. */
+GINNEL_EXPORT int ginnel_await(ginnel_future* future, ginnel_error* error);
 
 /** @} */
 /** @name Status
- * The listing functions call `callback` synchronously for each entry. Timestamps are milliseconds
+ * A `callback` is called synchronously for each entry. Timestamps are milliseconds
  * since the Unix epoch.
  * @{ */
 
@@ -837,18 +818,18 @@ typedef struct ginnel_attempt {
   const char* fix;    /**< Suggested fix; may be empty. */
   int64_t at_ms;      /**< Time of the attempt. */
 } ginnel_attempt;
-/** Callback for ginnel_why(). */
-typedef void (*ginnel_attempt_fn)(void* user, const ginnel_attempt* attempt);
-/** Lists the attempts to reach `peer`. The list is empty if no connection has been attempted. */
-GINNEL_EXPORT int ginnel_why(ginnel_node* node, const char* peer, ginnel_attempt_fn callback,
-                             void* user, ginnel_error* error);
+/** The result's `items` are the attempts to reach `peer`, of type ginnel_attempt. */
+GINNEL_EXPORT ginnel_future* ginnel_why(ginnel_node* node, const char* peer);
 
-/** Callback for ginnel_endpoints(). `address` is "ADDR:PORT". */
-typedef void (*ginnel_endpoint_fn)(void* user, const char* address, int is_lan);
-/** Asks `peer` for its public and LAN endpoints, waits, and lists them. See
- * ginnel::Node::endpoints(). */
-GINNEL_EXPORT int ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms,
-                                   ginnel_endpoint_fn callback, void* user, ginnel_error* error);
+/** An address of a node outside the overlay. */
+typedef struct ginnel_endpoint {
+  size_t size;         /**< Size of this struct. */
+  const char* address; /**< "ADDR:PORT". */
+  int is_lan;          /**< 0 for a public address. */
+} ginnel_endpoint;
+/** Asks `peer` for its endpoints. The result's `items` are of type ginnel_endpoint. */
+GINNEL_EXPORT ginnel_future* ginnel_endpoints(ginnel_node* node, const char* peer,
+                                              int64_t timeout_ms);
 
 /** Selects the members that get a gossip query, and when it ends. See query.h. */
 typedef struct ginnel_query_options {
@@ -858,13 +839,17 @@ typedef struct ginnel_query_options {
   const char* const* tags;    /**< NULL-terminated pairs of a tag and an RE2 pattern, or NULL. */
   uint32_t max_responses;     /**< Ends the query after this many, unless 0. */
 } ginnel_query_options;
-/** Receives a member's response or, if `is_ack`, only its acknowledgment. */
-typedef void (*ginnel_response_fn)(void* user, const char* from, int is_ack, const void* data,
-                                   size_t size);
-/** Sends a query, waits until it ends, and lists its results. `options` may be NULL. */
-GINNEL_EXPORT int ginnel_query(ginnel_node* node, const char* name, const void* data, size_t size,
-                               const ginnel_query_options* options, ginnel_response_fn callback,
-                               void* user, ginnel_error* error);
+/** A member's response to a query. */
+typedef struct ginnel_response {
+  size_t size;      /**< Size of this struct. */
+  const char* from; /**< The member's name. */
+  int is_ack;       /**< Nonzero for a mere acknowledgment, which has no data. */
+  const void* data; /**< Payload. */
+  size_t data_size; /**< Size of `data` in bytes. */
+} ginnel_response;
+/** Sends a query. The result's `items` are of type ginnel_response. `options` may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_query(ginnel_node* node, const char* name, const void* data,
+                                          size_t size, const ginnel_query_options* options);
 /** Like ginnel_on_request(), for queries with this name or prefix. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name,
                                                    ginnel_request_fn handler, void* user,
@@ -897,9 +882,8 @@ typedef struct ginnel_member {
 } ginnel_member;
 /** Receives a member list entry. */
 typedef void (*ginnel_member_fn)(void* user, const ginnel_member* member);
-/** Lists the gossip members, sorted by name. */
-GINNEL_EXPORT int ginnel_members(ginnel_node* node, ginnel_member_fn callback, void* user,
-                                 ginnel_error* error);
+/** The result's `items` are the gossip members, of type ginnel_member, sorted by name. */
+GINNEL_EXPORT ginnel_future* ginnel_members(ginnel_node* node);
 /** Reports members that join, change, become suspect, fail or leave. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handler,
                                                     void* user, ginnel_error* error);

@@ -41,6 +41,9 @@ class GINNEL_EXPORT Inbox {
   /// Confirms the first `seen` messages of the current batch to their sender, and puts the others
   /// back. Settle every few milliseconds, so that other senders get their turn.
   virtual void settle(std::size_t seen, Outcome outcome) = 0;
+  /// Instead of settle(): postpones the acknowledgment of the batch's first message, like
+  /// Message::defer(), and puts the others back. Messages can thus be processed concurrently.
+  virtual Delivery defer() = 0;
   /// Returns the next request that can be answered in time, if any. Never blocks. Once requests
   /// miss their deadlines, the number that are taken and unanswered is limited for a while.
   virtual std::optional<Request> take_request() = 0;

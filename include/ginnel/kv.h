@@ -20,10 +20,12 @@
 /// for a daemon client, those of Node::attach().
 ///
 /// Write errors: kConflict, kFenced, kLimit (the store or its disk is full) and kOutcomeUnknown.
-/// Only after kOutcomeUnknown can a failed write have an effect, even at a later time.
+/// Only after kOutcomeUnknown can a failed write have an effect, even at a later time. That is also
+/// the result of a canceled write.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
+#include <ginnel/future.h>
 #include <ginnel/subscription.h>
 
 #include <chrono>
@@ -80,10 +82,6 @@ struct KvEntries {
   std::uint64_t revision = 0;    ///< They reflect exactly the writes up to this one.
 };
 
-/// Receives the result of a Kv call, once, on the handler thread.
-template <class T>
-using KvCallback = std::function<void(Result<T, Error>)>;
-
 /// A watch that the application reads at its own pace. Thread-safe; it may outlive its Node.
 class GINNEL_EXPORT KvCursor {
  public:
@@ -94,11 +92,11 @@ class GINNEL_EXPORT KvCursor {
   ~KvCursor() { close(); }
 
   /// The first batch holds the current entries, and may be empty. Later calls wait for changes.
-  /// See Kv::watch() for gaps. Only one call may be pending.
+  /// See Kv::watch() for gaps. Only one call may be pending. Canceling it loses nothing.
   ///
   /// Errors: the common ones. After kUnavailable, kDenied or kNotRunning, call it again at once: it
   /// paces its retries, and returns a batch, possibly empty, when it has recovered.
-  void next(KvCallback<KvEntries> done);
+  Future<Result<KvEntries, Error>> next();
   /// Makes a pending next(), and all later ones, fail with kClosed.
   void close();
 
@@ -106,46 +104,34 @@ class GINNEL_EXPORT KvCursor {
   std::shared_ptr<api::KvWatch> impl_;
 };
 
-/// A handle to the store, with the lifetime and thread safety of its Node. Each call has a blocking
-/// form, which a handler may use, and one that takes a callback. See kv.h for errors.
+/// A handle to the store, with the lifetime and thread safety of its Node. See kv.h for errors.
 class GINNEL_EXPORT Kv {
  public:
   /// For internal use; call Node::kv().
   explicit Kv(api::Backend* backend) : backend_(backend) {}
 
   /// Returns the key's entry, or nullopt if it is absent.
-  Result<std::optional<KvEntry>, Error> get(std::string_view key,
-                                            std::chrono::nanoseconds timeout = kKvTimeout) const;
-  /// Callback form.
-  void get(std::string_view key, std::chrono::nanoseconds timeout,
-           KvCallback<std::optional<KvEntry>> done) const;
+  Future<Result<std::optional<KvEntry>, Error>> get(
+      std::string_view key, std::chrono::nanoseconds timeout = kKvTimeout) const;
 
   /// Returns a snapshot of the entries whose keys start with `prefix`.
-  Result<KvEntries, Error> list(std::string_view prefix = {},
-                                const KvListOptions& options = {}) const;
-  /// Callback form.
-  void list(std::string_view prefix, const KvListOptions& options,
-            KvCallback<KvEntries> done) const;
+  Future<Result<KvEntries, Error>> list(std::string_view prefix = {},
+                                        const KvListOptions& options = {}) const;
 
   /// Sets a key, and returns the revision once that is on disk.
-  Result<std::uint64_t, Error> put(std::string_view key, std::span<const std::byte> value,
-                                   const KvWriteOptions& options = {});
+  Future<Result<std::uint64_t, Error>> put(std::string_view key, std::span<const std::byte> value,
+                                           const KvWriteOptions& options = {});
   /// Overload for text.
-  Result<std::uint64_t, Error> put(std::string_view key, std::string_view text,
-                                   const KvWriteOptions& options = {});
-  /// Callback form.
-  void put(std::string_view key, std::span<const std::byte> value, const KvWriteOptions& options,
-           KvCallback<std::uint64_t> done);
+  Future<Result<std::uint64_t, Error>> put(std::string_view key, std::string_view text,
+                                           const KvWriteOptions& options = {});
 
   /// Deletes a key, and returns the revision once that is on disk. Also fails with kUnknownKey.
-  Result<std::uint64_t, Error> erase(std::string_view key, const KvWriteOptions& options = {});
-  /// Callback form.
-  void erase(std::string_view key, const KvWriteOptions& options, KvCallback<std::uint64_t> done);
+  Future<Result<std::uint64_t, Error>> erase(std::string_view key,
+                                             const KvWriteOptions& options = {});
 
   /// Returns a unique KvWriteOptions::request_id. It takes one round trip to the store.
-  Result<std::string, Error> new_request_id(std::chrono::nanoseconds timeout = kKvTimeout) const;
-  /// Callback form.
-  void new_request_id(std::chrono::nanoseconds timeout, KvCallback<std::string> done) const;
+  Future<Result<std::string, Error>> new_request_id(
+      std::chrono::nanoseconds timeout = kKvTimeout) const;
 
   /// Calls `handler` on the handler thread with each entry whose key starts with `prefix`, and then
   /// with each change, in revision order. A watch outlasts outages and restarts. If it has missed

@@ -4,9 +4,7 @@
  *
  * @code
  *   ginnel_kv_write_options create = {.size = sizeof create, .conditional = 1};
- *   uint64_t revision;
- *   if (ginnel_kv_put(node, "color", "blue", 4, &create, &revision, &error) == GINNEL_E_CONFLICT)
- *     ginnel_kv_get(node, "color", 10000, print_entry, NULL, &error);
+ *   if (ginnel_await(ginnel_kv_put(node, "color", "blue", 4, &create), &error)) puts(error.text);
  * @endcode */
 #ifndef GINNEL_KV_C_H
 #define GINNEL_KV_C_H
@@ -39,67 +37,25 @@ typedef struct ginnel_kv_write_options {
   int64_t timeout_ms;         /**< Defaults to 10 s. */
 } ginnel_kv_write_options;
 
-/** @name Blocking calls
- * They call `callback` before they return, and set `*revision` on success unless it is NULL.
+/** @name Calls
+ * The `items` of their results are of type ginnel_kv_entry.
  * @{ */
 
-/** Reports the key's entry, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms,
-                                ginnel_kv_entry_fn callback, void* user, ginnel_error* error);
-/** Reports a snapshot of the first `limit` (0: all) keys that start with `prefix` and sort after
- * `after`. Both strings may be NULL. */
-GINNEL_EXPORT int ginnel_kv_list(ginnel_node* node, const char* prefix, const char* after,
-                                 size_t limit, int64_t timeout_ms, uint64_t* revision,
-                                 ginnel_kv_entry_fn callback, void* user, ginnel_error* error);
-/** Sets a key, and returns once that is on disk. */
-GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
-                                const ginnel_kv_write_options* options, uint64_t* revision,
-                                ginnel_error* error);
-/** Deletes a key, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_kv_delete(ginnel_node* node, const char* key,
-                                   const ginnel_kv_write_options* options, uint64_t* revision,
-                                   ginnel_error* error);
-/** Reports an id with which a write can be repeated after GINNEL_E_OUTCOME_UNKNOWN. */
-GINNEL_EXPORT int ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms,
-                                           ginnel_text_fn callback, void* user,
-                                           ginnel_error* error);
-
-/** @} */
-/** @name Asynchronous calls
- * If one returns GINNEL_OK, `done` is called exactly once, even if the node is closed.
- * @{ */
-
-/** The result of an asynchronous call. Fields that do not apply to it are zero. */
-typedef struct ginnel_kv_result {
-  size_t size;                           /**< Size of this struct. */
-  const ginnel_kv_entry* const* entries; /**< Of a get, a list or a cursor. */
-  size_t entry_count;                    /**< Number of `entries`. */
-  uint64_t revision;                     /**< Of a write, a list or a cursor's batch. */
-  const char* request_id;                /**< A new request id. */
-} ginnel_kv_result;
-/** Receives either a result or an error; the other is NULL. */
-typedef void (*ginnel_kv_done_fn)(void* user, const ginnel_kv_result* result,
-                                  const ginnel_error* error);
-
-/** See ginnel_kv_get(). */
-GINNEL_EXPORT int ginnel_kv_get_async(ginnel_node* node, const char* key, int64_t timeout_ms,
-                                      ginnel_kv_done_fn done, void* user, ginnel_error* error);
-/** See ginnel_kv_list(). */
-GINNEL_EXPORT int ginnel_kv_list_async(ginnel_node* node, const char* prefix, const char* after,
-                                       size_t limit, int64_t timeout_ms, ginnel_kv_done_fn done,
-                                       void* user, ginnel_error* error);
-/** See ginnel_kv_put(). */
-GINNEL_EXPORT int ginnel_kv_put_async(ginnel_node* node, const char* key, const void* data,
-                                      size_t size, const ginnel_kv_write_options* options,
-                                      ginnel_kv_done_fn done, void* user, ginnel_error* error);
-/** See ginnel_kv_delete(). */
-GINNEL_EXPORT int ginnel_kv_delete_async(ginnel_node* node, const char* key,
-                                         const ginnel_kv_write_options* options,
-                                         ginnel_kv_done_fn done, void* user, ginnel_error* error);
-/** See ginnel_kv_new_request_id(). */
-GINNEL_EXPORT int ginnel_kv_new_request_id_async(ginnel_node* node, int64_t timeout_ms,
-                                                 ginnel_kv_done_fn done, void* user,
-                                                 ginnel_error* error);
+/** The result has the key's entry. Fails with GINNEL_E_UNKNOWN_KEY if there is none. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms);
+/** The result is a snapshot, at its `revision`, of the first `limit` (0: all) keys that start with
+ * `prefix` and sort after `after`. Both strings may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_list(ginnel_node* node, const char* prefix,
+                                            const char* after, size_t limit, int64_t timeout_ms);
+/** Sets a key. The result has the `revision` once that is on disk. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_put(ginnel_node* node, const char* key, const void* data,
+                                           size_t size, const ginnel_kv_write_options* options);
+/** Like ginnel_kv_put, but deletes the key. Fails with GINNEL_E_UNKNOWN_KEY if it is absent. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_delete(ginnel_node* node, const char* key,
+                                              const ginnel_kv_write_options* options);
+/** The result's `text` is an id with which a write can be repeated after
+ * GINNEL_E_OUTCOME_UNKNOWN. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms);
 
 /** @} */
 /** @name Watches
@@ -119,10 +75,9 @@ typedef struct ginnel_kv_cursor ginnel_kv_cursor;
 /** Returns a cursor for the keys that start with `prefix`. It may outlive the node. */
 GINNEL_EXPORT ginnel_kv_cursor* ginnel_kv_cursor_open(ginnel_node* node, const char* prefix,
                                                       ginnel_error* error);
-/** Requests the next batch asynchronously. See ginnel::KvCursor::next(). */
-GINNEL_EXPORT int ginnel_kv_cursor_next(ginnel_kv_cursor* cursor, ginnel_kv_done_fn done,
-                                        void* user, ginnel_error* error);
-/** Fails the pending request, and later ones, with GINNEL_E_CLOSED. It does not wait for `done`. */
+/** The result is the next batch, like that of ginnel_kv_list. See ginnel::KvCursor::next(). */
+GINNEL_EXPORT ginnel_future* ginnel_kv_cursor_next(ginnel_kv_cursor* cursor);
+/** Fails the pending request, and later ones, with GINNEL_E_CLOSED. */
 GINNEL_EXPORT void ginnel_kv_cursor_close(ginnel_kv_cursor* cursor);
 /** Closes and frees a cursor. */
 GINNEL_EXPORT void ginnel_kv_cursor_free(ginnel_kv_cursor* cursor);

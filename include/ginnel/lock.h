@@ -33,9 +33,6 @@ struct MasterInfo {
   bool here = false;        ///< True if this node is the Master.
 };
 
-/// Fails a pending Node::lock() with kClosed. Has no effect once the lock is granted. Thread-safe.
-using CancelWait = std::function<void()>;
-
 namespace api {
 class HeldLock;
 }

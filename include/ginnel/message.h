@@ -25,7 +25,7 @@ namespace ginnel {
 class [[nodiscard]] Delivery {
  public:
   /// For internal use.
-  enum class Outcome { kCompleted, kFailed, kDeclined };
+  enum class Outcome { kCompleted, kFailed, kDeclined, kAborted };
   /// For internal use: the messages that arrived together.
   class Batch {
    public:
@@ -51,7 +51,7 @@ class [[nodiscard]] Delivery {
   }
   ~Delivery() { fail(); }
 
-  /// Acknowledges the message. After any of these three calls, later ones do nothing.
+  /// Acknowledges the message. After any of these calls, later ones do nothing.
   void complete() { settle(Outcome::kCompleted); }
   /// Acts as if the handler had thrown an exception.
   void fail() { settle(Outcome::kFailed); }
@@ -59,6 +59,8 @@ class [[nodiscard]] Delivery {
   /// subscription first and decline all later messages of that sender too. Otherwise the sender is
   /// told that it was not delivered, and that those which arrived with it may not have been.
   void decline() { settle(Outcome::kDeclined); }
+  /// Tells the sender that processing was interrupted, so that the outcome is unknown.
+  void abort() { settle(Outcome::kAborted); }
 
  private:
   void settle(Outcome outcome) {

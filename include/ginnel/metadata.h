@@ -12,7 +12,9 @@
 /// Reads may be stale. Of two writes to a key, the later one by its writer's clock wins, so a
 /// read-modify-write can lose updates even under a lock.
 ///
-/// A write returns once it is on this member's disk, so it survives a crash. Ephemeral nodes and
+/// A write completes once it is on this member's disk, so it survives a crash. If it is canceled,
+/// it may still take effect, and writes that overlap may do so in any order. The calls of a
+/// Memberlist block, and return futures that are ready. Ephemeral nodes and
 /// standalone members without a directory save nothing. Once replicated, an entry outlives its
 /// writer.
 ///
@@ -27,6 +29,7 @@
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
+#include <ginnel/future.h>
 #include <ginnel/subscription.h>
 
 #include <chrono>
@@ -70,15 +73,15 @@ class GINNEL_EXPORT Metadata {
   ///
   /// Errors: kTimeout (immediately inside a Memberlist's handler), kClock (clock skew keeps entries
   /// from this member), and the read errors.
-  Result<void, Error> wait_synced(std::chrono::nanoseconds timeout) const;
+  Future<Result<void, Error>> wait_synced(std::chrono::nanoseconds timeout) const;
   /// Sets a key.
-  Result<void, Error> put(std::string_view key, std::span<const std::byte> value);
+  Future<Result<void, Error>> put(std::string_view key, std::span<const std::byte> value);
   /// Overload for text.
-  Result<void, Error> put(std::string_view key, std::string_view text);
+  Future<Result<void, Error>> put(std::string_view key, std::string_view text);
   /// Deletes a key. Its tombstone counts as a key against the limits for 48 hours.
   ///
   /// Errors: kUnknownKey (absent from the synced replica), and the write errors.
-  Result<void, Error> erase(std::string_view key);
+  Future<Result<void, Error>> erase(std::string_view key);
   /// Returns the value, or nullopt if the key is absent.
   Result<std::optional<SharedValue>, Error> get(std::string_view key) const;
   /// Returns the keys that start with `prefix`, in sorted order.
@@ -89,9 +92,9 @@ class GINNEL_EXPORT Metadata {
   Subscription watch(std::string_view prefix, SharedHandler handler);
 
   /// Sets the one value that has no key, like pekonode's Publish.
-  Result<void, Error> publish(std::span<const std::byte> data);
+  Future<Result<void, Error>> publish(std::span<const std::byte> data);
   /// Overload for text.
-  Result<void, Error> publish(std::string_view text);
+  Future<Result<void, Error>> publish(std::string_view text);
   /// Returns the published value, like pekonode's Read, or nullopt if there is none.
   Result<std::optional<SharedValue>, Error> read() const;
   /// Like watch(), for the published value.

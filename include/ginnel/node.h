@@ -16,7 +16,8 @@
 /// I/O thread, so a slow handler only applies backpressure to senders. A handler may block, even on
 /// a request, unless the reply depends on another handler of the same node. If a handler throws,
 /// its request or acknowledged message fails with kReplyFailed, and the exception is logged.
-/// Calls on a moved-from Node fail with kClosed or return empty results.
+/// Calls that wait return a Future (see future.h). Calls on a moved-from Node fail with kClosed or
+/// return empty results.
 ///
 /// After fork(), the node is unusable in the child: calls fail with kClosed or return empty
 /// results, sockets are closed and the destructor does nothing. The parent is unaffected. A child
@@ -24,13 +25,14 @@
 ///
 /// With Loop::kExternal there are no threads, and all calls except stop() must come from the same
 /// thread. The node makes progress only inside blocking calls and poll(). It runs handlers only
-/// inside poll(), wait_online(), run(), flush(), close(), Future::get() and its destructor.
+/// inside poll(), run(), close(), its destructor and a wait for a Future.
 ///
 /// @code
 ///   pollfd pfd{node.fd(), POLLIN, 0};  // alongside the application's own descriptors
 ///   while (::poll(&pfd, 1, -1) >= 0) node.poll().value();
 /// @endcode
 #pragma once
+#include <ginnel/admin.h>
 #include <ginnel/connection.h>
 #include <ginnel/error.h>
 #include <ginnel/export.h>
@@ -94,7 +96,7 @@ struct CloseReport {
 
 /// Options for Node::create(), Node::join() and Node::open().
 struct Options {
-  std::string token = {};  ///< From `ginnel invite`; only needed to enroll.
+  std::string token = {};  ///< From Admin::invite(); only needed to enroll.
   std::string name = {};   ///< Default: the host name.
   /// State directory. Default: ginnel/NAME in XDG_STATE_HOME or, on Windows, in LOCALAPPDATA.
   std::string dir = {};
@@ -119,28 +121,12 @@ struct Options {
   std::size_t receive_buffer_bytes = 0;
 };
 
-/// The terms of a token; see Node::invite().
-struct Invitation {
-  bool hub = false;                ///< Invite a hub rather than a peer.
-  std::uint32_t uses = 1;          ///< How many nodes may enroll, up to 100,000.
-  std::chrono::seconds ttl{3600};  ///< How long the token is valid, up to one year.
-  std::string name = {};           ///< The name that the node gets. Default: its own choice.
-  std::map<std::string, std::string> tags = {};  ///< ACL tags for the nodes.
-  /// The nodes store nothing and need no Options::dir. They get a suffix if their name is taken,
-  /// and release it about a minute after going offline.
-  bool ephemeral = false;
-  /// A peer whose name, addresses and tags the new node takes over. It is revoked when the token is
-  /// used. Excludes all other terms except `ttl`.
-  std::string replace = {};
-  /// The overlay IPv4 address that the node gets. Requires a single use. Default: a hub's choice.
-  std::string address = {};
-};
-
-/// Options for Node::add_admin_key().
-struct AdminKeyOptions {
-  std::string name = {};             ///< The name of the new key. Default: that of the node.
-  std::string passphrase = {};       ///< Encrypts the new key, unless empty.
-  std::string root_passphrase = {};  ///< Decrypts the root key, if it is encrypted.
+/// Options for Node::attach().
+struct AttachOptions {
+  std::string dir = {};                 ///< The daemon's state directory. Default: that of the CLI.
+  Loop loop = Loop::kManaged;           ///< Which thread runs the event loop.
+  std::chrono::nanoseconds timeout{0};  ///< How long to wait for a daemon that is not running yet.
+  std::chrono::nanoseconds linger = kDefaultLinger;  ///< See Node::close().
 };
 
 /// Returns the value of $GINNEL_TOKEN, or an empty string.
@@ -169,9 +155,8 @@ class GINNEL_EXPORT Node {
   static Result<Node, Error> create(const Options& options);
   /// Like join(), but never enrolls: the state directory must already have an identity.
   static Result<Node, Error> open(const Options& options);
-  /// Connects to the daemon whose state directory is `dir` (by default the CLI's) and uses its
-  /// node. The API is the same. Messages, requests, streams, watches and locks share a connection.
-  /// Subscribing and status queries block until the daemon responds, even with Loop::kExternal.
+  /// Connects to the local daemon and uses its node. The API is the same. Calls that return no
+  /// Future, such as on_message() and peers(), may block until the daemon responds.
   ///
   /// If the daemon exits, unconfirmed messages are reported to on_undelivered(), locks are lost,
   /// streams fail with kUnreachable and calls fail with kNotRunning. Subscriptions resume when it
@@ -180,8 +165,7 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kNotRunning (always on Windows), kPermission (another user's daemon), kTimeout,
   /// kLimit.
-  static Result<Node, Error> attach(std::string_view dir = {}, Loop loop = Loop::kManaged,
-                                    std::chrono::nanoseconds linger = kDefaultLinger);
+  static Result<Node, Error> attach(const AttachOptions& options = {});
 
   /// For internal use; call join(), open() or attach().
   explicit Node(std::unique_ptr<api::Backend> impl);
@@ -196,10 +180,11 @@ class GINNEL_EXPORT Node {
 
   /// Drains the node within `linger` (default: Options::linger):
   ///
-  /// 1. It takes no new requests, and waits up to a third of the time for its own messages.
+  /// 1. It takes no new requests or streams, and waits up to a third of the time for its messages.
   /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
   ///    have arrived. The others are returned; see CloseReport::unhandled.
-  /// 3. It waits for unanswered requests, deferred messages and everything that it has sent.
+  /// 3. It waits for unanswered requests, deferred messages, accepted streams that have not ended
+  ///    in both directions, and everything that it has sent.
   /// 4. It waits until the data written to streams is acknowledged, and resets unfinished streams.
   ///
   /// Then reports unconfirmed messages to on_undelivered(), fails pending calls with kClosed, waits
@@ -207,66 +192,19 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kUsage (called from a handler), kClosed (already closed).
   Result<CloseReport, Error> close(std::optional<std::chrono::nanoseconds> linger = std::nullopt);
-  /// Waits until the handlers have processed all received messages. Returns false on timeout or
-  /// inside a handler.
-  bool drain(std::chrono::nanoseconds timeout);
+  /// Waits until the handlers have processed all received messages.
+  ///
+  /// Errors: kTimeout, kUsage (called from a handler), kClosed.
+  Future<Result<void, Error>> drain(std::chrono::nanoseconds timeout);
 
   /// Returns this node's Id.
   Id id() const;
   /// Returns this node's name.
   std::string name() const;
 
-  /// Returns a token for join().
-  ///
-  /// This and the following calls need an admin key, from create() or add_admin_key(), and its
-  /// `passphrase` if it is encrypted. On a peer, they block until a hub has stored the change.
-  ///
-  /// Errors of all of them: kDenied (no admin key), kKeyUnreadable (wrong passphrase),
-  /// kHubUnreachable (the text says whether the change is saved and will be sent), kSharedSecret,
-  /// kUsage, kFile (in effect, but not yet saved), kPermission (daemon client), kClosed. Of this
-  /// one, also kConfigValue (no hub has a public address).
-  Result<std::string, Error> invite(const Invitation& invitation = {},
-                                    std::string_view passphrase = {});
-  /// Cancels a token, given itself or its id from `ginnel invite --list`. With `revoke_nodes`, also
-  /// revokes every node that it has enrolled. Fails like invite(), or with kTokenInvalid.
-  Result<void, Error> cancel_invite(std::string_view token, bool revoke_nodes = false,
-                                    std::string_view passphrase = {});
-  /// Permanently revokes the node with this name or Id. Fails like invite(), or with kUnknownPeer.
-  Result<void, Error> revoke(std::string_view peer, std::string_view passphrase = {});
-  /// Sets and removes ACL tags of a node. Fails like revoke(), or with kRevoked.
-  Result<void, Error> tag(std::string_view peer, const std::map<std::string, std::string>& set,
-                          const std::vector<std::string>& del = {},
-                          std::string_view passphrase = {});
-  /// Renames a node. Fails like tag(), or with kNameTaken.
-  Result<void, Error> rename(std::string_view peer, std::string_view name,
-                             std::string_view passphrase = {});
-  /// Validates the text of a policy file and runs its tests, without a network.
-  ///
-  /// Errors: kConfigSyntax, kConfigKey, kConfigValue (also for an empty text or a failed test).
-  static Result<void, Error> check_policy(std::string_view toml);
-  /// Returns the policy in effect as the text of a policy file. Needs no admin key.
-  Result<std::string, Error> policy();
-  /// Returns the lines that applying `toml` would remove and add, if any. Needs no admin key. Fails
-  /// like check_policy(), and runs the tests with the nodes' actual tags too.
-  Result<std::string, Error> diff_policy(std::string_view toml);
-  /// Replaces the network's access rules, groups, routes and DNS settings. With a `trial` of up to
-  /// one hour, every node reverts after that time unless confirm_policy() is called. Fails like
-  /// invite() or diff_policy().
-  Result<void, Error> apply_policy(std::string_view toml, std::chrono::seconds trial = {},
-                                   std::string_view passphrase = {});
-  /// Keeps the pending policy. Fails like invite(), with kUsage if there is none, or with kConflict
-  /// if another admin key has applied it.
-  Result<void, Error> confirm_policy(std::string_view passphrase = {});
-  /// Undoes the last change of the policy, or returns to the one with `id` in the audit log. Fails
-  /// like invite(), or with kUsage if there is no such policy.
-  Result<void, Error> rollback_policy(std::string_view id = {}, std::string_view passphrase = {});
-  /// Generates an admin key on this node, and appoints it with the root key. create() writes that
-  /// to `state/root.key` in Options::dir.
-  ///
-  /// Errors: kExists (this node has an admin key), kNameTaken, kWrongNetwork, kKeyUnreadable,
-  /// kKeyFileMode, kHubUnreachable, kUsage (an ephemeral node), kFile, kPermission, kClosed.
-  Result<void, Error> add_admin_key(std::string_view root_key_file,
-                                    const AdminKeyOptions& options = {});
+  /// Returns a handle for administration (see admin.h). `passphrase` decrypts this node's admin
+  /// key, if that is encrypted.
+  Admin admin(std::string_view passphrase = {}) { return {impl_.get(), passphrase}; }
 
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
@@ -304,12 +242,12 @@ class GINNEL_EXPORT Node {
                               std::chrono::nanoseconds timeout = {});
   /// Returns the live nodes, including this one, that have an on_message() handler for `channel`
   /// and that the access rules let this node reach. Changes spread within seconds.
-  /// Blocks for up to 10 s while the node cannot know them.
+  /// Waits for up to 10 s while the node cannot know them.
   ///
   /// Errors: kHubUnreachable, kUsage (invalid channel), kClosed.
-  Result<std::vector<Id>, Error> subscribers(std::string_view channel) const;
+  Future<Result<std::vector<Id>, Error>> subscribers(std::string_view channel) const;
   /// Like subscribers(), for on_request() handlers.
-  Result<std::vector<Id>, Error> responders(std::string_view channel) const;
+  Future<Result<std::vector<Id>, Error>> responders(std::string_view channel) const;
 
   /// Waits until the receiving applications have handled all messages queued so far, and the
   /// replies have been sent. A handler that fails has still handled its message; use send_acked()
@@ -319,18 +257,14 @@ class GINNEL_EXPORT Node {
   /// Inside a handler, it times out if the receiver is waiting for a handler of this node.
   ///
   /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message or stream that
-  /// has failed since the previous flush().
-  Result<void, Error> flush(std::chrono::nanoseconds timeout);
+  /// has failed since the previous flush(). A canceled call leaves that error to the next one.
+  Future<Result<void, Error>> flush(std::chrono::nanoseconds timeout);
 
   /// Sends a message to one or more peers with application-level acknowledgment. The result lists
   /// the peers whose application did not consume it within `timeout`, and is empty on success.
   Future<std::vector<Failed>> send_acked(const std::vector<std::string>& peers,
                                          std::string_view channel, std::span<const std::byte> data,
                                          std::chrono::nanoseconds timeout);
-  /// Callback version. `done` runs on the handler thread.
-  void send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                  std::span<const std::byte> data, std::chrono::nanoseconds timeout,
-                  std::function<void(std::vector<Failed>)> done);
 
   /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
   /// resumes the delivery of its messages. Not available on a simulated node.
@@ -355,15 +289,11 @@ class GINNEL_EXPORT Node {
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::string_view text, std::chrono::nanoseconds timeout,
                                          IfUnserved unserved = IfUnserved::kFail);
-  /// Callback version. `done` runs on the handler thread.
-  void request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-               std::chrono::nanoseconds timeout, std::function<void(Result<Message, Error>)> done,
-               IfUnserved unserved = IfUnserved::kFail);
 
   /// Sends a gossip query (see query.h) and collects the responses. `name` is 1 to 64 bytes.
   ///
-  /// Errors: kUsage (invalid name, timeout or pattern), kTooLarge, kWouldBlock (256 pending),
-  /// kClosed.
+  /// Errors: kUsage (invalid name, timeout or pattern), kTooLarge, kWouldBlock (256 pending; a
+  /// canceled one counts until its timeout, since gossip still spreads it), kClosed.
   Future<Result<QueryResult, Error>> query(std::string_view name,
                                            std::span<const std::byte> data = {},
                                            const QueryOptions& options = {});
@@ -376,17 +306,13 @@ class GINNEL_EXPORT Node {
   /// or `peer` is this node), kLimit (1024 streams are still held at either end), kClosed.
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
-  /// Callback version. `done` runs on the handler thread.
-  void open_stream(std::string_view peer, std::string_view channel,
-                   std::chrono::nanoseconds timeout,
-                   std::function<void(Result<Stream, Error>)> done);
 
   /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once. May wait
   /// up to 3 s for the hubs to look up an unknown peer.
   ///
   /// Errors: kUnknownPeer, kTooLarge, kUnreachable, kUsage (channel is not 1 to 64 bytes), kClosed.
-  Result<void, Error> send_datagram(std::string_view peer, std::string_view channel,
-                                    std::span<const std::byte> data);
+  Future<Result<void, Error>> send_datagram(std::string_view peer, std::string_view channel,
+                                            std::span<const std::byte> data);
   /// Returns the largest payload, in bytes, that send_datagram() accepts for this peer.
   std::size_t max_datagram(std::string_view peer) const;
 
@@ -412,12 +338,6 @@ class GINNEL_EXPORT Node {
   /// Like lock(), but fails with kWouldBlock if the lock is held. May take up to 10 s right after a
   /// Master change.
   Future<Result<Lock, Error>> try_lock(std::string_view name, Lock::OnLost on_lost = {});
-  /// Callback version of lock(). `done` runs on the handler thread.
-  CancelWait lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
-                  std::function<void(Result<Lock, Error>)> done);
-  /// Callback version of try_lock(). `done` runs on the handler thread.
-  void try_lock(std::string_view name, Lock::OnLost on_lost,
-                std::function<void(Result<Lock, Error>)> done);
 
   /// Subscribes to messages on a channel. As with all on_* methods, the handler is called only
   /// while the returned Subscription is alive. Subscription::status() reports a failure to
@@ -464,18 +384,18 @@ class GINNEL_EXPORT Node {
   std::vector<HubInfo> hubs() const;
   /// Returns the gossip member list, including this node, sorted by name. Above
   /// network.watch_limit nodes, it first waits up to 15 s for a hub to send the list.
-  std::vector<MemberInfo> members() const;
-  /// Returns the current path to a peer, or nullopt if the peer is unknown. May wait up to 3 s
-  /// for the hubs to look it up.
-  std::optional<PathInfo> path(std::string_view peer) const;
+  Future<Result<std::vector<MemberInfo>, Error>> members() const;
+  /// Returns the current path to a peer, or fails with kUnknownPeer. May wait up to 3 s for the
+  /// hubs to look it up.
+  Future<Result<PathInfo, Error>> path(std::string_view peer) const;
   /// Asks a node, which may be this one, for its public and LAN endpoints. Access rules treat this
   /// as a request on the channel `ginnel.endpoints`.
   ///
   /// Errors: those of request().
   Future<Result<PeerEndpoints, Error>> endpoints(
       std::string_view peer, std::chrono::nanoseconds timeout = std::chrono::seconds(10));
-  /// Returns the attempts to reach a peer, as shown by `ginnel why`.
-  std::vector<Attempt> why(std::string_view peer) const;
+  /// Returns the attempts to reach a peer, as shown by `ginnel why`. Waits and fails like path().
+  Future<Result<std::vector<Attempt>, Error>> why(std::string_view peer) const;
 
   /// Returns this node's member tags.
   std::map<std::string, std::string> tags() const;
@@ -492,8 +412,11 @@ class GINNEL_EXPORT Node {
   /// Returns a handle to the linearizable, durable store (see kv.h).
   Kv kv() { return Kv(impl_.get()); }
 
-  /// Returns true once the node has registered with a hub, or false on timeout.
-  bool wait_online(std::chrono::nanoseconds timeout);
+  /// Waits until the node has registered with a hub.
+  ///
+  /// Errors: after `timeout`, the reason that it has not, such as kHubUnreachable, kClock, kRevoked
+  /// or kNotRunning; kClosed.
+  Future<Result<void, Error>> wait_online(std::chrono::nanoseconds timeout);
   /// Blocks until stop(). Returns immediately inside a handler or if already stopped.
   void run();
   /// Makes run() return.

@@ -66,28 +66,23 @@ class GINNEL_EXPORT Outbox {
 
   /// Stores a message for `peer`, which is a name, an Id string, `@master` or `@any` (one
   /// subscriber). The result is its id, once it has been synced to disk. Calls that are pending at
-  /// the same time share a commit. Blocks only while 16 MiB of messages wait for the disk.
+  /// the same time share a commit. Blocks only while 16 MiB of messages wait for the disk. A
+  /// canceled call still stores the message.
   ///
   /// Errors: kLimit (the outbox is full), kFile (the disk is full or has failed, or the file is
   /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel or TTL, or a TTL without
   /// OutboxOptions::on_expired), kClosed.
-  [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
-                                                        std::string_view channel,
-                                                        std::span<const std::byte> data,
-                                                        Ttl ttl = {});
+  Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
+                                          std::span<const std::byte> data, Ttl ttl = {});
   /// Overload for text.
-  [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
-                                                        std::string_view channel,
-                                                        std::string_view text, Ttl ttl = {});
-  /// Callback version. `done` runs on the handler thread.
-  void send(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-            Ttl ttl, std::function<void(Result<std::string, Error>)> done);
+  Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
+                                          std::string_view text, Ttl ttl = {});
 
   /// Waits until each message sent so far, even by an earlier process, has been acknowledged or
   /// reported to OutboxOptions::on_expired.
   ///
   /// Errors: kTimeout (the messages stay stored; the text has the latest failure), kFile, kClosed.
-  Result<void, Error> flush(std::chrono::nanoseconds timeout);
+  Future<Result<void, Error>> flush(std::chrono::nanoseconds timeout);
   /// Returns the number of stored messages. After close(), returns the number left in the file.
   std::size_t pending() const;
   /// Waits for a running expiry handler, commits pending calls and releases the file. Does not wait

@@ -18,13 +18,16 @@ These conventions apply throughout:
 - Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute.
 - Nodes are thread-safe. Handlers run serially on the node's handler thread, in order within each
   subscription, and their exceptions are printed to standard error. They may block, even on a request.
+- Methods marked `@blocking` wait for their result. `start()` calls them without blocking, and returns a `Future`.
 - For asyncio and `async def` handlers, use `ginnel.aio`.
 - The `Node.on_*` and `watch` methods return a `Subscription`.
 - With `external=True` there are no threads. Use the node from a single thread, and call `Node.poll()`
   whenever `Node.fileno()` is readable.
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
+from ._admin import Admin, check_policy
 from ._call import ApplicationError, Code, GinnelError
+from ._future import Future, start
 from ._handle import Subscription
 from ._kv import Kv, KvCursor, KvEntries, KvEntry
 from ._lock import Lock
@@ -43,4 +46,4 @@ __version__ = version()
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
            "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
-           "QueryResult", "Endpoints", "token_from_env", "version"]
+           "QueryResult", "Endpoints", "Admin", "Future", "start", "check_policy", "token_from_env", "version"]

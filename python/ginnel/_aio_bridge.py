@@ -10,11 +10,12 @@ import threading
 import time
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable, MutableSet
-from typing import Any, Generic
+from typing import Any, Concatenate, Generic
 
 from ._call import ApplicationError, CFunction, Code, GinnelError, Handler, T
+from ._future import Future, P, start
 from ._handle import Subscription
-from ._message import TURN_SECONDS, Inbox, Message, Request
+from ._message import TURN_SECONDS, Delivery, Inbox, Message, Request
 from ._native import lib
 from ._node import Node
 
@@ -34,37 +35,82 @@ def threadsafe(function: Callable[..., object]) -> Callable[..., None]:
     return schedule
 
 
-async def completion(start: Callable[[Handler[Any]], object], discard: Handler[Any] | None = None) -> Any:
-    """Calls start(done) and waits for done(result or exception). After cancellation, `discard` gets the result."""
-    future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+async def _outcome(subscribe: Callable[[Handler[Any]], object], cancel: Callable[[], object],
+                   discard: Handler[Any] | None) -> Any:
+    """Calls subscribe(done), and waits for done(result or exception). After cancellation, `discard` gets that."""
+    waiter: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
-    def abandon(_: object) -> None:
-        if discard and not isinstance(future.result(), Exception):
-            discard(future.result())
+    def deliver(outcome: object) -> None:
+        if not waiter.cancelled():
+            waiter.set_result(outcome)
+        elif discard:
+            discard(outcome)
 
-    # The C callback outlives the call, and must not keep a lock or stream alive through the future.
-    pending = [future]
-    start(threadsafe(lambda outcome: pending.pop().set_result(outcome)))
+    subscribe(threadsafe(deliver))
     try:
-        result = await asyncio.shield(future)
+        outcome = await waiter
     except asyncio.CancelledError:
-        future.add_done_callback(abandon)
+        cancel()
+        if discard and not waiter.cancelled():
+            discard(waiter.result())
         raise
-    if isinstance(result, Exception):
-        raise result
-    return result
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
 
 
-async def in_thread(work: Callable[[], T], discard: Handler[T] | None = None) -> T:
-    """Unlike with asyncio.to_thread(), long waits neither exhaust a pool nor keep the program from exiting."""
+def _on_success(function: Handler[T] | None) -> Handler[Any]:
+    return lambda outcome: function and not isinstance(outcome, Exception) and function(outcome)
 
-    def run(done: Handler[Any]) -> None:
-        try:
-            done(work())
-        except Exception as error:
-            done(error)
 
-    return await completion(lambda done: threading.Thread(target=run, args=(done,), daemon=True).start(), discard)
+async def completion(call: Future[T], release: Handler[T] | None = None, *,
+                     discard: Handler[T | GinnelError] | None = None) -> T:
+    """Awaits a call. If that is canceled too late, `release` gets its result, or `discard` any outcome."""
+    return await _outcome(call.then, call.cancel, discard or _on_success(release))
+
+
+def awaitable(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Makes a `@blocking` method awaitable, for a class whose `_raw` is the blocking object."""
+
+    async def call(self: Any, /, *arguments: P.args, **options: P.kwargs) -> T:
+        return await completion(start(getattr(self._raw, method.__name__), *arguments, **options))
+
+    call.__doc__ = method.__doc__
+    return call
+
+
+class Workers:
+    """Runs blocking work, such as opening files, on a bounded number of threads. Queued work can be canceled.
+
+    Unlike with asyncio.to_thread(), the threads do not keep the program from exiting.
+    """
+
+    def __init__(self, limit: int) -> None:
+        self._slots = asyncio.Semaphore(limit)
+
+    async def run(self, work: Callable[[], T], release: Handler[T] | None = None) -> T:
+        """If this is canceled once `work` has started, `release` gets its result, and may block too."""
+        free_slot, loop, is_canceled = threadsafe(self._free_slot), asyncio.get_running_loop(), threading.Event()
+
+        def run(done: Handler[Any]) -> None:
+            try:
+                result = work()
+                if is_canceled.is_set() or loop.is_closed():
+                    _on_success(release)(result)
+                else:
+                    done(result)
+            except Exception as error:
+                done(error)
+            finally:
+                free_slot()
+
+        await self._slots.acquire()
+        return await _outcome(lambda done: threading.Thread(target=run, args=(done,), daemon=True).start(),
+                              is_canceled.set, _on_success(release))
+
+    def _free_slot(self) -> None:
+        """A method, so that a running thread keeps this object alive."""
+        self._slots.release()
 
 
 async def when_ready(ready: asyncio.Event, attempt: Callable[[], T]) -> T:
@@ -387,3 +433,36 @@ class MessageReceiver(InboxReceiver[Message]):
                     raise
                 self._inbox.fail()
                 report(error)
+
+
+class ConcurrentReceiver(InboxReceiver[Message]):
+    """Runs a handler in a task per message. A message stays in the library until a task is free for it."""
+
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str) -> None:
+        super().__init__(registry, node, lib.ginnel_inbox_open, channel)
+        self._running: dict[object, Delivery] = {}  # by task
+
+    def prepare_close(self) -> None:
+        super().prepare_close()
+        if delivery := self._running.get(asyncio.current_task()):  # closing cannot wait for the handler that calls it
+            delivery.abort()
+            self._tasks -= {asyncio.current_task()}
+
+    async def run(self, handler: Handler[Message], slots: asyncio.Semaphore) -> None:
+        """Handles one message, and starts a task for the next."""
+        async with slots:
+            while not (delivery := self._inbox.take_delivery()):
+                if self._canceled:
+                    return
+                await self._wait()
+            self._spawn(self.run(handler, slots))
+            self._running[asyncio.current_task()] = delivery
+            try:
+                with delivery as message:
+                    await resolve(handler(message))
+            except (Exception, asyncio.CancelledError) as error:
+                if is_own_cancellation(error):
+                    raise
+                report(error)
+            finally:
+                del self._running[asyncio.current_task()]

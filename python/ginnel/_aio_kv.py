@@ -1,58 +1,37 @@
 """The key-value store for asyncio."""
 from __future__ import annotations
 
-from collections.abc import Callable, MutableSet
+from collections.abc import MutableSet
 from typing import Any
 
-from ._aio_bridge import Receiver, completion, threadsafe
-from ._call import CFunction, Code, Data, GinnelError, T, c_string, decode, milliseconds, or_error, to_bytes
-from ._kv import KvEntries, KvEntry, WatchBuffer, list_arguments, suppress_code, to_entries, write_options
-from ._native import KvDoneFn, lib
+from . import _kv
+from ._aio_bridge import Receiver, awaitable, threadsafe
+from ._call import Code, GinnelError
+from ._kv import KvEntries, KvEntry, WatchBuffer, suppress_code
+from ._native import lib
 from ._node import Node
 
 
 class Kv:
-    """The linearizable store. See `ginnel.Kv`. A canceled write continues until its timeout, and may take effect."""
+    """The linearizable store, with `get`, `list`, `put`, `delete` and `new_request_id` as in `ginnel.Kv`.
+
+    A canceled write may take effect.
+    """
+
+    get = awaitable(_kv.Kv.get)
+    list = awaitable(_kv.Kv.list)
+    put = awaitable(_kv.Kv.put)
+    delete = awaitable(_kv.Kv.delete)
+    new_request_id = awaitable(_kv.Kv.new_request_id)
 
     def __init__(self, node: Node, receivers: MutableSet[Receiver[Any]]) -> None:
-        self._node, self._receivers = node, receivers
-
-    async def get(self, key: str, *, timeout: float | None = 10) -> KvEntry | None:
-        """See `ginnel.Kv.get()`."""
-        with suppress_code(Code.UNKNOWN_KEY):
-            return (await self._call(to_entries, lib.ginnel_kv_get_async, c_string(key), milliseconds(timeout)))[0]
-        return None
-
-    async def list(self, prefix: str = "", *, after: str = "", limit: int = 0, timeout: float | None = 10) -> KvEntries:
-        """See `ginnel.Kv.list()`."""
-        return await self._call(to_entries, lib.ginnel_kv_list_async, *list_arguments(prefix, after, limit, timeout))
-
-    async def put(self, key: str, data: Data, *, expected_revision: int | None = None, fence: int = 0,
-                  request_id: str | None = None, timeout: float | None = 10) -> int:
-        """See `ginnel.Kv.put()`."""
-        raw = to_bytes(data)
-        return await self._call(lambda result: result[0].revision, lib.ginnel_kv_put_async, c_string(key), raw, len(raw),
-                                write_options(expected_revision, fence, request_id, timeout))
-
-    async def delete(self, key: str, *, expected_revision: int | None = None, fence: int = 0,
-                     request_id: str | None = None, timeout: float | None = 10) -> int:
-        """See `ginnel.Kv.delete()`."""
-        return await self._call(lambda result: result[0].revision, lib.ginnel_kv_delete_async, c_string(key),
-                                write_options(expected_revision, fence, request_id, timeout))
-
-    async def new_request_id(self, *, timeout: float | None = 10) -> str:
-        """See `ginnel.Kv.new_request_id()`."""
-        return await self._call(lambda result: decode(result[0].request_id), lib.ginnel_kv_new_request_id_async,
-                                milliseconds(timeout))
+        self._node, self._raw, self._receivers = node, node.kv, receivers
 
     def watch(self, prefix: str = "") -> KvWatch:
         """Reports the entries whose keys start with `prefix`, and then each change. See `ginnel.Kv.watch()`."""
         watch = KvWatch(self._node, prefix)
         self._receivers.add(watch)
         return watch
-
-    async def _call(self, convert: Callable[[Any], T], start: CFunction, *arguments: Any) -> T:
-        return await completion(lambda done: self._node._start_call(KvDoneFn, done, or_error(convert), start, *arguments))
 
 
 class KvWatch(Receiver[KvEntry]):

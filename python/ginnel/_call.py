@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar, Union
 
 from . import _native
@@ -198,14 +198,15 @@ def reject_async(handler: object) -> None:
     raise TypeError("this handler cannot be `async def`; use ginnel.aio for asynchronous handlers")
 
 
-def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = None) -> Any:
+def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = None, with_user: bool = False) -> Any:
     """Wraps `function` as a C callback that prints exceptions to standard error and then returns 0.
 
     `convert` turns the C arguments into the function's single argument.
     """
     reject_async(function)
 
-    def call(_: object, *values: Any) -> Any:
+    def call(*values: Any) -> Any:
+        values = values if with_user else values[1:]
         try:
             result = function(convert(*values)) if convert else function(*values)
             if inspect.iscoroutine(result):
@@ -216,11 +217,6 @@ def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = 
             return 0
 
     return prototype(call)
-
-
-def or_error(convert: CFunction) -> CFunction:
-    """Adapts `convert` to a C callback that receives either a value or an error."""
-    return lambda value, error: convert(value) if value else GinnelError._from_c(error[0])
 
 
 def log_callback(log: LogHandler | None) -> Any:
@@ -261,6 +257,10 @@ def to_string_array(strings: Iterable[str]) -> Any:
     """Converts strings to a NULL-terminated C array."""
     items = [c_string(text) for text in strings] + [None]
     return (c.c_char_p * len(items))(*items)
+
+
+def to_pair_array(pairs: Mapping[str, str] | None) -> Any:
+    return to_string_array(itertools.chain(*(pairs or {}).items()))
 
 
 def from_string_array(array: Any) -> list[str]:

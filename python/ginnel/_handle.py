@@ -5,8 +5,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from ._call import (CFunction, GinnelError, Handler, T, c_callback, check, closed_error, collect, create_handle,
-                    reject_async, retired_callbacks, run_interruptibly, wait_in_slices)
+from ._call import (CFunction, Handler, T, check, closed_error, collect, create_handle, retired_callbacks,
+                    run_interruptibly, wait_in_slices)
 from ._native import lib
 
 
@@ -66,7 +66,6 @@ class NodeHandle(SubscriptionOwner):
         self._external = external
         self._stopped = threading.Event()
         self._outboxes: set[object] = set()  # they keep sending without other references
-        self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
 
     def fileno(self) -> int:
         """Returns a descriptor, for `select`, that is readable when `poll()` has work to do.
@@ -111,28 +110,3 @@ class NodeHandle(SubscriptionOwner):
     def _blocking(self, work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
         """Lets Ctrl-C interrupt `work`, unless the node is confined to this thread."""
         return work() if self._external else run_interruptibly(work, cleanup)
-
-    def _wait(self, convert: Callable[[Any], T], start: CFunction, *arguments: Any) -> T:
-        future = create_handle(start, self._checked_handle(), *arguments)
-        try:
-            return convert(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(future, ms))[0])
-        finally:
-            lib.ginnel_future_free(future)
-
-    def _start_call(self, prototype: Any, done: Handler[Any], convert: CFunction, start: CFunction,
-                    *arguments: Any) -> None:
-        reject_async(done)
-        key = object()
-
-        def finish(result: object) -> object:
-            try:
-                return done(result)
-            finally:
-                retired_callbacks.append(self._pending_calls.pop(key))
-
-        callback = self._pending_calls[key] = c_callback(prototype, finish, convert)
-        try:
-            check(start, self._checked_handle(), *arguments, callback, None)
-        except GinnelError:
-            del self._pending_calls[key]
-            raise

@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, closed_error, copy_data,
-                    create_handle, decode, milliseconds, or_error, to_bytes, wait_in_slices)
+from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, closed_error, copy_data,
+                    create_handle, decode, milliseconds, to_bytes, wait_in_slices)
+from ._future import Future, blocking, to_list, to_text
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
@@ -51,28 +52,28 @@ class Kv:
     that exceeds those of all earlier writes.
 
     A call retries until its `timeout` (None: no limit), and then fails with `Code.UNAVAILABLE`. A write that may
-    have reached the store fails with `Code.OUTCOME_UNKNOWN` instead. Only then, or after Ctrl-C, can a failed write
+    have reached the store fails with `Code.OUTCOME_UNKNOWN` instead. Only then, or if canceled, can a failed write
     have an effect, even at a later time.
     """
 
     def __init__(self, node: NodeHandle) -> None:
         self._node = node
 
-    def get(self, key: str, *, timeout: float | None = 10) -> KvEntry | None:
+    @blocking
+    def get(self, key: str, *, timeout: float | None = 10) -> Future[KvEntry | None]:
         """Returns the entry of `key`, or None if it is absent."""
-        with suppress_code(Code.UNKNOWN_KEY):
-            return self._collect(_native.KvEntryFn, to_entry, lib.ginnel_kv_get, c_string(key), milliseconds(timeout))[0]
-        return None
+        return Future(lib.ginnel_kv_get(self._node._checked_handle(), c_string(key), milliseconds(timeout)),
+                      lambda result: next(iter(_to_entries(result)), None), lambda error: error.code == Code.UNKNOWN_KEY)
 
-    def list(self, prefix: str = "", *, after: str = "", limit: int = 0, timeout: float | None = 10) -> KvEntries:
+    @blocking
+    def list(self, prefix: str = "", *, after: str = "", limit: int = 0, timeout: float | None = 10) -> Future[KvEntries]:
         """Returns a sorted snapshot of the first `limit` (0: all) keys that start with `prefix` and follow `after`."""
-        revision = c.c_uint64()
-        entries = self._collect(_native.KvEntryFn, to_entry, lib.ginnel_kv_list,
-                                *list_arguments(prefix, after, limit, timeout), revision)
-        return KvEntries(entries, revision.value)
+        return Future(lib.ginnel_kv_list(self._node._checked_handle(), c_string(prefix), c_string(after),
+                                         _unsigned("limit", limit, c.c_size_t), milliseconds(timeout)), _to_entries)
 
+    @blocking
     def put(self, key: str, data: Data, *, expected_revision: int | None = None, fence: int = 0,
-            request_id: str | None = None, timeout: float | None = 10) -> int:
+            request_id: str | None = None, timeout: float | None = 10) -> Future[int]:
         """Sets `key`, and returns the revision once that is on disk.
 
         - `expected_revision`: fail with `Code.CONFLICT` unless the key has this revision, or is absent if it is 0.
@@ -81,19 +82,21 @@ class Kv:
         """
         raw = to_bytes(data)
         return self._write(lib.ginnel_kv_put, c_string(key), raw, len(raw),
-                           write_options(expected_revision, fence, request_id, timeout))
+                           _write_options(expected_revision, fence, request_id, timeout))
 
+    @blocking
     def delete(self, key: str, *, expected_revision: int | None = None, fence: int = 0,
-               request_id: str | None = None, timeout: float | None = 10) -> int:
+               request_id: str | None = None, timeout: float | None = 10) -> Future[int]:
         """Like `put()`, but deletes `key`. Fails with `Code.UNKNOWN_KEY` if it is absent."""
-        return self._write(lib.ginnel_kv_delete, c_string(key), write_options(expected_revision, fence, request_id, timeout))
+        return self._write(lib.ginnel_kv_delete, c_string(key), _write_options(expected_revision, fence, request_id, timeout))
 
-    def new_request_id(self, *, timeout: float | None = 10) -> str:
+    @blocking
+    def new_request_id(self, *, timeout: float | None = 10) -> Future[str]:
         """Returns an id for one write. Repeating the write with it, from any node, returns the first result.
 
         That result is `Code.OUTCOME_UNKNOWN` once the id is about 100,000 revisions old, or the store has moved.
         """
-        return self._collect(_native.TextFn, decode, lib.ginnel_kv_new_request_id, milliseconds(timeout))[0]
+        return Future(lib.ginnel_kv_new_request_id(self._node._checked_handle(), milliseconds(timeout)), to_text)
 
     def watch(self, prefix: str, handler: Handler[KvEntry],
               on_status: Handler[GinnelError | None] | None = None) -> Subscription:
@@ -102,7 +105,7 @@ class Kv:
         A watch outlasts outages. If it has missed changes, it reports the difference to the current state.
         `on_status` receives None whenever the watch has caught up, and the error when it is interrupted.
         """
-        callbacks = (c_callback(_native.KvEntryFn, handler, to_entry),
+        callbacks = (c_callback(_native.KvEntryFn, handler, _to_entry),
                      c_callback(_native.KvStatusFn, on_status, _to_status) if on_status else _native.KvStatusFn(0))
         handle = create_handle(lib.ginnel_kv_watch, self._node._checked_handle(), c_string(prefix), *callbacks, None)
         return Subscription(self._node, handle, callbacks)
@@ -111,13 +114,8 @@ class Kv:
         """Like `watch()`, but returns an iterator."""
         return KvCursor(self._node, prefix)
 
-    def _collect(self, *arguments: Any) -> Any:
-        return self._node._blocking(lambda: self._node._collect(*arguments))
-
-    def _write(self, function: CFunction, *arguments: Any) -> int:
-        revision = c.c_uint64()
-        self._node._blocking(lambda: check(function, self._node._checked_handle(), *arguments, revision))
-        return revision.value
+    def _write(self, function: CFunction, *arguments: Any) -> Future[int]:
+        return Future(function(self._node._checked_handle(), *arguments), lambda result: result.revision)
 
 
 class WatchBuffer(Subscription):
@@ -129,7 +127,7 @@ class WatchBuffer(Subscription):
     _allocation: int | None = None  # freed last, since another thread may cancel during a call
 
     def __init__(self, node: NodeHandle, prefix: str, wake: Callable[[], object]) -> None:
-        self._start_call, self._wake = node._start_call, wake
+        self._wake = wake
         self._outcomes: list[KvEntries | GinnelError] = []
         self._requested = self._has_batch = self.synced = False
         self._entries: collections.deque[KvEntry] = collections.deque()
@@ -150,8 +148,7 @@ class WatchBuffer(Subscription):
             self._requested = False
             self._accept(self._outcomes.pop())
         if not self._has_batch and not self._requested:
-            self._start_call(_native.KvDoneFn, self._complete, or_error(to_entries),
-                             lambda _node, *rest: lib.ginnel_kv_cursor_next(self._allocation, *rest))
+            Future(lib.ginnel_kv_cursor_next(self._allocation), _to_entries).then(self._complete)
             self._requested = True
         return self._has_batch
 
@@ -269,22 +266,17 @@ def suppress_code(code: Code) -> Iterator[None]:
             raise
 
 
-def to_entry(view: Any) -> KvEntry:
+def _to_entry(view: Any) -> KvEntry:
     entry = view[0]
     return KvEntry(decode(entry.key), copy_data(entry), entry.revision, bool(entry.deleted))
 
 
-def to_entries(view: Any) -> KvEntries:
-    result = view[0]
-    return KvEntries([to_entry(result.entries[i]) for i in range(result.entry_count)], result.revision)
+def _to_entries(result: Any) -> KvEntries:
+    return KvEntries(to_list(c.POINTER(_native.KvEntry), _to_entry)(result), result.revision)
 
 
-def list_arguments(prefix: str, after: str, limit: int, timeout: float | None) -> tuple[object, ...]:
-    return c_string(prefix), c_string(after), _unsigned("limit", limit, c.c_size_t), milliseconds(timeout)
-
-
-def write_options(expected_revision: int | None, fence: int, request_id: str | None,
-                  timeout: float | None) -> _native.KvWriteOptions:
+def _write_options(expected_revision: int | None, fence: int, request_id: str | None,
+                   timeout: float | None) -> _native.KvWriteOptions:
     return _native.KvWriteOptions(
         c.sizeof(_native.KvWriteOptions), expected_revision is not None,
         _unsigned("expected_revision", expected_revision or 0), _unsigned("fence", fence), c_string(request_id),

@@ -1,8 +1,6 @@
 """Distributed locks."""
 from __future__ import annotations
 
-import ctypes
-import threading
 from typing import Any
 
 from ._call import GinnelError, Handler, c_callback, retired_callbacks
@@ -11,22 +9,6 @@ from ._native import LostFn, lib
 
 def lost_callback(on_lost: Handler[GinnelError] | None) -> Any:
     return c_callback(LostFn, on_lost, lambda error: GinnelError._from_c(error[0])) if on_lost else LostFn(0)
-
-
-class LockWait:
-    """Owns the C handle that cancels a pending lock request."""
-
-    def __init__(self) -> None:
-        self._mutex = threading.Lock()
-        self.handle = ctypes.c_void_p()
-
-    def cancel(self) -> None:
-        with self._mutex:
-            if self.handle and lib is not None:
-                lib.ginnel_unsubscribe(self.handle)
-                self.handle.value = None
-
-    __del__ = cancel
 
 
 class Lock:

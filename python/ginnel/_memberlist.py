@@ -15,7 +15,7 @@ from ._handle import Subscription, SubscriptionOwner
 from ._message import Request
 from ._metadata import Metadata
 from ._native import lib
-from ._query import Members, QueryResult, query_callback, run_query
+from ._query import Members, QueryResult, query_callback, start_query
 
 _running: weakref.WeakSet[Memberlist] = weakref.WeakSet()
 
@@ -198,8 +198,8 @@ class Memberlist(SubscriptionOwner):
     def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
               tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
         """Like `Node.query()`. Fails with `Code.WRONG_APP` if the app is `none`."""
-        return run_interruptibly(lambda: run_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout,
-                                                   members, tags, max_responses))
+        return run_interruptibly(lambda: start_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout,
+                                                     members, tags, max_responses).result())
 
     def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Like `Node.on_query()`. `handler` runs on the member's own thread, so it must return quickly."""

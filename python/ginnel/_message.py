@@ -134,6 +134,36 @@ class ReplyQueue:
         return True
 
 
+class Delivery:
+    """A message that is acknowledged when its `with` block ends. If that is interrupted, the outcome is unknown."""
+
+    def __init__(self, message: Message, handle: int) -> None:
+        self._message = message
+        self._handle: int | None = handle
+
+    def __enter__(self) -> Message:
+        return self._message
+
+    def __exit__(self, exc_type: type[BaseException] | None, *_: object) -> None:
+        if exc_type is None:
+            lib.ginnel_delivery_complete(self._handle)
+        elif not issubclass(exc_type, Exception):
+            lib.ginnel_delivery_abort(self._handle)
+        handle, self._handle = self._handle, None
+        lib.ginnel_delivery_free(handle)
+
+    def abort(self) -> None:
+        if lib is not None:
+            self.__exit__(BaseException)
+
+    __del__ = abort
+
+
+def check_concurrency(concurrency: int) -> None:
+    if concurrency < 1:
+        raise ValueError("concurrency must be at least 1")
+
+
 class Inbox(Subscription):
     """Leaves messages or requests in the library, which schedules, sheds and returns them, until they are read.
 
@@ -174,6 +204,13 @@ class Inbox(Subscription):
         self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
         self.messages = (Message(sender, name, channel, data[start:end], id) for start, end in zip([0] + ends, self._unseen))
         return True
+
+    def take_delivery(self) -> Delivery | None:
+        """Takes one message, which does not hold back the following ones."""
+        if not self.take_batch():
+            return None
+        self._count = 0
+        return Delivery(next(self.messages), lib.ginnel_inbox_defer(self._allocation))
 
     def settle(self) -> None:
         """Confirms what has been read from `messages`, and puts the rest back."""
@@ -229,3 +266,39 @@ class MessageSubscription(Inbox):
                     return True
             self.settle()
         return False
+
+
+class ConcurrentSubscription(Inbox):
+    """Calls a handler on up to `limit` threads. Each takes a message only when it is ready for it."""
+
+    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message], limit: int) -> None:
+        reject_async(handler)
+        self._handler, self._free_slots, self._mutex = handler, limit, threading.Lock()
+        self._current = threading.local()
+        super().__init__(node, lib.ginnel_inbox_open, channel, self._start_workers)
+        self.is_read_during_close = True
+
+    def abort_own_delivery(self) -> None:
+        """Closing cannot wait for the handler that calls it."""
+        if delivery := getattr(self._current, "delivery", None):
+            delivery.abort()
+
+    def _start_workers(self) -> bool:
+        with self._mutex:
+            while self._free_slots and (delivery := self.take_delivery()):
+                threading.Thread(target=self._work, args=(delivery,), daemon=True).start()
+                self._free_slots -= 1
+        return False
+
+    def _work(self, delivery: Delivery | None) -> None:
+        while delivery:
+            self._current.delivery = delivery
+            try:
+                with delivery as message:
+                    if (result := self._handler(message)) is not None:
+                        reject_async(result)
+            except BaseException:
+                traceback.print_exc()
+            with self._mutex:
+                if not (delivery := self.take_delivery()):
+                    self._free_slots += 1

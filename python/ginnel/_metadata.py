@@ -1,13 +1,15 @@
 """The eventually consistent metadata store."""
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, check_in_slices, collect,
-                    copy_data, create_handle, from_c_string, to_bytes)
-from ._handle import Subscription, SubscriptionOwner
+from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, collect, copy_data,
+                    create_handle, from_c_string, milliseconds, run_interruptibly, to_bytes)
+from ._future import Future, blocking, to_none
+from ._handle import NodeHandle, Subscription, SubscriptionOwner
 from ._native import lib
 
 
@@ -47,14 +49,16 @@ class Metadata:
     def __init__(self, owner: SubscriptionOwner, handle: Callable[[], int]) -> None:
         self._owner, self._handle = owner, handle
 
-    def put(self, key: str, data: Data) -> None:
+    @blocking
+    def put(self, key: str, data: Data) -> Future[None]:
         """Sets `key` (1 to 512 bytes) to `data` (up to 1 MiB)."""
         raw = to_bytes(data)
-        check(lib.ginnel_metadata_put, self._handle(), c_string(key), raw, len(raw))
+        return Future(lib.ginnel_metadata_put(self._handle(), c_string(key), raw, len(raw)), to_none)
 
-    def delete(self, key: str) -> None:
+    @blocking
+    def delete(self, key: str) -> Future[None]:
         """Deletes `key`. Its tombstone counts as a key against the limits for 48 hours."""
-        check(lib.ginnel_metadata_delete, self._handle(), c_string(key))
+        return Future(lib.ginnel_metadata_delete(self._handle(), c_string(key)), to_none)
 
     def get(self, key: str) -> Value | None:
         """Returns the `Value` of `key` in the local replica, or None if it is absent."""
@@ -64,12 +68,15 @@ class Metadata:
         """Returns a sorted list of the keys that start with `prefix`."""
         return collect(_native.TextFn, from_c_string, lib.ginnel_metadata_keys, self._handle(), c_string(prefix))
 
-    def wait_synced(self, timeout: float | None = None) -> None:
+    @blocking
+    def wait_synced(self, timeout: float | None = None) -> Future[None]:
         """Waits for the first sync, or fails with `Code.TIMEOUT`.
 
         Until then, reads may miss existing keys. Fails with `Code.CLOCK` if clock skew keeps entries from this member.
         """
-        check_in_slices(timeout, lib.ginnel_metadata_wait_synced, self._handle())
+        begin = functools.partial(lib.ginnel_metadata_wait_synced, self._handle(), milliseconds(timeout))
+        is_blocking = not isinstance(self._owner, NodeHandle)  # like all calls of a Memberlist
+        return Future(run_interruptibly(begin, lib.ginnel_future_free) if is_blocking else begin(), to_none)
 
     def watch(self, prefix: str, handler: Handler[Value]) -> Subscription:
         """Calls `handler(Value)` for each key that starts with `prefix`, and then for each change.
@@ -78,10 +85,11 @@ class Metadata:
         """
         return self._watch(lib.ginnel_metadata_watch, handler, c_string(prefix))
 
-    def publish(self, data: Data) -> None:
+    @blocking
+    def publish(self, data: Data) -> Future[None]:
         """Sets the one value that has no key."""
         raw = to_bytes(data)
-        check(lib.ginnel_metadata_publish, self._handle(), raw, len(raw))
+        return Future(lib.ginnel_metadata_publish(self._handle(), raw, len(raw)), to_none)
 
     def read(self) -> Value | None:
         """Returns the published `Value`, or None if there is none."""

@@ -60,6 +60,14 @@ class Attempt(c.Structure):
                 ("result", c.c_char_p), ("reason", c.c_char_p), ("fix", c.c_char_p), ("at_ms", I64)]
 
 
+class Endpoint(c.Structure):
+    _fields_ = [("size", S), ("address", c.c_char_p), ("is_lan", c.c_int)]
+
+
+class Response(c.Structure):
+    _fields_ = [("size", S), ("from_", c.c_char_p), ("is_ack", c.c_int), ("data", P), ("data_size", S)]
+
+
 class QueryOptions(c.Structure):
     _fields_ = [("size", S), ("timeout_ms", I64), ("members", c.POINTER(c.c_char_p)), ("tags", c.POINTER(c.c_char_p)),
                 ("max_responses", c.c_uint32)]
@@ -91,11 +99,6 @@ class KvWriteOptions(c.Structure):
                 ("request_id", c.c_char_p), ("timeout_ms", I64)]
 
 
-class KvResult(c.Structure):
-    _fields_ = [("size", S), ("entries", c.POINTER(c.POINTER(KvEntry))), ("entry_count", S), ("revision", c.c_uint64),
-                ("request_id", c.c_char_p)]
-
-
 class Master(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("name", c.c_char_p), ("fence", c.c_uint64),
                 ("here", c.c_int)]
@@ -108,7 +111,8 @@ class Batch(c.Structure):
 
 class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
-                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P)]
+                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("lock", P), ("text", c.c_char_p),
+                ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S)]
 
 
 class Bytes(c.Structure):
@@ -124,32 +128,24 @@ class Tuning(c.Structure):
     _fields_ = [("name", c.c_char_p), ("value", c.c_uint32)]
 
 
-AckedFn = c.CFUNCTYPE(None, P, c.POINTER(Failed), S)
+ResultFn = c.CFUNCTYPE(None, P, c.POINTER(Result))
 MessageFn = c.CFUNCTYPE(None, P, c.POINTER(Message))
 UndeliveredFn = c.CFUNCTYPE(None, P, c.POINTER(Undelivered))
 WritableFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_char_p)
-ReplyFn = c.CFUNCTYPE(None, P, c.POINTER(Message), c.POINTER(Error))
 RequestFn = c.CFUNCTYPE(None, P, c.POINTER(Message), P)
 PeerFn = c.CFUNCTYPE(None, P, c.POINTER(Peer))
-AttemptFn = c.CFUNCTYPE(None, P, c.POINTER(Attempt))
-EndpointFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_int)
-ResponseFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_int, P, S)
 HubFn = c.CFUNCTYPE(None, P, c.POINTER(Hub))
 ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
-OpenedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 StreamFn = c.CFUNCTYPE(None, P, P)
 ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
 KvEntryFn = c.CFUNCTYPE(None, P, c.POINTER(KvEntry))
-KvDoneFn = c.CFUNCTYPE(None, P, c.POINTER(KvResult), c.POINTER(Error))
 KvStatusFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
 TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
-LockedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 ExpiredFn = c.CFUNCTYPE(None, P, c.POINTER(Expired))
-StoredFn = c.CFUNCTYPE(None, P, c.c_char_p, c.POINTER(Error))
 InboxFn = c.CFUNCTYPE(c.c_int, P)
 DataFn = c.CFUNCTYPE(None, P, P, S)
 GossipMemberFn = c.CFUNCTYPE(None, P, c.POINTER(GossipMember))
@@ -193,26 +189,26 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_abi_version": (c.c_int, []),
     "ginnel_join": (P, [c.POINTER(Options), E]),
     "ginnel_open": (P, [c.POINTER(Options), E]),
-    "ginnel_attach": (P, [T, E]),
-    "ginnel_attach_loop": (P, [T, c.c_int, E]),
+    "ginnel_attach": (P, [T, c.c_int, I64, E]),
     "ginnel_close": (None, [P]),
     "ginnel_id": (S, [P, P, S]),
     "ginnel_name": (S, [P, P, S]),
-    "ginnel_wait_online": (c.c_int, [P, I64]),
+    "ginnel_wait_online": (P, [P, I64]),
     "ginnel_send": (c.c_int, [P, T, T, T, S, E]),
-    "ginnel_send_datagram": (c.c_int, [P, T, T, T, S, E]),
+    "ginnel_send_datagram": (P, [P, T, T, T, S]),
     "ginnel_max_datagram": (S, [P, T]),
-    "ginnel_send_acked": (c.c_int, [P, c.POINTER(T), S, T, T, S, I64, AckedFn, P, E]),
+    "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64]),
     "ginnel_on_message": (P, [P, T, MessageFn, P, E]),
     "ginnel_defer": (P, [c.POINTER(Message)]),
     "ginnel_delivery_complete": (None, [P]),
     "ginnel_delivery_decline": (None, [P]),
+    "ginnel_delivery_abort": (None, [P]),
     "ginnel_delivery_free": (None, [P]),
     "ginnel_on_undelivered": (P, [P, UndeliveredFn, P, E]),
     "ginnel_on_writable": (P, [P, WritableFn, P, E]),
     "ginnel_missed": (c.c_uint64, [P]),
     "ginnel_unsubscribe": (None, [P]),
-    "ginnel_send_request": (c.c_int, [P, T, T, T, S, I64, c.c_int, ReplyFn, P, E]),
+    "ginnel_send_request": (P, [P, T, T, T, S, I64, c.c_int]),
     "ginnel_on_request": (P, [P, T, RequestFn, P, E]),
     "ginnel_reply": (c.c_int, [P, T, S, E]),
     "ginnel_reject": (c.c_int, [P, c.c_int, E]),
@@ -220,8 +216,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_request_message": (c.POINTER(Message), [P]),
     "ginnel_request_remaining_ms": (I64, [P]),
     "ginnel_request_free": (None, [P]),
-    "ginnel_open_stream": (P, [P, T, T, I64, E]),
-    "ginnel_open_stream_async": (c.c_int, [P, T, T, I64, OpenedFn, P, E]),
+    "ginnel_open_stream": (P, [P, T, T, I64]),
     "ginnel_on_stream": (P, [P, T, StreamFn, P, E]),
     "ginnel_stream_peer": (S, [P, P, S]),
     "ginnel_stream_channel": (S, [P, P, S]),
@@ -233,44 +228,39 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_stream_on_readable": (None, [P, ReadyFn, P]),
     "ginnel_stream_on_writable": (None, [P, ReadyFn, P]),
     "ginnel_stream_free": (None, [P]),
-    "ginnel_kv_get": (c.c_int, [P, T, I64, KvEntryFn, P, E]),
-    "ginnel_kv_list": (c.c_int, [P, T, T, S, I64, c.POINTER(c.c_uint64), KvEntryFn, P, E]),
-    "ginnel_kv_put": (c.c_int, [P, T, T, S, c.POINTER(KvWriteOptions), c.POINTER(c.c_uint64), E]),
-    "ginnel_kv_delete": (c.c_int, [P, T, c.POINTER(KvWriteOptions), c.POINTER(c.c_uint64), E]),
-    "ginnel_kv_new_request_id": (c.c_int, [P, I64, TextFn, P, E]),
-    "ginnel_kv_get_async": (c.c_int, [P, T, I64, KvDoneFn, P, E]),
-    "ginnel_kv_list_async": (c.c_int, [P, T, T, S, I64, KvDoneFn, P, E]),
-    "ginnel_kv_put_async": (c.c_int, [P, T, T, S, c.POINTER(KvWriteOptions), KvDoneFn, P, E]),
-    "ginnel_kv_delete_async": (c.c_int, [P, T, c.POINTER(KvWriteOptions), KvDoneFn, P, E]),
-    "ginnel_kv_new_request_id_async": (c.c_int, [P, I64, KvDoneFn, P, E]),
+    "ginnel_kv_get": (P, [P, T, I64]),
+    "ginnel_kv_list": (P, [P, T, T, S, I64]),
+    "ginnel_kv_put": (P, [P, T, T, S, c.POINTER(KvWriteOptions)]),
+    "ginnel_kv_delete": (P, [P, T, c.POINTER(KvWriteOptions)]),
+    "ginnel_kv_new_request_id": (P, [P, I64]),
     "ginnel_kv_watch": (P, [P, T, KvEntryFn, KvStatusFn, P, E]),
     "ginnel_kv_cursor_open": (P, [P, T, E]),
-    "ginnel_kv_cursor_next": (c.c_int, [P, KvDoneFn, P, E]),
+    "ginnel_kv_cursor_next": (P, [P]),
     "ginnel_kv_cursor_close": (None, [P]),
     "ginnel_kv_cursor_free": (None, [P]),
     "ginnel_node_metadata": (P, [P]),
-    "ginnel_metadata_put": (c.c_int, [P, T, T, S, E]),
-    "ginnel_metadata_delete": (c.c_int, [P, T, E]),
+    "ginnel_metadata_put": (P, [P, T, T, S]),
+    "ginnel_metadata_delete": (P, [P, T]),
     "ginnel_metadata_get": (c.c_int, [P, T, ValueFn, P, E]),
     "ginnel_metadata_keys": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_metadata_watch": (P, [P, T, ValueFn, P, E]),
-    "ginnel_metadata_publish": (c.c_int, [P, T, S, E]),
+    "ginnel_metadata_publish": (P, [P, T, S]),
     "ginnel_metadata_read": (c.c_int, [P, ValueFn, P, E]),
     "ginnel_metadata_watch_published": (P, [P, ValueFn, P, E]),
     "ginnel_get_master": (c.c_int, [P, MasterFn, P, E]),
     "ginnel_on_master": (P, [P, MasterFn, P, E]),
-    "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P, E]),
+    "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P]),
     "ginnel_lock_fence": (c.c_uint64, [P]),
     "ginnel_lock_is_held": (c.c_int, [P]),
     "ginnel_lock_free": (None, [P]),
     "ginnel_peers": (c.c_int, [P, PeerFn, P, E]),
     "ginnel_on_path": (P, [P, PeerFn, P, E]),
-    "ginnel_why": (c.c_int, [P, T, AttemptFn, P, E]),
-    "ginnel_endpoints": (c.c_int, [P, T, I64, EndpointFn, P, E]),
-    "ginnel_query": (c.c_int, [P, T, T, S, c.POINTER(QueryOptions), ResponseFn, P, E]),
+    "ginnel_why": (P, [P, T]),
+    "ginnel_endpoints": (P, [P, T, I64]),
+    "ginnel_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_hubs": (c.c_int, [P, HubFn, P, E]),
-    "ginnel_members": (c.c_int, [P, MemberFn, P, E]),
+    "ginnel_members": (P, [P]),
     "ginnel_on_member": (P, [P, MemberFn, P, E]),
     "ginnel_on_connection": (P, [P, ConnectionFn, P, E]),
     "ginnel_change_tags": (c.c_int, [P, c.POINTER(T), c.POINTER(T), E]),
@@ -281,46 +271,45 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_next_deadline_ms": (I64, [P]),
     "ginnel_poll": (c.c_int, [P, I64, E]),
     "ginnel_create": (P, [c.POINTER(Options), E]),
-    "ginnel_drain": (c.c_int, [P, I64]),
+    "ginnel_drain": (P, [P, I64]),
     "ginnel_unhandled": (S, [P]),
     "ginnel_shutdown": (c.c_int, [P, I64, c.POINTER(S), E]),
-    "ginnel_invite": (c.c_int, [P, c.POINTER(Invitation), TextFn, P, E]),
-    "ginnel_cancel_invite": (c.c_int, [P, T, c.c_int, T, E]),
-    "ginnel_revoke": (c.c_int, [P, T, T, E]),
-    "ginnel_tag": (c.c_int, [P, T, c.POINTER(T), c.POINTER(T), T, E]),
-    "ginnel_rename": (c.c_int, [P, T, T, T, E]),
+    "ginnel_admin_invite": (P, [P, c.POINTER(Invitation)]),
+    "ginnel_admin_cancel_invite": (P, [P, T, c.c_int, T]),
+    "ginnel_admin_revoke": (P, [P, T, T]),
+    "ginnel_admin_tag": (P, [P, T, c.POINTER(T), c.POINTER(T), T]),
+    "ginnel_admin_rename": (P, [P, T, T, T]),
     "ginnel_check_policy": (c.c_int, [T, E]),
-    "ginnel_policy": (c.c_int, [P, TextFn, P, E]),
-    "ginnel_diff_policy": (c.c_int, [P, T, TextFn, P, E]),
-    "ginnel_apply_policy": (c.c_int, [P, T, I64, T, E]),
-    "ginnel_confirm_policy": (c.c_int, [P, T, E]),
-    "ginnel_rollback_policy": (c.c_int, [P, T, T, E]),
-    "ginnel_add_admin_key": (c.c_int, [P, T, T, T, T, E]),
+    "ginnel_admin_policy": (P, [P]),
+    "ginnel_admin_diff_policy": (P, [P, T]),
+    "ginnel_admin_apply_policy": (P, [P, T, I64, T]),
+    "ginnel_admin_confirm_policy": (P, [P, T]),
+    "ginnel_admin_rollback_policy": (P, [P, T, T]),
+    "ginnel_admin_add_key": (P, [P, T, T, T, T]),
     "ginnel_send_wait": (c.c_int, [P, T, T, T, S, I64, E]),
     "ginnel_publish": (c.c_int, [P, T, T, S, I64, E]),
-    "ginnel_flush": (c.c_int, [P, I64, E]),
-    "ginnel_subscribers": (c.c_int, [P, T, TextFn, P, E]),
-    "ginnel_responders": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_flush": (P, [P, I64]),
+    "ginnel_subscribers": (P, [P, T]),
+    "ginnel_responders": (P, [P, T]),
     "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
     "ginnel_inbox_settle": (None, [P, S, c.c_int]),
+    "ginnel_inbox_defer": (P, [P]),
     "ginnel_inbox_open_requests": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take_request": (P, [P]),
     "ginnel_inbox_stop": (None, [P]),
     "ginnel_inbox_missed": (c.c_uint64, [P]),
     "ginnel_inbox_free": (None, [P]),
-    "ginnel_metadata_wait_synced": (c.c_int, [P, I64, E]),
-    "ginnel_lock_acquire_async": (c.c_int, [P, T, I64, LostFn, c.POINTER(P), LockedFn, P, E]),
+    "ginnel_metadata_wait_synced": (P, [P, I64]),
     "ginnel_lock_release": (None, [P]),
-    "ginnel_request_future": (P, [P, T, T, T, S, I64, c.c_int, E]),
-    "ginnel_send_acked_future": (P, [P, c.POINTER(T), S, T, T, S, I64, E]),
-    "ginnel_open_stream_future": (P, [P, T, T, I64, E]),
     "ginnel_future_wait": (c.POINTER(Result), [P, I64]),
+    "ginnel_future_then": (None, [P, ResultFn, P]),
+    "ginnel_future_cancel": (None, [P]),
+    "ginnel_await": (c.c_int, [P, E]),
     "ginnel_future_free": (None, [P]),
     "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions), E]),
-    "ginnel_outbox_send": (c.c_int, [P, T, T, T, S, I64, P, E]),
-    "ginnel_outbox_send_async": (c.c_int, [P, T, T, T, S, I64, StoredFn, P, E]),
-    "ginnel_outbox_flush": (c.c_int, [P, I64, E]),
+    "ginnel_outbox_send": (P, [P, T, T, T, S, I64]),
+    "ginnel_outbox_flush": (P, [P, I64]),
     "ginnel_outbox_pending": (S, [P]),
     "ginnel_outbox_close": (None, [P]),
     "ginnel_outbox_free": (None, [P]),
@@ -336,7 +325,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
     "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
     "ginnel_memberlist_ping": (c.c_int, [P, T, c.POINTER(c.c_double), E]),
-    "ginnel_memberlist_query": (c.c_int, [P, T, T, S, c.POINTER(QueryOptions), ResponseFn, P, E]),
+    "ginnel_memberlist_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_memberlist_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_use_key": (c.c_int, [P, T, S, E]),
@@ -352,7 +341,6 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
 }
 ABI_VERSION = 2
-MESSAGE_ID_SIZE = 65
 
 
 def _find_library() -> str:

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import atexit
 import ctypes as c
-import itertools
 import os
 import threading
 import warnings
@@ -12,18 +11,21 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from . import _native, _types
-from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath,
+from ._admin import Admin
+from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
                     c_callback, c_string, check, check_in_slices, create_handle, decode, get_string, log_callback,
-                    milliseconds, or_error, reject_async, retired_callbacks, run_interruptibly, to_bytes,
-                    to_string_array, wait_in_slices)
+                    milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_pair_array,
+                    to_string_array)
+from ._future import Future, blocking, start, to_none
 from ._handle import NodeHandle, Subscription
 from ._kv import Kv
-from ._lock import Lock, LockWait, lost_callback
-from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, message_fields
+from ._lock import Lock, lost_callback
+from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscription, ReplyQueue, Request,
+                       check_concurrency, message_fields)
 from ._native import lib
 from ._outbox import Expired, Outbox, report_to
 from ._metadata import Metadata
-from ._query import Members, QueryResult, query_callback, run_query
+from ._query import Members, QueryResult, query_callback, start_query
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -75,13 +77,13 @@ class Node(NodeHandle):
 
         The node connects in the background; see `wait_online()`.
 
-        - `token`: a token from `ginnel invite`; only needed to enroll.
+        - `token`: a token from `Admin.invite()`; only needed to enroll.
         - `name`: the node name. Defaults to the host name.
         - `dir`: the state directory. Defaults to `$XDG_STATE_HOME/ginnel/NAME`.
         - `listen`: the `ADDR:PORT` to bind. Defaults to the port saved in the state directory.
         - `timeout`: the time limit for enrollment.
         - `external`: if true, no threads are started and the application calls `poll()`.
-        - `hub`: enroll as a hub, with a token from `invite(hub=True)`.
+        - `hub`: enroll as a hub, with a token from `Admin.invite(hub=True)`.
         - `public_address`: the `HOST:PORT` at which others reach a new hub. Defaults to `listen`.
         - `control_socket`: serve `ginnel --dir DIR status`, `peers` and `hubs`.
         - `log`: a handler that takes a `logging` level and a line, such as `logging.getLogger().log`.
@@ -110,13 +112,14 @@ class Node(NodeHandle):
                           linger)
 
     @classmethod
-    def attach(cls, dir: StrPath | None = None, external: bool = False, *, linger: float = 10) -> Node:
-        """Connects to a running daemon and returns its node.
+    def attach(cls, dir: StrPath | None = None, external: bool = False, *, timeout: float | None = 0,
+               linger: float = 10) -> Node:
+        """Connects to the local daemon and returns its node.
 
         `dir` is the daemon's state directory, with the same default as the CLI. Fails with
-        `Code.NOT_RUNNING` if there is no daemon.
+        `Code.NOT_RUNNING` if it has not started within `timeout` (None: no limit).
         """
-        return cls(_create_node(lib.ginnel_attach_loop, c_string(dir), int(external)), external, linger)
+        return cls(_create_node(lib.ginnel_attach, c_string(dir), int(external), milliseconds(timeout)), external, linger)
 
     @classmethod
     def _start(cls, function: CFunction, name: str | None, dir: StrPath | None, listen: str | None, external: bool,
@@ -132,8 +135,9 @@ class Node(NodeHandle):
     def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of messages that were not delivered.
 
-        Waits up to `linger` (default: as given to `join()`) for sent messages to be handled, for received ones
-        and for unanswered requests. Reports unconfirmed messages to `on_undelivered()`, and takes up to 3 seconds
+        Waits up to `linger` (default: as given to `join()`) for sent messages to be handled, for received ones,
+        unanswered requests and accepted streams.
+        Reports unconfirmed messages to `on_undelivered()`, and takes up to 3 seconds
         to notify the other nodes. Inside a handler, returns 0 immediately and closes in the background. If the
         count cannot be returned, as at the end of a `with` block, a nonzero count causes a `RuntimeWarning`.
 
@@ -146,6 +150,8 @@ class Node(NodeHandle):
         for subscription in list(self._subscriptions):
             if isinstance(subscription, Inbox) and not subscription.is_read_during_close:
                 subscription.abandon()
+            elif isinstance(subscription, ConcurrentSubscription):
+                subscription.abort_own_delivery()
         if not lib.ginnel_in_callback(handle):
             return self._blocking(lambda: self._shut_down(handle, linger), _warn_undelivered)
         self._mark_closed(in_background=not self._external)
@@ -197,79 +203,15 @@ class Node(NodeHandle):
         """The node's name."""
         return get_string(lib.ginnel_name, self._checked_handle())
 
-    def wait_online(self, timeout: float | None = None) -> bool:
+    @blocking
+    def wait_online(self, timeout: float | None = None) -> Future[bool]:
         """Returns True once the node has registered with a hub, or False on timeout."""
-        return bool(wait_in_slices(timeout, lambda ms: lib.ginnel_wait_online(self._checked_handle(), ms)))
+        return Future(lib.ginnel_wait_online(self._checked_handle(), milliseconds(timeout)),
+                      lambda result: not result.error, lambda error: error.code not in (Code.CLOSED, Code.CANCELLED))
 
-    def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-               tags: Mapping[str, str] | None = None, ephemeral: bool = False,
-               replace: str | None = None, address: str | None = None, passphrase: str | None = None) -> str:
-        """Returns a token for `join()`, like `ginnel invite`.
-
-        This and the other calls that take the `passphrase` of this node's admin key fail with `Code.DENIED` without
-        such a key. On a peer, they block until a hub has stored the change.
-
-        - `ephemeral`: the nodes need no `dir`, get a suffix if their name is taken, and vanish once offline.
-        - `replace`: a peer whose name, addresses and tags the new node takes over.
-        - `address`: the overlay IPv4 address of the new node.
-        """
-        if not 0 < uses < 1 << 32 or ttl <= 0:
-            raise ValueError("uses and ttl must be positive")
-        terms = _native.Invitation(c.sizeof(_native.Invitation), hub, uses, milliseconds(ttl), c_string(name),
-                                   _to_pair_array(tags), c_string(replace), ephemeral, c_string(passphrase),
-                                   c_string(address))
-        return self._collect(_native.TextFn, decode, lib.ginnel_invite, terms)[0]
-
-    def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:
-        """Cancels a token, given itself or its id. `revoke_nodes` also revokes every node that it has enrolled."""
-        check(lib.ginnel_cancel_invite, self._checked_handle(), c_string(token), revoke_nodes, c_string(passphrase))
-
-    def revoke(self, peer: str, *, passphrase: str | None = None) -> None:
-        """Permanently revokes a node."""
-        check(lib.ginnel_revoke, self._checked_handle(), c_string(peer), c_string(passphrase))
-
-    def tag(self, peer: str, set: Mapping[str, str] | None = None, remove: Iterable[str] = (), *,
-            passphrase: str | None = None) -> None:
-        """Sets the ACL tags of a node that are in the dict `set`, and removes those named in `remove`."""
-        check(lib.ginnel_tag, self._checked_handle(), c_string(peer), _to_pair_array(set), to_string_array(remove),
-              c_string(passphrase))
-
-    def rename(self, peer: str, name: str, *, passphrase: str | None = None) -> None:
-        """Renames a node."""
-        check(lib.ginnel_rename, self._checked_handle(), c_string(peer), c_string(name), c_string(passphrase))
-
-    @staticmethod
-    def check_policy(toml: str) -> None:
-        """Validates the text of a policy file and runs its tests, without a network."""
-        check(lib.ginnel_check_policy, c_string(toml))
-
-    def policy(self) -> str:
-        """Returns the policy in effect as the text of a policy file."""
-        return self._collect(_native.TextFn, decode, lib.ginnel_policy)[0]
-
-    def diff_policy(self, toml: str) -> str:
-        """Returns the lines that applying `toml` would remove and add, if any."""
-        return self._collect(_native.TextFn, decode, lib.ginnel_diff_policy, c_string(toml))[0]
-
-    def apply_policy(self, toml: str, *, trial: float = 0, passphrase: str | None = None) -> None:
-        """Replaces the network's policy. With a `trial` in seconds, it reverts unless `confirm_policy()` follows."""
-        if trial < 0:
-            raise ValueError("trial must not be negative")
-        check(lib.ginnel_apply_policy, self._checked_handle(), c_string(toml), milliseconds(trial), c_string(passphrase))
-
-    def confirm_policy(self, *, passphrase: str | None = None) -> None:
-        """Keeps the pending policy that this node has applied."""
-        check(lib.ginnel_confirm_policy, self._checked_handle(), c_string(passphrase))
-
-    def rollback_policy(self, id: str | None = None, *, passphrase: str | None = None) -> None:
-        """Undoes the last change of the policy, or returns to the one with `id` in the audit log."""
-        check(lib.ginnel_rollback_policy, self._checked_handle(), c_string(id), c_string(passphrase))
-
-    def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
-                      root_passphrase: str | None = None, passphrase: str | None = None) -> None:
-        """Generates an admin key on this node and appoints it with the root key. `passphrase` encrypts the new key."""
-        check(lib.ginnel_add_admin_key, self._checked_handle(), c_string(root_key_file), c_string(root_passphrase),
-              c_string(name), c_string(passphrase))
+    def admin(self, passphrase: str | None = None) -> Admin:
+        """Returns the `Admin` calls. `passphrase` decrypts this node's admin key, if that is encrypted."""
+        return Admin(self, passphrase)
 
     def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0) -> None:
         """Queues a message of up to 16 MiB. Messages arrive reliably, in order per peer and channel.
@@ -295,87 +237,85 @@ class Node(NodeHandle):
         if "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
             check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), c_string(channel), raw, len(raw))
 
-    def flush(self, timeout: float | None = None) -> None:
+    @blocking
+    def flush(self, timeout: float | None = None) -> Future[None]:
         """Waits until the receiving applications have handled everything queued so far.
 
         Fails with `Code.TIMEOUT`, or with the error of a message that has failed since the previous flush.
         """
-        self._blocking(lambda: check(lib.ginnel_flush, self._checked_handle(), milliseconds(timeout)))
+        return Future(lib.ginnel_flush(self._checked_handle(), milliseconds(timeout)), to_none)
 
-    def subscribers(self, channel: str) -> list[str]:
+    @blocking
+    def subscribers(self, channel: str) -> Future[list[str]]:
         """Returns the Ids of the live nodes that receive messages on `channel`. Changes take seconds to spread.
 
         Blocks for up to 10 seconds while the node cannot know them, and then fails with `Code.HUB_UNREACHABLE`.
         """
-        return self._blocking(lambda: self._collect(_native.TextFn, decode, lib.ginnel_subscribers, c_string(channel)))
+        return Future(lib.ginnel_subscribers(self._checked_handle(), c_string(channel)), _types.to_ids)
 
-    def responders(self, channel: str) -> list[str]:
+    @blocking
+    def responders(self, channel: str) -> Future[list[str]]:
         """Like `subscribers()`, for the nodes that respond to requests."""
-        return self._blocking(lambda: self._collect(_native.TextFn, decode, lib.ginnel_responders, c_string(channel)))
+        return Future(lib.ginnel_responders(self._checked_handle(), c_string(channel)), _types.to_ids)
 
-    def send_datagram(self, peer: str, channel: str, data: Data) -> None:
+    @blocking
+    def send_datagram(self, peer: str, channel: str, data: Data) -> Future[None]:
         """Sends an unreliable datagram of up to `max_datagram(peer)` bytes, delivered at most once.
 
         May block for up to 3 s while the hubs look up an unknown peer.
         """
         raw = to_bytes(data)
-        check(lib.ginnel_send_datagram, self._checked_handle(), c_string(peer), c_string(channel),
-              raw, len(raw))
+        return Future(lib.ginnel_send_datagram(self._checked_handle(), c_string(peer), c_string(channel), raw, len(raw)),
+                      to_none)
 
     def max_datagram(self, peer: str) -> int:
         """Returns the maximum datagram payload for `peer`, in bytes."""
         return lib.ginnel_max_datagram(self._checked_handle(), c_string(peer))
 
+    @blocking
     def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
-                   timeout: float | None = 10) -> list[Failed]:
+                   timeout: float | None = 10) -> Future[list[Failed]]:
         """Sends a message to one or more peers, and waits for their handlers to process it.
 
         Returns the failures, so an empty list means success. The peer `"@any"` selects one of `subscribers()`.
         """
-        return self._wait(lambda result: _types.to_failures(result.failed, result.failed_count),
-                          lib.ginnel_send_acked_future, *_peer_array(peers), *_call_arguments(channel, data, timeout))
+        names = to_string_array([peers] if isinstance(peers, str) else peers)
+        call = lib.ginnel_send_acked(self._checked_handle(), names, len(names) - 1, *_call_arguments(channel, data, timeout))
+        return Future(call, _types.to_failures, tolerate=lambda _: True)
 
-    def start_send_acked(self, peers: str | Iterable[str], channel: str, data: Data, timeout: float | None = 10, *,
-                         done: Handler[list[Failed]]) -> None:
-        """Like `send_acked()`, but returns immediately and later calls `done` as a handler."""
-        self._start_call(_native.AckedFn, done, _types.to_failures,
-                         lib.ginnel_send_acked, *_peer_array(peers), *_call_arguments(channel, data, timeout))
-
+    @blocking
     def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
-                wait_for_responder: bool = False) -> Message:
+                wait_for_responder: bool = False) -> Future[Message]:
         """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
         The peer `"@any"` selects one of `responders()`, balancing the load. If there is no responder, fails
         with `Code.NOT_SERVED` unless `wait_for_responder` is set. `Code.REFUSED` means that an overloaded
         responder did not run the request.
         """
-        return self._wait(lambda result: Message(*message_fields(_succeeded(result).reply)), lib.ginnel_request_future,
-                          c_string(peer), *_call_arguments(channel, data, timeout), wait_for_responder)
+        call = lib.ginnel_send_request(self._checked_handle(), c_string(peer), *_call_arguments(channel, data, timeout),
+                                       wait_for_responder)
+        return Future(call, lambda result: Message(*message_fields(result.reply)))
 
-    def start_request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
-                      wait_for_responder: bool = False, done: Handler[Message | GinnelError]) -> None:
-        """Like `request()`, but returns immediately and later calls `done` as a handler."""
-        self._start_call(_native.ReplyFn, done, or_error(lambda reply: Message(*message_fields(reply))),
-                         lib.ginnel_send_request, c_string(peer), *_call_arguments(channel, data, timeout),
-                         wait_for_responder)
-
-    def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
+    @blocking
+    def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Future[Stream]:
         """Opens a `Stream` and returns it once the remote application has accepted it."""
-        return self._wait(lambda result: Stream(_succeeded(result).stream),
-                          lib.ginnel_open_stream_future, c_string(peer), c_string(channel), milliseconds(timeout))
+        call = lib.ginnel_open_stream(self._checked_handle(), c_string(peer), c_string(channel), milliseconds(timeout))
+        return Future(call, lambda result: Stream(result.stream))
 
-    def start_open_stream(self, peer: str, channel: str, timeout: float | None = 10, *,
-                          done: Handler[Stream | GinnelError]) -> None:
-        """Like `open_stream()`, but returns immediately and later calls `done` as a handler."""
-        self._start_call(_native.OpenedFn, done, or_error(Stream),
-                         lib.ginnel_open_stream_async, c_string(peer), c_string(channel), milliseconds(timeout))
-
-    def on_message(self, channel: str, handler: Handler[Message]) -> Subscription:
+    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1) -> Subscription:
         """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails.
 
         Senders take turns. Messages that a canceled subscription has not seen go to the next one.
+
+        With a `concurrency` above 1, up to that many calls run at once, each on a thread of its own, so they may finish
+        in any order. Each message is acknowledged when its call returns. `close()` waits for them, but `cancel()` does not.
         """
-        return MessageSubscription(self, channel, handler)
+        check_concurrency(concurrency)
+        if concurrency == 1:
+            return MessageSubscription(self, channel, handler)
+        if self._external:
+            raise ValueError("concurrent handlers need threads, which external=True rules out")
+        return ConcurrentSubscription(self, channel, handler, concurrency)
 
     def on_request(self, channel: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Calls `handler(Request)` for each request on `channel`.
@@ -403,16 +343,16 @@ class Node(NodeHandle):
         function = c_callback(_native.RequestFn, dispatch)
         return self._subscribe(lib.ginnel_on_request, function, c_string(channel))
 
+    @blocking
     def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
-              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
+              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> Future[QueryResult]:
         """Sends a gossip query of up to about 700 bytes, and collects responses until `timeout` or `max_responses`.
 
         It goes to all members, including this one, or to those named in `members` whose member tags contain the RE2
         patterns in `tags`. Delivery is best effort. Access rules apply as `query/NAME`, but every member can read it.
         Gossip takes several rounds, so allow a few seconds.
         """
-        return self._blocking(lambda: run_query(lib.ginnel_query, self._checked_handle(), name, data, timeout,
-                                                members, tags, max_responses))
+        return start_query(lib.ginnel_query, self._checked_handle(), name, data, timeout, members, tags, max_responses)
 
     def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Like `on_request()`, for gossip queries. A response has up to about 900 bytes; a failure sends nothing."""
@@ -465,16 +405,18 @@ class Node(NodeHandle):
         function = c_callback(_native.MasterFn, handler, _types.to_master)
         return self._subscribe(lib.ginnel_on_master, function)
 
-    def send_master(self, channel: str, data: Data, timeout: float | None = 10) -> None:
+    @blocking
+    def send_master(self, channel: str, data: Data, timeout: float | None = 10) -> Future[None]:
         """Sends a message to the current Master and waits for an application there to consume it.
 
         Fails with `Code.NOT_MASTER` if the Master changes first. The previous Master may still have
         consumed the message.
         """
-        for failed in self.send_acked("@master", channel, data, timeout):
-            raise failed.error
+        return Future(lib.ginnel_send_acked(self._checked_handle(), to_string_array(["@master"]), 1,
+                                            *_call_arguments(channel, data, timeout)), to_none)
 
-    def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
+    @blocking
+    def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Future[Lock]:
         """Acquires the network-wide lock `name` and returns a `Lock`.
 
         Waits indefinitely by default. When `timeout` expires, fails with `Code.TIMEOUT`, or with
@@ -483,25 +425,13 @@ class Node(NodeHandle):
         stalled.
         """
         lost = lost_callback(on_lost)
-        arguments = self._checked_handle(), c_string(name), milliseconds(timeout), lost, None
-        return self._blocking(lambda: Lock(create_handle(lib.ginnel_lock_acquire, *arguments), name, lost), Lock.release)
+        call = lib.ginnel_lock_acquire(self._checked_handle(), c_string(name), milliseconds(timeout), lost, None)
+        return Future(call, lambda result: Lock(result.lock, name, lost))
 
-    def start_lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None, *,
-                   done: Handler[Lock | GinnelError]) -> Callable[[], None]:
-        """Like `lock()`, but later calls `done` as a handler. Returns a function that cancels the wait."""
-        lost, wait = lost_callback(on_lost), LockWait()
-
-        def granted(handle: int) -> Lock:
-            wait.cancel()  # only frees the handle; this reference keeps the wait alive until now
-            return Lock(handle, name, lost)
-
-        self._start_call(_native.LockedFn, done, or_error(granted),
-                         lib.ginnel_lock_acquire_async, c_string(name), milliseconds(timeout), lost, c.byref(wait.handle))
-        return wait.cancel
-
-    def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Lock:
+    @blocking
+    def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Future[Lock]:
         """Like `lock()`, but fails with `Code.WOULD_BLOCK` if the lock is already held."""
-        return self.lock(name, 0, on_lost)
+        return start(self.lock, name, 0, on_lost)
 
     @property
     def kv(self) -> Kv:
@@ -517,26 +447,24 @@ class Node(NodeHandle):
         """Returns the known peers as a list of `Peer`."""
         return self._collect(_native.PeerFn, _types.to_peer, lib.ginnel_peers)
 
-    def endpoints(self, peer: str, timeout: float | None = 10) -> Endpoints:
+    @blocking
+    def endpoints(self, peer: str, timeout: float | None = 10) -> Future[Endpoints]:
         """Asks `peer`, which may be this node, for its `Endpoints`. Fails like a request on `ginnel.endpoints`."""
-        found = Endpoints([], [])
-        add = c_callback(_native.EndpointFn,
-                         lambda address, is_lan: (found.lan if is_lan else found.public).append(decode(address)))
-        arguments = self._checked_handle(), c_string(peer), milliseconds(timeout), add, None
-        self._blocking(lambda: check(lib.ginnel_endpoints, *arguments))
-        return found
+        return Future(lib.ginnel_endpoints(self._checked_handle(), c_string(peer), milliseconds(timeout)), _types.to_endpoints)
 
-    def why(self, peer: str) -> list[Attempt]:
+    @blocking
+    def why(self, peer: str) -> Future[list[Attempt]]:
         """Returns the attempts to establish a path to `peer`, as a list of `Attempt`."""
-        return self._collect(_native.AttemptFn, _types.to_attempt, lib.ginnel_why, c_string(peer))
+        return Future(lib.ginnel_why(self._checked_handle(), c_string(peer)), _types.to_attempts)
 
     def hubs(self) -> list[Hub]:
         """Returns the known hubs as a list of `Hub`."""
         return self._collect(_native.HubFn, _types.to_hub, lib.ginnel_hubs)
 
-    def members(self) -> list[Member]:
+    @blocking
+    def members(self) -> Future[list[Member]]:
         """Returns the gossip members, including this node, as a list of `Member`."""
-        return self._collect(_native.MemberFn, _types.to_member, lib.ginnel_members)
+        return Future(lib.ginnel_members(self._checked_handle()), _types.to_members)
 
     def on_path(self, handler: Handler[Peer]) -> Subscription:
         """Calls `handler(Peer)` when the path to a peer changes."""
@@ -562,7 +490,7 @@ class Node(NodeHandle):
 
         Tags persist across restarts.
         """
-        check(lib.ginnel_change_tags, self._checked_handle(), _to_pair_array(set), to_string_array(remove))
+        check(lib.ginnel_change_tags, self._checked_handle(), to_pair_array(set), to_string_array(remove))
 
     def run(self) -> None:
         """Blocks until `stop()`, `close()` or Ctrl-C. Inside a handler, returns immediately."""
@@ -598,21 +526,6 @@ def _warn_undelivered(count: int) -> None:
         warnings.warn(f"the node was closed with {count} undelivered messages", RuntimeWarning, stacklevel=3)
 
 
-def _to_pair_array(pairs: Mapping[str, str] | None) -> Any:
-    return to_string_array(itertools.chain(*(pairs or {}).items()))
-
-
-def _peer_array(peers: str | Iterable[str]) -> tuple[Any, int]:
-    array = to_string_array([peers] if isinstance(peers, str) else peers)
-    return array, len(array) - 1
-
-
 def _call_arguments(channel: str, data: Data, timeout: float | None) -> tuple[bytes | None, bytes, int, int]:
     raw = to_bytes(data)
     return c_string(channel), raw, len(raw), milliseconds(timeout)
-
-
-def _succeeded(result: _native.Result) -> _native.Result:
-    if result.error:
-        raise GinnelError._from_c(result.error[0])
-    return result

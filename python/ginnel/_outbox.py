@@ -5,8 +5,9 @@ import ctypes as c
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, check, copy_data, create_handle, decode,
+from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, create_handle, decode,
                     milliseconds, reject_async, retired_callbacks, to_bytes)
+from ._future import Future, blocking, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
 
@@ -75,7 +76,8 @@ class Outbox:
         self._handle = create_handle(lib.ginnel_outbox_open, node._checked_handle(), options)
         node._outboxes.add(self)
 
-    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
+    @blocking
+    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> Future[str]:
         """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
 
         `peer` may be `"@any"` for one subscriber. Delivery is attempted for `ttl` seconds (None: no limit), which
@@ -83,23 +85,17 @@ class Outbox:
 
         Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
         """
-        out = c.create_string_buffer(_native.MESSAGE_ID_SIZE)
-        check(lib.ginnel_outbox_send, *self._arguments(peer, channel, data, ttl), out)
-        return out.value.decode()
+        raw = to_bytes(data)
+        return Future(lib.ginnel_outbox_send(self._handle, c_string(peer), c_string(channel), raw, len(raw),
+                                             milliseconds(ttl)), to_text)
 
-    def start_send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *,
-                   done: Handler[str | GinnelError]) -> None:
-        """Like `send()`, but later calls `done` as a handler. Blocks only while 16 MiB wait for the disk."""
-        self._node._start_call(
-            _native.StoredFn, done, lambda id, error: decode(id) if id else GinnelError._from_c(error[0]),
-            lambda _, *arguments: lib.ginnel_outbox_send_async(*arguments), *self._arguments(peer, channel, data, ttl))
-
-    def flush(self, timeout: float | None = None) -> None:
+    @blocking
+    def flush(self, timeout: float | None = None) -> Future[None]:
         """Waits until each message sent so far has been acknowledged or reported as expired.
 
         Fails with `Code.TIMEOUT`, whose text has the latest delivery failure. The messages then stay stored.
         """
-        self._node._blocking(lambda: check(lib.ginnel_outbox_flush, self._handle, milliseconds(timeout)))
+        return Future(lib.ginnel_outbox_flush(self._handle, milliseconds(timeout)), to_none)
 
     @property
     def pending(self) -> int:
@@ -122,7 +118,3 @@ class Outbox:
             handle, self._handle = self._handle, None
             lib.ginnel_outbox_free(handle)
             retired_callbacks.append(self._callback)
-
-    def _arguments(self, peer: str, channel: str, data: Data, ttl: float | None) -> tuple[object, ...]:
-        raw = to_bytes(data)
-        return self._handle, c_string(peer), c_string(channel), raw, len(raw), milliseconds(ttl)

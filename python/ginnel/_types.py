@@ -1,9 +1,12 @@
 """The snapshots and reports that a node returns, and their conversion from C."""
 from __future__ import annotations
 
+import ctypes as c
 from typing import Any, NamedTuple
 
+from . import _native
 from ._call import GinnelError, copy_data, decode, from_string_array
+from ._future import to_list
 
 
 class Failed(NamedTuple):
@@ -203,5 +206,19 @@ def to_undelivered(view: Any) -> Undelivered:
                        GinnelError._from_c(message.error[0]))
 
 
-def to_failures(items: Any, count: int) -> list[Failed]:
-    return [Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in items[:count]]
+def to_failures(result: Any) -> list[Failed]:
+    if result.error and not result.failed_count:  # the call itself is invalid
+        raise GinnelError._from_c(result.error[0])
+    return [Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in result.failed[:result.failed_count]]
+
+
+def to_endpoints(result: Any) -> Endpoints:
+    found = Endpoints([], [])
+    for item in to_list(c.POINTER(_native.Endpoint), lambda view: view[0])(result):
+        (found.lan if item.is_lan else found.public).append(decode(item.address))
+    return found
+
+
+to_ids = to_list(c.c_char_p, lambda text: decode(text.value))
+to_attempts = to_list(c.POINTER(_native.Attempt), to_attempt)
+to_members = to_list(c.POINTER(_native.Member), to_member)

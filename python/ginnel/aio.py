@@ -12,36 +12,38 @@ protocol runs on its own thread, so a busy loop does not cause timeouts or the l
 
 Handlers may be plain or `async def` functions. Their exceptions go to the loop's exception handler. Waits
 without a `timeout` argument can be limited with `asyncio.timeout()`.
+
+Canceling a task cancels its call; see `ginnel.Future.cancel()`. A wait takes no thread. A few threads do the work
+that blocks: starting and closing nodes and outboxes, decrypting a root key, and reading a daemon's status.
 """
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import math
 import weakref
 from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
 from typing import Any, Generic, ParamSpec
 
-from . import _node, _outbox, _stream
-from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, SendQueues,
-                          completion, in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
+from . import _admin, _metadata, _node, _outbox, _stream
+from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver,
+                          SendQueues, Workers, awaitable, completion, is_own_cancellation, report, resolve, threadsafe,
+                          when_ready)
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
+from ._future import Future, start
 from ._handle import Subscription
 from ._lock import Lock
-from ._message import Message, Request
+from ._message import Message, Request, check_concurrency
 from ._metadata import Value
-from ._query import Members, QueryResult
 from ._stream import CHUNK_BYTES
-from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
+from ._types import Hub, Master, Member, Peer, Undelivered
 
-__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata"]
+__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata", "Admin"]
 
 _P = ParamSpec("_P")
-
-
-def _delivery_failure(flush: asyncio.Task[GinnelError | None]) -> GinnelError | None:
-    error = None if flush.cancelled() else flush.result()
-    return error if error and error.code not in (Code.TIMEOUT, Code.CLOSED) else None
+_ATTACH_RETRY_SECONDS = 0.05
+_THREADS_MAX = 4  # for each node, and for those that an event loop is starting
+_starters: weakref.WeakValueDictionary[asyncio.AbstractEventLoop, Workers] = weakref.WeakValueDictionary()
 
 
 class _Factory(Generic[_P]):
@@ -51,7 +53,8 @@ class _Factory(Generic[_P]):
         self._start = start
 
     async def __call__(self, *arguments: _P.args, **options: _P.kwargs) -> Node:
-        return Node(await in_thread(lambda: self._start(*arguments, **options), _node.Node.close))
+        workers = _starters.setdefault(asyncio.get_running_loop(), Workers(_THREADS_MAX))
+        return Node(await workers.run(lambda: self._start(*arguments, **options), _node.Node.close))
 
 
 class Node:
@@ -59,19 +62,35 @@ class Node:
 
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
     `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
+
+    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `request`, `send_acked`, `send_master`,
+    `send_datagram`, `query`, `subscribers`, `responders`, `members`, `endpoints` and `why`.
     """
 
     create = _Factory(_node.Node.create)
     join = _Factory(_node.Node.join)
     open = _Factory(_node.Node.open)
-    attach = _Factory(_node.Node.attach)
+
+    wait_online = awaitable(_node.Node.wait_online)
+    request = awaitable(_node.Node.request)
+    send_acked = awaitable(_node.Node.send_acked)
+    send_master = awaitable(_node.Node.send_master)
+    send_datagram = awaitable(_node.Node.send_datagram)
+    query = awaitable(_node.Node.query)
+    subscribers = awaitable(_node.Node.subscribers)
+    responders = awaitable(_node.Node.responders)
+    members = awaitable(_node.Node.members)
+    endpoints = awaitable(_node.Node.endpoints)
+    why = awaitable(_node.Node.why)
 
     def __init__(self, node: _node.Node) -> None:
         if node.fileno() >= 0:
             raise ValueError("ginnel.aio does not support external=True")
-        self._node = node
+        self._node = self._raw = node
+        self._workers, self._closers = Workers(_THREADS_MAX), Workers(2)  # closing must not queue behind other work
         self._receivers: MutableSet[Receiver[Any]] = weakref.WeakSet()
-        self._canceled_flushes: list[asyncio.Task[GinnelError | None]] = []
+        self._flush_failures: list[GinnelError] = []  # of canceled calls
+        self._served: dict[object, Stream] = {}  # by the task of on_stream()
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
         self._expiry_runners: weakref.WeakSet[_ExpiryRunner] = weakref.WeakSet()
         self._writable = asyncio.Event()
@@ -79,7 +98,20 @@ class Node:
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
         self.kv = Kv(node, self._receivers)
-        self.metadata = Metadata(node, self._receivers)
+        self.metadata = Metadata(node, self._receivers, self._workers)
+
+    @staticmethod
+    async def attach(dir: StrPath | None = None, *, timeout: float | None = 0, linger: float = 10) -> Node:
+        """See `ginnel.Node.attach()`."""
+        clock = asyncio.get_running_loop().time
+        deadline = math.inf if timeout is None else clock() + timeout
+        while True:
+            try:
+                return await _Factory(_node.Node.attach)(dir, linger=linger)
+            except GinnelError as error:
+                if error.code != Code.NOT_RUNNING or clock() >= deadline:
+                    raise
+            await asyncio.sleep(_ATTACH_RETRY_SECONDS)
 
     async def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of undelivered messages.
@@ -91,14 +123,15 @@ class Node:
         inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
         for inbox in inboxes:
             inbox.prepare_close()
+        if stream := self._served.get(asyncio.current_task()):  # closing cannot wait for the handler that calls it
+            stream._raw._release()
         # The rest of the time is for telling the senders exactly what was not seen.
         timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.interrupt)
                   for inbox in inboxes if not inbox._canceled]
         try:
-            undelivered = await in_thread(lambda: self._node.close(linger), _node._warn_undelivered)
-            while await self._canceled_flush_failure():
-                undelivered += 1
-            return undelivered
+            undelivered = await self._closers.run(lambda: self._node.close(linger), _node._warn_undelivered)
+            failures, self._flush_failures = self._flush_failures, []
+            return undelivered + len(failures)
         finally:
             for timer in timers:
                 timer.cancel()
@@ -127,36 +160,20 @@ class Node:
         """Like `send()`, to all current subscribers. See `ginnel.Node.publish()`."""
         await self._sends.submit(channel, lambda: self._node.publish(channel, data))
 
-    def send_datagram(self, peer: str, channel: str, data: Data) -> None:
-        """See `ginnel.Node.send_datagram()`. Its lookup of an unknown peer blocks the event loop."""
-        self._node.send_datagram(peer, channel, data)
-
-    async def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
-                         timeout: float | None = 10) -> list[Failed]:
-        """See `ginnel.Node.send_acked()`."""
-        return await completion(lambda done: self._node.start_send_acked(peers, channel, data, timeout, done=done))
-
-    async def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
-                      wait_for_responder: bool = False) -> Message:
-        """See `ginnel.Node.request()`. A canceled request may still be handled."""
-        return await completion(lambda done: self._node.start_request(
-            peer, channel, data, timeout, wait_for_responder=wait_for_responder, done=done))
-
     async def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
         """See `ginnel.Node.open_stream()`."""
-        return self._adopt(await completion(
-            lambda done: self._node.start_open_stream(peer, channel, timeout, done=done), _stream.Stream.reset))
+        return self._adopt(await completion(start(self._node.open_stream, peer, channel, timeout), _stream.Stream.reset))
 
     async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
                           on_expired: Handler[_outbox.Expired] | None = None) -> Outbox:
         """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
         runner = _ExpiryRunner()
         add = threadsafe(runner.add) if on_expired else None
-        raw = await in_thread(lambda: _outbox.Outbox(self._node, path, max_bytes, add), _outbox.Outbox.close)
+        raw = await self._workers.run(lambda: _outbox.Outbox(self._node, path, max_bytes, add), _outbox.Outbox.close)
         if on_expired:
             self._expiry_runners.add(runner)
             runner.start(on_expired)
-        return Outbox(raw, runner)
+        return Outbox(raw, runner, self._workers)
 
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
@@ -165,10 +182,7 @@ class Node:
         """
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
-        with contextlib.ExitStack() as cleanup:
-            lock: Lock = await completion(
-                lambda done: cleanup.callback(self._node.start_lock(name, timeout, lost, done=done)), Lock.release)
-        return lock
+        return await completion(start(self._node.lock, name, timeout, lost), Lock.release)
 
     def messages(self, channel: str) -> Receiver[Message]:
         """Subscribes to messages.
@@ -189,11 +203,16 @@ class Node:
         """Accepts incoming streams."""
         return EventReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
 
-    def on_message(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
-        """Runs `handler` for one message at a time. A message is acknowledged once the handler has succeeded.
+    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1) -> Receiver[Message]:
+        """Runs `handler` for up to `concurrency` messages at a time. Each is acknowledged once its handler has succeeded.
 
         If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown.
         """
+        check_concurrency(concurrency)
+        if concurrency > 1:
+            concurrent = ConcurrentReceiver(self._receivers, self._node, channel)
+            concurrent._spawn(concurrent.run(handler, asyncio.Semaphore(concurrency)))
+            return concurrent
         receiver = MessageReceiver(self._receivers, self._node, channel)
         receiver._spawn(receiver.run(handler))
         return receiver
@@ -214,12 +233,6 @@ class Node:
         receiver = RequestReceiver(self._receivers, self._node, channel)
         receiver._spawn(receiver.run(respond))
         return receiver
-
-    async def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
-                    tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
-        """See `ginnel.Node.query()`."""
-        return await in_thread(
-            lambda: self._node.query(name, data, timeout, members=members, tags=tags, max_responses=max_responses))
 
     def queries(self, name: str) -> Receiver[Request]:
         """Subscribes to gossip queries. Answer them with `Request.reply()`."""
@@ -247,11 +260,14 @@ class Node:
         """Runs `handler` in a new task for each stream, and then closes the stream, or resets it on failure."""
 
         async def serve(stream: Stream) -> None:
+            self._served[asyncio.current_task()] = stream
             try:
                 async with stream:
                     await handler(stream)
             except Exception as error:
                 report(error)
+            finally:
+                del self._served[asyncio.current_task()]
 
         return self.streams(channel)._serve(serve)
 
@@ -275,135 +291,72 @@ class Node:
         """Reports the current Master, and then the latest one after each change."""
         return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
 
-    async def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-                     tags: Mapping[str, str] | None = None, ephemeral: bool = False,
-                     replace: str | None = None, address: str | None = None, passphrase: str | None = None) -> str:
-        """See `ginnel.Node.invite()`."""
-        return await in_thread(
-            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags,
-                                      ephemeral=ephemeral, replace=replace, address=address, passphrase=passphrase))
-
-    async def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.cancel_invite()`."""
-        await in_thread(lambda: self._node.cancel_invite(token, revoke_nodes=revoke_nodes, passphrase=passphrase))
-
-    async def revoke(self, peer: str, *, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.revoke()`."""
-        await in_thread(lambda: self._node.revoke(peer, passphrase=passphrase))
-
-    async def tag(self, peer: str, set: Mapping[str, str] | None = None, remove: Iterable[str] = (), *,
-                  passphrase: str | None = None) -> None:
-        """See `ginnel.Node.tag()`."""
-        await in_thread(lambda: self._node.tag(peer, set, remove, passphrase=passphrase))
-
-    async def rename(self, peer: str, name: str, *, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.rename()`."""
-        await in_thread(lambda: self._node.rename(peer, name, passphrase=passphrase))
-
-    async def policy(self) -> str:
-        """See `ginnel.Node.policy()`."""
-        return await in_thread(self._node.policy)
-
-    async def diff_policy(self, toml: str) -> str:
-        """See `ginnel.Node.diff_policy()`."""
-        return await in_thread(lambda: self._node.diff_policy(toml))
-
-    async def apply_policy(self, toml: str, *, trial: float = 0, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.apply_policy()`."""
-        await in_thread(lambda: self._node.apply_policy(toml, trial=trial, passphrase=passphrase))
-
-    async def confirm_policy(self, *, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.confirm_policy()`."""
-        await in_thread(lambda: self._node.confirm_policy(passphrase=passphrase))
-
-    async def rollback_policy(self, id: str | None = None, *, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.rollback_policy()`."""
-        await in_thread(lambda: self._node.rollback_policy(id, passphrase=passphrase))
-
-    async def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
-                            root_passphrase: str | None = None, passphrase: str | None = None) -> None:
-        """See `ginnel.Node.add_admin_key()`."""
-        await in_thread(lambda: self._node.add_admin_key(root_key_file, name=name, root_passphrase=root_passphrase,
-                                                         passphrase=passphrase))
-
-    async def wait_online(self, timeout: float | None = None) -> bool:
-        """See `ginnel.Node.wait_online()`."""
-        return await in_thread(lambda: self._node.wait_online(timeout))
+    def admin(self, passphrase: str | None = None) -> Admin:
+        """See `ginnel.Node.admin()`."""
+        return Admin(self._node.admin(passphrase), self._workers)
 
     async def flush(self, timeout: float | None = None) -> None:
         """See `ginnel.Node.flush()`. If it is canceled, the next `flush()` or `close()` reports its failure."""
 
-        async def flush() -> GinnelError | None:
-            try:
-                await in_thread(lambda: self._node.flush(timeout))
-            except GinnelError as error:
-                return error
-            return None
+        def keep_failure(error: GinnelError | None) -> None:
+            if error and error.code not in (Code.CANCELLED, Code.TIMEOUT, Code.CLOSED):
+                self._flush_failures.append(error)
 
-        task = asyncio.create_task(flush())
-        try:
-            error = await asyncio.shield(task)
-        except asyncio.CancelledError:
-            self._canceled_flushes = [flush for flush in (*self._canceled_flushes, task)
-                                      if not flush.done() or _delivery_failure(flush)]
-            raise
-        if error := error or await self._canceled_flush_failure():
-            raise error
+        await completion(start(self._node.flush, timeout), discard=keep_failure)
+        if self._flush_failures:
+            raise self._flush_failures.pop(0)
 
-    async def _canceled_flush_failure(self) -> GinnelError | None:
-        """The library reports a failure only once, possibly to the thread of a canceled flush()."""
-        for task in list(self._canceled_flushes):
-            await asyncio.wait([task])
-            if task in self._canceled_flushes:
-                self._canceled_flushes.remove(task)
-                if error := _delivery_failure(task):
-                    return error
-        return None
-
-    async def max_datagram(self, peer: str) -> int:
+    def max_datagram(self, peer: str) -> int:
         """See `ginnel.Node.max_datagram()`."""
-        return await in_thread(lambda: self._node.max_datagram(peer))
-
-    async def subscribers(self, channel: str) -> list[str]:
-        """See `ginnel.Node.subscribers()`."""
-        return await in_thread(lambda: self._node.subscribers(channel))
-
-    async def responders(self, channel: str) -> list[str]:
-        """See `ginnel.Node.responders()`."""
-        return await in_thread(lambda: self._node.responders(channel))
+        return self._node.max_datagram(peer)
 
     async def master(self) -> Master | None:
         """See `ginnel.Node.master()`."""
-        return await in_thread(self._node.master)
+        return await self._workers.run(self._node.master)
 
     async def peers(self) -> list[Peer]:
         """See `ginnel.Node.peers()`."""
-        return await in_thread(self._node.peers)
+        return await self._workers.run(self._node.peers)
 
     async def hubs(self) -> list[Hub]:
         """See `ginnel.Node.hubs()`."""
-        return await in_thread(self._node.hubs)
-
-    async def members(self) -> list[Member]:
-        """See `ginnel.Node.members()`."""
-        return await in_thread(self._node.members)
-
-    async def endpoints(self, peer: str, timeout: float | None = 10) -> Endpoints:
-        """See `ginnel.Node.endpoints()`."""
-        return await in_thread(lambda: self._node.endpoints(peer, timeout))
-
-    async def why(self, peer: str) -> list[Attempt]:
-        """See `ginnel.Node.why()`."""
-        return await in_thread(lambda: self._node.why(peer))
+        return await self._workers.run(self._node.hubs)
 
     async def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
         """See `ginnel.Node.change_tags()`."""
-        await in_thread(lambda: self._node.change_tags(set, remove))
+        await self._workers.run(lambda: self._node.change_tags(set, remove))
 
     def _adopt(self, raw: _stream.Stream) -> Stream:
         stream = Stream(raw)
         self._streams.add(stream)
         return stream
+
+
+class Admin:
+    """Has awaitable forms of all methods of `ginnel.Admin`."""
+
+    invite = awaitable(_admin.Admin.invite)
+    cancel_invite = awaitable(_admin.Admin.cancel_invite)
+    revoke = awaitable(_admin.Admin.revoke)
+    tag = awaitable(_admin.Admin.tag)
+    rename = awaitable(_admin.Admin.rename)
+    policy = awaitable(_admin.Admin.policy)
+    diff_policy = awaitable(_admin.Admin.diff_policy)
+    apply_policy = awaitable(_admin.Admin.apply_policy)
+    confirm_policy = awaitable(_admin.Admin.confirm_policy)
+    rollback_policy = awaitable(_admin.Admin.rollback_policy)
+
+    def __init__(self, raw: _admin.Admin, workers: Workers) -> None:
+        self._raw, self._workers = raw, workers
+
+    async def add_key(self, root_key_file: StrPath, *, name: str | None = None, root_passphrase: str | None = None,
+                      passphrase: str | None = None) -> None:
+        """See `ginnel.Admin.add_key()`."""
+
+        def begin() -> Future[None]:
+            return start(self._raw.add_key, root_key_file, name=name, root_passphrase=root_passphrase, passphrase=passphrase)
+
+        await completion(await self._workers.run(begin, lambda call: call.cancel()))
 
 
 class Stream:
@@ -544,21 +497,17 @@ class _ExpiryRunner:
 
 
 class Outbox:
-    """A persistent queue of outgoing messages; see `ginnel.Outbox`. Leaving an `async with` block closes it."""
+    """A persistent queue of outgoing messages, with `send` and `flush` as in `ginnel.Outbox`.
 
-    def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner) -> None:
-        self._raw, self._runner = raw, runner
+    A canceled `send` still stores its message. If concurrent calls hold over 16 MiB, a further one blocks the event loop
+    for one commit. Leaving an `async with` block closes the outbox.
+    """
 
-    async def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
-        """See `ginnel.Outbox.send()`. A canceled call may have stored the message.
+    send = awaitable(_outbox.Outbox.send)
+    flush = awaitable(_outbox.Outbox.flush)
 
-        If concurrent calls hold over 16 MiB, a further one blocks the event loop for one commit.
-        """
-        return await completion(lambda done: self._raw.start_send(peer, channel, data, ttl, done=done))
-
-    async def flush(self, timeout: float | None = None) -> None:
-        """See `ginnel.Outbox.flush()`."""
-        await in_thread(lambda: self._raw.flush(timeout))
+    def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner, workers: Workers) -> None:
+        self._raw, self._runner, self._workers = raw, runner, workers
 
     @property
     def pending(self) -> int:
@@ -568,7 +517,7 @@ class Outbox:
     async def close(self) -> None:
         """See `ginnel.Outbox.close()`. Cancels a running expiry handler, whose message then stays stored."""
         self._runner.cancel()
-        await in_thread(self._raw.close)
+        await self._workers.run(self._raw.close)
 
     async def __aenter__(self) -> Outbox:
         return self
@@ -578,43 +527,32 @@ class Outbox:
 
 
 class Metadata:
-    """The eventually consistent store. See `ginnel.Metadata`."""
+    """The eventually consistent store, with `wait_synced`, `put`, `delete` and `publish` as in `ginnel.Metadata`."""
 
-    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
-        self._metadata, self._receivers = node.metadata, receivers
+    wait_synced = awaitable(_metadata.Metadata.wait_synced)
+    put = awaitable(_metadata.Metadata.put)
+    delete = awaitable(_metadata.Metadata.delete)
+    publish = awaitable(_metadata.Metadata.publish)
 
-    async def wait_synced(self, timeout: float | None = None) -> None:
-        """See `ginnel.Metadata.wait_synced()`."""
-        await in_thread(lambda: self._metadata.wait_synced(timeout))
-
-    async def put(self, key: str, data: Data) -> None:
-        """See `ginnel.Metadata.put()`."""
-        await in_thread(lambda: self._metadata.put(key, data))
-
-    async def delete(self, key: str) -> None:
-        """See `ginnel.Metadata.delete()`."""
-        await in_thread(lambda: self._metadata.delete(key))
+    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]], workers: Workers) -> None:
+        self._raw, self._receivers, self._workers = node.metadata, receivers, workers
 
     async def get(self, key: str) -> Value | None:
         """See `ginnel.Metadata.get()`."""
-        return await in_thread(lambda: self._metadata.get(key))
+        return await self._workers.run(lambda: self._raw.get(key))
 
     async def keys(self, prefix: str = "") -> list[str]:
         """See `ginnel.Metadata.keys()`."""
-        return await in_thread(lambda: self._metadata.keys(prefix))
+        return await self._workers.run(lambda: self._raw.keys(prefix))
 
     def watch(self, prefix: str = "") -> Receiver[Value]:
         """Reports the current values, and then the latest state of each key that changes."""
-        return EventReceiver(self._receivers, lambda add: self._metadata.watch(prefix, add), lambda value: value.key)
-
-    async def publish(self, data: Data) -> None:
-        """See `ginnel.Metadata.publish()`."""
-        await in_thread(lambda: self._metadata.publish(data))
+        return EventReceiver(self._receivers, lambda add: self._raw.watch(prefix, add), lambda value: value.key)
 
     async def read(self) -> Value | None:
         """See `ginnel.Metadata.read()`."""
-        return await in_thread(self._metadata.read)
+        return await self._workers.run(self._raw.read)
 
     def watch_published(self) -> Receiver[Value]:
         """Reports the published value, and then the latest one after each change."""
-        return EventReceiver(self._receivers, self._metadata.watch_published, lambda value: value.key)
+        return EventReceiver(self._receivers, self._raw.watch_published, lambda value: value.key)

@@ -63,7 +63,7 @@ TEST_F(SimulatedMessaging, CloseReportsEveryMessageThatDidNotArrive) {
     accounted.emplace(reinterpret_cast<const char*>(lost.data.data()), lost.data.size());
   });
   for (int i = 0; i < 900; ++i) a_.send("b", "count", std::to_string(i) + kilobyte_).value();
-  EXPECT_EQ(a_.flush(1s).error().code, Errc::kTimeout);
+  EXPECT_EQ(a_.flush(1s).get().error().code, Errc::kTimeout);
   const CloseReport report = a_.close(1s).value();
   EXPECT_EQ(report.undelivered, reported);
   EXPECT_LT(received_, 900u);
@@ -76,9 +76,9 @@ TEST_F(SimulatedMessaging, WholeBacklogFailsWhenThePeerTimesOut) {
   std::size_t accepted = 0, reported = 0;
   const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
   while (a_.send("b", "count", kilobyte_)) ++accepted;
-  EXPECT_EQ(a_.flush(40s).error().code, Errc::kUnreachable);
+  EXPECT_EQ(a_.flush(40s).get().error().code, Errc::kUnreachable);
   EXPECT_EQ(reported, accepted);
-  EXPECT_TRUE(a_.flush(0s));
+  EXPECT_TRUE(a_.flush(0s).get());
 }
 
 TEST_F(SimulatedMessaging, IdleMessageIsNotDelayed) {
@@ -137,7 +137,7 @@ TEST_F(SimulatedMessaging, UnreadChannelsDoNotBlockOthers) {
   a_.send("b", "count", "x").value();
   net_.run_for(10s);
   EXPECT_EQ(received_, 1u);
-  EXPECT_EQ(a_.flush(30s).error().code, Errc::kNoSubscriber);
+  EXPECT_EQ(a_.flush(30s).get().error().code, Errc::kNoSubscriber);
 }
 
 TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
@@ -149,7 +149,7 @@ TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
   a_.flush(10s).value();
   subscription.cancel();
   a_.publish("count", "sent to c, which rejects it").value();
-  EXPECT_EQ(a_.flush(10s).error().code, Errc::kNoSubscriber);
+  EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kNoSubscriber);
   ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 1; }));
   subscription = c.on_message("count", [&](const Message&) { ++at_c; });
   net_.run_for(1s);
@@ -168,7 +168,7 @@ TEST_F(SimulatedMessaging, StalledSubscriberIsCutOffUntilItCatchesUp) {
   const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
   ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 2; }));
   for (int i = 0; i < 300; ++i) a_.publish("count", std::string(50'000, 'x'), 8s).value();
-  EXPECT_EQ(a_.flush(10s).error().code, Errc::kLimit);
+  EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kLimit);
   EXPECT_EQ(received_, 300u);
   is_reading = true;
   unread.clear();
@@ -184,7 +184,7 @@ TEST_F(SimulatedMessaging, CloseCountsUnhandledMessages) {
   count_ = b_.on_message("count", [this](const Message&) { count_.cancel(); });
   for (const char* channel : {"count", "count", "count", "unread"})
     a_.send("b", channel, "x").value();
-  EXPECT_EQ(a_.flush(10s).error().code, Errc::kTimeout);
+  EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kTimeout);
   EXPECT_EQ(b_.close().value().unhandled, 3u);
   EXPECT_GE(a_.close().value().undelivered, 3u);
 }
@@ -276,7 +276,7 @@ TEST_F(SimulatedMessaging, QueuedRequestsOfARevokedPeerDoNotRun) {
   for (int i = 0; i < 3; ++i) (void)a_.request("hub", "work", "", 1h);
   net_.run_for(1s);
   EXPECT_TRUE(inbox->take_request());
-  hub.revoke("a").value();
+  hub.admin().revoke("a").value();
   net_.run_for(1s);
   EXPECT_FALSE(inbox->take_request());
 }

@@ -52,7 +52,7 @@ class SimulatedStreams : public ::testing::Test {
     return size ? "EOF" : std::string(code_name(size.error().code));
   }
   std::string flush(std::chrono::nanoseconds timeout = 60s) {
-    const auto flushed = a_.flush(timeout);
+    const auto flushed = a_.flush(timeout).get();
     return flushed ? "ok" : std::string(code_name(flushed.error().code));
   }
 
@@ -169,7 +169,7 @@ TEST_F(SimulatedStreams, FailureDestroysAHandlerThatHoldsItsStream) {
 class SimulatedConnection : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(net_["a"].wait_online(10s));
+    ASSERT_TRUE(net_["a"].wait_online(10s).get());
     watch_ = net_["a"].on_connection([this](ConnectionState state) {
       states_.append(connection_state_name(state)).append(" ");
     });
@@ -187,14 +187,14 @@ class SimulatedConnection : public ::testing::Test {
 TEST_F(SimulatedConnection, ReportsTheCurrentStateAndEachChange) {
   set_loss(1);
   set_loss(0);
-  net_["hub"].revoke("a").value();
+  net_["hub"].admin().revoke("a").value();
   net_.run_for(30min);
   EXPECT_EQ(states_, "online offline online revoked ");
 }
 
 TEST_F(SimulatedConnection, ReportsARevocationDuringAnOutage) {
   set_loss(1);
-  net_["hub"].revoke("a").value();
+  net_["hub"].admin().revoke("a").value();
   set_loss(0);
   EXPECT_EQ(states_, "online offline revoked ");
 }

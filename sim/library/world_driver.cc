@@ -16,16 +16,7 @@ class WorldExecutor final : public api::InlineExecutor {
       : world_(world), machine_(machine), busy_(busy) {}
 
   Instant now() const override { return is_open() ? world_.now() : Instant{}; }
-  void post(Task task) override {
-    if (!is_open()) return;
-    world_.call_at(world_.now(), [this, self = shared_from_this(), task = std::move(task)](World&) {
-      if (!is_open()) return;
-      const bool was_busy = std::exchange(busy_, true);
-      task();
-      busy_ = was_busy;
-      world_.poke(machine_);
-    });
-  }
+  void post(Task task) override { post_at(now(), std::move(task)); }
   // The node's output is drained later, because the World may be draining already.
   bool call(const Task& task) override {
     if (!is_open()) return false;
@@ -35,6 +26,21 @@ class WorldExecutor final : public api::InlineExecutor {
   }
 
  private:
+  void post_at(Instant time, Task task) {
+    if (!is_open()) return;
+    world_.call_at(time, [this, self = shared_from_this(), task = std::move(task)](World&) {
+      if (!is_open()) return;
+      const bool was_busy = std::exchange(busy_, true);
+      task();
+      busy_ = was_busy;
+      world_.poke(machine_);
+    });
+  }
+  void set_alarm(Instant time) override {
+    post_at(time, [this, number = ++last_alarm_] {
+      if (number == last_alarm_) run_retries();
+    });
+  }
   void wake_handlers() override {
     post([this] { run_handlers(); });
   }
@@ -47,6 +53,7 @@ class WorldExecutor final : public api::InlineExecutor {
   World& world_;
   const MachineId machine_;
   bool& busy_;
+  std::uint64_t last_alarm_ = 0;
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
-// The library's administrative calls. The views are valid until the call returns.
+// The library's administrative calls.
 #pragma once
-#include <ginnel/node.h>
+#include <ginnel/admin.h>
 
 #include <variant>
 
@@ -8,44 +8,44 @@ namespace ginnel::api {
 
 struct AdminRequest {
   struct CancelInvite {
-    std::string_view token;
+    std::string token;
     bool revoke_nodes;
   };
   struct Revoke {
-    std::string_view peer;
+    std::string peer;
   };
   struct Tag {
-    std::string_view peer;
+    std::string peer;
     std::map<std::string, std::string> set;
     std::vector<std::string> del;
   };
   struct Rename {
-    std::string_view peer, name;
+    std::string peer, name;
   };
   struct ShowPolicy {};
   struct DiffPolicy {
-    std::string_view toml;
+    std::string toml;
   };
   struct ApplyPolicy {
-    std::string_view toml;
+    std::string toml;
     std::chrono::seconds trial;
   };
   struct ConfirmPolicy {};
   struct RollbackPolicy {
-    std::string_view id;
+    std::string id;
   };
   struct AddKey {
-    std::string_view root_key_file;
+    std::string root_key_file;
     AdminKeyOptions options;
   };
 
   std::variant<Invitation, CancelInvite, Revoke, Tag, Rename, ShowPolicy, DiffPolicy, ApplyPolicy,
                ConfirmPolicy, RollbackPolicy, AddKey>
       action;
-  std::string_view passphrase{};
+  std::string passphrase{};
 };
 
-// The token for an Invitation, or the text for ShowPolicy and DiffPolicy.
-using AdminResult = Result<std::string, Error>;
+// Receives the token for an Invitation, or the text for ShowPolicy and DiffPolicy.
+using AdminDone = std::function<void(Result<std::string, Error>)>;
 
 }  // namespace ginnel::api

@@ -37,6 +37,7 @@ struct DriverState final : InlineExecutor {
     return true;
   }
   void wake_handlers() override {}
+  void set_alarm(Instant) override {}
   bool step(Nanoseconds max_wait) override {
     advance(max_wait);
     return true;
@@ -60,6 +61,7 @@ struct DriverState final : InlineExecutor {
     pump();
     time = time + duration;
     if (core) core->handle_timeout(time);
+    post([this] { run_retries(); });
     pump();
   }
 };
@@ -115,7 +117,7 @@ class ApiTest : public ::testing::Test {
 };
 
 TEST_F(ApiTest, NoMembersOrTagsWithoutGossip) {
-  EXPECT_TRUE(node_->members().empty());
+  EXPECT_TRUE(node_->members().value().empty());
   EXPECT_TRUE(node_->tags().empty());
   EXPECT_FALSE(node_->change_tags({{"rack", "7"}}));
 }
@@ -224,15 +226,16 @@ TEST_F(ApiTest, SubscriptionCanOutliveNode) {
 }
 
 TEST_F(ApiTest, RejectsUnknownPeerAndOversizedDatagram) {
-  EXPECT_EQ(node_->send_datagram("bob", "chat", bytes_of("x")).error().code, Errc::kUnknownPeer);
+  EXPECT_EQ(node_->send_datagram("bob", "chat", bytes_of("x")).get().error().code,
+            Errc::kUnknownPeer);
   const ByteVector large(node_->max_datagram("solo") + 1);
-  EXPECT_EQ(node_->send_datagram("solo", "chat", large).error().code, Errc::kTooLarge);
-  EXPECT_FALSE(node_->path("bob"));
-  EXPECT_TRUE(node_->why("bob").empty());
+  EXPECT_EQ(node_->send_datagram("solo", "chat", large).get().error().code, Errc::kTooLarge);
+  EXPECT_FALSE(node_->path("bob").get());
+  EXPECT_EQ(node_->why("bob").get().error().code, Errc::kUnknownPeer);
 }
 
 TEST_F(ApiTest, SingleHubIsOnline) {
-  EXPECT_TRUE(node_->wait_online(1s));
+  EXPECT_TRUE(node_->wait_online(1s).get());
   ASSERT_EQ(node_->hubs().size(), 1u);
   EXPECT_EQ(node_->hubs()[0].name, "solo");
   EXPECT_TRUE(node_->peers().empty());
@@ -242,13 +245,13 @@ TEST_F(ApiTest, AcceptsInfiniteTimeout) {
   auto result = node_->send_acked({"bob"}, "chat", bytes_of("x"), Nanoseconds::max());
   state_->advance(1h);
   EXPECT_NE(result.wait_for(0s), std::future_status::ready);
-  EXPECT_TRUE(node_->wait_online(Nanoseconds::max()));
+  EXPECT_TRUE(node_->wait_online(Nanoseconds::max()).get());
 }
 
 TEST_F(ApiTest, AckedSendInvokesCallback) {
   std::vector<Failed> failed;
   int calls = 0;
-  node_->send_acked({"nobody"}, "chat", {}, 1s, [&](std::vector<Failed> result) {
+  node_->send_acked({"nobody"}, "chat", {}, 1s).then([&](std::vector<Failed> result) {
     failed = std::move(result);
     ++calls;
   });
@@ -260,10 +263,10 @@ TEST_F(ApiTest, AckedSendInvokesCallback) {
 
 TEST_F(ApiTest, CompletionCallbackCanSend) {
   std::vector<std::size_t> failed;
-  node_->send_acked({"nobody"}, "chat", {}, 1s, [&](const std::vector<Failed>& first) {
+  node_->send_acked({"nobody"}, "chat", {}, 1s).then([&](const std::vector<Failed>& first) {
     failed.push_back(first.size());
-    node_->send_acked({"nobody", "none"}, "chat", {}, 1s,
-                      [&](const std::vector<Failed>& second) { failed.push_back(second.size()); });
+    node_->send_acked({"nobody", "none"}, "chat", {}, 1s)
+        .then([&](const std::vector<Failed>& second) { failed.push_back(second.size()); });
   });
   state_->advance(2s);
   EXPECT_EQ(failed, std::vector<std::size_t>{1});
@@ -273,7 +276,7 @@ TEST_F(ApiTest, CompletionCallbackCanSend) {
 
 TEST_F(ApiTest, CloseFailsPendingRequests) {
   std::optional<Errc> code;
-  node_->request("nobody", "chat", {}, 1h, [&](const Result<Message, Error>& reply) {
+  node_->request("nobody", "chat", "", 1h).then([&](const Result<Message, Error>& reply) {
     if (!reply) code = reply.error().code;
   });
   node_.reset();
@@ -294,15 +297,15 @@ TEST_F(ApiTest, MovedFromNodeRejectsAllCalls) {
   EXPECT_TRUE(node_->id().is_nil());
   EXPECT_EQ(node_->name(), "");
   EXPECT_EQ(node_->send("solo", "chat", "x").error().code, Errc::kClosed);
-  EXPECT_EQ(node_->send_datagram("solo", "chat", {}).error().code, Errc::kClosed);
+  EXPECT_EQ(node_->send_datagram("solo", "chat", {}).get().error().code, Errc::kClosed);
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
   auto subscription = node_->on_message("chat", [](const Message&) {});
   subscription.cancel();
   EXPECT_TRUE(node_->peers().empty());
   EXPECT_TRUE(node_->hubs().empty());
-  EXPECT_FALSE(node_->path("solo"));
-  EXPECT_TRUE(node_->why("solo").empty());
-  EXPECT_FALSE(node_->wait_online(1s));
+  EXPECT_FALSE(node_->path("solo").get());
+  EXPECT_FALSE(node_->why("solo").get());
+  EXPECT_FALSE(node_->wait_online(1s).get());
   node_->run();
   node_->stop();
 }
@@ -418,14 +421,14 @@ TEST_F(ApiTest, DeclinedMessagesGoToTheNextSubscriberFirst) {
   std::vector<Delivery> deferred;
   auto first = node_->on_message("chat", [&](const Message& m) { deferred.push_back(m.defer()); });
   for (const char* text : {"1", "2"}) ASSERT_TRUE(node_->send("solo", "chat", text));
-  EXPECT_EQ(node_->flush(1s).error().code, Errc::kTimeout);
+  EXPECT_EQ(node_->flush(1s).get().error().code, Errc::kTimeout);
   first.cancel();
   std::vector<std::string> got;
   const auto next = record_messages(got, "chat");
   ASSERT_TRUE(send("solo", "chat", "3"));
   deferred.at(0).complete();
   deferred.at(1).decline();
-  EXPECT_TRUE(node_->flush(1s));
+  EXPECT_TRUE(node_->flush(1s).get());
   EXPECT_EQ(got, (std::vector<std::string>{"solo: 2", "solo: 3"}));
 }
 
@@ -434,7 +437,7 @@ TEST_F(ApiTest, MessageDeclinedOutOfOrderIsReported) {
     if (m.text() == "1") m.defer().decline();
   });
   for (const char* text : {"1", "2"}) ASSERT_TRUE(node_->send("solo", "chat", text));
-  EXPECT_EQ(node_->flush(1s).error().code, Errc::kReplyFailed);
+  EXPECT_EQ(node_->flush(1s).get().error().code, Errc::kReplyFailed);
 }
 
 // The handler takes 50 ms, during which two more messages arrive.
@@ -443,10 +446,10 @@ TEST_F(ApiTest, OverloadedSubscriberFinishesAckedMessagesInTime) {
   std::size_t timely = 0, late = 0, refused = 0;
   const auto offer = [&] {
     deadlines.push_back(state_->time + 990ms);
-    node_->send_acked({"solo"}, "work", bytes_of(std::to_string(deadlines.size() - 1)), 990ms,
-                      [&](const std::vector<Failed>& failed) {
-                        refused += !failed.empty() && failed[0].error.code == Errc::kRefused;
-                      });
+    node_->send_acked({"solo"}, "work", bytes_of(std::to_string(deadlines.size() - 1)), 990ms)
+        .then([&](const std::vector<Failed>& failed) {
+          refused += !failed.empty() && failed[0].error.code == Errc::kRefused;
+        });
   };
   const auto worker = node_->on_message("work", [&](const Message& m) {
     state_->time = state_->time + 50ms;
@@ -481,7 +484,7 @@ TEST_F(ApiTest, LongestPrefixGetsTheRequest) {
 
 TEST_F(ApiTest, PublishWithoutSubscribersIsReported) {
   ASSERT_TRUE(node_->publish("news", "x"));
-  EXPECT_EQ(node_->flush(1s).error().code, Errc::kNoSubscriber);
+  EXPECT_EQ(node_->flush(1s).get().error().code, Errc::kNoSubscriber);
 }
 
 TEST_F(ApiTest, DestructorWarnsAboutUnreportedMessages) {
@@ -599,12 +602,12 @@ TEST_F(MetadataTest, PutAndEraseNotifyPrefixWatchers) {
   const auto watch = node_->metadata().watch("co", [&](const SharedValue& value) {
     changes.push_back(value.key + (value.deleted ? " deleted" : "=" + value.text()));
   });
-  ASSERT_TRUE(node_->metadata().put("color", "blue"));
-  ASSERT_TRUE(node_->metadata().put("shape", "round"));
+  ASSERT_TRUE(node_->metadata().put("color", "blue").get());
+  ASSERT_TRUE(node_->metadata().put("shape", "round").get());
   EXPECT_EQ(node_->metadata().get("color").value()->text(), "blue");
   EXPECT_EQ(node_->metadata().get("color").value()->writer, "solo");
   EXPECT_EQ(node_->metadata().keys().value(), (std::vector<std::string>{"color", "shape"}));
-  ASSERT_TRUE(node_->metadata().erase("color"));
+  ASSERT_TRUE(node_->metadata().erase("color").get());
   EXPECT_FALSE(node_->metadata().get("color").value());
   EXPECT_EQ(changes, (std::vector<std::string>{"color=blue", "color deleted"}));
 }
@@ -614,28 +617,29 @@ TEST_F(MetadataTest, PublishedValueHasNoKey) {
   auto watch =
       node_->metadata().watch_published([&](const SharedValue& v) { changes.push_back(v.text()); });
   EXPECT_FALSE(node_->metadata().read().value());
-  ASSERT_TRUE(node_->metadata().publish("one"));
+  ASSERT_TRUE(node_->metadata().publish("one").get());
   EXPECT_EQ(node_->metadata().read().value()->text(), "one");
   EXPECT_TRUE(node_->metadata().keys().value().empty());
   watch.cancel();
-  ASSERT_TRUE(node_->metadata().publish("two"));
+  ASSERT_TRUE(node_->metadata().publish("two").get());
   EXPECT_EQ(changes, (std::vector<std::string>{"one"}));
 }
 
 TEST_F(MetadataTest, InvalidWritesReturnErrors) {
-  EXPECT_EQ(node_->metadata().put("", "x").error().code, Errc::kUsage);
-  EXPECT_EQ(node_->metadata().put(std::string(513, 'k'), "x").error().code, Errc::kTooLarge);
-  EXPECT_EQ(node_->metadata().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).error().code,
-            Errc::kTooLarge);
-  EXPECT_EQ(node_->metadata().erase("nothing").error().code, Errc::kUnknownKey);
+  EXPECT_EQ(node_->metadata().put("", "x").get().error().code, Errc::kUsage);
+  EXPECT_EQ(node_->metadata().put(std::string(513, 'k'), "x").get().error().code, Errc::kTooLarge);
+  EXPECT_EQ(
+      node_->metadata().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).get().error().code,
+      Errc::kTooLarge);
+  EXPECT_EQ(node_->metadata().erase("nothing").get().error().code, Errc::kUnknownKey);
   ASSERT_TRUE(node_->close());
-  EXPECT_EQ(node_->metadata().put("k", "x").error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().put("k", "x").get().error().code, Errc::kClosed);
   EXPECT_EQ(node_->metadata().get("k").error().code, Errc::kClosed);
   EXPECT_EQ(node_->metadata().keys().error().code, Errc::kClosed);
 }
 
 TEST_F(MetadataTest, WatchStartsWithCurrentValues) {
-  ASSERT_TRUE(node_->metadata().put("color", "blue"));
+  ASSERT_TRUE(node_->metadata().put("color", "blue").get());
   std::vector<std::string> seen;
   const auto watch =
       node_->metadata().watch("", [&](const SharedValue& v) { seen.push_back(v.text()); });
@@ -652,7 +656,7 @@ TEST_F(MetadataTest, WatchMissesNothingInBurst) {
     node_->metadata().put("early", "").value();
     for (std::size_t i = 0; i < kBurst; ++i) node_->metadata().put("busy", "").value();
   });
-  ASSERT_TRUE(node_->metadata().put("first", ""));
+  ASSERT_TRUE(node_->metadata().put("first", "").get());
   EXPECT_EQ(seen, (std::set<std::string>{"busy", "early", "first"}));
 }
 

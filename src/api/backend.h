@@ -18,6 +18,10 @@
 
 namespace ginnel::api {
 
+inline Error unknown_peer_error(const std::string& peer) {
+  return {Errc::kUnknownPeer, "no peer is known as " + peer, "ginnel peers"};
+}
+
 class Backend {
  public:
   // An object with its own thread that uses the client, such as an outbox.
@@ -36,7 +40,7 @@ class Backend {
   std::optional<SendQueue::Failures> close(std::optional<Nanoseconds> linger = {}) {
     if (closed_.exchange(true)) return std::nullopt;
     executor_->stop();
-    const Instant deadline = executor_->now() + std::clamp(linger.value_or(linger_), 0ns, kWaitMax);
+    const Instant deadline = executor_->deadline_after(linger.value_or(linger_));
     const auto failures = client_.close(deadline);
     close_dependents();  // handlers could use them until now
     disconnect(deadline - executor_->now());
@@ -69,18 +73,20 @@ class Backend {
 
   virtual std::optional<MasterInfo> master() = 0;
 
-  virtual AdminResult administer(const AdminRequest& request) = 0;
+  virtual void administer(const AdminRequest& request, AdminDone done,
+                          const CancelToken& token) = 0;
 
   virtual std::vector<PeerInfo> peers() = 0;
   virtual std::vector<HubInfo> hubs() = 0;
-  virtual std::vector<MemberInfo> members() = 0;
+  virtual void members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) = 0;
   virtual std::map<std::string, std::string> tags() = 0;
   virtual Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                           const std::vector<std::string>& del) = 0;
   virtual MetadataBackend& metadata() = 0;
-  virtual std::optional<PathInfo> path(std::string_view peer) = 0;
-  virtual std::vector<Attempt> reason(std::string_view peer) = 0;
-  virtual bool wait_online(Nanoseconds timeout) = 0;
+  virtual void path(const std::string& peer, ResultCallback<PathInfo> done,
+                    const CancelToken& token) = 0;
+  virtual void reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
+                      const CancelToken& token) = 0;
 
  protected:
   Backend(std::shared_ptr<Executor> executor, Nanoseconds linger)

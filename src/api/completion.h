@@ -1,42 +1,105 @@
-// Passes the result of an asynchronous call to the application. Each `owner` has an executor(), and
-// is null if its public handle was moved from.
+// Adapts the library's callbacks to futures.
 #pragma once
 #include <ginnel/future.h>
 
 #include "api/executor.h"
+#include "api/library_errors.h"
 
 namespace ginnel::api {
 
 template <class T>
 using Callback = std::function<void(T)>;
+template <class T>
+using ResultCallback = Callback<Result<T, Error>>;
 
-// Adapts a callback-style call to a Future. The promise is shared because callbacks must be
-// copyable.
+// Completes a future. If the last copy is dropped first, as when a node closes, so is the call.
+template <class T>
+class Promise {
+ public:
+  Promise(std::shared_ptr<Executor> executor, std::shared_ptr<FutureValue<T>> state)
+      : owner_(new Owner{std::move(executor), std::move(state)}) {}
+
+  void operator()(T value) const {
+    if constexpr (requires { value.error(); }) {
+      const auto& executor = owner_->executor;
+      if (!value)
+        value =
+            Fail(executor ? executor->explain(value.error()) : reword_for_library(value.error()));
+    }
+    owner_->state->complete(std::move(value));
+  }
+
+ private:
+  struct Owner {
+    ~Owner() {
+      if (!state->is_ready()) state->fail(node_closed_error());
+    }
+    const std::shared_ptr<Executor> executor;
+    const std::shared_ptr<FutureValue<T>> state;
+  };
+  std::shared_ptr<const Owner> owner_;
+};
+
+// Calls `start(done)` or `start(done, token)`. Without the token, canceling the future only
+// discards the result. `owner` has an executor(), and is null if its public handle was moved from.
 template <class T, class Start>
 Future<T> make_future(const auto* owner, std::function<T(Error)> on_error, Start start) {
-  const auto promise = std::make_shared<std::promise<T>>();
-  auto result = promise->get_future();
-  const auto executor = owner ? owner->executor() : nullptr;
-  start([promise](T value) { promise->set_value(std::move(value)); });
-  return {std::move(result), [executor] { return executor->future_step(); }, std::move(on_error)};
-}
-
-// Returns a callback for the I/O thread. `done` is called and destroyed on the handler thread.
-template <class T>
-Callback<T> on_handler_thread(const auto* owner, Callback<T> done) {
-  if (!done) return [](const T&) {};
-  if (!owner) return done;
-  return [executor = owner->executor(),
-          callback = std::make_shared<Callback<T>>(std::move(done))](T value) {
-    executor->dispatch(executor.get(), [callback, result = std::make_shared<T>(std::move(value))] {
-      std::exchange(*callback, nullptr)(std::move(*result));
-    });
-  };
+  const std::shared_ptr<Executor> executor = owner ? owner->executor() : nullptr;
+  const auto state = std::make_shared<FutureValue<T>>(executor, std::move(on_error));
+  Callback<T> done = Promise<T>(executor, state);
+  if constexpr (std::invocable<Start, Callback<T>, CancelToken>) {
+    start(std::move(done), CancelToken(state));
+  } else {
+    start(std::move(done));
+  }
+  return Future<T>(state);
 }
 
 template <class T>
 Result<T, Error> failure(Error error) {
   return Fail(std::move(error));
+}
+
+inline Error moved_from_error() { return {Errc::kClosed, "the handle was moved from", ""}; }
+
+// Like make_future() for a Result. Calls `start(done, token)` only if `owner` is not null.
+template <class T>
+Future<Result<T, Error>> start_call(const auto* owner, const auto& start) {
+  return make_future<Result<T, Error>>(owner, failure<T>,
+                                       [&](ResultCallback<T> done, const CancelToken& token) {
+                                         if (!owner) return done(Fail(moved_from_error()));
+                                         start(std::move(done), token);
+                                       });
+}
+
+// Returns a callback that passes errors on to `done`, and values through `convert`.
+template <class From, class To>
+ResultCallback<From> converting(ResultCallback<To> done, auto convert) {
+  return [done = std::move(done), convert](Result<From, Error> result) {
+    if (!result) return done(Fail(result.error()));
+    done(convert(*std::move(result)));
+  };
+}
+
+template <class From>
+ResultCallback<From> discarding_value(ResultCallback<void> done) {
+  return converting<From>(std::move(done), [](const From&) { return Result<void, Error>(); });
+}
+
+// Repeats `attempt` while it fails with an error that `is_transient`. After `deadline`, that error
+// is the result, since it names the cause.
+template <class T>
+void repeat(const std::shared_ptr<Executor>& executor, Instant deadline, bool (*is_transient)(Errc),
+            const Callback<ResultCallback<T>>& attempt, const ResultCallback<T>& done,
+            const CancelToken& token) {
+  attempt([=](Result<T, Error> result) {
+    const Nanoseconds left = deadline - executor->now();
+    if (result || !is_transient(result.error().code) || left <= 0ns) return done(std::move(result));
+    executor->retry(std::min(left, kConditionPollInterval), token, [=](bool is_due) {
+      if (is_due) repeat(executor, deadline, is_transient, attempt, done, token);
+      return is_due;
+    });
+  });
 }
 
 }  // namespace ginnel::api

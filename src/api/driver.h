@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "api/admin_request.h"
-#include "api/executor.h"
+#include "api/completion.h"
 #include "node/node.h"
 
 namespace ginnel::api {
@@ -14,7 +14,7 @@ namespace ginnel::api {
 class Driver {
  public:
   using Work = std::function<void(node::Node& core, Instant now)>;
-  using Condition = std::function<bool(const node::Node& core, Instant now)>;
+  using Condition = std::function<bool(const node::Node& core)>;
   using EventHandler = std::function<void(node::Node& core, Instant now, const node::Event& event)>;
 
   virtual ~Driver() = default;
@@ -26,9 +26,9 @@ class Driver {
   // closed.
   virtual bool with_core(const Work& work) = 0;
   // The default is for simulated nodes, which have no files. It can revoke, tag and rename.
-  virtual AdminResult administer(const AdminRequest& request);
-  // Waits until the metadata writes so far are on disk.
-  virtual Result<void, Error> save_metadata() { return {}; }
+  virtual void administer(const AdminRequest& request, const AdminDone& done);
+  // Calls `done` once the metadata writes so far are on disk.
+  virtual void save_metadata(const ResultCallback<void>& done) { done({}); }
   // Leaves the network and shuts the executor down; no events follow. Call once, after start().
   virtual void close() = 0;
 
@@ -36,7 +36,7 @@ class Driver {
   bool wait_until(const Condition& condition, Nanoseconds timeout) {
     const auto holds = [&] {
       bool result = false;
-      with_core([&](const node::Node& core, Instant now) { result = condition(core, now); });
+      with_core([&](const node::Node& core, Instant) { result = condition(core); });
       return result;
     };
     return executor()->wait_until(holds, timeout, Executor::Handlers::kRun);

@@ -1,6 +1,60 @@
 #include "api/executor.h"
 
+#include <algorithm>
+
+#include "api/library_errors.h"
+
 namespace ginnel::api {
+
+Instant Executor::deadline_after(Nanoseconds timeout) const {
+  return now() + std::clamp(timeout, 0ns, kWaitMax);
+}
+
+Error Executor::explain(Error error) const {
+  return keeps_command_hints_ ? error : reword_for_library(std::move(error));
+}
+
+void Executor::retry(Nanoseconds timeout, const CancelToken& token,
+                     std::function<bool(bool)> attempt) {
+  if (is_forked() || attempt(timeout <= 0ns)) return;
+  const auto entry = std::make_shared<Retry>(Retry{deadline_after(timeout), std::move(attempt)});
+  std::unique_lock lock(retries_mutex_);
+  const std::uint64_t id = ++last_retry_;
+  if (is_finished_ || !token->on_cancel([this, id] { remove_retry(id); })) return;
+  retries_.emplace(id, entry);
+  lock.unlock();
+  // Sets the alarm, and covers a change since the first attempt.
+  should_post_retries_ = true;
+  notify();
+}
+
+void Executor::remove_retry(std::uint64_t id) {
+  std::unique_lock lock(retries_mutex_);
+  const auto removed = retries_.extract(id);
+  lock.unlock();
+}
+
+void Executor::notify() {
+  if (should_post_retries_ && should_post_retries_.exchange(false)) post([this] { run_retries(); });
+  wake_waiters();
+}
+
+void Executor::run_retries() {
+  std::unique_lock lock(retries_mutex_);
+  const auto retries = retries_;
+  should_post_retries_ = !retries.empty();
+  lock.unlock();
+  const Instant time = now();
+  std::optional<Instant> next;
+  for (const auto& [id, entry] : retries) {
+    if (entry->attempt(entry->deadline <= time)) {
+      remove_retry(id);
+    } else {
+      next = std::min(next.value_or(time + kConditionPollInterval), entry->deadline);
+    }
+  }
+  if (next) set_alarm(*next);
+}
 
 void Executor::dispatch(HandlerQueue::Key key, Task task) {
   const auto state = is_forked() ? HandlerQueue::State::kClosed : queue_.push(key, task);
@@ -15,6 +69,11 @@ bool Executor::run_handler() {
 }
 
 void Executor::finish_handlers() {
+  std::unique_lock lock(retries_mutex_);
+  is_finished_ = true;
+  auto retries = std::exchange(retries_, {});
+  lock.unlock();
+  retries.clear();  // fails their futures
   while (const Task task = queue_.pop(HandlerQueue::State::kClosed)) invoke(task);
   mute();
 }

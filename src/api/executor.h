@@ -4,6 +4,7 @@
 // Shared with handles that may outlive the node. After shutdown(), it no longer touches the loop.
 #pragma once
 #include <ginnel/error.h>
+#include <ginnel/future.h>
 
 #include <atomic>
 #include <memory>
@@ -22,6 +23,7 @@ inline constexpr Nanoseconds kWaitMax = std::chrono::hours(24 * 365);
 inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
+inline Error canceled_error() { return {Errc::kCancelled, "the call was canceled", ""}; }
 
 // Keeps the state behind a public handle alive until the end of the statement. For each call that
 // runs or destroys handlers, since those may destroy the handle.
@@ -29,6 +31,9 @@ template <class State>
 std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
   return state;
 }
+
+// Lets a call react to Future::cancel(). Null if the call has no future.
+using CancelToken = std::shared_ptr<FutureState>;
 
 class Executor : public std::enable_shared_from_this<Executor> {
  public:
@@ -47,6 +52,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual Instant now() const = 0;
   // In a forked child, calls have no effect, and no lock may be taken.
   virtual bool is_forked() const { return false; }
+  // Returns `now() + timeout` without overflowing.
+  Instant deadline_after(Nanoseconds timeout) const;
 
   // --- I/O thread
 
@@ -89,14 +96,24 @@ class Executor : public std::enable_shared_from_this<Executor> {
     if (warn_) warn_(text);
   }
 
-  // --- Blocking
+  // Returns `error` as the application should see it.
+  Error explain(Error error) const;
+  // For the `ginnel` command, whose users need the original hints. Call it before start().
+  void keep_command_hints() { keeps_command_hints_ = true; }
 
+  // --- Waiting
+
+  // Calls `attempt` until it returns true: now, and then on the I/O thread whenever wait_until()
+  // would check. Its argument is true once `timeout` has passed, and it must then return true.
+  // Cancellation and shutdown() destroy it.
+  void retry(Nanoseconds timeout, const CancelToken& token, std::function<bool(bool)> attempt);
   // Evaluates `condition` on the calling thread. Returns false on timeout or after shutdown().
   virtual bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) = 0;
-  // Makes wait_until() evaluate its condition again.
-  virtual void notify() {}
-  // See Future::Step.
-  virtual Result<Nanoseconds, Error> future_step() = 0;
+  // Makes retry() and wait_until() check again.
+  void notify();
+  // Drives an external loop, or else returns how long to sleep, for at most `max_wait`. Fails if
+  // the node can make no progress.
+  virtual Result<Nanoseconds, Error> future_step(Nanoseconds max_wait) = 0;
   virtual void run() = 0;
   virtual void stop() = 0;
 
@@ -109,10 +126,27 @@ class Executor : public std::enable_shared_from_this<Executor> {
  protected:
   // Called when the handler queue is no longer idle.
   virtual void wake_handlers() = 0;
-  // Runs the remaining tasks and closes the queue.
+  // Makes wait_until() evaluate its condition again.
+  virtual void wake_waiters() {}
+  // Calls run_retries() on the I/O thread at `time`, instead of at an earlier call's time.
+  virtual void set_alarm(Instant time) = 0;
+  void run_retries();
+  // Drops the retries, runs the remaining tasks and closes the queue.
   void finish_handlers();
 
  private:
+  struct Retry {
+    Instant deadline;
+    std::function<bool(bool)> attempt;
+  };
+  void remove_retry(std::uint64_t id);
+
+  std::mutex retries_mutex_;                                 // guards the next three members
+  std::map<std::uint64_t, std::shared_ptr<Retry>> retries_;  // at most one per pending Future
+  std::uint64_t last_retry_ = 0;
+  bool is_finished_ = false;
+  std::atomic<bool> should_post_retries_{false};  // there are some, and no run is posted
+  bool keeps_command_hints_ = false;
   HandlerQueue queue_;
   std::atomic<bool> muted_{false};
   std::function<void(const std::string&)> warn_;

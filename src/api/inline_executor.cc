@@ -39,7 +39,7 @@ bool InlineExecutor::wait_until(const Condition& condition, Nanoseconds timeout,
                                 Handlers handlers) {
   const auto self = shared_from_this();
   if (!is_open()) return false;
-  const Instant deadline = now() + std::clamp(timeout, 0ns, kWaitMax);
+  const Instant deadline = deadline_after(timeout);
   bool satisfied = condition();
   for (Instant time = now(); !satisfied && time < deadline; time = now()) {
     if (!turn(std::min(deadline - time, kConditionPollInterval), handlers)) return false;
@@ -49,11 +49,11 @@ bool InlineExecutor::wait_until(const Condition& condition, Nanoseconds timeout,
   return satisfied;
 }
 
-Result<Nanoseconds, Error> InlineExecutor::future_step() {
-  if (turn(kConditionPollInterval, Handlers::kRun)) return 0ns;
+Result<Nanoseconds, Error> InlineExecutor::future_step(Nanoseconds max_wait) {
+  if (turn(std::min(max_wait, kConditionPollInterval), Handlers::kRun)) return 0ns;
   if (!is_open()) return Fail(node_closed_error());
   return Fail(
-      Error{Errc::kUsage, "a simulated node cannot block inside a handler", "pass a callback"});
+      Error{Errc::kUsage, "a simulated node cannot block inside a handler", "use Future::then()"});
 }
 
 void InlineExecutor::run() {

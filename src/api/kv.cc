@@ -15,80 +15,43 @@ KvEntries to_entries(kv::Response response) {
 }
 
 template <class T>
-api::KvDone converting(T (*convert)(kv::Response), KvCallback<T> done) {
-  return [convert, done = std::move(done)](Result<kv::Response, Error> response) {
-    if (response) {
-      done(convert(*std::move(response)));
-    } else {
-      done(Fail(response.error()));
-    }
-  };
-}
-
-// One call of Kv, which can run in either of its forms.
-template <class T>
-struct PreparedCall {
-  Result<kv::Operation, Error> operation;
-  Nanoseconds timeout;
-  T (*convert)(kv::Response);
-
-  void start(api::Backend* backend, KvCallback<T> done) const {
-    if (!backend) return done(Fail(api::node_closed_error()));
-    if (!operation) return done(Fail(operation.error()));
+Future<Result<T, Error>> start_kv(api::Backend* backend, const kv::Operation& operation,
+                                  Nanoseconds timeout, T (*convert)(kv::Response)) {
+  return api::start_call<T>(backend, [&](auto done, const auto& token) {
     api::CallTable& calls = backend->client().calls();
-    if (const auto* scan = std::get_if<kv::Scan>(&*operation)) {
+    const api::KvDone converted = api::converting<kv::Response>(std::move(done), convert);
+    if (const auto* scan = std::get_if<kv::Scan>(&operation)) {
       api::list_kv(calls.shared_from_this(), std::make_shared<kv::Lister>(*scan), timeout,
-                   converting(convert, std::move(done)));
+                   converted, token);
     } else {
-      api::call_kv(calls, *operation, timeout, converting(convert, std::move(done)));
+      api::call_kv(calls, operation, timeout, converted, token);
     }
-  }
-  void then(api::Backend* backend, KvCallback<T> done) const {
-    start(backend, api::on_handler_thread<Result<T, Error>>(backend, std::move(done)));
-  }
-  Result<T, Error> wait(api::Backend* backend) const {
-    if (!backend) return Fail(api::node_closed_error());
-    auto result = backend->client().await<Result<T, Error>>(
-        [&](KvCallback<T> done) { start(backend, std::move(done)); });
-    if (result) return *std::move(result);
-    const Error reason{Errc::kClosed, "the node was closed, or cannot block here", ""};
-    return Fail(std::holds_alternative<kv::Write>(*operation)
-                    ? kv::outcome_unknown_error(reason.text)
-                    : reason);
-  }
-};
-
-PreparedCall<std::optional<KvEntry>> prepare_get(std::string_view key, Nanoseconds timeout) {
-  return {kv::Operation(kv::Get{std::string(key)}), timeout, [](kv::Response response) {
-            KvEntries found = to_entries(std::move(response));
-            return found.entries.empty() ? std::nullopt
-                                         : std::optional(std::move(found.entries.front()));
-          }};
+  });
 }
 
-PreparedCall<KvEntries> prepare_list(std::string_view prefix, const KvListOptions& options) {
-  const auto limit = static_cast<std::uint32_t>(std::min<std::size_t>(options.limit, UINT32_MAX));
-  return {kv::Operation(kv::Scan{std::string(prefix), options.after, limit}), options.timeout,
-          to_entries};
-}
-
-PreparedCall<std::uint64_t> prepare_write(std::string_view key, std::optional<ByteVector> value,
-                                          const KvWriteOptions& options) {
+Future<Result<std::uint64_t, Error>> start_write(api::Backend* backend, std::string_view key,
+                                                 std::optional<ByteVector> value,
+                                                 const KvWriteOptions& options) {
+  using Revision = Result<std::uint64_t, Error>;
   const auto id =
       options.request_id.empty() ? kv::RequestId() : kv::RequestId::parse(options.request_id);
-  if (!id)
-    return {Fail(Error{Errc::kUsage, "invalid request id",
-                       "get one from new_request_id() or `ginnel kv request-id`"}),
-            {},
-            {}};
-  return {kv::Operation(kv::Write{std::string(key), std::move(value), options.expected_revision,
-                                  options.fence, *id}),
-          options.timeout, [](kv::Response response) { return response.revision; }};
-}
-
-PreparedCall<std::string> prepare_request_id(Nanoseconds timeout) {
-  return {kv::Operation(kv::Probe()), timeout,
-          [](kv::Response response) { return response.detail; }};
+  const auto interrupted = [](const Error& reason) -> Revision {
+    return Fail(kv::outcome_unknown_error(reason.text));
+  };
+  return api::make_future<Revision>(backend, interrupted, [&](auto done, const auto& token) {
+    if (!backend) return done(Fail(api::moved_from_error()));
+    if (!id)
+      return done(
+          Fail(Error{Errc::kUsage, "invalid request id", "get one from `ginnel kv request-id`"}));
+    api::call_kv(
+        backend->client().calls(),
+        kv::Write{std::string(key), std::move(value), options.expected_revision, options.fence,
+                  *id},
+        options.timeout,
+        api::converting<kv::Response>(
+            std::move(done), [](const kv::Response& response) { return response.revision; }),
+        token);
+  });
 }
 
 // Reads a cursor into a handler. It fetches a batch only after the previous one was handled.
@@ -105,7 +68,7 @@ class WatchDispatcher : public std::enable_shared_from_this<WatchDispatcher> {
 
   void fetch() {
     if (entries_.is_open())
-      cursor_.next(std::bind_front(&WatchDispatcher::handle, shared_from_this()));
+      cursor_.next().then(std::bind_front(&WatchDispatcher::handle, shared_from_this()));
   }
   void close() {
     entries_.close();
@@ -137,64 +100,51 @@ class WatchDispatcher : public std::enable_shared_from_this<WatchDispatcher> {
 
 }  // namespace
 
-void KvCursor::next(KvCallback<KvEntries> done) {
-  done = api::on_handler_thread<Result<KvEntries, Error>>(impl_.get(), std::move(done));
-  if (!impl_) return done(Fail(api::node_closed_error()));
-  impl_->next(converting(to_entries, std::move(done)));
+Future<Result<KvEntries, Error>> KvCursor::next() {
+  return api::start_call<KvEntries>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->next(api::converting<kv::Response>(std::move(done), to_entries), token);
+  });
 }
 
 void KvCursor::close() {
   if (impl_) api::pin(impl_)->close();
 }
 
-Result<std::optional<KvEntry>, Error> Kv::get(std::string_view key, Nanoseconds timeout) const {
-  return prepare_get(key, timeout).wait(backend_);
+Future<Result<std::optional<KvEntry>, Error>> Kv::get(std::string_view key,
+                                                      Nanoseconds timeout) const {
+  return start_kv<std::optional<KvEntry>>(
+      backend_, kv::Get{std::string(key)}, timeout, [](kv::Response response) {
+        KvEntries found = to_entries(std::move(response));
+        return found.entries.empty() ? std::nullopt
+                                     : std::optional(std::move(found.entries.front()));
+      });
 }
 
-void Kv::get(std::string_view key, Nanoseconds timeout,
-             KvCallback<std::optional<KvEntry>> done) const {
-  prepare_get(key, timeout).then(backend_, std::move(done));
+Future<Result<KvEntries, Error>> Kv::list(std::string_view prefix,
+                                          const KvListOptions& options) const {
+  const auto limit = static_cast<std::uint32_t>(std::min<std::size_t>(options.limit, UINT32_MAX));
+  return start_kv(backend_, kv::Scan{std::string(prefix), options.after, limit}, options.timeout,
+                  to_entries);
 }
 
-Result<KvEntries, Error> Kv::list(std::string_view prefix, const KvListOptions& options) const {
-  return prepare_list(prefix, options).wait(backend_);
+Future<Result<std::uint64_t, Error>> Kv::put(std::string_view key, ConstBytes value,
+                                             const KvWriteOptions& options) {
+  return start_write(backend_, key, to_vector(value), options);
 }
 
-void Kv::list(std::string_view prefix, const KvListOptions& options,
-              KvCallback<KvEntries> done) const {
-  prepare_list(prefix, options).then(backend_, std::move(done));
-}
-
-Result<std::uint64_t, Error> Kv::put(std::string_view key, ConstBytes value,
-                                     const KvWriteOptions& options) {
-  return prepare_write(key, to_vector(value), options).wait(backend_);
-}
-
-Result<std::uint64_t, Error> Kv::put(std::string_view key, std::string_view text,
-                                     const KvWriteOptions& options) {
+Future<Result<std::uint64_t, Error>> Kv::put(std::string_view key, std::string_view text,
+                                             const KvWriteOptions& options) {
   return put(key, bytes_of(text), options);
 }
 
-void Kv::put(std::string_view key, ConstBytes value, const KvWriteOptions& options,
-             KvCallback<std::uint64_t> done) {
-  prepare_write(key, to_vector(value), options).then(backend_, std::move(done));
+Future<Result<std::uint64_t, Error>> Kv::erase(std::string_view key,
+                                               const KvWriteOptions& options) {
+  return start_write(backend_, key, std::nullopt, options);
 }
 
-Result<std::uint64_t, Error> Kv::erase(std::string_view key, const KvWriteOptions& options) {
-  return prepare_write(key, std::nullopt, options).wait(backend_);
-}
-
-void Kv::erase(std::string_view key, const KvWriteOptions& options,
-               KvCallback<std::uint64_t> done) {
-  prepare_write(key, std::nullopt, options).then(backend_, std::move(done));
-}
-
-Result<std::string, Error> Kv::new_request_id(Nanoseconds timeout) const {
-  return prepare_request_id(timeout).wait(backend_);
-}
-
-void Kv::new_request_id(Nanoseconds timeout, KvCallback<std::string> done) const {
-  prepare_request_id(timeout).then(backend_, std::move(done));
+Future<Result<std::string, Error>> Kv::new_request_id(Nanoseconds timeout) const {
+  return start_kv<std::string>(backend_, kv::Probe(), timeout,
+                               [](kv::Response response) { return response.detail; });
 }
 
 KvCursor Kv::open_cursor(std::string_view prefix) {

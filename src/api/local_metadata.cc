@@ -9,45 +9,39 @@ swim::metadata::Key to_store_key(const MetadataKey& key) {
   return {key ? Keyspace::kShared : Keyspace::kPublished, "", std::string(key.value_or(""))};
 }
 
-Result<void, Error> LocalMetadata::wait_synced(Nanoseconds timeout) {
-  Result<void, Error> out;
-  const auto is_settled = [&] {
+void LocalMetadata::wait_synced(Nanoseconds timeout, ResultCallback<void> done,
+                                const CancelToken& token) {
+  retry(timeout, token, [this, done = std::move(done)](bool is_last) {
+    Result<void, Error> out;
     const auto ran = with_store(
         [&](swim::Agent& agent, Instant now) { out = check_synced(agent.shared(), now); });
-    if (!ran) out = ran;
-    return out || out.error().code != Errc::kTimeout;
-  };
-  wait_for_store(is_settled, timeout);
-  is_settled();
-  return out;
+    if (!is_last && !out && out.error().code == Errc::kTimeout) return false;
+    done(ran ? out : ran);
+    return true;
+  });
 }
 
-Result<void, Error> LocalMetadata::write(const swim::metadata::Key& key,
-                                         std::optional<ConstBytes> value) {
+void LocalMetadata::write(const MetadataKey& key, std::optional<ConstBytes> value,
+                          ResultCallback<void> done, const CancelToken& token) {
+  Nanoseconds delay{};
+  (void)with_store(
+      [&](swim::Agent& agent, Instant now) { delay = agent.shared().write_delay(now); });
+  if (delay == 0ns) return apply(to_store_key(key), value, done);
+  const auto write_later = [this, done = std::move(done), stored_key = to_store_key(key),
+                            copy = value ? std::optional(to_vector(*value)) : std::nullopt](
+                               const auto&) { apply(stored_key, copy, done); };
+  wait_synced(delay, write_later, token);
+}
+
+void LocalMetadata::apply(const swim::metadata::Key& key, std::optional<ConstBytes> value,
+                          const ResultCallback<void>& done) {
   Result<void, Error> out;
-  const auto apply = [&](swim::Agent& agent, Instant now) {
+  const auto ran = with_store([&](swim::Agent& agent, Instant now) {
     const auto written = value ? agent.put(now, key, *value) : agent.erase(now, key);
     if (!written) out = Fail(swim::metadata::to_error(written.error(), key));
-  };
-  Nanoseconds delay{};
-  auto ran = with_store([&](swim::Agent& agent, Instant now) {
-    delay = agent.shared().write_delay(now);
-    if (delay == 0ns) apply(agent, now);
   });
-  if (delay > 0ns) {
-    (void)wait_synced(delay);
-    ran = with_store(apply);
-  }
-  if (!ran) return ran;
-  return out ? save() : out;
-}
-
-Result<void, Error> LocalMetadata::put(const MetadataKey& key, ConstBytes data) {
-  return write(to_store_key(key), data);
-}
-
-Result<void, Error> LocalMetadata::erase(std::string_view key) {
-  return write(to_store_key(key), std::nullopt);
+  if (ran && out) return save(done);
+  done(ran ? out : ran);
 }
 
 Result<std::optional<SharedValue>, Error> LocalMetadata::get(const MetadataKey& key) {

@@ -9,11 +9,12 @@ swim::metadata::Key to_store_key(const MetadataKey& key);
 
 class LocalMetadata : public MetadataBackend {
  public:
-  Result<void, Error> put(const MetadataKey& key, ConstBytes data) override;
-  Result<void, Error> erase(std::string_view key) override;
+  void write(const MetadataKey& key, std::optional<ConstBytes> value, ResultCallback<void> done,
+             const CancelToken& token) override;
   Result<std::optional<SharedValue>, Error> get(const MetadataKey& key) override;
   Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
-  Result<void, Error> wait_synced(Nanoseconds timeout) override;
+  void wait_synced(Nanoseconds timeout, ResultCallback<void> done,
+                   const CancelToken& token) override;
 
  protected:
   using AgentWork = std::function<void(swim::Agent&, Instant)>;
@@ -21,14 +22,14 @@ class LocalMetadata : public MetadataBackend {
  private:
   // Runs `work` on the agent's thread, unless the store is unavailable.
   virtual Result<void, Error> with_store(const AgentWork& work) = 0;
-  // `condition` may call with_store().
-  virtual void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) = 0;
+  // Like Executor::retry(). `attempt` may call with_store().
+  virtual void retry(Nanoseconds timeout, const CancelToken& token,
+                     const std::function<bool(bool)>& attempt) = 0;
+  // Calls `done` once the writes so far are on disk, if this member saves them.
+  virtual void save(ResultCallback<void> done) = 0;
 
-  // Waits until the writes so far are on disk, if this member saves them.
-  virtual Result<void, Error> save() = 0;
-
-  // Deletes the key if there is no value.
-  Result<void, Error> write(const swim::metadata::Key& key, std::optional<ConstBytes> value);
+  void apply(const swim::metadata::Key& key, std::optional<ConstBytes> value,
+             const ResultCallback<void>& done);
 };
 
 }  // namespace ginnel::api

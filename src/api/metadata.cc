@@ -6,43 +6,48 @@
 namespace ginnel {
 namespace {
 
-Error no_backend_error() { return {Errc::kClosed, "the node or member was moved from", ""}; }
+Future<Result<void, Error>> write_metadata(api::MetadataBackend* backend,
+                                           const api::MetadataKey& key,
+                                           std::optional<ConstBytes> value) {
+  return api::start_call<void>(backend, [&](const auto& done, const auto& token) {
+    backend->write(key, value, done, token);
+  });
+}
 
 Subscription start_watch(api::MetadataBackend* backend, const api::MetadataKey& prefix,
                          SharedHandler handler) {
-  if (!backend) return Subscription(no_backend_error());
+  if (!backend) return Subscription(api::moved_from_error());
   if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
   return backend->watch(prefix, std::move(handler));
 }
 
 }  // namespace
 
-Result<void, Error> Metadata::wait_synced(std::chrono::nanoseconds timeout) const {
-  if (!backend_) return Fail(no_backend_error());
-  return backend_->wait_synced(timeout);
+Future<Result<void, Error>> Metadata::wait_synced(std::chrono::nanoseconds timeout) const {
+  return api::start_call<void>(backend_, [&](const auto& done, const auto& token) {
+    backend_->wait_synced(timeout, done, token);
+  });
 }
 
-Result<void, Error> Metadata::put(std::string_view key, std::span<const std::byte> value) {
-  if (!backend_) return Fail(no_backend_error());
-  return backend_->put(key, value);
+Future<Result<void, Error>> Metadata::put(std::string_view key, std::span<const std::byte> value) {
+  return write_metadata(backend_, key, value);
 }
 
-Result<void, Error> Metadata::put(std::string_view key, std::string_view text) {
+Future<Result<void, Error>> Metadata::put(std::string_view key, std::string_view text) {
   return put(key, bytes_of(text));
 }
 
-Result<void, Error> Metadata::erase(std::string_view key) {
-  if (!backend_) return Fail(no_backend_error());
-  return backend_->erase(key);
+Future<Result<void, Error>> Metadata::erase(std::string_view key) {
+  return write_metadata(backend_, key, std::nullopt);
 }
 
 Result<std::optional<SharedValue>, Error> Metadata::get(std::string_view key) const {
-  if (!backend_) return Fail(no_backend_error());
+  if (!backend_) return Fail(api::moved_from_error());
   return backend_->get(key);
 }
 
 Result<std::vector<std::string>, Error> Metadata::keys(std::string_view prefix) const {
-  if (!backend_) return Fail(no_backend_error());
+  if (!backend_) return Fail(api::moved_from_error());
   return backend_->keys(prefix);
 }
 
@@ -50,15 +55,16 @@ Subscription Metadata::watch(std::string_view prefix, SharedHandler handler) {
   return start_watch(backend_, prefix, std::move(handler));
 }
 
-Result<void, Error> Metadata::publish(std::span<const std::byte> data) {
-  if (!backend_) return Fail(no_backend_error());
-  return backend_->put(std::nullopt, data);
+Future<Result<void, Error>> Metadata::publish(std::span<const std::byte> data) {
+  return write_metadata(backend_, std::nullopt, data);
 }
 
-Result<void, Error> Metadata::publish(std::string_view text) { return publish(bytes_of(text)); }
+Future<Result<void, Error>> Metadata::publish(std::string_view text) {
+  return publish(bytes_of(text));
+}
 
 Result<std::optional<SharedValue>, Error> Metadata::read() const {
-  if (!backend_) return Fail(no_backend_error());
+  if (!backend_) return Fail(api::moved_from_error());
   return backend_->get(std::nullopt);
 }
 

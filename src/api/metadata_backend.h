@@ -2,8 +2,8 @@
 #pragma once
 #include <ginnel/metadata.h>
 
+#include "api/completion.h"
 #include "base/bytes.h"
-#include "base/instant.h"
 
 namespace ginnel::api {
 
@@ -14,11 +14,15 @@ class MetadataBackend {
  public:
   virtual ~MetadataBackend() = default;
 
-  virtual Result<void, Error> put(const MetadataKey& key, ConstBytes data) = 0;
-  virtual Result<void, Error> erase(std::string_view key) = 0;
+  // Null for a Memberlist, whose calls block until they are done.
+  virtual std::shared_ptr<Executor> executor() const { return nullptr; }
+  // Deletes the key if there is no value.
+  virtual void write(const MetadataKey& key, std::optional<ConstBytes> value,
+                     ResultCallback<void> done, const CancelToken& token) = 0;
   virtual Result<std::optional<SharedValue>, Error> get(const MetadataKey& key) = 0;
   virtual Result<std::vector<std::string>, Error> keys(std::string_view prefix) = 0;
-  virtual Result<void, Error> wait_synced(Nanoseconds timeout) = 0;
+  virtual void wait_synced(Nanoseconds timeout, ResultCallback<void> done,
+                           const CancelToken& token) = 0;
   virtual Subscription watch(const MetadataKey& prefix, SharedHandler handler) = 0;
 };
 

@@ -13,13 +13,10 @@
 namespace ginnel {
 namespace {
 
-Error moved_from_error() { return {Errc::kClosed, "this Node was moved from", ""}; }
-
 using CallKind = broker::Call::Kind;
 using api::Callback;
-using api::failure;
-using api::make_future;
-using api::on_handler_thread;
+using api::moved_from_error;
+using api::start_call;
 
 // The node ends a try_lock() itself, well within this time.
 constexpr Nanoseconds kTryLockTimeout = 30s;
@@ -38,64 +35,17 @@ Subscription rejected_subscription(const api::Backend* backend) {
                               : moved_from_error());
 }
 
-void start_acked(api::Backend* backend, const std::vector<std::string>& peers,
-                 std::string_view channel, ConstBytes data, Nanoseconds timeout,
-                 Callback<std::vector<Failed>> done) {
-  if (!backend) return done(all_failed(peers, moved_from_error()));
-  backend->client().send_acked(peers, channel, data, timeout, std::move(done));
+Result<QueryResult, Error> parse_query_result(ConstBytes input) {
+  const auto data = broker::pop_query_data(input);
+  if (const auto* result = data ? std::get_if<QueryResult>(&*data) : nullptr) return *result;
+  return Fail(Error{Errc::kInternal, "malformed response from the daemon", "ginnel version"});
 }
 
-void start_request(api::Backend* backend, std::string_view peer, std::string_view channel,
-                   ConstBytes data, Nanoseconds timeout, IfUnserved unserved,
-                   Callback<Result<Message, Error>> done) {
-  if (!backend) return done(Fail(moved_from_error()));
-  const auto kind = unserved == IfUnserved::kWait ? CallKind::kWaitingRequest : CallKind::kRequest;
-  backend->client().start(
-      {0, kind, std::string(peer), std::string(channel), timeout,
-       broker::make_payload(to_vector(data))},
-      [name = std::string(channel), done = std::move(done)](broker::Completed result) {
-        if (result.error) return done(Fail(*std::move(result.error)));
-        done(Message::owning(result.peer, std::move(result.peer_name), name,
-                             std::move(result.data)));
-      });
-}
-
-void start_query(api::Backend* backend, std::string_view name, const broker::OutgoingQuery& query,
-                 Callback<Result<QueryResult, Error>> done) {
-  if (!backend) return done(Fail(moved_from_error()));
-  ByteVector encoded;
-  broker::append_query_data(encoded, query);
-  backend->client().start(
-      {0, CallKind::kQuery, "", std::string(name),
-       std::min(query.options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
-       broker::make_payload(std::move(encoded))},
-      [done = std::move(done)](const broker::Completed& completed) {
-        if (completed.error) return done(Fail(*completed.error));
-        ConstBytes input = completed.data;
-        const auto data = broker::pop_query_data(input);
-        if (const auto* result = data ? std::get_if<QueryResult>(&*data) : nullptr)
-          return done(*result);
-        done(Fail(Error{Errc::kInternal, "malformed response from the daemon", "ginnel version"}));
-      });
-}
-
-void request_endpoints(api::Backend* backend, std::string_view peer, Nanoseconds timeout,
-                       Callback<Result<PeerEndpoints, Error>> done) {
-  if (!backend) return done(Fail(moved_from_error()));
-  if (peer.size() > broker::kPeerTextBytesMax)
-    return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
-  backend->client().calls().start(
-      {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel), timeout},
-      [done = std::move(done)](const broker::Completed& result) {
-        if (result.error) return done(Fail(*result.error));
-        done(broker::parse_endpoints(result.data));
-      });
-}
-
-void start_stream(api::Backend* backend, std::string_view peer, std::string_view channel,
-                  Nanoseconds timeout, Callback<Result<Stream, Error>> done) {
-  if (!backend) return done(Fail(moved_from_error()));
-  backend->client().open_stream(peer, channel, timeout, std::move(done));
+std::vector<Id> parse_ids(ConstBytes list) {
+  std::vector<Id> out;
+  for (Reader r(list); const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));)
+    out.push_back(*id);
+  return out;
 }
 
 template <class Event>
@@ -108,37 +58,33 @@ Subscription watch_events(api::Backend* backend, broker::Watch::Kind kind,
       });
 }
 
-// `timeout` is nullopt for try_lock().
-CancelWait start_lock(api::Backend* backend, std::string_view name,
-                      std::optional<Nanoseconds> timeout, Lock::OnLost on_lost,
-                      Callback<Result<Lock, Error>> done) {
-  if (!backend) {
-    done(Fail(moved_from_error()));
-    return [] {};
-  }
-  return backend->client().lock({.kind = timeout ? CallKind::kLock : CallKind::kTryLock,
-                                 .channel = std::string(name),
-                                 .timeout = timeout.value_or(kTryLockTimeout)},
-                                std::move(done), std::move(on_lost));
+Future<Result<Lock, Error>> start_lock(api::Backend* backend, CallKind kind, std::string_view name,
+                                       Nanoseconds timeout, Lock::OnLost on_lost) {
+  return start_call<Lock>(backend, [&](auto done, const auto& token) {
+    backend->client().lock({.kind = kind, .channel = std::string(name), .timeout = timeout},
+                           std::move(done), std::move(on_lost), token);
+  });
 }
 
-Result<std::vector<Id>, Error> list_nodes(api::Backend* backend, CallKind kind,
-                                          std::string_view channel) {
-  if (!backend) return Fail(moved_from_error());
-  const broker::Call call{.kind = kind, .channel = std::string(channel)};
-  auto list = backend->client().query(call);
-  for (Nanoseconds left = kDiscoveryTimeout;
-       left > 0ns && !list && list.error().code == Errc::kHubUnreachable;
-       left -= api::kConditionPollInterval) {
-    backend->executor()->wait_until([] { return false; }, api::kConditionPollInterval,
-                                    api::Executor::Handlers::kHold);
-    list = backend->client().query(call);
-  }
-  if (!list) return Fail(list.error());
-  std::vector<Id> out;
-  for (Reader r(*list); const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));)
-    out.push_back(*id);
-  return out;
+// For calls that the Broker answers at once, from the node's current state.
+void poll_broker(api::Backend& backend, const broker::Call& call, Nanoseconds timeout,
+                 bool (*is_transient)(Errc), const api::ResultCallback<ByteVector>& done,
+                 const api::CancelToken& token) {
+  const auto attempt = [&backend, call, token](api::ResultCallback<ByteVector> answered) {
+    backend.client().fetch(call, std::move(answered), token);
+  };
+  api::repeat<ByteVector>(backend.executor(), backend.executor()->deadline_after(timeout),
+                          is_transient, attempt, done, token);
+}
+
+Future<Result<std::vector<Id>, Error>> list_nodes(api::Backend* backend, CallKind kind,
+                                                  std::string_view channel) {
+  return start_call<std::vector<Id>>(backend, [&](auto done, const auto& token) {
+    poll_broker(
+        *backend, {.kind = kind, .channel = std::string(channel)}, kDiscoveryTimeout,
+        [](Errc code) { return code == Errc::kHubUnreachable; },
+        api::converting<ByteVector>(std::move(done), parse_ids), token);
+  });
 }
 
 void close_and_warn(api::Backend& backend) {
@@ -147,12 +93,6 @@ void close_and_warn(api::Backend& backend) {
   backend.executor()->warn(
       "closed with undelivered messages: " + std::to_string(failures->unreported) +
       "; use flush(), close() or on_undelivered() to handle this");
-}
-
-Result<void, Error> administer(api::Backend* backend, const api::AdminRequest& request) {
-  if (!backend) return Fail(moved_from_error());
-  if (const auto done = backend->administer(request); !done) return Fail(done.error());
-  return {};
 }
 
 }  // namespace
@@ -193,9 +133,13 @@ Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> l
   return CloseReport{failures->count, backend->unhandled() + backend->client().unread_streams()};
 }
 
-bool Node::drain(std::chrono::nanoseconds timeout) {
-  return impl_ && !impl_->executor()->is_forked() && !in_handler() &&
-         api::pin(impl_)->client().drain(timeout);
+Future<Result<void, Error>> Node::drain(std::chrono::nanoseconds timeout) {
+  return start_call<void>(impl_.get(), [&](const auto& done, const auto& token) {
+    if (in_handler())
+      return done(
+          Fail(Error{Errc::kUsage, "drain() cannot wait for the handler that calls it", ""}));
+    impl_->client().drain(impl_->executor()->deadline_after(timeout), done, token);
+  });
 }
 
 Id Node::id() const { return impl_ ? impl_->id() : Id(); }
@@ -223,46 +167,41 @@ Result<void, Error> Node::publish(std::string_view channel, std::string_view tex
   return publish(channel, bytes_of(text), timeout);
 }
 
-Result<std::vector<Id>, Error> Node::subscribers(std::string_view channel) const {
+Future<Result<std::vector<Id>, Error>> Node::subscribers(std::string_view channel) const {
   return list_nodes(impl_.get(), CallKind::kSubscribers, channel);
 }
 
-Result<std::vector<Id>, Error> Node::responders(std::string_view channel) const {
+Future<Result<std::vector<Id>, Error>> Node::responders(std::string_view channel) const {
   return list_nodes(impl_.get(), CallKind::kResponders, channel);
 }
 
-Result<void, Error> Node::flush(std::chrono::nanoseconds timeout) {
-  if (!impl_) return Fail(moved_from_error());
-  return api::pin(impl_)->client().flush(timeout);
+Future<Result<void, Error>> Node::flush(std::chrono::nanoseconds timeout) {
+  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().flush(timeout, std::move(done), token);
+  });
 }
 
 Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& peers,
                                              std::string_view channel,
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout) {
-  return make_future<std::vector<Failed>>(
+  return api::make_future<std::vector<Failed>>(
       impl_.get(), [peers](const Error& error) { return all_failed(peers, error); },
-      [&](auto done) { start_acked(impl_.get(), peers, channel, data, timeout, std::move(done)); });
+      [&](auto done, const auto& token) {
+        if (!impl_) return done(all_failed(peers, moved_from_error()));
+        impl_->client().send_acked(peers, channel, data, timeout, std::move(done), token);
+      });
 }
 
-void Node::send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                      std::span<const std::byte> data, std::chrono::nanoseconds timeout,
-                      std::function<void(std::vector<Failed>)> done) {
-  start_acked(impl_.get(), peers, channel, data, timeout,
-              on_handler_thread(impl_.get(), std::move(done)));
-}
-
-Result<void, Error> Node::send_datagram(std::string_view peer, std::string_view channel,
-                                        std::span<const std::byte> data) {
-  if (!impl_) return Fail(moved_from_error());
-  const auto sent = impl_->client().query({0,
-                                           CallKind::kDatagram,
-                                           std::string(peer),
-                                           std::string(channel),
-                                           {},
-                                           broker::make_payload(to_vector(data))});
-  if (!sent) return Fail(sent.error());
-  return {};
+Future<Result<void, Error>> Node::send_datagram(std::string_view peer, std::string_view channel,
+                                                std::span<const std::byte> data) {
+  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().fetch({.kind = CallKind::kDatagram,
+                           .peer = std::string(peer),
+                           .channel = std::string(channel),
+                           .data = broker::make_payload(to_vector(data))},
+                          api::discarding_value<ByteVector>(std::move(done)), token);
+  });
 }
 
 // Use the limit for the minimum MTU, since the path may change before the send.
@@ -279,16 +218,18 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout,
                                              IfUnserved unserved) {
-  return make_future<Result<Message, Error>>(impl_.get(), failure<Message>, [&](auto done) {
-    start_request(impl_.get(), peer, channel, data, timeout, unserved, std::move(done));
+  const auto kind = unserved == IfUnserved::kWait ? CallKind::kWaitingRequest : CallKind::kRequest;
+  return start_call<Message>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().start(
+        {0, kind, std::string(peer), std::string(channel), timeout,
+         broker::make_payload(to_vector(data))},
+        [name = std::string(channel), done = std::move(done)](broker::Completed result) {
+          if (result.error) return done(Fail(*std::move(result.error)));
+          done(Message::owning(result.peer, std::move(result.peer_name), name,
+                               std::move(result.data)));
+        },
+        token);
   });
-}
-
-void Node::request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-                   std::chrono::nanoseconds timeout,
-                   std::function<void(Result<Message, Error>)> done, IfUnserved unserved) {
-  start_request(impl_.get(), peer, channel, data, timeout, unserved,
-                on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
@@ -317,23 +258,22 @@ Subscription Node::on_request(std::string_view channel,
 
 Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::string_view channel,
                                                 std::chrono::nanoseconds timeout) {
-  return make_future<Result<Stream, Error>>(impl_.get(), failure<Stream>, [&](auto done) {
-    start_stream(impl_.get(), peer, channel, timeout, std::move(done));
+  return start_call<Stream>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().open_stream(peer, channel, timeout, std::move(done), token);
   });
-}
-
-void Node::open_stream(std::string_view peer, std::string_view channel,
-                       std::chrono::nanoseconds timeout,
-                       std::function<void(Result<Stream, Error>)> done) {
-  start_stream(impl_.get(), peer, channel, timeout,
-               on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Future<Result<QueryResult, Error>> Node::query(std::string_view name,
                                                std::span<const std::byte> data,
                                                const QueryOptions& options) {
-  return make_future<Result<QueryResult, Error>>(impl_.get(), failure<QueryResult>, [&](auto done) {
-    start_query(impl_.get(), name, {options, to_vector(data)}, std::move(done));
+  ByteVector encoded;
+  broker::append_query_data(encoded, broker::OutgoingQuery{options, to_vector(data)});
+  return start_call<QueryResult>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().fetch(
+        {0, CallKind::kQuery, "", std::string(name),
+         std::min(options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
+         broker::make_payload(std::move(encoded))},
+        api::converting<ByteVector>(std::move(done), parse_query_result), token);
   });
 }
 
@@ -344,9 +284,17 @@ Subscription Node::on_query(std::string_view name, std::function<void(const Requ
 
 Future<Result<PeerEndpoints, Error>> Node::endpoints(std::string_view peer,
                                                      std::chrono::nanoseconds timeout) {
-  return make_future<Result<PeerEndpoints, Error>>(
-      impl_.get(), failure<PeerEndpoints>,
-      [&](auto done) { request_endpoints(impl_.get(), peer, timeout, std::move(done)); });
+  return start_call<PeerEndpoints>(impl_.get(), [&](const auto& done, const auto& token) {
+    if (peer.size() > broker::kPeerTextBytesMax)
+      return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
+    impl_->client().calls().start(
+        {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel), timeout},
+        [done](const broker::Completed& result) {
+          if (result.error) return done(Fail(*result.error));
+          done(broker::parse_endpoints(result.data));
+        },
+        token);
+  });
 }
 
 std::optional<MasterInfo> Node::master() const {
@@ -361,38 +309,20 @@ Subscription Node::on_master(std::function<void(const std::optional<MasterInfo>&
 Future<Result<void, Error>> Node::send_master(std::string_view channel,
                                               std::span<const std::byte> data,
                                               std::chrono::nanoseconds timeout) {
-  return make_future<Result<void, Error>>(impl_.get(), failure<void>, [&](auto done) {
-    start_acked(impl_.get(), {std::string(kMasterAlias)}, channel, data, timeout,
-                [done = std::move(done)](std::vector<Failed> failed) {
-                  if (failed.empty()) return done({});
-                  done(Fail(std::move(failed.front().error)));
-                });
+  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().fetch({0, CallKind::kAcked, std::string(kMasterAlias), std::string(channel),
+                           timeout, broker::make_payload(to_vector(data))},
+                          api::discarding_value<ByteVector>(std::move(done)), token);
   });
 }
 
 Future<Result<Lock, Error>> Node::lock(std::string_view name, std::chrono::nanoseconds timeout,
                                        Lock::OnLost on_lost) {
-  return make_future<Result<Lock, Error>>(impl_.get(), failure<Lock>, [&](auto done) {
-    start_lock(impl_.get(), name, timeout, std::move(on_lost), std::move(done));
-  });
+  return start_lock(impl_.get(), CallKind::kLock, name, timeout, std::move(on_lost));
 }
 
 Future<Result<Lock, Error>> Node::try_lock(std::string_view name, Lock::OnLost on_lost) {
-  return make_future<Result<Lock, Error>>(impl_.get(), failure<Lock>, [&](auto done) {
-    start_lock(impl_.get(), name, std::nullopt, std::move(on_lost), std::move(done));
-  });
-}
-
-CancelWait Node::lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
-                      std::function<void(Result<Lock, Error>)> done) {
-  return start_lock(impl_.get(), name, timeout, std::move(on_lost),
-                    on_handler_thread(impl_.get(), std::move(done)));
-}
-
-void Node::try_lock(std::string_view name, Lock::OnLost on_lost,
-                    std::function<void(Result<Lock, Error>)> done) {
-  start_lock(impl_.get(), name, std::nullopt, std::move(on_lost),
-             on_handler_thread(impl_.get(), std::move(done)));
+  return start_lock(impl_.get(), CallKind::kTryLock, name, kTryLockTimeout, std::move(on_lost));
 }
 
 Subscription Node::on_stream(std::string_view channel, std::function<void(Stream)> handler) {
@@ -438,9 +368,9 @@ std::vector<HubInfo> Node::hubs() const {
   return impl_->hubs();
 }
 
-std::vector<MemberInfo> Node::members() const {
-  if (!impl_) return {};
-  return impl_->members();
+Future<Result<std::vector<MemberInfo>, Error>> Node::members() const {
+  return start_call<std::vector<MemberInfo>>(
+      impl_.get(), [&](auto done, const auto& token) { impl_->members(std::move(done), token); });
 }
 
 std::map<std::string, std::string> Node::tags() const {
@@ -448,83 +378,34 @@ std::map<std::string, std::string> Node::tags() const {
   return impl_->tags();
 }
 
-Result<std::string, Error> Node::invite(const Invitation& invitation, std::string_view passphrase) {
-  constexpr std::uint32_t kUsesMax = 100'000;
-  if (!impl_) return Fail(moved_from_error());
-  if (invitation.uses == 0 || invitation.uses > kUsesMax || invitation.ttl <= 0s ||
-      invitation.ttl > std::chrono::years(1))
-    return Fail(Error{Errc::kUsage, "invite: uses must be 1 to 100000, and ttl 1 s to 1 year", ""});
-  return impl_->administer({invitation, passphrase});
-}
-
-Result<void, Error> Node::cancel_invite(std::string_view token, bool revoke_nodes,
-                                        std::string_view passphrase) {
-  return administer(impl_.get(),
-                    {api::AdminRequest::CancelInvite{token, revoke_nodes}, passphrase});
-}
-
-Result<void, Error> Node::revoke(std::string_view peer, std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::Revoke{peer}, passphrase});
-}
-
-Result<void, Error> Node::tag(std::string_view peer, const std::map<std::string, std::string>& set,
-                              const std::vector<std::string>& del, std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::Tag{peer, set, del}, passphrase});
-}
-
-Result<void, Error> Node::rename(std::string_view peer, std::string_view name,
-                                 std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::Rename{peer, name}, passphrase});
-}
-
-Result<std::string, Error> Node::policy() {
-  if (!impl_) return Fail(moved_from_error());
-  return impl_->administer({api::AdminRequest::ShowPolicy{}});
-}
-
-Result<std::string, Error> Node::diff_policy(std::string_view toml) {
-  if (!impl_) return Fail(moved_from_error());
-  return impl_->administer({api::AdminRequest::DiffPolicy{toml}});
-}
-
-Result<void, Error> Node::apply_policy(std::string_view toml, std::chrono::seconds trial,
-                                       std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::ApplyPolicy{toml, trial}, passphrase});
-}
-
-Result<void, Error> Node::confirm_policy(std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::ConfirmPolicy{}, passphrase});
-}
-
-Result<void, Error> Node::rollback_policy(std::string_view id, std::string_view passphrase) {
-  return administer(impl_.get(), {api::AdminRequest::RollbackPolicy{id}, passphrase});
-}
-
-Result<void, Error> Node::add_admin_key(std::string_view root_key_file,
-                                        const AdminKeyOptions& options) {
-  return administer(impl_.get(), {api::AdminRequest::AddKey{root_key_file, options}});
-}
-
 Result<void, Error> Node::change_tags(const std::map<std::string, std::string>& set,
                                       const std::vector<std::string>& del) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->change_tags(set, del);
+  const auto changed = impl_->change_tags(set, del);
+  return changed ? changed : Fail(impl_->executor()->explain(changed.error()));
 }
 
-std::optional<PathInfo> Node::path(std::string_view peer) const {
-  if (!impl_) return std::nullopt;
-  return impl_->path(peer);
+Future<Result<PathInfo, Error>> Node::path(std::string_view peer) const {
+  return start_call<PathInfo>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->path(std::string(peer), std::move(done), token);
+  });
 }
 
-std::vector<Attempt> Node::why(std::string_view peer) const {
-  if (!impl_) return {};
-  return impl_->reason(peer);
+Future<Result<std::vector<Attempt>, Error>> Node::why(std::string_view peer) const {
+  return start_call<std::vector<Attempt>>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->reason(std::string(peer), std::move(done), token);
+  });
 }
 
 Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr); }
 
-bool Node::wait_online(std::chrono::nanoseconds timeout) {
-  return impl_ && api::pin(impl_)->wait_online(timeout);
+Future<Result<void, Error>> Node::wait_online(std::chrono::nanoseconds timeout) {
+  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
+    poll_broker(
+        *impl_, {.kind = CallKind::kOnline}, timeout,
+        [](Errc code) { return code != Errc::kClosed; },
+        api::discarding_value<ByteVector>(std::move(done)), token);
+  });
 }
 
 void Node::run() {

@@ -13,18 +13,6 @@ HubInfo hub_info(const node::HubStatus& hub) {
       .id = hub.id, .name = hub.name, .state = hub.state, .endpoint = hub.endpoint, .rtt = hub.rtt};
 }
 
-// Lost records may never come back, so they are not worth waiting for.
-bool has_rules(const node::Node& core, Instant) {
-  return !core.replication().is_incomplete() || core.replication().has_lost_records();
-}
-
-bool is_online(const node::Node& core, Instant now) {
-  for (const node::HubStatus& hub : core.status().hubs()) {
-    if (hub.state == PeerState::kOnline) return has_rules(core, now);
-  }
-  return false;
-}
-
 }  // namespace
 
 NodeImpl::NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger)
@@ -56,10 +44,10 @@ void NodeImpl::disconnect(Nanoseconds linger) {
     // The node now holds what the client has returned, except published messages.
     unhandled_ = std::max(core.receiver().stop(now), client().unhandled());
   });
-  driver().wait_until(
-      [](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
-      std::min(linger, kControlLinger));
+  driver().wait_until([](const node::Node& core) { return core.messages().outstanding() == 0; },
+                      std::min(linger, kControlLinger));
   driver().close();
+  broker_->lookups() = {};  // fails the calls that wait for them
 }
 
 std::optional<MasterInfo> NodeImpl::master() {
@@ -68,28 +56,31 @@ std::optional<MasterInfo> NodeImpl::master() {
   return out;
 }
 
-void NodeImpl::look_up(const node::Lookup& lookup) {
-  const auto is_done = std::make_shared<std::atomic<bool>>(false);
-  bool is_deferred = false;
+void NodeImpl::look_up(const node::Lookup& lookup, const CancelToken& token,
+                       const Driver::Work& work) {
   driver().with_core([&](node::Node& core, Instant now) {
-    is_deferred = broker_->lookups().defer(core.lookups(), now, lookup, [this, is_done](Instant) {
-      *is_done = true;
-      executor()->notify();
+    broker_->lookups().run(core.lookups(), now, lookup, [&core, token, work](Instant at) {
+      if (!token->is_ready()) work(core, at);
     });
   });
-  if (is_deferred)
-    executor()->wait_until([&] { return is_done->load(); }, kWaitMax, Executor::Handlers::kHold);
 }
 
-AdminResult NodeImpl::administer(const AdminRequest& request) {
-  const auto look_up_peer = [this](const auto& action) {
-    if constexpr (requires { action.peer; }) this->look_up({{std::string(action.peer)}});
+void NodeImpl::administer(const AdminRequest& request, AdminDone done, const CancelToken& token) {
+  const auto start = [&](const auto& action) {
+    if constexpr (requires { action.peer; }) {
+      this->look_up({{action.peer}}, token, [this, request, done](node::Node&, Instant) {
+        driver().administer(request, done);
+      });
+    } else {
+      driver().administer(request, done);
+    }
   };
-  std::visit(look_up_peer, request.action);
-  return driver().administer(request);
+  std::visit(start, request.action);
 }
 
-void NodeImpl::wait_for_rules(Nanoseconds timeout) { driver().wait_until(has_rules, timeout); }
+void NodeImpl::wait_for_rules(Nanoseconds timeout) {
+  driver().wait_until(broker::has_access_rules, timeout);
+}
 
 std::vector<PeerInfo> NodeImpl::peers() {
   std::vector<PeerInfo> out;
@@ -106,11 +97,9 @@ std::vector<HubInfo> NodeImpl::hubs() {
   return out;
 }
 
-std::vector<MemberInfo> NodeImpl::members() {
-  look_up({.wants_all = true});
-  std::vector<MemberInfo> out;
-  driver().with_core([&](node::Node& core, Instant) { out = core.cluster().members(); });
-  return out;
+void NodeImpl::members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) {
+  look_up({.wants_all = true}, token,
+          [done](node::Node& core, Instant) { done(core.cluster().members()); });
 }
 
 std::map<std::string, std::string> NodeImpl::tags() {
@@ -129,27 +118,24 @@ Result<void, Error> NodeImpl::change_tags(const std::map<std::string, std::strin
   return out;
 }
 
-std::optional<PathInfo> NodeImpl::path(std::string_view peer) {
-  look_up({{std::string(peer)}});
-  std::optional<PathInfo> out;
-  driver().with_core([&](node::Node& core, Instant now) {
+void NodeImpl::path(const std::string& peer, ResultCallback<PathInfo> done,
+                    const CancelToken& token) {
+  look_up({{peer}}, token, [peer, done](node::Node& core, Instant now) {
     const auto id = core.resolve(peer);
-    if (!id) return;
-    if (const auto info = core.status().peer_info(now, *id)) out = info->path;
+    if (!id) return done(Fail(id.error()));
+    if (const auto info = core.status().peer_info(now, *id)) return done(info->path);
+    done(Fail(unknown_peer_error(peer)));
   });
-  return out;
 }
 
-std::vector<Attempt> NodeImpl::reason(std::string_view peer) {
-  look_up({{std::string(peer)}});
-  std::vector<Attempt> out;
-  driver().with_core([&](node::Node& core, Instant now) {
-    if (const auto id = core.resolve(peer)) out = core.status().path_attempts(now, *id);
+void NodeImpl::reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
+                      const CancelToken& token) {
+  look_up({{peer}}, token, [peer, done](node::Node& core, Instant now) {
+    const auto id = core.resolve(peer);
+    if (!id) return done(Fail(id.error()));
+    done(core.status().path_attempts(now, *id));
   });
-  return out;
 }
-
-bool NodeImpl::wait_online(Nanoseconds timeout) { return driver().wait_until(is_online, timeout); }
 
 Result<void, Error> NodeImpl::with_store(const AgentWork& work) {
   Result<void, Error> out = Fail(node_closed_error());
@@ -162,10 +148,6 @@ Result<void, Error> NodeImpl::with_store(const AgentWork& work) {
     }
   });
   return out;
-}
-
-void NodeImpl::wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) {
-  (void)executor()->wait_until(condition, timeout, Executor::Handlers::kHold);
 }
 
 }  // namespace ginnel::api

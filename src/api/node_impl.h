@@ -19,37 +19,42 @@ class NodeImpl final : public Backend, private LocalMetadata {
   NodeImpl(const NodeImpl&) = delete;
   NodeImpl& operator=(const NodeImpl&) = delete;
 
+  std::shared_ptr<Executor> executor() const override { return Backend::executor(); }
   std::size_t unhandled() const override { return unhandled_; }
   Id id() const override { return id_; }
   std::string name() const override { return name_; }
 
   std::optional<MasterInfo> master() override;
 
-  AdminResult administer(const AdminRequest& request) override;
+  void administer(const AdminRequest& request, AdminDone done, const CancelToken& token) override;
   // Waits while a new node denies all traffic, because it has not yet received the access rules.
   void wait_for_rules(Nanoseconds timeout);
 
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;
-  std::vector<MemberInfo> members() override;
+  void members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) override;
   std::map<std::string, std::string> tags() override;
   Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                   const std::vector<std::string>& del) override;
   MetadataBackend& metadata() override { return *this; }
-  std::optional<PathInfo> path(std::string_view peer) override;
-  std::vector<Attempt> reason(std::string_view peer) override;
-  bool wait_online(Nanoseconds timeout) override;
+  void path(const std::string& peer, ResultCallback<PathInfo> done,
+            const CancelToken& token) override;
+  void reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
+              const CancelToken& token) override;
 
  private:
   void transmit() override;
   void disconnect(Nanoseconds linger) override;
   Driver& driver() { return *driver_; }
-  // Blocks until the hubs have answered.
-  void look_up(const node::Lookup& lookup);
+  // Runs `work` on the I/O thread once the hubs have answered, unless the call has been canceled.
+  void look_up(const node::Lookup& lookup, const CancelToken& token, const Driver::Work& work);
 
   Result<void, Error> with_store(const AgentWork& work) override;
-  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
-  Result<void, Error> save() override { return driver().save_metadata(); }
+  void retry(Nanoseconds timeout, const CancelToken& token,
+             const std::function<bool(bool)>& attempt) override {
+    executor()->retry(timeout, token, attempt);
+  }
+  void save(ResultCallback<void> done) override { driver().save_metadata(done); }
   Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
     return watch_metadata(prefix, std::move(handler));
   }

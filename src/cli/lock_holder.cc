@@ -146,9 +146,9 @@ void LockHolder::request_lock(Nanoseconds timeout) {
     const Kind kind = job_.should_wait ? Kind::kProvisionalLock : Kind::kProvisionalTryLock;
     backend_.client().lock({.kind = kind, .channel = job_.name, .timeout = timeout}, done, on_lost);
   } else if (job_.should_wait) {
-    node_.lock(job_.name, timeout, on_lost, done);
+    node_.lock(job_.name, timeout, on_lost).then(done);
   } else {
-    node_.try_lock(job_.name, on_lost, done);
+    node_.try_lock(job_.name, on_lost).then(done);
   }
 }
 

@@ -48,10 +48,10 @@ Result<bool, Error> MessageWriter::flush(std::optional<Nanoseconds> timeout) {
   bool is_settled = false;
   do {
     if (auto checked = attachment_.check(); !checked) return Fail(checked.error());
-    const auto flushed = node.flush(kWaitSlice);
+    const auto flushed = node.flush(kWaitSlice).get();
     is_settled = flushed || flushed.error().code != Errc::kTimeout;
   } while (!is_settled && (!timeout || io::now() - start < *timeout));
-  node.drain(Nanoseconds::max());  // waits for the handler that records losses
+  (void)node.drain(Nanoseconds::max()).get();  // waits for the handler that records losses
   return is_settled;
 }
 

@@ -575,16 +575,16 @@ def test_library_administers_from_a_peer(api, hub, workdir, backend):
     with node:
         assert node.wait_online(TIMEOUT)
         with pytest.raises(api.GinnelError, match="admin key"):
-            node.invite()
-        node.add_admin_key(root_key(hub))
-        token = node.invite(uses=3)
+            node.admin().invite()
+        node.admin().add_key(root_key(hub))
+        token = node.admin().invite(uses=3)
         for name in ("alice", "bob"):
             start_peer(hub.program, workdir, name, token)
-        node.tag("alice", {"role": "ops"})
-        node.rename("alice", "carol")
-        node.apply_policy(RULES)
+        node.admin().tag("alice", {"role": "ops"})
+        node.admin().rename("alice", "carol")
+        node.admin().apply_policy(RULES)
         assert allows(hub, "carol") and not allows(hub, "bob")
-        node.revoke("bob")
+        node.admin().revoke("bob")
         assert entry(hub, "bob")["state"] == "revoked"
-        node.cancel_invite(token, revoke_nodes=True)
+        node.admin().cancel_invite(token, revoke_nodes=True)
         assert entry(hub, "carol")["state"] == "revoked"

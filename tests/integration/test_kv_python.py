@@ -177,11 +177,11 @@ def test_iterator_raises_a_denial_and_can_continue(api, hub):
     rules = '[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = ["{}"]\n'
     with api.Node.attach(hub.dir) as admin, api.Node.open(dir=join(hub, "peer").dir) as node:
         admin.kv.put("secret", "1")
-        admin.apply_policy(rules.format("kv/public*"))
+        admin.admin().apply_policy(rules.format("kv/public*"))
         cursor = node.kv.open_cursor("secret")
         with fails_with("E_DENIED"):
             next(cursor)
-        admin.apply_policy(rules.format("kv-read/*"))
+        admin.admin().apply_policy(rules.format("kv-read/*"))
         assert next(cursor).key == "secret"
 
 

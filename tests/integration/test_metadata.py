@@ -236,7 +236,7 @@ def test_embedded_hub_saves_on_close(api, workdir, external):
 def test_tombstone_limit_is_named(api, workdir):
     # An ephemeral node does not wait for the disk.
     with api.Node.create("hub", workdir, ANY_PORT) as hub, \
-            api.Node.join(hub.invite(ephemeral=True), "writer", external=True) as node:
+            api.Node.join(hub.admin().invite(ephemeral=True), "writer", external=True) as node:
         node.metadata.wait_synced(TIMEOUT)
         hub.close()
         for number in range(16_384):

@@ -86,11 +86,11 @@ def test_observer_does_not_hide_a_failed_handler(api, sink, bob, path, channel):
     assert attempts == [sent, sent]
 
 
-def test_pipelined_sends_arrive_in_order(node, sink, path, channel):
+def test_pipelined_sends_arrive_in_order(api, node, sink, path, channel):
     received, results = record_ids(sink, channel), []
     with node.open_outbox(path) as outbox:
         for _ in range(2000):
-            outbox.start_send("sink", channel, "x", done=results.append)
+            api.start(outbox.send, "sink", channel, "x").then(results.append)
         last = outbox.send("sink", channel, "")
         outbox.flush(TIMEOUT)
         assert outbox.pending == 0 and len(set(received)) == 2001
@@ -207,7 +207,7 @@ def test_closing_the_node_commits_and_releases_the_outbox(api, bob, sink, path):
         outbox = sender.open_outbox(path)
         outbox.send("nobody", "c", "x")
         for _ in range(99):
-            outbox.start_send("nobody", "c", "x", done=results.append)
+            api.start(outbox.send, "nobody", "c", "x").then(results.append)
         start = time.monotonic()
     assert time.monotonic() - start < TIMEOUT / 3, "stored messages need no linger"
     assert [type(result) for result in results] == 99 * [str]
@@ -242,7 +242,7 @@ def done(result):
     os.write(1, f"{result}\n".encode())
     slots.release()
 while slots.acquire():
-    outbox.start_send("sink", sys.argv[2], bytes(256), done=done)
+    ginnel.start(outbox.send, "sink", sys.argv[2], bytes(256)).then(done)
 """
 
 
@@ -277,7 +277,7 @@ def test_killed_receiver_gets_everything_in_order(api, shared_hub, bob, start_sc
     target, ids, received = bob if factory == "attach" else join(shared_hub, next(NAMES)), [], []
     with api.Node.open(dir=join(shared_hub, next(NAMES)).dir, external=True) as sender, sender.open_outbox() as outbox:
         for number in range(600):  # small ones first, so that the bursts outgrow the congestion window
-            outbox.start_send(target.name, channel, bytes(1 if number < 70 else 16000), done=ids.append)
+            api.start(outbox.send, target.name, channel, bytes(1 if number < 70 else 16000)).then(ids.append)
         for fatal_message in 63, 127, 100:
             receiver = start_script(RECEIVER, factory, target.dir, channel, str(fatal_message))
             deadline = time.monotonic() + TIMEOUT

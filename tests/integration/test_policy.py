@@ -56,19 +56,19 @@ def test_names_need_approval(hub):
 @pytest.mark.parametrize("is_attached", [True, False])
 def test_library(api, hub, is_attached):
     with pytest.raises(api.GinnelError):
-        api.Node.check_policy("")
-    api.Node.check_policy(POLICY)
+        api.check_policy("")
+    api.check_policy(POLICY)
     if not is_attached:
         hub.stop()
     with api.Node.attach(hub.dir) if is_attached else api.Node.open(dir=hub.dir) as node:
-        assert node.policy() == OPEN
-        assert node.diff_policy(POLICY).startswith("- allow all traffic\n")
-        node.apply_policy(POLICY, trial=60)
-        node.confirm_policy()
-        node.apply_policy(OPEN)
-        assert node.policy() == OPEN
-        node.rollback_policy()
-        assert node.diff_policy(POLICY) == ""
+        assert node.admin().policy() == OPEN
+        assert node.admin().diff_policy(POLICY).startswith("- allow all traffic\n")
+        node.admin().apply_policy(POLICY, trial=60)
+        node.admin().confirm_policy()
+        node.admin().apply_policy(OPEN)
+        assert node.admin().policy() == OPEN
+        node.admin().rollback_policy()
+        assert node.admin().diff_policy(POLICY) == ""
 
 
 @pytest.mark.netns

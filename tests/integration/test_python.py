@@ -33,7 +33,7 @@ def origin(api, module_workdir):
 
 @pytest.fixture(scope="module")
 def peer(api, origin, module_workdir):
-    with api.Node.join(origin.invite(), "peer", f"{module_workdir}/peer") as node:
+    with api.Node.join(origin.admin().invite(), "peer", f"{module_workdir}/peer") as node:
         assert node.wait_online(TIMEOUT)
         yield node
 
@@ -42,7 +42,7 @@ def peer(api, origin, module_workdir):
 def run_async(api, origin, module_workdir):
     """Runs test(node) with an asyncio node, and returns the exceptions that handlers raised."""
     with asyncio.Runner() as runner:
-        node = runner.run(api.aio.Node.join(origin.invite(), "async", f"{module_workdir}/async"))
+        node = runner.run(api.aio.Node.join(origin.admin().invite(), "async", f"{module_workdir}/async"))
 
         def run(test):
             errors = []
@@ -97,7 +97,7 @@ def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
             await asyncio.sleep(0.5)
             return "done"
 
-        worker = await api.aio.Node.join(origin.invite(), "draining", f"{workdir}/draining")
+        worker = await api.aio.Node.join(origin.admin().invite(), "draining", f"{workdir}/draining")
         worker.on_query("slow", slow)
         while not started.is_set():  # queries are best effort
             query = asyncio.create_task(node.query("slow", timeout=10, max_responses=1))
@@ -121,7 +121,7 @@ def test_relative_directory_survives_chdir(api, workdir, monkeypatch):
     monkeypatch.chdir(workdir)
     with api.Node.create("mover", "node", ANY_PORT) as node:
         os.chdir("elsewhere")
-        node.invite()
+        node.admin().invite()
         node.kv.put("key", "value")
     assert not os.listdir()
     with api.Node.open(dir=f"{workdir}/node") as node:
@@ -141,19 +141,19 @@ def test_second_hub_joins_and_revokes(api, hub, workdir):
     log = []
     with api.Node.attach(hub.dir) as first:
         with fails_with("E_USAGE"):
-            api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", hub=True)  # has no address
-        with api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
-                api.Node.join(first.invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
+            api.Node.join(first.admin().invite(hub=True), "second", f"{workdir}/second", hub=True)  # has no address
+        with api.Node.join(first.admin().invite(hub=True), "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
+                api.Node.join(first.admin().invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
                               log=lambda *line: log.append(line), receive_buffer_bytes=54_321) as leaf:
             assert 54_321 in receive_buffers()
             wait_for("both hubs", lambda: {h.name for h in leaf.hubs() if h.state == "online"} == {"hub-a", "second"})
             assert [m.tags["team"] for m in leaf.members() if m.name == "leaf"] == ["a"]
             with fails_with("E_DENIED"):
-                leaf.invite()
+                leaf.admin().invite()
             with fails_with("E_UNKNOWN_PEER"):
-                first.revoke("nobody")
-            second.add_admin_key(root_key(hub))
-            second.revoke("leaf")
+                first.admin().revoke("nobody")
+            second.admin().add_key(root_key(hub))
+            second.admin().revoke("leaf")
             wait_for("the revocation", lambda: any(level > logging.INFO and "E_REVOKED" in text for level, text in log))
             assert log[0][0] == logging.INFO and leaf.id in log[0][1]
     with fails_with("E_EXISTS"):
@@ -162,7 +162,7 @@ def test_second_hub_joins_and_revokes(api, hub, workdir):
 
 def test_hub_keeps_its_identity_and_port(api, workdir):
     with api.Node.create("solo", f"{workdir}/solo", ANY_PORT) as before:
-        identity, token = before.id, before.invite()
+        identity, token = before.id, before.admin().invite()
     with api.Node.create("solo", f"{workdir}/solo", ANY_PORT) as after:
         assert after.id == identity
         api.Node.join(token, "late", f"{workdir}/late").close()
@@ -171,7 +171,7 @@ def test_hub_keeps_its_identity_and_port(api, workdir):
 def test_metadata_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
     for key in ("kept", "changed", "removed"):
         origin.metadata.put(f"cfg/{key}", "1")
-    daemon, seen = start_peer(ginnel, workdir, "daemon", origin.invite()), []
+    daemon, seen = start_peer(ginnel, workdir, "daemon", origin.admin().invite()), []
     exit_stack.callback(daemon.stop, signal.SIGKILL)
     client = exit_stack.enter_context(api.Node.attach(daemon.dir))
     client.metadata.wait_synced(TIMEOUT)
@@ -345,7 +345,7 @@ def test_async_close_finishes_running_handlers(api, run_async, origin, workdir):
             await asyncio.sleep(0.3)
             return "done"
 
-        async with await api.aio.Node.join(origin.invite(), "leaving", f"{workdir}/leaving") as worker:
+        async with await api.aio.Node.join(origin.admin().invite(), "leaving", f"{workdir}/leaving") as worker:
             worker.on_request("work", work)
             worker.on_message("work", work)
             _idle = worker.requests("unread")
@@ -387,11 +387,11 @@ def test_async_send_loop_yields(run_async):
     assert run_async(test) == []
 
 
-def test_returned_replies_wait_for_the_send_window(origin, peer):
+def test_returned_replies_wait_for_the_send_window(api, origin, peer):
     payload, replies = bytes(6 << 20), queue.Queue()
     with peer.on_request("large", lambda _: payload):
         for _ in range(4):
-            origin.start_request("peer", "large", "", TIMEOUT, done=replies.put)
+            api.start(origin.request, "peer", "large", "", TIMEOUT).then(replies.put)
         assert [len(replies.get(timeout=TIMEOUT).data) for _ in range(4)] == [len(payload)] * 4
 
 
@@ -608,7 +608,7 @@ def test_interrupted_async_handler_is_not_confirmed(api, run_async, origin, work
             async for message in receiver:
                 await hang(message)
 
-        async with await api.aio.Node.join(origin.invite(), ending, f"{workdir}/worker") as worker:
+        async with await api.aio.Node.join(origin.admin().invite(), ending, f"{workdir}/worker") as worker:
             consumer = (worker.on_message("hang", hang) if ending.startswith("handler")
                         else asyncio.create_task(iterate(worker.messages("hang"))))
             await node.send(ending, "hang", "")
@@ -630,9 +630,9 @@ def test_connection_events(api, run_async, origin, workdir):
 
     assert run_async(test) == []
     states = []
-    with api.Node.join(origin.invite(), "doomed", f"{workdir}/doomed") as node, node.on_connection(states.append):
+    with api.Node.join(origin.admin().invite(), "doomed", f"{workdir}/doomed") as node, node.on_connection(states.append):
         wait_for("the connection", lambda: states[-1:] == ["online"])
-        origin.revoke("doomed")
+        origin.admin().revoke("doomed")
         wait_for("the revocation", lambda: states[-1] == "revoked")
 
 
@@ -797,7 +797,6 @@ def test_canceled_flush_does_not_hide_a_failure(run_async):
             with pytest.raises(TimeoutError):
                 await asyncio.wait_for(node.flush(), 0.1)
             await anext(messages)
-        await asyncio.sleep(0.3)  # lets the canceled call finish first
         with fails_with("E_NO_SUBSCRIBER"):
             await node.flush(TIMEOUT)
 
@@ -806,7 +805,7 @@ def test_canceled_flush_does_not_hide_a_failure(run_async):
 
 def test_rolling_restart_of_async_responders(api, run_async, origin, workdir):
     async def start(name):
-        worker = await api.aio.Node.join(origin.invite(), name, f"{workdir}/{name}")
+        worker = await api.aio.Node.join(origin.admin().invite(), name, f"{workdir}/{name}")
         worker.on_request("rolling", lambda _: asyncio.sleep(0.05, name))
         return worker
 
@@ -853,7 +852,7 @@ asyncio.run(main(*sys.argv[1:]))
 @pytest.mark.parametrize("name", ["closing", "exiting"])
 def test_unread_messages_survive_a_restart_without_lingering(api, artifact, origin, workdir, exit_stack, name):
     reader = exit_stack.enter_context(subprocess.Popen(
-        [sys.executable, "-c", EXITING_READER, origin.invite(), name, f"{workdir}/reader"],
+        [sys.executable, "-c", EXITING_READER, origin.admin().invite(), name, f"{workdir}/reader"],
         env={**os.environ, "PYTHONPATH": str(artifact("python"))}, stdout=subprocess.PIPE))
     exit_stack.callback(reader.kill)
     reader.stdout.readline()
@@ -936,17 +935,17 @@ def test_memberlist(api):
 
 def test_unsaved_changes_fail(api, workdir):
     with api.Node.create("hub", f"{workdir}/hub", ANY_PORT, network="lab") as node:
-        api.Node.join(node.invite(), "lost", f"{workdir}/lost").close()
-        for change in (node.invite, lambda: node.revoke("lost")):
+        api.Node.join(node.admin().invite(), "lost", f"{workdir}/lost").close()
+        for change in (node.admin().invite, lambda: node.admin().revoke("lost")):
             with state_db.locked(f"{workdir}/hub"), fails_with("E_FILE"):
                 change()
-            assert node.invite()
+            assert node.admin().invite()
 
 
 def test_ephemeral_nodes_need_no_directory(api, origin, workdir, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", workdir)
     monkeypatch.chdir(workdir)
-    token = origin.invite(uses=2, ephemeral=True)
+    token = origin.admin().invite(uses=2, ephemeral=True)
     with api.Node.join(token, "job") as first, api.Node.join(token, "job") as second:
         assert first.wait_online(TIMEOUT) and second.wait_online(TIMEOUT)
         assert first.name == "job" and second.name.startswith("job-")
@@ -955,7 +954,7 @@ def test_ephemeral_nodes_need_no_directory(api, origin, workdir, monkeypatch):
 
 def test_invite_replacement_through_daemon(api, hub, workdir):
     join(hub, "db")
-    with api.Node.attach(hub.dir) as admin, api.Node.join(admin.invite(replace="db"), dir=f"{workdir}/new") as node:
+    with api.Node.attach(hub.dir) as admin, api.Node.join(admin.admin().invite(replace="db"), dir=f"{workdir}/new") as node:
         assert node.name == "db"
 
 
@@ -963,7 +962,7 @@ def test_invitation_fixes_the_address(api, hub, workdir):
     network = hub.run("ip").split()[0].rsplit(".", 2)[0]
     assert "not a host address" in hub.call("invite", "--address", f"{network}.7.255").stderr
     with api.Node.attach(hub.dir) as admin:
-        token = admin.invite(address=f"{network}.7.7")
+        token = admin.admin().invite(address=f"{network}.7.7")
     api.Node.join(token, "db", f"{workdir}/db").close()
     nodes = json.loads(hub.run("nodes", "--json"))["nodes"]
     assert [node["address"] for node in nodes if node["name"] == "db"] == [f"{network}.7.7"]

@@ -63,13 +63,13 @@ def test_directory_belongs_to_one_node(api, origin, workdir):
 
 def test_default_directory(api, origin, workdir, monkeypatch):
     monkeypatch.setenv("LOCALAPPDATA", workdir)
-    api.Node.join(origin.invite(), "default").close()
+    api.Node.join(origin.admin().invite(), "default").close()
     assert list(Path(workdir, "ginnel").rglob("*.key"))
 
 
 def test_outbox_survives_a_restart(api, origin, workdir):
     received = queue.Queue()
-    with api.Node.join(origin.invite(), "sender", f"{workdir}/sender") as node:
+    with api.Node.join(origin.admin().invite(), "sender", f"{workdir}/sender") as node:
         node.open_outbox().send("origin", "saved", b"\r\n\x1a\n")
     with api.Node.open(dir=f"{workdir}/sender") as node, origin.on_message("saved", received.put):
         node.open_outbox().flush(TIMEOUT)
@@ -78,7 +78,7 @@ def test_outbox_survives_a_restart(api, origin, workdir):
 
 def test_cursor_with_an_external_loop(api, origin, workdir):
     origin.kv.put("key", "value", timeout=TIMEOUT)
-    with api.Node.join(origin.invite(), "polled", f"{workdir}/polled", external=True) as node:
+    with api.Node.join(origin.admin().invite(), "polled", f"{workdir}/polled", external=True) as node:
         assert next(node.kv.open_cursor("key")).text == "value"
 
 

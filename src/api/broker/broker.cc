@@ -16,7 +16,21 @@ Error node_full_error() {
           "check for receivers that have stopped reading"};
 }
 
+std::optional<Error> offline_reason(const node::Node& core) {
+  Error reason{Errc::kHubUnreachable, "no hub has responded yet", "ginnel hubs"};
+  for (const node::HubStatus& hub : core.status().hubs()) {
+    if (hub.state == PeerState::kOnline && has_access_rules(core)) return std::nullopt;
+    if (hub.diagnosis && reason.code == Errc::kHubUnreachable) reason = *hub.diagnosis;
+  }
+  return reason;
+}
+
 }  // namespace
+
+// Lost records may never come back, so they are not worth waiting for.
+bool has_access_rules(const node::Node& core) {
+  return !core.replication().is_incomplete() || core.replication().has_lost_records();
+}
 
 Broker::Broker(node::Node& core)
     : core_(core), distributor_(core, std::bind_front(&Broker::notify, this)) {
@@ -95,6 +109,7 @@ bool Broker::admit(Session& session, const Call& call) {
     return false;
   }
   calls_.emplace(++next_id_, Origin{session.id, call.call, cost});
+  session.calls[call.call] = next_id_;
   return true;
 }
 
@@ -163,6 +178,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
   if (call.channel == node::kWgClientChannel) return false;  // needs administrator rights
   switch (call.kind) {
     case Kind::kSync: session.sink(Completed{call.call}); break;
+    case Kind::kOnline: session.sink(Completed{call.call, offline_reason(core_)}); break;
     case Kind::kAcked:
     case Kind::kRequest:
     case Kind::kWaitingRequest: start_call(now, session, call); break;
@@ -222,11 +238,16 @@ bool Broker::apply(Instant now, Session& session, const Settle& settle) {
   return distributor_.settle(now, session.id, settle);
 }
 
-bool Broker::apply(Instant now, Session& session, const Unlock& unlock) {
-  const auto lock = session.locks.extract(unlock.call);
+bool Broker::apply(Instant now, Session& session, const Cancel& cancel) {
+  streams_.cancel_open(session.id, cancel.call);
+  if (const auto call = session.calls.extract(cancel.call)) {
+    unsettled_bytes_ -= calls_.extract(call.mapped()).mapped().cost;
+    core_.cancel(call.mapped());
+  }
+  const auto lock = session.locks.extract(cancel.call);
   if (lock.empty()) return true;
   calls_.erase(lock.mapped());
-  if (unlock.let_expire) {
+  if (cancel.let_expire) {
     core_.locks().abandon(now, lock.mapped());
   } else {
     core_.locks().release(now, lock.mapped());
@@ -308,6 +329,18 @@ void Broker::settle(std::uint64_t call) {
   notify(batch.origin.client, Settled{batch.origin.call, peer});
 }
 
+// A peer seems absent or silent to a node that the hubs reject. The code stays, since it tells the
+// caller whether the call may have had an effect.
+void Broker::name_offline_reason(Error& error) const {
+  constexpr std::array kSymptoms{Errc::kTimeout,        Errc::kUnreachable, Errc::kUnknownPeer,
+                                 Errc::kHubUnreachable, Errc::kNoQuorum,    Errc::kUnavailable};
+  if (std::ranges::count(kSymptoms, error.code) == 0) return;
+  const auto reason = offline_reason(core_);
+  if (!reason || reason->code == Errc::kHubUnreachable) return;
+  error.text += "; this node is offline: " + reason->text;
+  error.hint = reason->hint;
+}
+
 // `result.call` is the core's call.
 void Broker::complete(Completed result) {
   const auto entry = calls_.extract(result.call);
@@ -315,6 +348,8 @@ void Broker::complete(Completed result) {
   unsettled_bytes_ -= entry.mapped().cost;
   Session& session = sessions_.at(entry.mapped().client);
   result.call = entry.mapped().call;
+  session.calls.erase(result.call);
+  if (result.error) name_offline_reason(*result.error);
   const auto lock = session.locks.find(result.call);
   if (lock != session.locks.end() && lock->second == entry.key()) session.locks.erase(lock);
   session.sink(std::move(result));

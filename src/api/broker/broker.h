@@ -12,6 +12,9 @@
 
 namespace ginnel::broker {
 
+// A new node denies all traffic until it has received them.
+bool has_access_rules(const node::Node& core);
+
 class Broker {
  public:
   using ClientId = broker::ClientId;
@@ -40,6 +43,7 @@ class Broker {
     ClientId id = 0;
     Sink sink;
     std::map<std::uint64_t, std::uint64_t> locks;  // the core's call, by the client's
+    std::map<std::uint64_t, std::uint64_t> calls;  // likewise, from admit()
   };
   struct Origin {
     ClientId client = 0;
@@ -56,7 +60,7 @@ class Broker {
   bool apply(Instant now, Session& session, const Subscribe& subscribe);
   bool apply(Instant now, Session& session, const Unsubscribe& unsubscribe);
   bool apply(Instant now, Session& session, const Settle& settle);
-  bool apply(Instant now, Session& session, const Unlock& unlock);
+  bool apply(Instant now, Session& session, const Cancel& cancel);
   bool apply(Instant now, Session& session, const StreamCommand& command);
   bool apply(Instant now, Session& session, const Watch& watch);
   bool apply(Instant now, Session& session, const Respond& response);
@@ -70,6 +74,7 @@ class Broker {
   Completed list_listeners(Instant now, const Call& call) const;
   bool reserve(std::size_t cost, std::size_t limit);
   void settle(std::uint64_t call);
+  void name_offline_reason(Error& error) const;
   void complete(Completed result);
   void notify(ClientId id, Notification notification);
 

@@ -23,7 +23,7 @@ auto fields(Is<Call> auto& v) {
 auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
 auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
 auto fields(Is<Settle> auto& v) { return std::tie(v.delivery, v.outcome, v.handled); }
-auto fields(Is<Unlock> auto& v) { return std::tie(v.call, v.let_expire); }
+auto fields(Is<Cancel> auto& v) { return std::tie(v.call, v.let_expire); }
 auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
 auto fields(Is<Undelivered> auto& v) {
   return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.batch);

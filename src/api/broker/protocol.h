@@ -96,6 +96,7 @@ struct Call {
     kKvWrite,
     kDelayedKvRead,  // waits kKvRetryDelay first
     kQuery,          // `channel` is its name; see QueryData
+    kOnline,         // fails with the reason if the node is offline
     kCount
   };
   std::uint64_t call = 0;
@@ -127,12 +128,13 @@ struct Settle {
   Outcome outcome = Outcome::kHandled;
   std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply
 };
-struct Unlock {
+// Withdraws a Call, or releases its lock. Its result may already be on its way.
+struct Cancel {
   std::uint64_t call = 0;
   bool let_expire = false;  // the holder may still be working
 };
 using Command =
-    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand, Watch, Respond>;
+    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Cancel, StreamCommand, Watch, Respond>;
 
 // --- Notifications
 

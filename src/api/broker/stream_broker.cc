@@ -15,6 +15,12 @@ void StreamBroker::open(Instant now, ClientId client, const Call& call) {
   core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout);
 }
 
+void StreamBroker::cancel_open(ClientId client, std::uint64_t call) {
+  const auto it = std::ranges::find_if(
+      opening_, [&](const auto& entry) { return entry.second == Key{client, call}; });
+  if (it != opening_.end()) core_.streams().cancel(opening_.extract(it).key());
+}
+
 void StreamBroker::handle_opened(const node::StreamOpened& opened) {
   const auto opening = opening_.extract(opened.call);
   if (opening.empty()) {

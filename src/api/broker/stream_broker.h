@@ -24,6 +24,7 @@ class StreamBroker {
   StreamBroker(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
 
   void open(Instant now, ClientId client, const Call& call);
+  void cancel_open(ClientId client, std::uint64_t call);
   // Returns false if the client has violated the protocol.
   bool execute(ClientId client, const StreamCommand& command);
   // Resets the client's streams, except that the node still sends those that it has in full.

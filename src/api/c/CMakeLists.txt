@@ -1,6 +1,6 @@
 ginnel_module(c_api COLD
-  SOURCES codes.cc futures.cc inbox.cc kv.cc locks.cc memberlist.cc messages.cc node.cc outbox.cc
-    metadata.cc queries.cc status.cc streams.cc
+  SOURCES admin.cc codes.cc futures.cc inbox.cc kv.cc locks.cc memberlist.cc messages.cc node.cc
+    outbox.cc metadata.cc queries.cc status.cc streams.cc
   DEPS ginnel_backends ginnel_memberlist ginnel_outbox)
 target_compile_definitions(ginnel_c_api PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 

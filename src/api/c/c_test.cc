@@ -9,6 +9,8 @@
 #include <cstring>
 #include <filesystem>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "io/testing/temporary_directory.h"
 
@@ -34,13 +36,13 @@ TEST_F(CAbiTest, OpenFailsWithoutIdentity) {
 }
 
 TEST_F(CAbiTest, AttachFailsWithoutDaemon) {
-  EXPECT_EQ(ginnel_attach(dir_.c_str(), &error_), nullptr);
+  EXPECT_EQ(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0, &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_RUNNING);
 }
 
 TEST_F(CAbiTest, ErrorArgumentMayBeNull) {
   EXPECT_EQ(ginnel_open(&options_, nullptr), nullptr);
-  EXPECT_EQ(ginnel_attach(dir_.c_str(), nullptr), nullptr);
+  EXPECT_EQ(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0, nullptr), nullptr);
 }
 
 // Simulates an older ginnel_options that ends before timeout_ms.
@@ -98,10 +100,11 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
     delivery = nullptr;
     ASSERT_EQ(ginnel_send(node, "solo", "tele.wind", "x", 1, &error_), GINNEL_OK);
     for (int i = 0; i < 1000 && !delivery; ++i) ginnel_poll(node, 10, &error_);
-    EXPECT_EQ(ginnel_flush(node, 50, &error_), GINNEL_E_TIMEOUT);
+    EXPECT_EQ(ginnel_await(ginnel_flush(node, 50), &error_), GINNEL_E_TIMEOUT);
     (completes ? ginnel_delivery_complete : ginnel_delivery_decline)(delivery);
     ginnel_delivery_free(delivery);
-    EXPECT_EQ(ginnel_flush(node, 10'000, &error_), completes ? GINNEL_OK : GINNEL_E_NO_SUBSCRIBER);
+    EXPECT_EQ(ginnel_await(ginnel_flush(node, 10'000), &error_),
+              completes ? GINNEL_OK : GINNEL_E_NO_SUBSCRIBER);
   }
   ginnel_unsubscribe(subscription);
   ginnel_close(node);
@@ -112,34 +115,29 @@ TEST_F(CAbiTest, KvDefaultsAndInvalidArguments) {
   options_.listen = "127.0.0.1:0";
   ginnel_node* node = ginnel_create(&options_, &error_);
   ASSERT_NE(node, nullptr) << error_.text;
-  std::uint64_t revision = 0;
-  ASSERT_EQ(ginnel_kv_put(node, "k", nullptr, 0, nullptr, &revision, &error_), GINNEL_OK);
-  EXPECT_EQ(ginnel_kv_put(node, "k", nullptr, 1, nullptr, nullptr, nullptr), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_kv_delete(nullptr, "k", nullptr, nullptr, nullptr), GINNEL_E_USAGE);
+  const auto code_of = [](ginnel_future* future) { return ginnel_await(future, nullptr); };
+  ginnel_future* const put = ginnel_kv_put(node, "k", nullptr, 0, nullptr);
+  const std::uint64_t revision = ginnel_future_wait(put, -1)->revision;
+  ASSERT_EQ(code_of(put), GINNEL_OK);
+  EXPECT_EQ(code_of(ginnel_kv_put(node, "k", nullptr, 1, nullptr)), GINNEL_E_USAGE);
+  EXPECT_EQ(code_of(ginnel_kv_delete(nullptr, "k", nullptr)), GINNEL_E_USAGE);
 
   ginnel_kv_write_options write{};
-  EXPECT_EQ(ginnel_kv_delete(node, "k", &write, nullptr, nullptr), GINNEL_E_USAGE);
+  EXPECT_EQ(code_of(ginnel_kv_delete(node, "k", &write)), GINNEL_E_USAGE);
   write.size = sizeof write;
   write.expected_revision = revision;  // applies without `conditional`
-  EXPECT_EQ(ginnel_kv_put(node, "k", "v", 1, &write, nullptr, nullptr), GINNEL_OK);
-  EXPECT_EQ(ginnel_kv_delete(node, "k", &write, nullptr, nullptr), GINNEL_E_CONFLICT);
+  EXPECT_EQ(code_of(ginnel_kv_put(node, "k", "v", 1, &write)), GINNEL_OK);
+  EXPECT_EQ(code_of(ginnel_kv_delete(node, "k", &write)), GINNEL_E_CONFLICT);
 
-  std::string keys;
-  const auto append = [](void* user, const ginnel_kv_entry* entry) {
-    *static_cast<std::string*>(user) += entry->key;
-  };
-  EXPECT_EQ(ginnel_kv_list(node, nullptr, nullptr, 0, -1, nullptr, append, &keys, nullptr),
-            GINNEL_OK);
-  EXPECT_EQ(keys, "k");
+  ginnel_future* const list = ginnel_kv_list(node, nullptr, nullptr, 0, -1);
+  const ginnel_result* const listed = ginnel_future_wait(list, -1);
+  ASSERT_EQ(listed->item_count, 1u);
+  EXPECT_STREQ(static_cast<const ginnel_kv_entry*>(listed->items[0])->key, "k");
+  ginnel_future_free(list);
 
   ginnel_kv_cursor* cursor = ginnel_kv_cursor_open(node, nullptr, &error_);
   ginnel_close(node);
-  int code = GINNEL_OK;
-  const auto done = [](void* user, const ginnel_kv_result*, const ginnel_error* error) {
-    if (error) *static_cast<int*>(user) = error->code;
-  };
-  EXPECT_EQ(ginnel_kv_cursor_next(cursor, done, &code, nullptr), GINNEL_OK);
-  EXPECT_EQ(code, GINNEL_E_CLOSED);
+  EXPECT_EQ(code_of(ginnel_kv_cursor_next(cursor)), GINNEL_E_CLOSED);
   ginnel_kv_cursor_free(cursor);
 }
 
@@ -167,9 +165,9 @@ class CAbiLifetime : public CAbiTest {
     options_.listen = "127.0.0.1:0";
     options_.linger_ms = 1;
     hub_ = ginnel_create(&options_, &error_);
-    std::string token;
-    const auto keep = [](void* out, const char* text) { *static_cast<std::string*>(out) = text; };
-    ASSERT_EQ(ginnel_invite(hub_, nullptr, keep, &token, nullptr), GINNEL_OK) << error_.text;
+    ginnel_future* const invite = ginnel_admin_invite(hub_, nullptr);
+    const std::string token = ginnel_future_wait(invite, -1)->text;
+    ginnel_future_free(invite);
     options_.name = "app";
     options_.dir = node_dir.c_str();
     options_.token = token.c_str();
@@ -203,7 +201,9 @@ TEST_F(CAbiLifetime, CallbackFreesStreamDuringRead) {
     *static_cast<ginnel_stream**>(out) = stream;
   };
   ginnel_subscription* const listener = ginnel_on_stream(hub_, "logs", keep, &accepted_, nullptr);
-  ginnel_stream* const stream = ginnel_open_stream(node_, "hub", "logs", 60'000, nullptr);
+  ginnel_future* const opening = ginnel_open_stream(node_, "hub", "logs", 60'000);
+  ginnel_stream* const stream = ginnel_future_wait(opening, -1)->stream;
+  ginnel_future_free(opening);
   free_in_next_callback<ginnel_stream, ginnel_stream_free>(stream);
   char byte = 0;
   std::size_t count = 0;
@@ -212,11 +212,28 @@ TEST_F(CAbiLifetime, CallbackFreesStreamDuringRead) {
 }
 
 TEST_F(CAbiLifetime, CallbackFreesFutureDuringWait) {
-  ginnel_future* const future = ginnel_request_future(node_, "hub", "unserved", "", 0, 3'600'000,
-                                                      GINNEL_WAIT_FOR_RESPONDER, nullptr);
+  ginnel_future* const future =
+      ginnel_send_request(node_, "hub", "unserved", "", 0, 3'600'000, GINNEL_WAIT_FOR_RESPONDER);
   ASSERT_NE(future, nullptr);
   free_in_next_callback<ginnel_future, ginnel_future_free>(future);
   EXPECT_EQ(ginnel_future_wait(future, -1), nullptr);
+}
+
+TEST_F(CAbiLifetime, CallbackOfAFutureRunsOnceAfterCancellationOrClosing) {
+  std::vector<int> codes;
+  const auto record = [](void* user, const ginnel_result* result) {
+    static_cast<std::vector<int>*>(user)->push_back(result->error->code);
+  };
+  for (const bool cancels : {true, false}) {
+    ginnel_future* const future =
+        ginnel_send_request(node_, "hub", "unserved", "", 0, -1, GINNEL_WAIT_FOR_RESPONDER);
+    ginnel_future_then(future, record, &codes);
+    if (cancels) ginnel_future_cancel(future);
+    ginnel_future_free(future);
+  }
+  ginnel_close(std::exchange(node_, nullptr));
+  ginnel_future_then(nullptr, record, &codes);
+  EXPECT_EQ(codes, (std::vector<int>{GINNEL_E_CANCELLED, GINNEL_E_CLOSED, GINNEL_E_USAGE}));
 }
 
 TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
@@ -231,13 +248,13 @@ TEST(CAbi, RejectsNullNode) {
   EXPECT_EQ(ginnel_on_message(nullptr, "chat", nullptr, nullptr, &error), nullptr);
   EXPECT_EQ(ginnel_poll(nullptr, 0, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_fd(nullptr), -1);
-  EXPECT_EQ(ginnel_open_stream(nullptr, "bob", "logs", 0, &error), nullptr);
+  EXPECT_EQ(ginnel_open_stream(nullptr, "bob", "logs", 0), nullptr);
   EXPECT_EQ(ginnel_hubs(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_metadata_put(nullptr, "color", "red", 3, &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_await(ginnel_metadata_put(nullptr, "color", "red", 3), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_metadata_read(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_change_tags(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_get_master(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr, nullptr, &error), nullptr);
+  EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr, nullptr), nullptr);
   EXPECT_EQ(ginnel_lock_fence(nullptr), 0u);
   ginnel_lock_free(nullptr);
   ginnel_close(nullptr);

@@ -57,8 +57,9 @@ ginnel_error to_c_error(const Error& error) {
   return out;
 }
 
-int set_error(ginnel_error* out, const Error& error) {
-  ginnel_error full = to_c_error(error);
+int set_error(ginnel_error* out, const Error& error) { return copy_error(out, to_c_error(error)); }
+
+int copy_error(ginnel_error* out, ginnel_error full) {
   if (out && out->size >= sizeof out->size) {
     full.size = out->size;  // preserve the caller's size
     std::memcpy(out, &full, std::min(out->size, sizeof full));

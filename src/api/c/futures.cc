@@ -1,127 +1,74 @@
 // C API: futures.
-#include <variant>
-
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
-
-class PendingResult : public Pinnable<ginnel_future> {
- public:
-  template <class T>
-  PendingResult(ginnel_node* node, Future<T> future)
-      : link_(node->link), future_(std::move(future)) {}
-
-  const ginnel_result* wait(std::chrono::nanoseconds timeout) {
-    const auto complete = [&](auto& future) {
-      if (!wait_ready(future, timeout)) return;
-      store(future.get());
-      result_.size = sizeof result_;
-    };
-    if (result_.size == 0) std::visit(complete, future_);
-    return result_.size == 0 ? nullptr : &result_;
-  }
-
- private:
-  // Returns true if get() should be called.
-  bool wait_ready(const auto& future, std::chrono::nanoseconds timeout) {
-    ginnel_node* const node = link_->node;
-    if (!node) return true;
-    if (!node->external) return future.wait_for(timeout) == std::future_status::ready;
-    if (node->node.in_handler()) return true;  // only get() can drive the loop here
-    const auto deadline = std::chrono::steady_clock::now() + timeout;
-    while (!future.is_ready() && link_->node) {
-      poll_once(node->node, deadline);
-      if (is_released()) return false;
-      if (std::chrono::steady_clock::now() >= deadline) return future.is_ready();
-    }
-    return true;
-  }
-
-  void store(const Error& error) { result_.error = &error_.emplace(to_c_error(error)); }
-  void store(Result<Message, Error> reply) {
-    if (!reply) return store(reply.error());
-    result_.reply = reply_view_.emplace(reply_.emplace(*std::move(reply))).get();
-  }
-  void store(Result<Stream, Error> stream) {
-    if (!stream) return store(stream.error());
-    ginnel_node* const node = link_->node;
-    if (!node) return store(Error{Errc::kClosed, "the node was closed", ""});
-    result_.stream = make_stream(*std::move(stream), node);
-  }
-  void store(std::vector<Failed> failures) {
-    const auto entries = failures_.emplace(std::move(failures)).get();
-    result_.failed = entries.data();
-    result_.failed_count = entries.size();
-    if (!entries.empty()) result_.error = entries.front().error;
-  }
-
-  std::shared_ptr<NodeLink> link_;
-  std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
-               Future<std::vector<Failed>>>
-      future_;
-  ginnel_result result_{};  // points into the members below
-  std::optional<ginnel_error> error_;
-  std::optional<Message> reply_;
-  std::optional<MessageView> reply_view_;
-  std::optional<FailuresView> failures_;
-};
-
-}  // namespace ginnel::c
-
-struct ginnel_future : ginnel::c::PendingResult {
-  using PendingResult::PendingResult;
-};
-
-using namespace ginnel::c;
-
 namespace {
 
-ginnel_future* start_future(ginnel_node* node, bool args_valid, ginnel_error* error,
-                            auto function) {
-  ginnel_future* out = nullptr;
-  catch_exceptions(error, [&]() -> int {
-    if (!node || !args_valid) return usage_error(error, "node, peer and channel are required");
-    out = ginnel_future::make(node, function());
-    return GINNEL_OK;
-  });
+constexpr ginnel_error kInvalidArgument{sizeof(ginnel_error),
+                                        GINNEL_E_USAGE,
+                                        "E_USAGE",
+                                        "a required argument is NULL or invalid",
+                                        "see ginnel_c.h",
+                                        0};
+constexpr ginnel_result kInvalidCall = [] {
+  ginnel_result out{};
+  out.size = sizeof out;
+  out.error = &kInvalidArgument;
   return out;
-}
+}();
 
 }  // namespace
 
+void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t) {
+  auto& entries = view.keep(std::vector<ginnel_failed>());
+  for (const auto& [peer, error] : view.keep(std::move(failures)))
+    entries.push_back({sizeof(ginnel_failed), peer.c_str(), &view.keep(to_c_error(error))});
+  view.failed = entries.data();
+  view.failed_count = entries.size();
+  if (!entries.empty()) view.error = entries.front().error;
+}
+
+}  // namespace ginnel::c
+
+using namespace ginnel::c;
+
 extern "C" {
 
-ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer, const char* channel,
-                                     const void* data, size_t size, int64_t timeout_ms, int flags,
-                                     ginnel_error* error) {
-  return start_future(node, peer && channel, error, [&] {
-    return node->node.request(peer, channel, to_span(data, size), to_timeout(timeout_ms),
-                              to_if_unserved(flags));
-  });
-}
-
-ginnel_future* ginnel_send_acked_future(ginnel_node* node, const char* const* peers,
-                                        size_t peer_count, const char* channel, const void* data,
-                                        size_t size, int64_t timeout_ms, ginnel_error* error) {
-  return start_future(node, (peers || peer_count == 0) && channel, error, [&] {
-    const std::vector<std::string> to(peers, peers + peer_count);
-    return node->node.send_acked(to, channel, to_span(data, size), to_timeout(timeout_ms));
-  });
-}
-
-ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer, const char* channel,
-                                         int64_t timeout_ms, ginnel_error* error) {
-  return start_future(node, peer && channel, error, [&] {
-    return node->node.open_stream(peer, channel, to_timeout(timeout_ms));
-  });
-}
-
 const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {
-  return future ? future->pin()->wait(to_timeout(timeout_ms)) : nullptr;
+  using std::chrono::nanoseconds;
+  if (!future) return &kInvalidCall;
+  const auto pinned = future->pin();
+  // In slices, to notice if a callback of an external loop frees the future.
+  for (nanoseconds left = to_timeout(timeout_ms); !future->result; left -= kWaitSlice) {
+    const bool is_ready = future->wait_for(std::min<nanoseconds>(left, kWaitSlice));
+    if (future->is_released() || (!is_ready && left <= kWaitSlice)) return nullptr;
+    if (is_ready) future->get();
+  }
+  return &*future->result;
+}
+
+void ginnel_future_then(ginnel_future* future, ginnel_result_fn done, void* user) {
+  if (!done) return;
+  if (!future || future->result) return done(user, ginnel_future_wait(future, 0));
+  future->pin()->then([pinned = future->pin(), done, user] { done(user, &*pinned->result); });
+}
+
+void ginnel_future_cancel(ginnel_future* future) {
+  if (future) future->pin()->cancel();
 }
 
 void ginnel_future_free(ginnel_future* future) {
   if (future) future->release();
+}
+
+int ginnel_await(ginnel_future* future, ginnel_error* error) {
+  const ginnel_result* result = nullptr;
+  while (!result) result = ginnel_future_wait(future, -1);
+  const int code = result->error ? copy_error(error, *result->error) : GINNEL_OK;
+  ginnel_stream_free(result->stream);
+  ginnel_lock_free(result->lock);
+  ginnel_future_free(future);
+  return code;
 }
 
 }  // extern "C"

@@ -57,6 +57,9 @@ struct ginnel_memberlist {
   ginnel::gossip::Memberlist list;
   ginnel_metadata metadata{[this] { return list.metadata(); }};
 };
+struct ginnel_delivery {
+  ginnel::Delivery delivery;
+};
 struct ginnel_subscription {
   ginnel::Subscription subscription;
 };
@@ -69,6 +72,7 @@ Errc to_errc(int code);
 
 // Fills the fields that fit within `out->size` and returns the code.
 int set_error(ginnel_error* out, const Error& error);
+int copy_error(ginnel_error* out, ginnel_error full);
 ginnel_error to_c_error(const Error& error);
 int set_result(ginnel_error* out, const Result<void, Error>& result);
 int usage_error(ginnel_error* out, const char* text);
@@ -107,10 +111,8 @@ std::size_t copy_text(const std::string& text, char* out, std::size_t size);
 // `list` is NULL or NULL-terminated.
 std::vector<std::string> to_strings(const char* const* list);
 LogHandler to_log_handler(ginnel_log_fn log, void* user);
-inline IfUnserved to_if_unserved(int flags) {
-  return (flags & GINNEL_WAIT_FOR_RESPONDER) != 0 ? IfUnserved::kWait : IfUnserved::kFail;
-}
-ginnel_stream* make_stream(Stream stream, ginnel_node* node);
+// `pairs` is NULL, or name, value, ..., NULL. Returns nullopt if a value is missing.
+std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs);
 
 // Calls `function`, which returns a Result, and passes its value to `consume` if that is given.
 template <class Function, class... Consume>
@@ -141,8 +143,23 @@ ginnel_subscription* subscribe(bool args_valid, ginnel_error* error, Subscribe&&
 // Maximum sleep between checks, since closing a node does not wake waiters.
 constexpr std::chrono::milliseconds kWaitSlice{200};
 
-// Waits for work or `deadline`, then runs one iteration of an external loop.
-void poll_once(Node& node, std::chrono::steady_clock::time_point deadline);
+// Owns what a C structure points to.
+class Arena {
+ public:
+  template <class T>
+  T& keep(T value) {
+    return make<T>(std::move(value));
+  }
+  template <class T>
+  T& make(auto&&... args) {
+    const auto object = std::make_shared<T>(std::forward<decltype(args)>(args)...);
+    objects_.push_back(object);
+    return *object;
+  }
+
+ private:
+  std::vector<std::shared_ptr<void>> objects_;
+};
 
 // A ginnel_message that owns NUL-terminated copies of its strings, and borrows the message.
 class MessageView : public ginnel_message {
@@ -158,19 +175,6 @@ class MessageView : public ginnel_message {
   std::string from_name_;
   std::string channel_;
   std::string id_;
-};
-
-// An array of ginnel_failed that owns its contents.
-class FailuresView {
- public:
-  explicit FailuresView(std::vector<Failed> failures);
-  FailuresView(const FailuresView&) = delete;
-  std::span<const ginnel_failed> get() const { return entries_; }
-
- private:
-  std::vector<Failed> failures_;
-  std::vector<ginnel_error> errors_;
-  std::vector<ginnel_failed> entries_;
 };
 
 }  // namespace ginnel::c

@@ -55,6 +55,10 @@ void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed) {
   inbox->inbox->settle(seen, failed != 0 ? Inbox::Outcome::kFailed : Inbox::Outcome::kCompleted);
 }
 
+ginnel_delivery* ginnel_inbox_defer(ginnel_inbox* inbox) {
+  return inbox ? new ginnel_delivery{inbox->inbox->defer()} : nullptr;
+}
+
 ginnel_request* ginnel_inbox_take_request(ginnel_inbox* inbox) {
   const auto request = inbox ? inbox->inbox->take_request() : std::nullopt;
   return request ? new ginnel_request{*request} : nullptr;

@@ -2,9 +2,7 @@
 #include <ginnel/kv.h>
 #include <ginnel/kv_c.h>
 
-#include <algorithm>
-
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 struct ginnel_kv_cursor {
   ginnel::KvCursor cursor;
@@ -29,16 +27,16 @@ auto report_entry(ginnel_kv_entry_fn callback, void* user) {
   };
 }
 
-auto store_revision(std::uint64_t* out) {
-  return [out](std::uint64_t revision) {
-    if (out) *out = revision;
-  };
+void present_revision(ResultView& view, std::uint64_t revision) { view.revision = revision; }
+
+void present_entry(ResultView& view, const std::optional<KvEntry>& entry) {
+  if (!entry) return view.fail({Errc::kUnknownKey, "no such key", ""});
+  view.add(to_c_entry(*entry));
 }
 
-Result<KvEntry, Error> require_entry(Result<std::optional<KvEntry>, Error> found) {
-  if (!found) return Fail(found.error());
-  if (!*found) return Fail(Error{Errc::kUnknownKey, "no such key", ""});
-  return std::move(**found);
+void present_entries(ResultView& view, const KvEntries& batch) {
+  view.revision = batch.revision;
+  for (const KvEntry& entry : batch.entries) view.add(to_c_entry(entry));
 }
 
 bool copy_write_options(const ginnel_kv_write_options* from, ginnel_kv_write_options& out) {
@@ -53,44 +51,6 @@ KvWriteOptions to_write_options(const ginnel_kv_write_options& options) {
   return out;
 }
 
-// A KvCallback of any type that calls a ginnel_kv_done_fn.
-class KvCompletion {
- public:
-  KvCompletion(ginnel_kv_done_fn done, void* user) : done_(done), user_(user) {}
-
-  template <class T>
-  void operator()(const Result<T, Error>& result) const {
-    if (result) return succeed(*result);
-    const ginnel_error error = to_c_error(result.error());
-    done_(user_, nullptr, &error);
-  }
-
- private:
-  void succeed(const KvEntry& entry) const { report({&entry, 1}, 0, nullptr); }
-  void succeed(const KvEntries& batch) const { report(batch.entries, batch.revision, nullptr); }
-  void succeed(std::uint64_t revision) const { report({}, revision, nullptr); }
-  void succeed(const std::string& request_id) const { report({}, 0, request_id.c_str()); }
-
-  void report(std::span<const KvEntry> entries, std::uint64_t revision, const char* id) const {
-    std::vector<ginnel_kv_entry> views;
-    for (const KvEntry& entry : entries) views.push_back(to_c_entry(entry));
-    std::vector<const ginnel_kv_entry*> pointers;
-    for (const ginnel_kv_entry& view : views) pointers.push_back(&view);
-    const ginnel_kv_result result{sizeof result, pointers.data(), pointers.size(), revision, id};
-    done_(user_, &result, nullptr);
-  }
-
-  ginnel_kv_done_fn done_;
-  void* user_;
-};
-
-int call_void(bool args_valid, ginnel_error* error, auto function) {
-  return call(args_valid, error, [&] {
-    function();
-    return Result<void, Error>();
-  });
-}
-
 }  // namespace
 }  // namespace ginnel::c
 
@@ -98,98 +58,42 @@ using namespace ginnel::c;
 
 extern "C" {
 
-int ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms,
-                  ginnel_kv_entry_fn callback, void* user, ginnel_error* error) {
-  return call(
-      node && key && callback, error,
-      [&] { return require_entry(node->node.kv().get(key, to_timeout(timeout_ms))); },
-      report_entry(callback, user));
+ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms) {
+  return start_future(
+      node && key, [&] { return node->node.kv().get(key, to_timeout(timeout_ms)); }, present_entry);
 }
 
-int ginnel_kv_list(ginnel_node* node, const char* prefix, const char* after, size_t limit,
-                   int64_t timeout_ms, uint64_t* revision, ginnel_kv_entry_fn callback, void* user,
-                   ginnel_error* error) {
-  return call(
-      node && callback, error,
+ginnel_future* ginnel_kv_list(ginnel_node* node, const char* prefix, const char* after,
+                              size_t limit, int64_t timeout_ms) {
+  return start_future(
+      node,
       [&] {
         return node->node.kv().list(text_or_empty(prefix),
                                     {text_or_empty(after), limit, to_timeout(timeout_ms)});
       },
-      [&](const ginnel::KvEntries& listed) {
-        if (revision) *revision = listed.revision;
-        std::ranges::for_each(listed.entries, report_entry(callback, user));
-      });
+      present_entries);
 }
 
-int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
-                  const ginnel_kv_write_options* options, uint64_t* revision, ginnel_error* error) {
+ginnel_future* ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
+                             const ginnel_kv_write_options* options) {
   ginnel_kv_write_options copy{};
-  return call(
-      node && key && (data || size == 0) && copy_write_options(options, copy), error,
+  return start_future(
+      node && key && (data || size == 0) && copy_write_options(options, copy),
       [&] { return node->node.kv().put(key, to_span(data, size), to_write_options(copy)); },
-      store_revision(revision));
+      present_revision);
 }
 
-int ginnel_kv_delete(ginnel_node* node, const char* key, const ginnel_kv_write_options* options,
-                     uint64_t* revision, ginnel_error* error) {
+ginnel_future* ginnel_kv_delete(ginnel_node* node, const char* key,
+                                const ginnel_kv_write_options* options) {
   ginnel_kv_write_options copy{};
-  return call(
-      node && key && copy_write_options(options, copy), error,
-      [&] { return node->node.kv().erase(key, to_write_options(copy)); }, store_revision(revision));
+  return start_future(
+      node && key && copy_write_options(options, copy),
+      [&] { return node->node.kv().erase(key, to_write_options(copy)); }, present_revision);
 }
 
-int ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms, ginnel_text_fn callback,
-                             void* user, ginnel_error* error) {
-  return call(
-      node && callback, error,
-      [&] { return node->node.kv().new_request_id(to_timeout(timeout_ms)); },
-      [&](const std::string& id) { callback(user, id.c_str()); });
-}
-
-int ginnel_kv_get_async(ginnel_node* node, const char* key, int64_t timeout_ms,
-                        ginnel_kv_done_fn done, void* user, ginnel_error* error) {
-  return call_void(node && key && done, error, [&] {
-    node->node.kv().get(key, to_timeout(timeout_ms),
-                        [complete = KvCompletion(done, user)](auto found) {
-                          complete(require_entry(std::move(found)));
-                        });
-  });
-}
-
-int ginnel_kv_list_async(ginnel_node* node, const char* prefix, const char* after, size_t limit,
-                         int64_t timeout_ms, ginnel_kv_done_fn done, void* user,
-                         ginnel_error* error) {
-  return call_void(node && done, error, [&] {
-    node->node.kv().list(text_or_empty(prefix),
-                         {text_or_empty(after), limit, to_timeout(timeout_ms)},
-                         KvCompletion(done, user));
-  });
-}
-
-int ginnel_kv_put_async(ginnel_node* node, const char* key, const void* data, size_t size,
-                        const ginnel_kv_write_options* options, ginnel_kv_done_fn done, void* user,
-                        ginnel_error* error) {
-  ginnel_kv_write_options copy{};
-  const bool valid = node && key && (data || size == 0) && done;
-  return call_void(valid && copy_write_options(options, copy), error, [&] {
-    node->node.kv().put(key, to_span(data, size), to_write_options(copy), KvCompletion(done, user));
-  });
-}
-
-int ginnel_kv_delete_async(ginnel_node* node, const char* key,
-                           const ginnel_kv_write_options* options, ginnel_kv_done_fn done,
-                           void* user, ginnel_error* error) {
-  ginnel_kv_write_options copy{};
-  return call_void(node && key && done && copy_write_options(options, copy), error, [&] {
-    node->node.kv().erase(key, to_write_options(copy), KvCompletion(done, user));
-  });
-}
-
-int ginnel_kv_new_request_id_async(ginnel_node* node, int64_t timeout_ms, ginnel_kv_done_fn done,
-                                   void* user, ginnel_error* error) {
-  return call_void(node && done, error, [&] {
-    node->node.kv().new_request_id(to_timeout(timeout_ms), KvCompletion(done, user));
-  });
+ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms) {
+  return start_future(
+      node, [&] { return node->node.kv().new_request_id(to_timeout(timeout_ms)); }, present_text);
 }
 
 ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
@@ -209,15 +113,16 @@ ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
 ginnel_kv_cursor* ginnel_kv_cursor_open(ginnel_node* node, const char* prefix,
                                         ginnel_error* error) {
   ginnel_kv_cursor* out = nullptr;
-  call_void(node, error, [&] {
+  catch_exceptions(error, [&]() -> int {
+    if (!node) return usage_error(error, "node is NULL");
     out = new ginnel_kv_cursor{node->node.kv().open_cursor(text_or_empty(prefix))};
+    return GINNEL_OK;
   });
   return out;
 }
 
-int ginnel_kv_cursor_next(ginnel_kv_cursor* cursor, ginnel_kv_done_fn done, void* user,
-                          ginnel_error* error) {
-  return call_void(cursor && done, error, [&] { cursor->cursor.next(KvCompletion(done, user)); });
+ginnel_future* ginnel_kv_cursor_next(ginnel_kv_cursor* cursor) {
+  return start_future(cursor, [&] { return cursor->cursor.next(); }, present_entries);
 }
 
 void ginnel_kv_cursor_close(ginnel_kv_cursor* cursor) {

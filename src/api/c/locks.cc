@@ -1,5 +1,5 @@
 // C API: Master and locks.
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 struct ginnel_lock {
   ginnel::Lock lock;
@@ -50,40 +50,15 @@ ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_master_fn handle
   });
 }
 
-ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* name, int64_t timeout_ms,
-                                 ginnel_lost_fn lost, void* user, ginnel_error* error) {
-  ginnel_lock* out = nullptr;
-  catch_exceptions(error, [&]() -> int {
-    if (!node || !name) return usage_error(error, "node and name are required");
-    auto on_lost = wrap_on_lost(lost, user);
-    auto lock = timeout_ms == 0
-                    ? node->node.try_lock(name, std::move(on_lost)).get()
-                    : node->node.lock(name, to_timeout(timeout_ms), std::move(on_lost)).get();
-    if (!lock) return set_error(error, lock.error());
-    out = new ginnel_lock{*std::move(lock)};
-    return GINNEL_OK;
-  });
-  return out;
-}
-
-int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
-                              ginnel_lost_fn lost, ginnel_subscription** wait,
-                              ginnel_locked_fn done, void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!node || !name || !done) return usage_error(error, "node, name and done are required");
-    const auto report = [done, user](ginnel::Result<ginnel::Lock, ginnel::Error> lock) {
-      if (lock) return done(user, new ginnel_lock{*std::move(lock)}, nullptr);
-      const ginnel_error failed = to_c_error(lock.error());
-      done(user, nullptr, &failed);
-    };
-    ginnel::CancelWait cancel;
-    if (timeout_ms == 0) {
-      node->node.try_lock(name, wrap_on_lost(lost, user), report);
-    } else {
-      cancel = node->node.lock(name, to_timeout(timeout_ms), wrap_on_lost(lost, user), report);
-    }
-    if (wait) *wait = new ginnel_subscription{ginnel::Subscription(std::move(cancel))};
-    return GINNEL_OK;
+ginnel_future* ginnel_lock_acquire(ginnel_node* node, const char* name, int64_t timeout_ms,
+                                   ginnel_lost_fn lost, void* user) {
+  const auto start = [&] {
+    return timeout_ms == 0
+               ? node->node.try_lock(name, wrap_on_lost(lost, user))
+               : node->node.lock(name, to_timeout(timeout_ms), wrap_on_lost(lost, user));
+  };
+  return start_future(node && name, start, [](ResultView& view, ginnel::Lock& lock) {
+    view.lock = new ginnel_lock{std::move(lock)};
   });
 }
 

@@ -1,19 +1,18 @@
 // C API: messages and requests.
-#include "api/c/handles.h"
-
-struct ginnel_delivery {
-  ginnel::Delivery delivery;
-};
+#include "api/c/futures.h"
 
 namespace ginnel::c {
+namespace {
 
-FailuresView::FailuresView(std::vector<Failed> failures) : failures_(std::move(failures)) {
-  errors_.reserve(failures_.size());  // `entries_` points into it
-  for (const Failed& failure : failures_) {
-    errors_.push_back(to_c_error(failure.error));
-    entries_.push_back({sizeof(ginnel_failed), failure.peer.c_str(), &errors_.back()});
-  }
+void present_ids(ResultView& view, const std::vector<Id>& ids) {
+  for (const Id& id : ids) view.add_item(view.keep(id.text()).c_str());
 }
+
+void present_reply(ResultView& view, const Message& reply) {
+  view.reply = view.make<MessageView>(reply).get();
+}
+
+}  // namespace
 
 MessageView::MessageView(const Message& message)
     : message_(message),
@@ -51,81 +50,50 @@ int ginnel_publish(ginnel_node* node, const char* channel, const void* data, siz
   });
 }
 
-int ginnel_flush(ginnel_node* node, int64_t timeout_ms, ginnel_error* error) {
-  return call(node, error, [&] { return node->node.flush(to_timeout(timeout_ms)); });
+ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms) {
+  return start_future(node, [&] { return node->node.flush(to_timeout(timeout_ms)); });
 }
 
-int ginnel_subscribers(ginnel_node* node, const char* channel, ginnel_text_fn callback, void* user,
-                       ginnel_error* error) {
-  return call(
-      node && channel && callback, error, [&] { return node->node.subscribers(channel); },
-      [&](const auto& ids) {
-        for (const ginnel::Id& id : ids) callback(user, id.text().c_str());
-      });
+ginnel_future* ginnel_subscribers(ginnel_node* node, const char* channel) {
+  return start_future(
+      node && channel, [&] { return node->node.subscribers(channel); }, present_ids);
 }
 
-int ginnel_responders(ginnel_node* node, const char* channel, ginnel_text_fn callback, void* user,
-                      ginnel_error* error) {
-  return call(
-      node && channel && callback, error, [&] { return node->node.responders(channel); },
-      [&](const auto& ids) {
-        for (const ginnel::Id& id : ids) callback(user, id.text().c_str());
-      });
+ginnel_future* ginnel_responders(ginnel_node* node, const char* channel) {
+  return start_future(node && channel, [&] { return node->node.responders(channel); }, present_ids);
 }
 
-int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel, const void* data,
-                         size_t size, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node || !peer || !channel)
-      return usage_error(error, "node, peer and channel are required");
-    return set_result(error, node->node.send_datagram(peer, channel, to_span(data, size)));
-  });
+ginnel_future* ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,
+                                    const void* data, size_t size) {
+  return start_future(node && peer && channel,
+                      [&] { return node->node.send_datagram(peer, channel, to_span(data, size)); });
 }
 
 size_t ginnel_max_datagram(const ginnel_node* node, const char* peer) {
   return node ? node->node.max_datagram(text_or_empty(peer)) : 0;
 }
 
-int ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
-                      const char* channel, const void* data, size_t size, int64_t timeout_ms,
-                      ginnel_acked_fn done, void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node || !channel || (!peers && peer_count > 0)) {
-      return usage_error(error, "node, peers and channel are required");
-    }
-    const std::vector<std::string> to(peers, peers + peer_count);
-    const auto timeout = to_timeout(timeout_ms);
-    if (!done) {
-      const std::vector<ginnel::Failed> failed =
-          node->node.send_acked(to, channel, to_span(data, size), timeout).get();
-      return failed.empty() ? GINNEL_OK : set_error(error, failed.front().error);
-    }
-    node->node.send_acked(to, channel, to_span(data, size), timeout,
-                          [done, user](const std::vector<ginnel::Failed>& failed) {
-                            const FailuresView view(failed);
-                            done(user, view.get().data(), view.get().size());
-                          });
-    return static_cast<int>(GINNEL_OK);
+ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
+                                 const char* channel, const void* data, size_t size,
+                                 int64_t timeout_ms) {
+  return start_future(node && channel && (peers || peer_count == 0), [&] {
+    return node->node.send_acked(std::vector<std::string>(peers, peers + peer_count), channel,
+                                 to_span(data, size), to_timeout(timeout_ms));
   });
 }
 
-int ginnel_send_request(ginnel_node* node, const char* peer, const char* channel, const void* data,
-                        size_t size, int64_t timeout_ms, int flags, ginnel_reply_fn done,
-                        void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node || !peer || !channel || !done) {
-      return usage_error(error, "node, peer, channel and done are required");
-    }
-    node->node.request(
-        peer, channel, to_span(data, size), to_timeout(timeout_ms),
-        [done, user](const ginnel::Result<ginnel::Message, ginnel::Error>& reply) {
-          if (reply) return done(user, MessageView(*reply).get(), nullptr);
-          const ginnel_error failed = to_c_error(reply.error());
-          done(user, nullptr, &failed);
-        },
-        to_if_unserved(flags));
-    return static_cast<int>(GINNEL_OK);
-  });
+ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer, const char* channel,
+                                   const void* data, size_t size, int64_t timeout_ms, int flags) {
+  using ginnel::IfUnserved;
+  const auto unserved =
+      (flags & GINNEL_WAIT_FOR_RESPONDER) != 0 ? IfUnserved::kWait : IfUnserved::kFail;
+  return start_future(
+      node && peer && channel,
+      [&] {
+        return node->node.request(peer, channel, to_span(data, size), to_timeout(timeout_ms),
+                                  unserved);
+      },
+      present_reply);
 }
 
 ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
@@ -147,6 +115,10 @@ void ginnel_delivery_complete(ginnel_delivery* delivery) {
 
 void ginnel_delivery_decline(ginnel_delivery* delivery) {
   if (delivery) delivery->delivery.decline();
+}
+
+void ginnel_delivery_abort(ginnel_delivery* delivery) {
+  if (delivery) delivery->delivery.abort();
 }
 
 void ginnel_delivery_free(ginnel_delivery* delivery) { delete delivery; }

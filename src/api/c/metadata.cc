@@ -1,5 +1,5 @@
 // C API: the metadata store.
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -40,14 +40,14 @@ ginnel_metadata* ginnel_node_metadata(ginnel_node* node) {
   return node ? &node->metadata : nullptr;
 }
 
-int ginnel_metadata_put(ginnel_metadata* metadata, const char* key, const void* data, size_t size,
-                        ginnel_error* error) {
-  return call(metadata && key, error,
-              [&] { return metadata->store().put(key, to_span(data, size)); });
+ginnel_future* ginnel_metadata_put(ginnel_metadata* metadata, const char* key, const void* data,
+                                   size_t size) {
+  return start_future(metadata && key,
+                      [&] { return metadata->store().put(key, to_span(data, size)); });
 }
 
-int ginnel_metadata_delete(ginnel_metadata* metadata, const char* key, ginnel_error* error) {
-  return call(metadata && key, error, [&] { return metadata->store().erase(key); });
+ginnel_future* ginnel_metadata_delete(ginnel_metadata* metadata, const char* key) {
+  return start_future(metadata && key, [&] { return metadata->store().erase(key); });
 }
 
 int ginnel_metadata_get(ginnel_metadata* metadata, const char* key, ginnel_value_fn callback,
@@ -65,10 +65,9 @@ int ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix, ginnel_t
       });
 }
 
-int ginnel_metadata_wait_synced(ginnel_metadata* metadata, int64_t timeout_ms,
-                                ginnel_error* error) {
-  return call(metadata, error,
-              [&] { return metadata->store().wait_synced(to_timeout(timeout_ms)); });
+ginnel_future* ginnel_metadata_wait_synced(ginnel_metadata* metadata, int64_t timeout_ms) {
+  return start_future(metadata,
+                      [&] { return metadata->store().wait_synced(to_timeout(timeout_ms)); });
 }
 
 ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metadata, const char* prefix,
@@ -82,9 +81,8 @@ ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metadata, const char
   });
 }
 
-int ginnel_metadata_publish(ginnel_metadata* metadata, const void* data, size_t size,
-                            ginnel_error* error) {
-  return call(metadata, error, [&] { return metadata->store().publish(to_span(data, size)); });
+ginnel_future* ginnel_metadata_publish(ginnel_metadata* metadata, const void* data, size_t size) {
+  return start_future(metadata, [&] { return metadata->store().publish(to_span(data, size)); });
 }
 
 int ginnel_metadata_read(ginnel_metadata* metadata, ginnel_value_fn callback, void* user,

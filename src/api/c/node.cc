@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "api/c/handles.h"
-#include "io/poller.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -48,34 +47,20 @@ ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_
   return out;
 }
 
+}  // namespace
+
+std::vector<std::string> to_strings(const char* const* list) {
+  std::vector<std::string> out;
+  for (; list && *list; ++list) out.emplace_back(*list);
+  return out;
+}
+
 std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs) {
   std::map<std::string, std::string> out;
   for (; pairs && pairs[0]; pairs += 2) {
     if (!pairs[1]) return std::nullopt;
     out[pairs[0]] = pairs[1];
   }
-  return out;
-}
-
-std::optional<Invitation> to_invitation(const ginnel_invitation& from) {
-  const auto tags = to_tag_map(from.tags);
-  if (!tags) return std::nullopt;
-  Invitation out{.hub = from.hub != 0,
-                 .name = text_or_empty(from.name),
-                 .tags = *tags,
-                 .ephemeral = from.ephemeral != 0,
-                 .replace = text_or_empty(from.replace),
-                 .address = text_or_empty(from.address)};
-  if (from.uses != 0) out.uses = from.uses;
-  if (from.ttl_ms != 0) out.ttl = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.ttl_ms));
-  return out;
-}
-
-}  // namespace
-
-std::vector<std::string> to_strings(const char* const* list) {
-  std::vector<std::string> out;
-  for (; list && *list; ++list) out.emplace_back(*list);
   return out;
 }
 
@@ -103,14 +88,6 @@ std::size_t copy_text(const std::string& text, char* out, std::size_t size) {
   return text.size();
 }
 
-void poll_once(Node& node, std::chrono::steady_clock::time_point deadline) {
-  const auto now = std::chrono::steady_clock::now();
-  const auto wait =
-      std::min<std::chrono::steady_clock::duration>(std::max(deadline, now) - now, kWaitSlice);
-  io::wait_readable(node.fd(), wait);
-  (void)node.poll();
-}
-
 }  // namespace ginnel::c
 
 using namespace ginnel::c;
@@ -129,18 +106,15 @@ ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error) {
   return start(&ginnel::Node::open, options, error);
 }
 
-ginnel_node* ginnel_attach(const char* dir, ginnel_error* error) {
-  return ginnel_attach_loop(dir, GINNEL_LOOP_MANAGED, error);
-}
-
-ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error) {
+ginnel_node* ginnel_attach(const char* dir, int loop, int64_t timeout_ms, ginnel_error* error) {
   ginnel_node* out = nullptr;
   catch_exceptions(error, [&]() -> int {
     const bool external = loop == GINNEL_LOOP_EXTERNAL;
     if (!external && loop != GINNEL_LOOP_MANAGED)
       return usage_error(error, "invalid ginnel_loop value");
     const auto mode = external ? ginnel::Loop::kExternal : ginnel::Loop::kManaged;
-    out = make_handle(ginnel::Node::attach(text_or_empty(dir), mode), external, error);
+    out = make_handle(ginnel::Node::attach({text_or_empty(dir), mode, to_timeout(timeout_ms)}),
+                      external, error);
     return GINNEL_OK;
   });
   return out;
@@ -160,107 +134,13 @@ int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
 
 size_t ginnel_unhandled(const ginnel_node* node) { return node ? node->link->unhandled.load() : 0; }
 
-int ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
-  bool drained = false;
-  catch_exceptions(nullptr, [&]() -> int {
-    drained = node && node->node.drain(to_timeout(timeout_ms));
-    return GINNEL_OK;
-  });
-  return drained ? 1 : 0;
+ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
+  return start_future(node, [&] { return node->node.drain(to_timeout(timeout_ms)); });
 }
 
 void ginnel_close(ginnel_node* node) {
   if (node) node->link->node = nullptr;
   delete node;
-}
-
-int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation, ginnel_text_fn callback,
-                  void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    ginnel_invitation from{};
-    const bool is_valid = !invitation || copy_versioned_struct(invitation, sizeof from.size, from);
-    const auto terms = is_valid ? to_invitation(from) : std::nullopt;
-    return call(
-        node && terms && callback, error,
-        [&] { return node->node.invite(*terms, text_or_empty(from.passphrase)); },
-        [&](const std::string& token) { callback(user, token.c_str()); });
-  });
-}
-
-int ginnel_cancel_invite(ginnel_node* node, const char* token, int revoke_nodes,
-                         const char* passphrase, ginnel_error* error) {
-  return call(node && token, error, [&] {
-    return node->node.cancel_invite(token, revoke_nodes != 0, text_or_empty(passphrase));
-  });
-}
-
-int ginnel_revoke(ginnel_node* node, const char* peer, const char* passphrase,
-                  ginnel_error* error) {
-  return call(node && peer, error,
-              [&] { return node->node.revoke(peer, text_or_empty(passphrase)); });
-}
-
-int ginnel_tag(ginnel_node* node, const char* peer, const char* const* set, const char* const* del,
-               const char* passphrase, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    const auto tags = to_tag_map(set);
-    return call(node && peer && tags, error, [&] {
-      return node->node.tag(peer, *tags, to_strings(del), text_or_empty(passphrase));
-    });
-  });
-}
-
-int ginnel_rename(ginnel_node* node, const char* peer, const char* name, const char* passphrase,
-                  ginnel_error* error) {
-  return call(node && peer && name, error,
-              [&] { return node->node.rename(peer, name, text_or_empty(passphrase)); });
-}
-
-int ginnel_check_policy(const char* toml, ginnel_error* error) {
-  return call(toml, error, [&] { return ginnel::Node::check_policy(toml); });
-}
-
-int ginnel_policy(ginnel_node* node, ginnel_text_fn callback, void* user, ginnel_error* error) {
-  return call(
-      node && callback, error, [&] { return node->node.policy(); },
-      [&](const std::string& text) { callback(user, text.c_str()); });
-}
-
-int ginnel_diff_policy(ginnel_node* node, const char* toml, ginnel_text_fn callback, void* user,
-                       ginnel_error* error) {
-  return call(
-      node && toml && callback, error, [&] { return node->node.diff_policy(toml); },
-      [&](const std::string& text) { callback(user, text.c_str()); });
-}
-
-int ginnel_apply_policy(ginnel_node* node, const char* toml, int64_t trial_ms,
-                        const char* passphrase, ginnel_error* error) {
-  return call(node && toml && trial_ms >= 0, error, [&] {
-    return node->node.apply_policy(
-        toml, std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(trial_ms)),
-        text_or_empty(passphrase));
-  });
-}
-
-int ginnel_confirm_policy(ginnel_node* node, const char* passphrase, ginnel_error* error) {
-  return call(node, error, [&] { return node->node.confirm_policy(text_or_empty(passphrase)); });
-}
-
-int ginnel_rollback_policy(ginnel_node* node, const char* id, const char* passphrase,
-                           ginnel_error* error) {
-  return call(node, error, [&] {
-    return node->node.rollback_policy(text_or_empty(id), text_or_empty(passphrase));
-  });
-}
-
-int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file, const char* root_passphrase,
-                         const char* name, const char* passphrase, ginnel_error* error) {
-  return call(node && root_key_file, error, [&] {
-    return node->node.add_admin_key(root_key_file,
-                                    {.name = text_or_empty(name),
-                                     .passphrase = text_or_empty(passphrase),
-                                     .root_passphrase = text_or_empty(root_passphrase)});
-  });
 }
 
 size_t ginnel_id(const ginnel_node* node, char* out, size_t size) {
@@ -271,8 +151,8 @@ size_t ginnel_name(const ginnel_node* node, char* out, size_t size) {
   return copy_text(node ? node->node.name() : "", out, size);
 }
 
-int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms) {
-  return node && node->node.wait_online(to_timeout(timeout_ms));
+ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeout_ms) {
+  return start_future(node, [&] { return node->node.wait_online(to_timeout(timeout_ms)); });
 }
 
 int ginnel_in_callback(const ginnel_node* node) { return node && node->node.in_handler(); }

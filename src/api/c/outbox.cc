@@ -1,5 +1,5 @@
 // C API: durable send.
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -67,34 +67,16 @@ ginnel_outbox* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options
   return out;
 }
 
-int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                       const void* data, size_t size, int64_t ttl_ms, char* id,
-                       ginnel_error* error) {
-  return call(
-      outbox && peer && channel, error,
-      [&] { return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms)).get(); },
-      [&](const std::string& text) { copy_text(text, id, GINNEL_MESSAGE_ID_SIZE); });
+ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
+                                  const void* data, size_t size, int64_t ttl_ms) {
+  return start_future(
+      outbox && peer && channel,
+      [&] { return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms)); },
+      present_text);
 }
 
-int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer, const char* channel,
-                             const void* data, size_t size, int64_t ttl_ms, ginnel_stored_fn done,
-                             void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!outbox || !peer || !channel || !done)
-      return usage_error(error, "outbox, peer, channel and done are required");
-    const auto report = [done, user](const ginnel::Result<std::string, ginnel::Error>& id) {
-      if (id) return done(user, id->c_str(), nullptr);
-      const ginnel_error failed = to_c_error(id.error());
-      done(user, nullptr, &failed);
-    };
-    outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms), report);
-    return GINNEL_OK;
-  });
-}
-
-int ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms, ginnel_error* error) {
-  return call(outbox != nullptr, error,
-              [&] { return outbox->outbox.flush(to_timeout(timeout_ms)); });
+ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms) {
+  return start_future(outbox, [&] { return outbox->outbox.flush(to_timeout(timeout_ms)); });
 }
 
 size_t ginnel_outbox_pending(const ginnel_outbox* outbox) {

@@ -1,7 +1,7 @@
 // C API: gossip queries, for nodes and standalone members.
 #include <ginnel/memberlist_c.h>
 
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -11,26 +11,24 @@ std::optional<QueryOptions> to_query_options(const ginnel_query_options* given) 
   if (given && !copy_versioned_struct(given, sizeof options, options)) return std::nullopt;
   QueryOptions out{.members = to_strings(options.members), .max_responses = options.max_responses};
   if (options.timeout_ms != 0) out.timeout = to_timeout(options.timeout_ms);
-  for (const char* const* tag = options.tags; tag && tag[0]; tag += 2) {
-    if (!tag[1]) return std::nullopt;
-    out.tags[tag[0]] = tag[1];
-  }
+  const auto tags = to_tag_map(options.tags);
+  if (!tags) return std::nullopt;
+  out.tags = *tags;
   return out;
 }
 
-int run_query(bool args_valid, const ginnel_query_options* given, ginnel_response_fn callback,
-              void* user, ginnel_error* error, const auto& query) {
-  return catch_exceptions(error, [&]() -> int {
-    const auto options = to_query_options(given);
-    if (!args_valid || !callback || !options)
-      return usage_error(error, "a required argument is NULL or invalid");
-    const Result<QueryResult, Error> result = query(*options);
-    if (!result) return set_error(error, result.error());
-    for (const std::string& from : result->acks) callback(user, from.c_str(), 1, nullptr, 0);
-    for (const auto& [from, data] : result->responses)
-      callback(user, from.c_str(), 0, data.data(), data.size());
-    return GINNEL_OK;
-  });
+void present_responses(ResultView& view, const QueryResult& result) {
+  constexpr std::size_t kSize = sizeof(ginnel_response);
+  for (const std::string& from : result.acks)
+    view.add(ginnel_response{kSize, from.c_str(), 1, nullptr, 0});
+  for (const auto& [from, data] : result.responses)
+    view.add(ginnel_response{kSize, from.c_str(), 0, data.data(), data.size()});
+}
+
+auto ready_future(Result<QueryResult, Error> result) {
+  const auto state = std::make_shared<api::FutureValue<decltype(result)>>(nullptr, nullptr);
+  state->complete(std::move(result));
+  return Future(state);
 }
 
 auto to_query_handler(ginnel_request_fn handler, void* user) {
@@ -46,13 +44,14 @@ using namespace ginnel::c;
 
 extern "C" {
 
-int ginnel_query(ginnel_node* node, const char* name, const void* data, size_t size,
-                 const ginnel_query_options* options, ginnel_response_fn callback, void* user,
-                 ginnel_error* error) {
-  return run_query(node && name, options, callback, user, error,
-                   [&](const ginnel::QueryOptions& converted) {
-                     return node->node.query(name, to_span(data, size), converted).get();
-                   });
+ginnel_future* ginnel_query(ginnel_node* node, const char* name, const void* data, size_t size,
+                            const ginnel_query_options* options) {
+  return start_future(
+      node && name,
+      [&] {
+        return node->node.query(name, to_span(data, size), to_query_options(options).value());
+      },
+      present_responses);
 }
 
 ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name, ginnel_request_fn handler,
@@ -61,13 +60,13 @@ ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name, ginnel
                    [&] { return node->node.on_query(name, to_query_handler(handler, user)); });
 }
 
-int ginnel_memberlist_query(ginnel_memberlist* list, const char* name, const void* data,
-                            size_t size, const ginnel_query_options* options,
-                            ginnel_response_fn callback, void* user, ginnel_error* error) {
-  return run_query(list && name, options, callback, user, error,
-                   [&](const ginnel::QueryOptions& converted) {
-                     return list->list.query(name, to_span(data, size), converted);
-                   });
+ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name, const void* data,
+                                       size_t size, const ginnel_query_options* options) {
+  const auto run = [&] {
+    return ready_future(
+        list->list.query(name, to_span(data, size), to_query_options(options).value()));
+  };
+  return start_future(list && name, run, present_responses);
 }
 
 ginnel_subscription* ginnel_memberlist_on_query(ginnel_memberlist* list, const char* name,

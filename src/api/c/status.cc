@@ -1,5 +1,5 @@
 // C API: status of peers, paths, hubs and members.
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -40,16 +40,15 @@ void invoke_callback(const PeerInfo& peer, ginnel_peer_fn callback, void* user) 
   callback(user, &view);
 }
 
-void invoke_callback(const Attempt& attempt, ginnel_attempt_fn callback, void* user) {
-  const ginnel_attempt view{.size = sizeof view,
-                            .local = attempt.local.c_str(),
-                            .remote = attempt.remote.c_str(),
-                            .kind = attempt.kind.c_str(),
-                            .result = attempt.result.c_str(),
-                            .reason = attempt.reason.c_str(),
-                            .fix = attempt.fix.c_str(),
-                            .at_ms = to_unix_ms(attempt.at)};
-  callback(user, &view);
+ginnel_attempt to_c_attempt(const Attempt& attempt) {
+  return {.size = sizeof(ginnel_attempt),
+          .local = attempt.local.c_str(),
+          .remote = attempt.remote.c_str(),
+          .kind = attempt.kind.c_str(),
+          .result = attempt.result.c_str(),
+          .reason = attempt.reason.c_str(),
+          .fix = attempt.fix.c_str(),
+          .at_ms = to_unix_ms(attempt.at)};
 }
 
 void invoke_callback(const HubInfo& hub, ginnel_hub_fn callback, void* user) {
@@ -63,23 +62,37 @@ void invoke_callback(const HubInfo& hub, ginnel_hub_fn callback, void* user) {
   callback(user, &view);
 }
 
-void invoke_callback(const MemberInfo& member, ginnel_member_fn callback, void* user) {
-  const std::string id = id_text(member.id);
-  std::vector<const char*> tags;
+ginnel_member to_c_member(Arena& arena, const MemberInfo& member) {
+  const std::string& id = arena.keep(id_text(member.id));
+  auto& tags = arena.make<std::vector<const char*>>();
   for (const auto& [name, value] : member.tags)
     tags.insert(tags.end(), {name.c_str(), value.c_str()});
   tags.push_back(nullptr);
-  std::vector<const char*> suspected_by;
+  auto& suspected_by = arena.make<std::vector<const char*>>();
   for (const std::string& name : member.suspected_by) suspected_by.push_back(name.c_str());
   suspected_by.push_back(nullptr);
-  const ginnel_member view{.size = sizeof view,
-                           .id = id.c_str(),
-                           .name = member.name.c_str(),
-                           .address = member.address.c_str(),
-                           .state = member_state_name(member.state).data(),  // string literal
-                           .tags = tags.data(),
-                           .suspected_by = suspected_by.data()};
-  callback(user, &view);
+  return {.size = sizeof(ginnel_member),
+          .id = id.c_str(),
+          .name = member.name.c_str(),
+          .address = member.address.c_str(),
+          .state = member_state_name(member.state).data(),  // string literal
+          .tags = tags.data(),
+          .suspected_by = suspected_by.data()};
+}
+
+void present_members(ResultView& view, const std::vector<MemberInfo>& members) {
+  for (const MemberInfo& member : members) view.add(to_c_member(view, member));
+}
+
+void present_attempts(ResultView& view, const std::vector<Attempt>& attempts) {
+  for (const Attempt& attempt : attempts) view.add(to_c_attempt(attempt));
+}
+
+void present_endpoints(ResultView& view, const PeerEndpoints& endpoints) {
+  for (const std::string& address : endpoints.public_addresses)
+    view.add(ginnel_endpoint{sizeof(ginnel_endpoint), address.c_str(), 0});
+  for (const std::string& address : endpoints.lan_addresses)
+    view.add(ginnel_endpoint{sizeof(ginnel_endpoint), address.c_str(), 1});
 }
 
 template <class Callback, class GetEntries>
@@ -104,28 +117,22 @@ int ginnel_peers(ginnel_node* node, ginnel_peer_fn callback, void* user, ginnel_
   return for_each_entry(node, callback, user, error, [&] { return node->node.peers(); });
 }
 
-int ginnel_why(ginnel_node* node, const char* peer, ginnel_attempt_fn callback, void* user,
-               ginnel_error* error) {
-  return for_each_entry(node && peer, callback, user, error, [&] { return node->node.why(peer); });
+ginnel_future* ginnel_why(ginnel_node* node, const char* peer) {
+  return start_future(node && peer, [&] { return node->node.why(peer); }, present_attempts);
 }
 
-int ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms,
-                     ginnel_endpoint_fn callback, void* user, ginnel_error* error) {
-  return call(
-      node && peer && callback, error,
-      [&] { return node->node.endpoints(peer, to_timeout(timeout_ms)).get(); },
-      [&](const ginnel::PeerEndpoints& endpoints) {
-        for (const auto& address : endpoints.public_addresses) callback(user, address.c_str(), 0);
-        for (const auto& address : endpoints.lan_addresses) callback(user, address.c_str(), 1);
-      });
+ginnel_future* ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms) {
+  return start_future(
+      node && peer, [&] { return node->node.endpoints(peer, to_timeout(timeout_ms)); },
+      present_endpoints);
 }
 
 int ginnel_hubs(ginnel_node* node, ginnel_hub_fn callback, void* user, ginnel_error* error) {
   return for_each_entry(node, callback, user, error, [&] { return node->node.hubs(); });
 }
 
-int ginnel_members(ginnel_node* node, ginnel_member_fn callback, void* user, ginnel_error* error) {
-  return for_each_entry(node, callback, user, error, [&] { return node->node.members(); });
+ginnel_future* ginnel_members(ginnel_node* node) {
+  return start_future(node, [&] { return node->node.members(); }, present_members);
 }
 
 ginnel_subscription* ginnel_on_connection(ginnel_node* node, ginnel_connection_fn handler,
@@ -149,7 +156,8 @@ ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handle
                                       ginnel_error* error) {
   return subscribe(node && handler, error, [&] {
     return node->node.on_member([handler, user](const ginnel::MemberInfo& member) {
-      invoke_callback(member, handler, user);
+      Arena arena;
+      handler(user, &arena.keep(to_c_member(arena, member)));
     });
   });
 }
@@ -158,12 +166,9 @@ int ginnel_change_tags(ginnel_node* node, const char* const* set, const char* co
                        ginnel_error* error) {
   return catch_exceptions(error, [&] {
     if (!node) return usage_error(error, "node is NULL");
-    std::map<std::string, std::string> tags;
-    for (; set && set[0]; set += 2) {
-      if (!set[1]) return usage_error(error, "tag has no value");
-      tags[set[0]] = set[1];
-    }
-    return set_result(error, node->node.change_tags(tags, to_strings(del)));
+    const auto tags = to_tag_map(set);
+    if (!tags) return usage_error(error, "tag has no value");
+    return set_result(error, node->node.change_tags(*tags, to_strings(del)));
   });
 }
 

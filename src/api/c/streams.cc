@@ -2,7 +2,8 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "api/c/handles.h"
+#include "api/c/futures.h"
+#include "io/poller.h"
 
 namespace ginnel::c {
 
@@ -47,8 +48,8 @@ class ReadySignal {
 }  // namespace ginnel::c
 
 struct ginnel_stream : ginnel::c::Pinnable<ginnel_stream> {
-  ginnel_stream(ginnel::Stream wrapped, ginnel_node* owner)
-      : stream(std::move(wrapped)), polled(owner->external ? owner->link : nullptr) {
+  ginnel_stream(ginnel::Stream wrapped, std::shared_ptr<ginnel::c::NodeLink> link)
+      : stream(std::move(wrapped)), polled(std::move(link)) {
     stream.on_readable([signal = readable] { signal->notify(); });
     stream.on_writable([signal = writable] { signal->notify(); });
   }
@@ -67,6 +68,15 @@ namespace {
 Error callback_deadlock_error() {
   return {Errc::kUsage, "a blocking call inside a callback would deadlock",
           "call it from another thread, or with a timeout of 0"};
+}
+
+// Waits for work or `deadline`, then runs one iteration of an external loop.
+void poll_once(Node& node, std::chrono::steady_clock::time_point deadline) {
+  const auto now = std::chrono::steady_clock::now();
+  const auto wait =
+      std::min<std::chrono::steady_clock::duration>(std::max(deadline, now) - now, kWaitSlice);
+  io::wait_readable(node.fd(), wait);
+  (void)node.poll();
 }
 
 // Retries `attempt` while it returns kWouldBlock, until `deadline`. Fails with kUsage inside a
@@ -91,60 +101,32 @@ auto retry_while_blocked(ginnel_stream& stream, ReadySignal& signal,
   }
 }
 
-void report_opened(ginnel_node* node, Result<Stream, Error> stream, ginnel_opened_fn done,
-                   void* user) {
-  if (stream) return done(user, ginnel_stream::make(*std::move(stream), node), nullptr);
-  const ginnel_error failed = to_c_error(stream.error());
-  done(user, nullptr, &failed);
+std::shared_ptr<NodeLink> polled_link(const ginnel_node* node) {
+  return node && node->external ? node->link : nullptr;
 }
 
 }  // namespace
-
-ginnel_stream* make_stream(Stream stream, ginnel_node* node) {
-  return ginnel_stream::make(std::move(stream), node);
-}
-
 }  // namespace ginnel::c
 
 using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_stream* ginnel_open_stream(ginnel_node* node, const char* peer, const char* channel,
-                                  int64_t timeout_ms, ginnel_error* error) {
-  ginnel_stream* out = nullptr;
-  catch_exceptions(error, [&]() -> int {
-    if (!node || !peer || !channel)
-      return usage_error(error, "node, peer and channel are required");
-    auto opened = node->node.open_stream(peer, channel, to_timeout(timeout_ms)).get();
-    if (!opened) return set_error(error, opened.error());
-    out = ginnel_stream::make(*std::move(opened), node);
-    return GINNEL_OK;
-  });
-  return out;
-}
-
-int ginnel_open_stream_async(ginnel_node* node, const char* peer, const char* channel,
-                             int64_t timeout_ms, ginnel_opened_fn done, void* user,
-                             ginnel_error* error) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!node || !peer || !channel || !done) {
-      return usage_error(error, "node, peer, channel and done are required");
-    }
-    node->node.open_stream(
-        peer, channel, to_timeout(timeout_ms),
-        [node, done, user](ginnel::Result<ginnel::Stream, ginnel::Error> result) {
-          report_opened(node, std::move(result), done, user);
-        });
-    return GINNEL_OK;
-  });
+ginnel_future* ginnel_open_stream(ginnel_node* node, const char* peer, const char* channel,
+                                  int64_t timeout_ms) {
+  return start_future(
+      node && peer && channel,
+      [&] { return node->node.open_stream(peer, channel, to_timeout(timeout_ms)); },
+      [link = polled_link(node)](ResultView& view, ginnel::Stream& stream) {
+        view.stream = ginnel_stream::make(std::move(stream), link);
+      });
 }
 
 ginnel_subscription* ginnel_on_stream(ginnel_node* node, const char* channel,
                                       ginnel_stream_fn handler, void* user, ginnel_error* error) {
   return subscribe(node && channel && handler, error, [&] {
     return node->node.on_stream(channel, [node, handler, user](ginnel::Stream stream) {
-      handler(user, ginnel_stream::make(std::move(stream), node));
+      handler(user, ginnel_stream::make(std::move(stream), polled_link(node)));
     });
   });
 }

@@ -23,7 +23,7 @@ void CallTable::Entry::abandon(std::uint64_t call, const Error& reason) const {
   done({call, is_write ? kv::outcome_unknown_error(reason.text) : reason});
 }
 
-std::uint64_t CallTable::add(broker::Call call, Entry entry) {
+std::uint64_t CallTable::add(broker::Call call, Entry entry, const CancelToken& token) {
   if (executor_->is_forked()) {
     entry.done({0, node_closed_error()});
     return 0;
@@ -34,6 +34,7 @@ std::uint64_t CallTable::add(broker::Call call, Entry entry) {
   const bool is_delayed = call.kind == broker::Call::Kind::kDelayedKvRead;
   std::unique_lock guard(mutex_);
   const std::uint64_t id = call.call = ++last_call_;
+  if (token && !token->on_cancel([self = shared_from_this(), id] { self->cancel(id); })) return id;
   entries_.emplace(id, std::move(entry));
   guard.unlock();
   const auto queued = out_->call(std::move(call));
@@ -64,9 +65,12 @@ void CallTable::give_up(std::uint64_t call, const Error& reason) {
   const auto entry = take(call);
   if (!entry) return;
   out_->drop_call(call);
-  if (entry->lock) out_->push(broker::Unlock{call, true});
-  entry->abandon(call, reason);
+  // The holder of a lost lock may still be working, but a canceled one was never handed out.
+  out_->push(broker::Cancel{call, reason.code != Errc::kCancelled});
+  entry->abandon(call, executor_->explain(reason));
 }
+
+void CallTable::cancel(std::uint64_t call) { give_up(call, canceled_error()); }
 
 void CallTable::expire(Instant now) {
   std::vector<std::pair<std::uint64_t, bool>> expired;
@@ -105,7 +109,8 @@ bool CallTable::empty() const {
 
 // --- Locks
 
-CancelWait CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost) {
+void CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost,
+                     const CancelToken& token) {
   if (!on_lost) on_lost = [](const Error&) {};
   const auto state = std::make_shared<LockState>(
       LockState{std::move(done), Listener<Error>::make(executor_, std::move(on_lost)), {}});
@@ -122,22 +127,7 @@ CancelWait CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_los
                          listener->close();
                        });
   };
-  const std::uint64_t id = add(std::move(call), {std::move(ended), state});
-  return [weak = weak_from_this(), executor = executor_, id] {
-    if (executor->is_forked()) return;
-    executor->post([weak, id] {
-      if (const auto self = weak.lock()) self->cancel_wait(id);
-    });
-  };
-}
-
-void CallTable::cancel_wait(std::uint64_t call) {
-  std::unique_lock guard(mutex_);
-  const auto it = entries_.find(call);
-  if (it == entries_.end() || it->second.lock->held) return;
-  guard.unlock();
-  out_->push(broker::Unlock{call});
-  handle(broker::Completed{call, Error{Errc::kClosed, "the wait for the lock was canceled", ""}});
+  add(std::move(call), {std::move(ended), state}, token);
 }
 
 // Granted is repeated on each renewal.
@@ -147,7 +137,7 @@ void CallTable::handle(const broker::Granted& granted) {
   const auto state = it == entries_.end() ? nullptr : it->second.lock;
   if (state) it->second.deadline = granted.until;
   guard.unlock();
-  if (!state) return out_->push(broker::Unlock{granted.call, true});
+  if (!state) return out_->push(broker::Cancel{granted.call, true});
   if (state->held) {
     if (!state->held->renew(granted.until)) give_up(granted.call, lease_expired_error());
     return;
@@ -161,7 +151,7 @@ void CallTable::handle(const broker::Granted& granted) {
 
 void CallTable::release(std::uint64_t call) {
   if (executor_->is_forked()) return;
-  out_->push(broker::Unlock{call});
+  out_->push(broker::Cancel{call});
   (void)take(call);
   executor_->run_posted();  // or a daemon would renew the lease until the next poll()
 }

@@ -18,15 +18,19 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   CallTable(std::shared_ptr<Executor> executor, std::shared_ptr<SendQueue> out)
       : executor_(std::move(executor)), out_(std::move(out)) {}
 
-  // Both assign `call.call`.
-  void start(broker::Call call, Done done) { add(std::move(call), {.done = std::move(done)}); }
-  CancelWait lock(broker::Call call, LockDone done, Lock::OnLost on_lost);
+  // Both assign `call.call`. start() returns it.
+  std::uint64_t start(broker::Call call, Done done, const CancelToken& token = {}) {
+    return add(std::move(call), {.done = std::move(done)}, token);
+  }
+  void lock(broker::Call call, LockDone done, Lock::OnLost on_lost, const CancelToken& token);
   bool has_writes() const;
 
   // --- I/O thread
 
   void handle(broker::Completed result);
   void handle(const broker::Granted& granted);
+  // Withdraws a call from the node, and ends it with kCancelled.
+  void cancel(std::uint64_t call);
   void expire(Instant now);
   void abort(const Error& reason);
   bool empty() const;
@@ -41,10 +45,9 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
 
     void abandon(std::uint64_t call, const Error& reason) const;
   };
-  std::uint64_t add(broker::Call call, Entry entry);
+  std::uint64_t add(broker::Call call, Entry entry, const CancelToken& token);
   std::optional<Entry> take(std::uint64_t call);
   void give_up(std::uint64_t call, const Error& reason);
-  void cancel_wait(std::uint64_t call);
   void release(std::uint64_t call);
 
   const std::shared_ptr<Executor> executor_;

@@ -25,6 +25,21 @@ Error prefix_destination_error() {
   return {Errc::kUsage, "a name that ends in * is a prefix, which only a subscription can use", ""};
 }
 
+Error unacknowledged_error() {
+  return {Errc::kTimeout, "some stream data has not been acknowledged yet", "it remains queued"};
+}
+
+template <class Notification>
+void explain_errors(const Executor& executor, Notification& value) {
+  if constexpr (requires { value.index(); }) {
+    std::visit([&](auto& inner) { explain_errors(executor, inner); }, value);
+  } else if constexpr (requires { *value.error; }) {
+    if (value.error) value.error = executor.explain(*value.error);
+  } else if constexpr (requires { value.error; }) {
+    value.error = executor.explain(value.error);
+  }
+}
+
 // Collects the results of one send_acked().
 struct AckedResults {
   std::vector<std::optional<Failed>> results;  // each is written by one thread
@@ -59,8 +74,9 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
                                  std::string_view channel, ConstBytes data, Nanoseconds timeout) {
   if (auto error = check_message(peer, channel, data.size())) return Fail(*std::move(error));
   if (peer == kAnyResponder) {
-    return Fail(Error{Errc::kUsage, "only a request or an acknowledged message can go to @any",
-                      "use send_acked(), or --ack"});
+    return Fail(executor_->explain({Errc::kUsage,
+                                    "only a request or an acknowledged message can go to @any",
+                                    "use send_acked(), or --ack"}));
   }
   Result<void, Error> result;
   const auto attempt = [&] {
@@ -77,46 +93,56 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
 
 void Client::send_acked(const std::vector<std::string>& peers, std::string_view channel,
                         ConstBytes data, Nanoseconds timeout,
-                        std::function<void(std::vector<Failed>)> done) {
+                        std::function<void(std::vector<Failed>)> done, const CancelToken& token) {
   if (peers.empty()) return done({});
   const auto state = std::make_shared<AckedResults>();
   state->results.resize(peers.size());
   state->remaining = peers.size();
   state->done = std::move(done);
   const broker::Payload payload = broker::make_payload(to_vector(data));
+  std::vector<std::uint64_t> ids;
   for (std::size_t i = 0; i < peers.size(); ++i) {
-    start({0, broker::Call::Kind::kAcked, peers[i], std::string(channel), timeout, payload},
-          [state, i, peer = peers[i]](const broker::Completed& result) {
-            if (result.error) state->results[i] = Failed{peer, *result.error};
-            state->finish_one();
-          });
+    ids.push_back(
+        start({0, broker::Call::Kind::kAcked, peers[i], std::string(channel), timeout, payload},
+              [state, i, peer = peers[i]](const broker::Completed& result) {
+                if (result.error) state->results[i] = Failed{peer, *result.error};
+                state->finish_one();
+              }));
   }
+  token->on_cancel([calls = calls_, ids = std::move(ids)] {
+    for (const std::uint64_t id : ids) calls->cancel(id);
+  });
 }
 
-void Client::start(broker::Call call, CallTable::Done done) {
-  if (call.kind != broker::Call::Kind::kSync) {
-    if (auto error = check_arguments(call.peer, call.channel, call.data->size()))
-      return done({0, std::move(error)});
-  }
-  if (call.sends_record() && call.channel.ends_with('*'))
-    return done({0, prefix_destination_error()});
-  calls_->start(std::move(call), std::move(done));
+std::uint64_t Client::start(broker::Call call, CallTable::Done done, const CancelToken& token) {
+  using Kind = broker::Call::Kind;
+  std::optional<Error> error;
+  if (call.kind != Kind::kSync && call.kind != Kind::kOnline)
+    error = check_arguments(call.peer, call.channel, call.data->size());
+  if (!error && call.sends_record() && call.channel.ends_with('*'))
+    error = prefix_destination_error();
+  if (!error) return calls_->start(std::move(call), std::move(done), token);
+  done({0, std::move(error)});
+  return 0;
+}
+
+void Client::fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token) {
+  auto unwrap = [done = std::move(done)](broker::Completed result) {
+    if (result.error) return done(Fail(*std::move(result.error)));
+    done(std::move(result.data));
+  };
+  start(std::move(call), std::move(unwrap), token);
 }
 
 Result<ByteVector, Error> Client::query(broker::Call call) {
-  auto result = await<broker::Completed>(
-      [&](CallTable::Done done) { start(std::move(call), std::move(done)); });
-  if (!result) return Fail(node_closed_error());
-  if (result->error) return Fail(*result->error);
-  return std::move(result->data);
+  return await<Result<ByteVector, Error>>([&](auto done) { fetch(std::move(call), done); })
+      .value_or(Fail(node_closed_error()));
 }
 
-CancelWait Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost) {
-  if (auto error = check_arguments({}, call.channel, 0)) {
-    done(Fail(*std::move(error)));
-    return [] {};
-  }
-  return calls_->lock(std::move(call), std::move(done), std::move(on_lost));
+void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
+                  const CancelToken& token) {
+  if (auto error = check_arguments({}, call.channel, 0)) return done(Fail(*std::move(error)));
+  calls_->lock(std::move(call), std::move(done), std::move(on_lost), token);
 }
 
 Result<std::unique_ptr<Inbox>, Error> Client::open_inbox(const broker::Topic& topic,
@@ -157,22 +183,33 @@ Subscription Client::confirm(Subscription subscription) {
 }
 
 void Client::open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                         std::function<void(Result<Stream, Error>)> done) {
+                         ResultCallback<Stream> done, const CancelToken& token) {
   const std::string name(channel);
-  start({0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout},
-        [streams = streams_, name, done = std::move(done)](const broker::Completed& result) {
-          if (result.error) return done(Fail(*result.error));
-          done(streams->adopt(result.call, result.peer, name));
-        });
+  start(
+      {0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout},
+      [streams = streams_, name, done = std::move(done)](const broker::Completed& result) {
+        if (result.error) return done(Fail(*result.error));
+        done(streams->adopt(result.call, result.peer, name));
+      },
+      token);
 }
 
-Result<void, Error> Client::flush(Nanoseconds timeout) {
-  const Instant deadline = executor_->now() + std::clamp(timeout, 0ns, kWaitMax);
-  const bool is_settled = streams_->wait_settled(timeout);
-  if (auto flushed = out_->flush(deadline - executor_->now()); !flushed) return flushed;
-  if (is_settled) return streams_->take_failure();
-  return Fail(
-      Error{Errc::kTimeout, "some stream data has not been acknowledged yet", "it remains queued"});
+void Client::flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token) {
+  if (executor_->is_forked()) return done(Fail(node_closed_error()));
+  executor_->retry(timeout, token,
+                   [this, token, done = std::move(done), mark = out_->mark(),
+                    are_streams_settled = streams_->until_settled()](bool is_last) {
+                     const bool has_stream_data = !are_streams_settled();
+                     if (!is_last && (has_stream_data || !out_->is_settled(mark))) return false;
+                     // A failure is reported only once, so a canceled call must not take it.
+                     if (!token->commit()) return true;
+                     auto result = out_->take_failure(mark);
+                     if (result)
+                       result = has_stream_data ? Fail(unacknowledged_error())
+                                                : streams_->take_failure();
+                     done(std::move(result));
+                     return true;
+                   });
 }
 
 void Client::silence() {
@@ -183,16 +220,20 @@ void Client::silence() {
   }
 }
 
-bool Client::drain(Nanoseconds timeout) {
-  const Instant deadline = executor_->now() + std::clamp(timeout, 0ns, kWaitMax);
-  const auto is_idle = [&] { return executor_->is_idle(); };
-  while (!is_idle()) {
-    const Nanoseconds remaining = deadline - executor_->now();
-    if (remaining <= 0ns || !executor_->wait_until(is_idle, remaining, Executor::Handlers::kRun))
+void Client::drain(Instant deadline, const ResultCallback<void>& done, const CancelToken& token) {
+  if (executor_->is_muted()) return done(Fail(node_closed_error()));
+  if (executor_->is_idle()) return done({});
+  executor_->retry(deadline - executor_->now(), token, [=, this](bool is_last) {
+    if (is_last) {
+      done(Fail(Error{Errc::kTimeout, "the handlers are still busy", ""}));
+    } else if (executor_->is_idle()) {
+      // Fetches the messages that did not fit the receive window.
+      start({}, [=, this](const broker::Completed&) { drain(deadline, done, token); }, token);
+    } else {
       return false;
-    (void)query({});  // fetches the messages that did not fit the receive window
-  }
-  return true;
+    }
+    return true;
+  });
 }
 
 SendQueue::Failures Client::close(Instant deadline) {
@@ -200,21 +241,26 @@ SendQueue::Failures Client::close(Instant deadline) {
   const auto is_settled = [&] {
     return in_->is_settled() && executor_->is_idle() && !watches_->has_open_queries();
   };
+  const auto wait = [&](const Executor::Condition& condition, Nanoseconds timeout) {
+    executor_->wait_until(condition, timeout, Executor::Handlers::kRun);
+  };
+  const auto wait_for_sent = [&](Nanoseconds timeout) {
+    wait([this, mark = out_->mark()] { return out_->is_settled(mark); }, timeout);
+  };
   streams_->stop_listening();
   in_->withdraw(broker::Topic::Kind::kRequests);
   watches_->withdraw_queries();
   // Keep receiving messages at first, or two nodes that close at once would wait for each other.
-  out_->wait_settled(remaining() / 3);
+  wait_for_sent(remaining() / 3);
   in_->withdraw(broker::Topic::Kind::kMessages);
   (void)query({});  // no delivery follows
-  executor_->wait_until(is_settled, remaining() / 2, Executor::Handlers::kRun);
+  wait(is_settled, remaining() / 2);
   in_->close();
   // What handlers have started may still finish, and there must be time to send their replies.
-  executor_->wait_until(is_settled, remaining() * 3 / 4, Executor::Handlers::kRun);
-  out_->wait_settled(remaining());
-  streams_->wait_settled(remaining());
-  executor_->wait_until([&] { return !calls_->has_writes(); }, remaining(),
-                        Executor::Handlers::kRun);
+  wait([&] { return is_settled() && !streams_->is_serving(); }, remaining() * 3 / 4);
+  wait_for_sent(remaining());
+  wait(streams_->until_settled(), remaining());
+  wait([&] { return !calls_->has_writes(); }, remaining());
   streams_->close_all();
   (void)query({});
   executor_->call([this] {
@@ -231,6 +277,7 @@ SendQueue::Failures Client::close(Instant deadline) {
 
 void Client::handle(broker::Notification notification) {
   if (closed_) return;
+  explain_errors(*executor_, notification);
   std::visit(
       [this]<class Type>(Type& value) {
         if constexpr (std::same_as<Type, broker::Settled> ||
@@ -251,7 +298,8 @@ void Client::handle(broker::Notification notification) {
       notification);
 }
 
-void Client::handle_disconnect(const Error& reason) {
+void Client::handle_disconnect(const Error& cause) {
+  const Error reason = executor_->explain(cause);
   out_->abort(reason);
   calls_->abort(reason);
   streams_->abort(reason);

@@ -9,6 +9,7 @@
 #include "api/client/receive_queue.h"
 #include "api/client/stream_table.h"
 #include "api/client/watch_table.h"
+#include "api/completion.h"
 
 namespace ginnel::api {
 
@@ -26,8 +27,12 @@ class Client {
   Result<void, Error> send(SendQueue::Kind kind, std::string_view peer, std::string_view channel,
                            ConstBytes data, Nanoseconds timeout);
   void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
-                  Nanoseconds timeout, std::function<void(std::vector<Failed>)> done);
-  void start(broker::Call call, CallTable::Done done);
+                  Nanoseconds timeout, std::function<void(std::vector<Failed>)> done,
+                  const CancelToken& token);
+  // Returns the number of the call, or 0 if it is invalid.
+  std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});
+  // Like start(), if only the data of the result matters.
+  void fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token = {});
   // Blocks, so it is only for calls that the Broker answers immediately.
   Result<ByteVector, Error> query(broker::Call call);
   // Passes a callback to `start`, and waits for its value without running handlers. Returns nullopt
@@ -49,7 +54,8 @@ class Client {
                           Executor::Handlers::kHold);
     return slot->is_ready ? std::move(slot->value) : std::nullopt;
   }
-  CancelWait lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
+  void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
+            const CancelToken& token = {});
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
                                                    Inbox::ReadyFn ready);
   // These return once the node has the subscription.
@@ -59,22 +65,22 @@ class Client {
   Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
   void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                   std::function<void(Result<Stream, Error>)> done);
-  Result<void, Error> flush(Nanoseconds timeout);
+                   ResultCallback<Stream> done, const CancelToken& token = {});
+  // See Node::flush() and Node::drain().
+  void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
+  void drain(Instant deadline, const ResultCallback<void>& done, const CancelToken& token);
   const std::shared_ptr<SendQueue>& outgoing() const { return out_; }
 
   // Stops all handlers and fails the pending calls, before returning to the running handler.
   void silence();
   SendQueue::Failures close(Instant deadline);
-  // See Node::drain().
-  bool drain(Nanoseconds timeout);
   std::size_t unhandled() const { return in_->unhandled(); }
   std::size_t unread_streams() const { return streams_->losses().unread; }
 
   // --- I/O thread
 
   void handle(broker::Notification notification);
-  void handle_disconnect(const Error& reason);
+  void handle_disconnect(const Error& cause);
   void handle_reconnect();
   CallTable& calls() { return *calls_; }
 

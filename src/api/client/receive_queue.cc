@@ -61,9 +61,10 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     if (outcome == Delivery::Outcome::kCompleted) return;
     const std::lock_guard lock(mutex_);
     has_failed_ |= outcome == Delivery::Outcome::kFailed;
-    if (outcome != Delivery::Outcome::kDeclined) return;
+    if (outcome == Delivery::Outcome::kFailed) return;
     first_declined_ = std::min(first_declined_, index);
-    ++declined_;
+    has_aborted_ |= outcome == Delivery::Outcome::kAborted;
+    if (outcome == Delivery::Outcome::kDeclined) ++declined_;
   }
   Result<void, Error> reply(const wire::Reply& reply) {
     auto queued = out_->reply(delivery, connection_, reply);
@@ -80,6 +81,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   broker::Settle::Outcome outcome() const {
     using Outcome = broker::Settle::Outcome;
     if (forced_outcome_) return *forced_outcome_;
+    if (has_aborted_) return Outcome::kAborted;
     // Only the end of a batch can be returned.
     if (declined_ > 0 && first_declined_ + declined_ != handled_) return Outcome::kAborted;
     if (declined_ > 0 || has_next()) return Outcome::kDeclined;
@@ -97,6 +99,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   std::uint32_t first_declined_ = UINT32_MAX;
   std::uint32_t declined_ = 0;
   bool has_failed_ = false;
+  bool has_aborted_ = false;
 };
 
 // Lives until its request is answered.
@@ -396,6 +399,13 @@ class ReceiveQueue::InboxImpl final : public Inbox {
     taken_.clear();
     subscriber_->finish_messages(queue_->executor_->now());
     queue_->schedule(lock, subscriber_);
+  }
+
+  Delivery defer() override {
+    if (queue_->executor_->is_forked() || taken_.empty()) return {};
+    Delivery first(taken_.front(), taken_.front()->next_index());
+    settle(1, Outcome::kCompleted);
+    return first;
   }
 
   std::optional<Request> take_request() override {

@@ -248,34 +248,32 @@ void SendQueue::reopen() {
   if (error_ && error_->code != Errc::kClosed) error_.reset();
 }
 
-bool SendQueue::wait_settled(Nanoseconds timeout) {
-  Guard lock(mutex_);
-  const std::uint64_t last = awaited_ = last_call_;
-  lock.unlock();
-  const auto is_settled = [&] {
-    const Guard inner(mutex_);
-    return batches_.empty() || batches_.begin()->first > last;
-  };
-  return executor_->wait_until(is_settled, timeout, Executor::Handlers::kRun);
+SendQueue::Mark SendQueue::mark() {
+  const Guard lock(mutex_);
+  awaited_ = last_call_;
+  return {last_call_, flushed_failures_};
 }
 
-Result<void, Error> SendQueue::flush(Nanoseconds timeout) {
-  if (executor_->is_forked()) return Fail(node_closed_error());
-  Guard lock(mutex_);
-  const std::size_t known_failures = flushed_failures_;
-  lock.unlock();
-  const bool is_settled = wait_settled(timeout);
-  lock.lock();
+bool SendQueue::is_settled(const Mark& mark) const {
+  const Guard lock(mutex_);
+  return batches_.empty() || batches_.begin()->first > mark.last_call;
+}
+
+Result<void, Error> SendQueue::take_failure(const Mark& mark) {
+  const Guard lock(mutex_);
   if (error_ && error_->code == Errc::kClosed) return Fail(*error_);
-  if (!is_settled) {
-    return Fail(
-        Error{Errc::kTimeout, "some messages have not been confirmed yet", "they remain queued"});
+  if (!batches_.empty() && batches_.begin()->first <= mark.last_call) {
+    const auto& [kind, peer, channel] = batches_.begin()->second.window->first;
+    return Fail(Error{Errc::kTimeout,
+                      (peer.empty() ? "a subscriber" : peer) +
+                          " has not confirmed the messages on channel " + channel + " yet",
+                      "they remain queued"});
   }
-  if (failed_ == known_failures) return {};
+  if (failed_ == mark.known_failures) return {};
   flushed_failures_ = failed_;
   unreported_ = 0;
   Error error = last_failure_;
-  error.text += " (undelivered messages: " + std::to_string(failed_ - known_failures) + ")";
+  error.text += " (undelivered messages: " + std::to_string(failed_ - mark.known_failures) + ")";
   return Fail(std::move(error));
 }
 

@@ -41,9 +41,16 @@ class SendQueue {
   // Hands the queued commands over before returning.
   void transmit_now() { executor_->call(transmit_); }
 
-  Result<void, Error> flush(Nanoseconds timeout);
-  // Waits for the batches that are queued now.
-  bool wait_settled(Nanoseconds timeout);
+  // The state at the start of a flush.
+  struct Mark {
+    std::uint64_t last_call = 0;
+    std::size_t known_failures = 0;
+  };
+  Mark mark();
+  // Returns true once the batches that were queued at `mark` are settled.
+  bool is_settled(const Mark& mark) const;
+  // Returns the result of the flush. See Node::flush().
+  Result<void, Error> take_failure(const Mark& mark);
   struct Failures {
     std::size_t count = 0;
     std::size_t unreported = 0;  // to any on_undelivered() handler

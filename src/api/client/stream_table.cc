@@ -35,6 +35,7 @@ struct StreamTable::State {
   bool is_closed = false;  // no further commands may be sent
   bool is_reset = false;   // by the application, which therefore knows of any loss
   bool is_error_seen = false;
+  bool is_accepted = false;
 
   Side in;
   std::list<ByteVector> chunks;
@@ -104,6 +105,9 @@ void StreamTable::accept(const broker::StreamAccepted& accepted) {
   const Acceptor acceptor = it == acceptors_.end() ? Acceptor() : it->second;
   lock.unlock();
   Stream stream = adopt(accepted.stream, accepted.peer, acceptor.channel);
+  lock.lock();
+  streams_.at(accepted.stream)->is_accepted = true;
+  lock.unlock();
   if (acceptor.listener) acceptor.listener->post(1, std::move(stream));
 }
 
@@ -371,19 +375,25 @@ Error StreamTable::reveal(State& stream, const Error& error) {
   return error;
 }
 
-bool StreamTable::wait_settled(Nanoseconds timeout) {
-  if (executor_->is_forked()) return false;
+Executor::Condition StreamTable::until_settled() const {
   std::vector<std::pair<std::shared_ptr<State>, std::uint64_t>> awaited;
-  Guard lock(mutex_);
+  const Guard lock(mutex_);
   for (const auto& [number, stream] : streams_)
     awaited.emplace_back(stream, stream->write_offset());
-  lock.unlock();
-  const auto is_settled = [&] {
+  return [this, awaited = std::move(awaited)] {
     const Guard inner(mutex_);
     return std::ranges::all_of(
         awaited, [](const auto& entry) { return entry.first->is_settled(entry.second); });
   };
-  return executor_->wait_until(is_settled, timeout, Executor::Handlers::kRun);
+}
+
+bool StreamTable::is_serving() const {
+  const Guard lock(mutex_);
+  return std::ranges::any_of(streams_, [](const auto& entry) {
+    const State& stream = *entry.second;
+    const bool has_ended = stream.in.has_ended() && stream.out.has_ended() && stream.chunks.empty();
+    return stream.is_accepted && !has_ended;
+  });
 }
 
 Result<void, Error> StreamTable::take_failure() {

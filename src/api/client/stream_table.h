@@ -40,8 +40,10 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   // Called when the last handle is destroyed.
   void release(State& stream);
 
-  // Waits until everything that was written so far has been acknowledged or has failed.
-  bool wait_settled(Nanoseconds timeout);
+  // The condition that everything written so far has been acknowledged or has failed.
+  Executor::Condition until_settled() const;
+  // Returns true while the application can still read from or write to an accepted stream.
+  bool is_serving() const;
   // Fails if a stream has lost written data since the previous call.
   Result<void, Error> take_failure();
   void stop_listening();

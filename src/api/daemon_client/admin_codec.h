@@ -5,9 +5,6 @@
 
 namespace ginnel::api {
 
-// Longer than any such call can take.
-inline constexpr std::chrono::seconds kAdminCallTimeout{60};
-
 struct AdminCall {
   std::string path;                  // for a daemon
   admin::AdminApi::Handler handler;  // for an embedded node
@@ -15,9 +12,10 @@ struct AdminCall {
   std::string method = "POST";
 };
 
-using AdminTransport = std::function<admin::Response(const AdminCall&)>;
+using AdminTransport = std::function<void(const AdminCall&, const AdminDone&)>;
 // Errors: those of `send`, kUsage (not UTF-8), and those of reading and using the root key.
-AdminResult run_admin_request(const AdminRequest& request, const AdminTransport& send);
+void run_admin_request(const AdminRequest& request, const AdminTransport& send,
+                       const AdminDone& done);
 void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::AdminApi::Done& done);
 
 }  // namespace ginnel::api

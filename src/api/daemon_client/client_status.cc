@@ -26,23 +26,30 @@ MemberInfo to_member_info(const doc::Member& member) {
   return out;
 }
 
+template <class Document>
+ResultCallback<std::string> decoding(ResultCallback<Document> done) {
+  return [done = std::move(done)](const Result<std::string, Error>& response) {
+    done(doc::decode_response<Document>(response));
+  };
+}
+
 }  // namespace
 
 std::optional<MasterInfo> DaemonClient::master() {
-  const auto response = doc::decode_response<doc::Master>(rpc_.call({"GET", "/v1/master"}));
+  const auto response = doc::decode_response<doc::Master>(call_and_wait({"GET", "/v1/master"}));
   if (!response || response->state != "online") return std::nullopt;
   return MasterInfo{response->node.id, response->node.name, response->fence.value_or(0),
                     response->here};
 }
 
 std::vector<PeerInfo> DaemonClient::peers() {
-  const auto response = doc::decode_response<doc::Peers>(rpc_.call({"GET", "/v1/peers"}));
+  const auto response = doc::decode_response<doc::Peers>(call_and_wait({"GET", "/v1/peers"}));
   if (!response) return {};
   return {response->peers.begin(), response->peers.end()};
 }
 
 std::vector<HubInfo> DaemonClient::hubs() {
-  const auto response = doc::decode_response<doc::Hubs>(rpc_.call({"GET", "/v1/hubs"}));
+  const auto response = doc::decode_response<doc::Hubs>(call_and_wait({"GET", "/v1/hubs"}));
   if (!response) return {};
   std::vector<HubInfo> out;
   for (const doc::Hub& hub : response->hubs)
@@ -51,20 +58,24 @@ std::vector<HubInfo> DaemonClient::hubs() {
 }
 
 // The daemon omits member Ids, so look them up by name in the peer list.
-std::vector<MemberInfo> DaemonClient::members() {
-  const auto response = doc::decode_response<doc::Members>(rpc_.call({"GET", "/v1/members"}));
-  if (!response) return {};
-  std::map<std::string, Id> ids{{name_, id_}};
-  for (const PeerInfo& peer : peers()) ids.emplace(peer.name, peer.id);
-  std::vector<MemberInfo> out;
-  for (const doc::Member& row : response->members)
-    out.emplace_back(to_member_info(row)).id = ids[row.name];
-  return out;
+void DaemonClient::members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) {
+  const auto add_ids = [this, done, token](const Result<doc::Members, Error>& list) {
+    if (!list) return done(Fail(list.error()));
+    const auto combine = [this, rows = list->members](const doc::Peers& known) {
+      std::map<std::string, Id> ids{{name_, id_}};
+      for (const PeerInfo& peer : known.peers) ids.emplace(peer.name, peer.id);
+      std::vector<MemberInfo> out;
+      for (const doc::Member& row : rows) out.emplace_back(to_member_info(row)).id = ids[row.name];
+      return out;
+    };
+    call({"GET", "/v1/peers"}, decoding(converting<doc::Peers>(done, combine)), token);
+  };
+  call({"GET", "/v1/members"}, decoding<doc::Members>(add_ids), token);
 }
 
 std::map<std::string, std::string> DaemonClient::tags() {
   const auto response =
-      doc::decode_response<doc::Members>(rpc_.call({"GET", "/v1/members/" + id_.text()}));
+      doc::decode_response<doc::Members>(call_and_wait({"GET", "/v1/members/" + id_.text()}));
   if (!response || response->members.empty()) return {};
   return to_member_info(response->members.front()).tags;
 }
@@ -73,39 +84,39 @@ Result<void, Error> DaemonClient::change_tags(const std::map<std::string, std::s
                                               const std::vector<std::string>& del) {
   const auto text = doc::encode_lossless(doc::MemberTagsRequest{.set = set, .del = del});
   if (!text) return Fail(Error{Errc::kUsage, "tags: a key or value is not valid UTF-8", ""});
-  const auto response = rpc_.call({"POST", "/v1/tags", *text});
+  const auto response = call_and_wait({"POST", "/v1/tags", *text});
   if (!response) return Fail(response.error());
   return {};
 }
 
-std::optional<PathInfo> DaemonClient::path(std::string_view peer) {
-  (void)rpc_.call({"GET", "/v1/resolve/" + local_api::percent_encoded(peer)});  // looks it up
-  const PeerSpec target = PeerSpec::parse(peer, network_);
-  for (PeerInfo& info : peers()) {
-    if (target.matches(info)) return std::move(info.path);
-  }
-  return std::nullopt;
+void DaemonClient::path(const std::string& peer, ResultCallback<PathInfo> done,
+                        const CancelToken& token) {
+  const auto find = [this, peer](const doc::Peers& known) -> Result<PathInfo, Error> {
+    const PeerSpec target = PeerSpec::parse(peer, network_);
+    for (const PeerInfo& info : known.peers) {
+      if (target.matches(info)) return info.path;
+    }
+    return Fail(unknown_peer_error(peer));
+  };
+  const auto after_lookup = [=, this](const Result<std::string, Error>&) {
+    call({"GET", "/v1/peers"}, decoding(converting<doc::Peers>(done, find)), token);
+  };
+  call({"GET", "/v1/resolve/" + local_api::percent_encoded(peer)}, after_lookup, token);
 }
 
-std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
-  const auto response = doc::decode_response<doc::Why>(
-      rpc_.call({"GET", "/v1/why/" + local_api::percent_encoded(peer)}));
-  if (!response) return {};
-  return response->attempts;
+void DaemonClient::reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
+                          const CancelToken& token) {
+  const auto attempts = [](const doc::Why& why) { return why.attempts; };
+  call({"GET", "/v1/why/" + local_api::percent_encoded(peer)},
+       decoding(converting<doc::Why>(std::move(done), attempts)), token);
 }
 
-AdminResult DaemonClient::administer(const AdminRequest& request) {
-  return run_admin_request(request, [this](const AdminCall& call) {
-    return rpc_.call_unordered({call.method, call.path, call.body}, kAdminCallTimeout);
-  });
-}
-
-// This call may block for a long time, so it is not serialized with other calls.
-bool DaemonClient::wait_online(Nanoseconds timeout) {
-  timeout = std::min(timeout, kWaitMax);
-  const doc::WaitRequest request{.condition = "online", .timeout = timeout};
-  const local_api::HttpRequest query{"POST", "/v1/wait", doc::encode_request(request)};
-  return rpc_.call_unordered(query, timeout + CallTable::kTimeoutGrace).has_value();
+void DaemonClient::administer(const AdminRequest& request, AdminDone done,
+                              const CancelToken& token) {
+  const auto send = [this, token](const AdminCall& step, const AdminDone& answered) {
+    call({step.method, step.path, step.body}, answered, token, RpcClient::kAdminTimeout);
+  };
+  run_admin_request(request, send, done);
 }
 
 }  // namespace ginnel::api

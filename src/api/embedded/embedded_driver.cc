@@ -52,33 +52,15 @@ bool EmbeddedDriver::with_core(const Work& work) {
   return executor_->call([&] { work(engine_->node(), io::now()); });
 }
 
-AdminResult EmbeddedDriver::administer(const AdminRequest& request) {
-  return run_admin_request(request, [this](const AdminCall& call) -> admin::Response {
-    const auto promise = std::make_shared<std::promise<admin::Response>>();  // callbacks are copied
-    auto result = promise->get_future();
-    const auto done = [this, promise](const admin::Response& response) {
-      promise->set_value(response);
-      executor_->notify();
-    };
-    const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
-    if (executor_->call([&] { run_embedded(*admin_, call, done); }))
-      executor_->wait_until(is_done, kAdminCallTimeout, Executor::Handlers::kHold);
-    return is_done() ? result.get() : Fail(node_closed_error());
-  });
+void EmbeddedDriver::administer(const AdminRequest& request, const AdminDone& done) {
+  const auto send = [this](const AdminCall& call, const AdminDone& answered) {
+    executor_->call([&] { run_embedded(*admin_, call, answered); });
+  };
+  run_admin_request(request, send, done);
 }
 
-Result<void, Error> EmbeddedDriver::save_metadata() {
-  const auto promise = std::make_shared<std::promise<Result<void, Error>>>();
-  auto result = promise->get_future();
-  const auto done = [this, promise](const Result<void, Error>& saved) {
-    promise->set_value(saved);
-    executor_->notify();
-  };
-  const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
-  if (executor_->call([&] { engine_->flush_metadata(done); }))
-    executor_->wait_until(is_done, kWaitMax, Executor::Handlers::kHold);
-  if (!is_done()) return Fail(node_closed_error());
-  return result.get();
+void EmbeddedDriver::save_metadata(const ResultCallback<void>& done) {
+  executor_->call([&] { engine_->flush_metadata(done); });
 }
 
 void EmbeddedDriver::close() {

@@ -22,8 +22,8 @@ class EmbeddedDriver final : public api::Driver {
 
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
-  AdminResult administer(const AdminRequest& request) override;
-  Result<void, Error> save_metadata() override;
+  void administer(const AdminRequest& request, const AdminDone& done) override;
+  void save_metadata(const ResultCallback<void>& done) override;
   void close() override;
   std::shared_ptr<Executor> executor() override { return executor_; }
 

@@ -23,26 +23,27 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
                        .listen = "127.0.0.1:0",
                        .loop = loop});
   };
-  Node laptop = join("laptop", hub.invite().value(), GetParam()).value();
-  EXPECT_EQ(laptop.invite().error().code, Errc::kDenied);
-  EXPECT_EQ(laptop.add_admin_key(dir_ + "/state/root.key").error().code, Errc::kWrongNetwork);
-  laptop.add_admin_key(dir_ + "/hub/state/root.key", {.passphrase = "secret"}).value();
-  EXPECT_EQ(laptop.invite().error().code, Errc::kKeyUnreadable);
+  Node laptop = join("laptop", hub.admin().invite().value(), GetParam()).value();
+  EXPECT_EQ(laptop.admin().invite().get().error().code, Errc::kDenied);
+  EXPECT_EQ(laptop.admin().add_key(dir_ + "/state/root.key").get().error().code,
+            Errc::kWrongNetwork);
+  laptop.admin().add_key(dir_ + "/hub/state/root.key", {.passphrase = "secret"}).value();
+  EXPECT_EQ(laptop.admin().invite().get().error().code, Errc::kKeyUnreadable);
 
   // As after a crash between storing the appointment and installing the key.
   const std::string state = dir_ + "/laptop/state";
   std::filesystem::rename(state + "/admin.key", state + "/admin-next.key");
-  const std::string token = laptop.invite({.uses = 2}, "secret").value();
+  const std::string token = laptop.admin("secret").invite({.uses = 2}).value();
   EXPECT_TRUE(std::filesystem::exists(state + "/admin.key"));
 
   const Node bob = join("bob", token, Loop::kManaged).value();
-  laptop.cancel_invite(token, false, "secret").value();
+  laptop.admin("secret").cancel_invite(token, false).value();
   EXPECT_EQ(join("eve", token, Loop::kManaged).error().code, Errc::kTokenRevoked);
-  laptop.rename("bob", "db", "secret").value();
-  hub.tag("db", {{"role", "db"}}).value();
-  EXPECT_EQ(hub.apply_policy("[[allow").error().code, Errc::kConfigSyntax);
-  laptop.revoke("db", "secret").value();
-  EXPECT_EQ(hub.tag("db", {}, {"role"}).error().code, Errc::kRevoked);
+  laptop.admin("secret").rename("bob", "db").value();
+  hub.admin().tag("db", {{"role", "db"}}).value();
+  EXPECT_EQ(hub.admin().apply_policy("[[allow").get().error().code, Errc::kConfigSyntax);
+  laptop.admin("secret").revoke("db").value();
+  EXPECT_EQ(hub.admin().tag("db", {}, {"role"}).get().error().code, Errc::kRevoked);
 }
 
 TEST_P(Library, HandlerCanBlock) {
@@ -53,7 +54,7 @@ TEST_P(Library, HandlerCanBlock) {
     const auto failed = node_->send_acked({"other"}, "test", {}, 1ms).get();
     ASSERT_EQ(failed.size(), 1u);
     EXPECT_EQ(failed[0].error.code, Errc::kUnknownPeer);
-    EXPECT_TRUE(node_->wait_online(1h));
+    EXPECT_TRUE(node_->wait_online(1h).get());
     EXPECT_EQ(node_->close().error().code, Errc::kUsage);
     node_->run();
   });

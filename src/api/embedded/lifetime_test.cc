@@ -38,8 +38,8 @@ class RandomApplication {
     switch (call) {
       case OuterCall::kPoll: (void)node_->poll(std::chrono::steady_clock::now() + 1h); break;
       case OuterCall::kRun: node_->run(); break;
-      case OuterCall::kFlush: EXPECT_FALSE(node_->flush(1h)); break;
-      case OuterCall::kDrain: EXPECT_FALSE(node_->drain(1h)); break;
+      case OuterCall::kFlush: EXPECT_FALSE(node_->flush(1h).get()); break;
+      case OuterCall::kDrain: EXPECT_FALSE(node_->drain(1h).get()); break;
       case OuterCall::kFuture: EXPECT_FALSE(reply->get()); break;
       case OuterCall::kClose: EXPECT_TRUE(node_->close()); break;
       case OuterCall::kCount: break;
@@ -74,7 +74,7 @@ class RandomApplication {
     switch (rng_.below(8)) {
       case 0: (void)node_->send("app", "messages", "x"); break;
       case 1: (void)node_->request("app", "requests", "x", 1s); break;
-      case 2: (void)node_->metadata().put("key", std::to_string(callbacks_)); break;
+      case 2: (void)node_->metadata().put("key", std::to_string(callbacks_)).get(); break;
       case 3: (void)node_->send("hub", "open", "x"); break;
       default: break;
     }
@@ -94,14 +94,14 @@ class RandomApplication {
                      add_stream(++last_id_, stream);
                    }));
       case 6:
-        return node_->open_stream("hub", "streams", 1s, [this, id](Result<Stream, Error> stream) {
-          if (stream) add_stream(id, *std::move(stream));
-        });
+        return node_->open_stream("hub", "streams", 1s)
+            .then([this, id](Result<Stream, Error> stream) {
+              if (stream) add_stream(id, *std::move(stream));
+            });
       case 7:
         // The loss of a lock may be reported before the callback that receives it has run.
-        return node_->try_lock(
-            "lock", [this, id, capture = capture_](const Error&) { end(id); },
-            [this, id](Result<Lock, Error> lock) {
+        return node_->try_lock("lock", [this, id, capture = capture_](const Error&) { end(id); })
+            .then([this, id](Result<Lock, Error> lock) {
               if (lock) add(id, *std::move(lock));
             });
       default: {
@@ -167,15 +167,15 @@ TEST_P(Lifetimes, CallbacksMayDestroyAnyHandle) {
   };
   const auto accepting = hub.on_stream("streams", greet);
   const auto opening = hub.on_message("open", [&](const Message&) {
-    hub.open_stream("app", "streams", 1s, [greet](Result<Stream, Error> stream) {
+    hub.open_stream("app", "streams", 1s).then([greet](Result<Stream, Error> stream) {
       if (stream) greet(*std::move(stream));
     });
   });
   Options options = lifetime_options(directory, "app");
-  options.token = hub.invite().value();
+  options.token = hub.admin().invite().value();
   options.loop = Loop::kExternal;
   Node node = Node::join(options).value();
-  ASSERT_TRUE(node.wait_online(1min));
+  ASSERT_TRUE(node.wait_online(1min).get());
 
   RandomApplication application(std::move(node), GetParam());
   application.run(400);

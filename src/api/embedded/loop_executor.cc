@@ -106,7 +106,7 @@ class ThreadedExecutor final : public Executor {
   void defer(Task task) override { io::thread_without_signals(std::move(task)).detach(); }
 
   bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers) override {
-    const Instant deadline = now() + std::clamp(timeout, 0ns, kWaitMax);
+    const Instant deadline = deadline_after(timeout);
     while (!is_forked()) {
       const std::uint64_t seen = changes_.count();
       if (condition()) return true;
@@ -115,12 +115,9 @@ class ThreadedExecutor final : public Executor {
     }
     return false;
   }
-  void notify() override {
-    if (!is_forked()) changes_.signal();
-  }
-  Result<Nanoseconds, Error> future_step() override {
+  Result<Nanoseconds, Error> future_step(Nanoseconds max_wait) override {
     if (is_forked() || finished_) return Fail(node_closed_error());
-    return Nanoseconds(200ms);
+    return std::min<Nanoseconds>(max_wait, 200ms);
   }
   void run() override {
     if (!is_forked() && !in_handler()) stopped_.wait(false);
@@ -133,6 +130,10 @@ class ThreadedExecutor final : public Executor {
 
  private:
   void wake_handlers() override { work_.signal(); }
+  void wake_waiters() override {
+    if (!is_forked()) changes_.signal();
+  }
+  void set_alarm(Instant time) override { events_.set(alarm_, time); }
   void run_io() {
     io_id_ = std::this_thread::get_id();
     events_.run();
@@ -155,6 +156,7 @@ class ThreadedExecutor final : public Executor {
 
   io::EventLoop& events_;
   LoopHandle handle_;
+  const io::Alarm alarm_ = events_.add_alarm([this] { run_retries(); });
   std::thread io_thread_, handler_thread_;
   std::atomic<std::thread::id> io_id_{}, handler_id_{};
   EventCount calls_, changes_, work_;
@@ -228,6 +230,7 @@ class PolledExecutor final : public InlineExecutor {
 
  private:
   void wake_handlers() override { handle_.wake(); }
+  void set_alarm(Instant time) override { events_.set(alarm_, time); }
   // Re-arms the timer afterwards, so that the descriptor becomes readable at the next deadline.
   bool step(Nanoseconds max_wait) override {
     has_work_ = false;
@@ -240,6 +243,7 @@ class PolledExecutor final : public InlineExecutor {
 
   io::EventLoop& events_;
   LoopHandle handle_;
+  const io::Alarm alarm_ = events_.add_alarm([this] { run_retries(); });
   std::atomic<bool> has_work_{true};
   // The thread that made the last step. Unset while I/O code runs, which is not reentrant.
   std::atomic<std::thread::id> poller_{};

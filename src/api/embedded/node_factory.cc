@@ -138,7 +138,7 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
     return Fail(
         Error{Errc::kNotJoined,
               paths.state.string() + ": no identity, and no token (GINNEL_TOKEN) to enroll with",
-              "run `ginnel invite` and pass the token as Options.token"});
+              "pass a token from admin().invite() as Options.token"});
   }
   if (options.name.empty()) {
     const auto host = runtime::default_node_name();
@@ -185,7 +185,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
 }
 
 // `set_up` creates a missing identity, and may be null.
-Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
+Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) set_up) {
   if (auto checked = check_name(options); !checked) return Fail(checked.error());
   const auto listen = parse_listen(options);
   if (!listen) return Fail(listen.error());
@@ -208,6 +208,12 @@ Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
   return launch(*std::move(created), paths, *listen, options);
 }
 
+Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
+  auto node = load_and_launch(options, set_up);
+  if (!node) return Fail(api::reword_for_library(node.error()));
+  return node;
+}
+
 }  // namespace
 
 std::string token_from_env() {
@@ -225,8 +231,9 @@ Result<Node, Error> Node::create(const Options& options) {
   return start(hub, create_network);
 }
 
-Result<void, Error> Node::check_policy(std::string_view toml) {
-  if (const auto policy = config::load_policy(toml); !policy) return Fail(policy.error());
+Result<void, Error> check_policy(std::string_view toml) {
+  if (const auto policy = config::load_policy(toml); !policy)
+    return Fail(api::reword_for_library(policy.error()));
   return {};
 }
 

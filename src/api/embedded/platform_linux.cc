@@ -1,5 +1,8 @@
+#include <thread>
+
 #include "api/daemon_client/daemon_client.h"
 #include "api/embedded/platform.h"
+#include "io/clock.h"
 #include "io/host.h"
 #include "io/linux/local_socket.h"
 #include "runtime/status/status_socket.h"
@@ -19,15 +22,21 @@ Result<runtime::Engine::EventHandler, Error> api::serve_status(
 }
 
 // Uses the CLI's default directory, not that of Options, which is for embedded nodes.
-Result<Node, Error> Node::attach(std::string_view dir, Loop loop, std::chrono::nanoseconds linger) {
-  std::string directory(dir);
+Result<Node, Error> Node::attach(const AttachOptions& options) {
+  std::string directory = options.dir;
   if (const char* env_dir = io::environment("GINNEL_DIR"); directory.empty() && env_dir)
     directory = env_dir;
-  const auto socket = store::daemon_socket(
-      {.dir = directory, .root = io::is_root(), .get_environment = io::environment});
-  auto node = api::DaemonClient::attach(socket, loop, linger);
-  if (!node) return Fail(node.error());
-  return Node(*std::move(node));
+  const Instant deadline = io::now() + std::clamp(options.timeout, 0ns, api::kWaitMax);
+  for (;; std::this_thread::sleep_for(api::kConditionPollInterval)) {
+    // The default depends on which sockets exist.
+    const auto socket = store::daemon_socket(
+        {.dir = directory, .root = io::is_root(), .get_environment = io::environment});
+    auto node = api::DaemonClient::attach(socket, options.loop, options.linger,
+                                          api::DaemonClient::Hints::kLibrary);
+    if (node) return Node(*std::move(node));
+    if (node.error().code != Errc::kNotRunning || io::now() >= deadline)
+      return Fail(api::reword_for_library(node.error()));
+  }
 }
 
 }  // namespace ginnel

@@ -18,7 +18,7 @@ Result<runtime::Engine::EventHandler, Error> api::serve_status(runtime::Engine&,
                     "use peers() and hubs() instead"});
 }
 
-Result<Node, Error> Node::attach(std::string_view, Loop, std::chrono::nanoseconds) {
+Result<Node, Error> Node::attach(const AttachOptions&) {
   return Fail(Error{Errc::kNotRunning, "attach is not supported on Windows, which has no daemon",
                     "run an embedded node with join() or open()"});
 }

@@ -32,7 +32,7 @@ Result<void, Error> run_send(MemberlistImpl& impl, const std::string& operation,
       return;
     }
     const auto sent = send(agent, now);
-    if (!sent) out = Fail(drop_error(sent.error(), operation));
+    if (!sent) out = Fail(api::reword_for_library(drop_error(sent.error(), operation)));
   });
   return ran ? out : Result<void, Error>(Fail(shutdown_error(operation)));
 }
@@ -49,7 +49,7 @@ Memberlist::~Memberlist() { MemberlistImpl::destroy(std::move(impl_)); }
 
 Result<Memberlist, Error> Memberlist::create(MemberlistOptions options) {
   auto impl = MemberlistImpl::create(std::move(options));
-  if (!impl) return Fail(impl.error());
+  if (!impl) return Fail(api::reword_for_library(impl.error()));
   return Memberlist(*std::move(impl));
 }
 
@@ -98,7 +98,7 @@ Result<void, Error> Memberlist::update_node(std::span<const std::byte> meta) {
   impl_->with_agent([&](swim::Agent& agent, Instant now) {
     out = {};
     if (const auto set = agent.set_meta(now, meta); !set) {
-      out = Fail(drop_error(set.error(), "update"));
+      out = Fail(api::reword_for_library(drop_error(set.error(), "update")));
     }
   });
   return out;
@@ -149,7 +149,7 @@ Subscription Memberlist::on_query(std::string_view name,
 // ---- pekonode compatibility ----
 
 Result<void, Error> Memberlist::publish(std::span<const std::byte> data) {
-  return metadata().publish(data);
+  return metadata().publish(data).get();
 }
 
 std::optional<Data> Memberlist::read() const {

@@ -341,7 +341,7 @@ Result<void, Error> MemberlistImpl::send_reliable(std::string_view name, ConstBy
   if (!ran) return Fail(shutdown_error("send"));
   const std::string operation = "send to " + std::string(name);
   if (!stream) return Fail(raw_message_error(operation));
-  if (!*stream) return Fail(drop_error(stream->error(), operation));
+  if (!*stream) return Fail(api::reword_for_library(drop_error(stream->error(), operation)));
   wait_until([&] { return pending_sends_[**stream].has_value(); }, timeout);
   std::optional<bool> sent;
   with_agent([&](swim::Agent&, Instant) {
@@ -364,7 +364,7 @@ Result<Nanoseconds, Error> MemberlistImpl::ping(std::string_view name) {
     if (started) pending_pings_[std::string(name)] = std::nullopt;
   });
   if (!ran) return Fail(shutdown_error("ping"));
-  if (!started) return Fail(drop_error(started.error(), operation));
+  if (!started) return Fail(api::reword_for_library(drop_error(started.error(), operation)));
   std::optional<Nanoseconds> rtt;
   wait_until(
       [&] {
@@ -428,7 +428,14 @@ void MemberlistImpl::wait_for_store(const std::function<bool()>& condition, Nano
   wait_until(condition, std::min(timeout, kTimeoutMax));
 }
 
-Result<void, Error> MemberlistImpl::save() {
+void MemberlistImpl::retry(Nanoseconds timeout, const api::CancelToken&,
+                           const std::function<bool(bool)>& attempt) {
+  bool is_done = false;
+  wait_for_store([&] { return is_done = is_done || attempt(false); }, timeout);
+  if (!is_done) attempt(true);
+}
+
+void MemberlistImpl::save(api::ResultCallback<void> done) {
   // Shared, because the callback outlives this call after a shutdown.
   const auto result = std::make_shared<std::optional<Result<void, Error>>>();
   const bool ran = with_agent([&](swim::Agent&, Instant) {
@@ -439,8 +446,7 @@ Result<void, Error> MemberlistImpl::save() {
   });
   if (ran && on_loop_thread()) driver_->wait_for_flushes();
   wait_for_store([&] { return result->has_value(); }, Nanoseconds::max());
-  if (!result->has_value()) return Fail(shutdown_error("metadata"));
-  return **result;
+  done(result->value_or(Fail(shutdown_error("metadata"))));
 }
 
 Subscription MemberlistImpl::watch(const api::MetadataKey& prefix, SharedHandler handler) {

@@ -70,8 +70,10 @@ class MemberlistImpl final : public api::LocalMetadata {
   void complete_join(const Endpoint& via, std::optional<Error> failed);
   swim::Swim::Delegate make_swim_delegate() const;
   Result<void, Error> with_store(const AgentWork& work) override;
-  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
-  Result<void, Error> save() override;
+  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout);
+  void retry(Nanoseconds timeout, const api::CancelToken& token,
+             const std::function<bool(bool)>& attempt) override;
+  void save(api::ResultCallback<void> done) override;
   void notify_watchers();
 
   Delegate delegate_;

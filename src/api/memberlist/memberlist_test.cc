@@ -76,11 +76,11 @@ TEST(Memberlist, JoinsSendsAndSharesData) {
   EXPECT_FALSE(b.read());
   ASSERT_TRUE(a.publish(bytes("blob")));
   EXPECT_TRUE(eventually([&] { return text(b.read()) == "blob"; }));
-  ASSERT_TRUE(a.metadata().put("k", bytes("1")));
+  ASSERT_TRUE(a.metadata().put("k", bytes("1")).get());
   EXPECT_TRUE(eventually([&] { return value(b, "k") == "1"; }));
-  ASSERT_TRUE(b.metadata().erase("k"));
+  ASSERT_TRUE(b.metadata().erase("k").get());
   EXPECT_TRUE(eventually([&] { return !a.metadata().get("k").value(); }));
-  EXPECT_EQ(a.metadata().erase("k").error().code, Errc::kUnknownKey);
+  EXPECT_EQ(a.metadata().erase("k").get().error().code, Errc::kUnknownKey);
 
   ASSERT_TRUE(a.update_node(bytes("meta")));
   EXPECT_TRUE(eventually([&] { return text(b.members()[0].meta) == "meta"; }));
@@ -423,7 +423,7 @@ TEST(Memberlist, WorksOverCustomTransport) {
   ASSERT_EQ(b.join({"10.0.0.1:7946"}).value(), 1u);
   EXPECT_TRUE(eventually([&] { return a.members().size() == 2; }));
   const std::string big(300'000, 'v');
-  ASSERT_TRUE(a.metadata().put("big", bytes(big)));
+  ASSERT_TRUE(a.metadata().put("big", bytes(big)).get());
   EXPECT_TRUE(eventually([&] { return value(b, "big") == big; }));
   EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s));
 }
@@ -514,10 +514,10 @@ TEST(Memberlist, LogsMembershipChanges) {
 
 TEST(Memberlist, WaitsForSeedsMetadata) {
   Memberlist a = Memberlist::create(make_options("a")).value();
-  ASSERT_TRUE(a.metadata().put("k", bytes("configured")));
+  ASSERT_TRUE(a.metadata().put("k", bytes("configured")).get());
   Memberlist b = Memberlist::create(make_options("b")).value();
   ASSERT_TRUE(b.set(a.address()));
-  EXPECT_TRUE(b.metadata().wait_synced(20s));
+  EXPECT_TRUE(b.metadata().wait_synced(20s).get());
   EXPECT_EQ(value(b, "k"), "configured");
 }
 

@@ -52,15 +52,10 @@ Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view 
   return send(peer, channel, bytes_of(text), ttl);
 }
 
-void Outbox::send(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-                  Ttl ttl, std::function<void(outbox::SendResult)> done) {
-  auto callback = api::on_handler_thread(worker_.get(), std::move(done));
-  if (!worker_) return callback(Fail(api::outbox_closed_error()));
-  worker_->submit(peer, channel, data, ttl, std::move(callback));
-}
-
-Result<void, Error> Outbox::flush(std::chrono::nanoseconds timeout) {
-  return worker_ ? api::pin(worker_)->flush(timeout) : Fail(api::outbox_closed_error());
+Future<Result<void, Error>> Outbox::flush(std::chrono::nanoseconds timeout) {
+  return api::start_call<void>(worker_.get(), [&](auto done, const auto& token) {
+    worker_->flush(timeout, std::move(done), token);
+  });
 }
 
 std::size_t Outbox::pending() const { return worker_ ? worker_->pending() : 0; }

@@ -73,17 +73,22 @@ void OutboxWorker::submit(std::string_view peer, std::string_view channel, Const
   has_input_.notify_one();
 }
 
-Result<void, Error> OutboxWorker::flush(Nanoseconds timeout) {
-  if (executor_->is_forked()) return Fail(outbox_closed_error());
+void OutboxWorker::flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token) {
+  if (executor_->is_forked()) return done(Fail(outbox_closed_error()));
   std::unique_lock lock(mutex_);
   const Sequence end = next_sequence_;
   lock.unlock();
-  const auto has_ended = [&] {
-    const std::lock_guard inner(mutex_);
-    return oldest_ >= end || failure_ || is_closed_;
-  };
-  executor_->wait_until(has_ended, timeout, Executor::Handlers::kRun);
-  lock.lock();
+  executor_->retry(timeout, token,
+                   [self = shared_from_this(), end, done = std::move(done)](bool is_last) {
+                     const auto result = self->flush_result(end);
+                     if (!is_last && !result && result.error().code == Errc::kTimeout) return false;
+                     done(result);
+                     return true;
+                   });
+}
+
+Result<void, Error> OutboxWorker::flush_result(Sequence end) {
+  const std::lock_guard lock(mutex_);
   if (failure_) return Fail(*failure_);
   if (is_closed_) return Fail(outbox_closed_error());
   if (oldest_ >= end) return {};

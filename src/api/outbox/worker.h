@@ -31,7 +31,7 @@ class OutboxWorker final : public Backend::Dependent,
 
   void submit(std::string_view peer, std::string_view channel, ConstBytes data, Outbox::Ttl ttl,
               Done done);
-  Result<void, Error> flush(Nanoseconds timeout);
+  void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
   std::size_t pending() const { return pending_; }
   void close() override;
   const std::shared_ptr<Executor>& executor() const { return executor_; }
@@ -51,6 +51,9 @@ class OutboxWorker final : public Backend::Dependent,
     Sequence next_sequence = 0;  // follows the submissions
     bool is_last = false;
   };
+
+  // kTimeout while a message before `end` is stored.
+  Result<void, Error> flush_result(Sequence end);
 
   // --- Worker thread
   void run(outbox::Storage& storage, Rng rng);

@@ -94,16 +94,15 @@ void Forwarder::open(std::uint64_t id) {
                        "for details, run: ginnel why " + options_.peer});
   }
   loop_.set(pending.alarm, pending.deadline);
-  node_.open_stream(options_.peer, forward_channel(options_.port), remaining,
-                    [this, &tasks = tasks_, id](Result<Stream, Error> stream) {
-                      tasks.post([this, id, stream = std::move(stream)]() mutable {
-                        on_opened(id, std::move(stream));
-                      });
-                    });
+  node_.open_stream(options_.peer, forward_channel(options_.port), remaining)
+      .then([this, &tasks = tasks_, id](Result<Stream, Error> stream) {
+        tasks.post(
+            [this, id, stream = std::move(stream)]() mutable { on_opened(id, std::move(stream)); });
+      });
 }
 
 Nanoseconds Forwarder::open_timeout() const {
-  const auto path = node_.path(options_.peer);
+  const auto path = node_.path(options_.peer).get();
   if (!path || !path->rtt) return kOpenTimeoutWithoutPath;
   return kOpenTimeout + kOpenRoundTrips * *path->rtt;
 }

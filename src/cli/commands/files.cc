@@ -8,6 +8,7 @@
 #include <chrono>
 #include <filesystem>
 
+#include "api/daemon_client/daemon_client.h"
 #include "apps/file_transfer/file_acceptor.h"
 #include "apps/file_transfer/node_stream.h"
 #include "apps/file_transfer/outgoing_files.h"
@@ -199,7 +200,7 @@ std::optional<Error> misplaced_peer(const Node& node, const std::vector<std::str
   std::error_code ignored;
   const std::string& first = args.front();
   const auto is_peer = [&](const std::string& arg) {
-    return node.path(parse_destination(arg).peer).has_value();
+    return node.path(parse_destination(arg).peer).get().has_value();
   };
   if (std::filesystem::exists(first, ignored) || !is_peer(first) || is_peer(args.back()))
     return std::nullopt;
@@ -208,10 +209,17 @@ std::optional<Error> misplaced_peer(const Node& node, const std::vector<std::str
                "ginnel send " + files + " " + first};
 }
 
+Result<Node, Error> attach_for_files(const Context& context, const Arguments& arguments) {
+  auto backend = api::DaemonClient::attach(control_socket_path(context, arguments), Loop::kManaged,
+                                           kFinLinger);
+  if (!backend) return Fail(backend.error());
+  return Node(*std::move(backend));
+}
+
 Outcome run_send(Context& context, const Arguments& arguments) {
   auto options = send_options(context, arguments);
   if (!options) return Fail(options.error());
-  auto node = Node::attach(arguments.dir, Loop::kManaged, kFinLinger);
+  auto node = attach_for_files(context, arguments);
   if (!node) return Fail(node.error());
   if (auto error = misplaced_peer(*node, arguments.positional)) return Fail(*std::move(error));
   if (const auto checked = check_domain(context, arguments, options->peer); !checked)
@@ -273,7 +281,7 @@ std::string received_text(const apps::ReceivedFile& file, const std::string& nam
 Outcome run_recv(Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
-  auto node = Node::attach(arguments.dir, Loop::kManaged, kFinLinger);
+  auto node = attach_for_files(context, arguments);
   if (!node) return Fail(node.error());
   const auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());

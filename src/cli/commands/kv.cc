@@ -20,21 +20,19 @@ Result<void, Error> poll_until(const Context& context, Attachment& attachment,
   }
 }
 
-// Uses the callback form of a call, so that Ctrl-C can interrupt it.
+// Polls for the result, so that Ctrl-C can interrupt it.
 template <class T>
 Result<T, Error> call_store(const Context& context, const Arguments& arguments,
-                            const std::function<void(Kv, Nanoseconds, KvCallback<T>)>& start) {
+                            const std::function<Future<Result<T, Error>>(Kv, Nanoseconds)>& start) {
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  std::optional<Result<T, Error>> out;
   auto attachment = Attachment::open(context, arguments, Loop::kExternal);
   if (!attachment) return Fail(attachment.error());
-  start(attachment->node().kv(), timeout->value_or(kKvTimeout),
-        [&](Result<T, Error> result) { out.emplace(std::move(result)); });
-  const auto waited = poll_until(context, *attachment, [&] { return out.has_value(); });
-  (void)attachment->node().close(0ns);  // ends an interrupted write with kOutcomeUnknown
-  if (waited || (out && (*out || out->error().code == Errc::kOutcomeUnknown)))
-    return *std::move(out);
+  auto call = start(attachment->node().kv(), timeout->value_or(kKvTimeout));
+  const auto waited = poll_until(context, *attachment, [&] { return call.is_ready(); });
+  call.cancel();  // ends an interrupted write with kOutcomeUnknown
+  auto result = call.get();
+  if (waited || result || result.error().code == Errc::kOutcomeUnknown) return result;
   return Fail(waited.error());
 }
 
@@ -59,8 +57,7 @@ KvRow kv_row(const KvEntry& entry) {
 Outcome get_key(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
   const auto entry = call_store<std::optional<KvEntry>>(
-      context, arguments,
-      [&](Kv kv, Nanoseconds timeout, auto done) { kv.get(key, timeout, done); });
+      context, arguments, [&](Kv kv, Nanoseconds timeout) { return kv.get(key, timeout); });
   if (!entry) return Fail(entry.error());
   if (!*entry) return Fail(Error{Errc::kUnknownKey, "no such key: " + key, "ginnel kv ls"});
   context.out << sanitize_text(
@@ -85,23 +82,18 @@ Outcome write_key(Context& context, const Arguments& arguments,
     return Fail(usage(arguments.command, "--request-id is empty"));
   const std::string& key = arguments.positional[0];
   const auto revision =
-      call_store<std::uint64_t>(context, arguments, [&](Kv kv, Nanoseconds timeout, auto done) {
+      call_store<std::uint64_t>(context, arguments, [&](Kv kv, Nanoseconds timeout) {
         const KvWriteOptions options{*expected, static_cast<std::uint64_t>(fence->value_or(0)), id,
                                      timeout};
-        if (value) {
-          kv.put(key, bytes_of(*value), options, done);
-        } else {
-          kv.erase(key, options, done);
-        }
+        return value ? kv.put(key, *value, options) : kv.erase(key, options);
       });
   if (!revision) return Fail(revision.error());
   return print_revision(context, arguments, *revision);
 }
 
 Result<std::string, Error> new_request_id(const Context& context, const Arguments& arguments) {
-  return call_store<std::string>(context, arguments, [](Kv kv, Nanoseconds timeout, auto done) {
-    kv.new_request_id(timeout, done);
-  });
+  return call_store<std::string>(
+      context, arguments, [](Kv kv, Nanoseconds timeout) { return kv.new_request_id(timeout); });
 }
 
 Outcome reset_fence(Context& context, const Arguments& arguments) {
@@ -129,12 +121,11 @@ Outcome delete_key(Context& context, const Arguments& arguments) {
 Outcome list_prefix(Context& context, const Arguments& arguments) {
   const auto limit = integer_flag(arguments, "--limit", {1, 1'000'000'000});
   if (!limit) return Fail(limit.error());
-  const auto list =
-      call_store<KvEntries>(context, arguments, [&](Kv kv, Nanoseconds timeout, auto done) {
-        kv.list(prefix_argument(arguments),
-                {arguments.get("--after"), static_cast<std::size_t>(limit->value_or(0)), timeout},
-                done);
-      });
+  const auto list = call_store<KvEntries>(context, arguments, [&](Kv kv, Nanoseconds timeout) {
+    return kv.list(
+        prefix_argument(arguments),
+        {arguments.get("--after"), static_cast<std::size_t>(limit->value_or(0)), timeout});
+  });
   if (!list) return Fail(list.error());
   std::vector<KvRow> rows;
   Table table({"KEY", "BYTES", "REVISION"});

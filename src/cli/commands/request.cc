@@ -91,7 +91,7 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
     if (!signaled) return Fail(signaled.error());
     if (*signaled) return Fail(Error{Errc::kCancelled, "interrupted", ""});
   }
-  if (auto flushed = attachment.node().flush(kDefaultLinger); !flushed)
+  if (auto flushed = attachment.node().flush(kDefaultLinger).get(); !flushed)
     return Fail(flushed.error());
   return 0;
 }

@@ -33,7 +33,7 @@ class Conformance : public ::testing::Test {
 
   static void open() {
     const Loop loop = mode.ends_with("external") ? Loop::kExternal : Loop::kManaged;
-    node = (mode.starts_with("attached") ? Node::attach(dir, loop)
+    node = (mode.starts_with("attached") ? Node::attach({dir, loop})
                                          : Node::open({.dir = dir, .loop = loop}))
                .value();
   }
@@ -106,7 +106,7 @@ TEST_F(Conformance, MessagesOfAllSizesMakeARoundTripInOrder) {
   for (int i = 0; i < 2000; ++i) {
     const std::string message = text(i);
     if (i % 100 == 50) {
-      node->send_acked({other_}, "order", std::as_bytes(std::span(message)), kTimeout, {});
+      node->send_acked({other_}, "order", std::as_bytes(std::span(message)), kTimeout).then({});
     } else {
       node->send(other_, "order", message, kTimeout).value();
     }
@@ -139,7 +139,7 @@ TEST_F(Conformance, QueriesAreAnsweredInBothDirections) {
 }
 
 TEST_F(Conformance, NodesReportTheirEndpoints) {
-  ASSERT_TRUE(node->wait_online(kTimeout));
+  ASSERT_TRUE(node->wait_online(kTimeout).get());
   const auto catch_all = echo(*node, "*");
   const PeerEndpoints own = await(node->endpoints(self_, kTimeout)).value();
   EXPECT_FALSE(own.public_addresses.empty());
@@ -185,11 +185,11 @@ TEST_F(Conformance, KvWritesAreConditionalAndVisibleAtOnce) {
   const auto revision = kv.put(key, "one", create).value();
   EXPECT_EQ(peer->kv().get(key).value().value().revision, revision);
   EXPECT_EQ(peer->kv().put(key, "one", create).value(), revision);
-  EXPECT_EQ(code_of(kv.put(key, "two", {.expected_revision = 0})), "E_CONFLICT");
-  EXPECT_EQ(code_of(kv.put(key, "two", {.fence = 1})), "E_FENCED");
+  EXPECT_EQ(code_of(kv.put(key, "two", {.expected_revision = 0}).get()), "E_CONFLICT");
+  EXPECT_EQ(code_of(kv.put(key, "two", {.fence = 1}).get()), "E_FENCED");
   EXPECT_GT(kv.erase(key, {.expected_revision = revision}).value(), revision);
-  EXPECT_EQ(code_of(kv.erase(key)), "E_UNKNOWN_KEY");
-  EXPECT_EQ(code_of(kv.get("forbidden")), "E_DENIED");
+  EXPECT_EQ(code_of(kv.erase(key).get()), "E_UNKNOWN_KEY");
+  EXPECT_EQ(code_of(kv.get("forbidden").get()), "E_DENIED");
 }
 
 // Each value fills a page.
@@ -200,11 +200,12 @@ TEST_F(Conformance, KvListsAndWatchesLargePrefixes) {
   EXPECT_EQ(std::ssize(node->kv().list(prefix).value().entries), kKeys);
   EXPECT_EQ(node->kv().list(prefix, {.limit = 33}).value().entries.size(), 33u);
   KvCursor cursor = node->kv().open_cursor(prefix);
-  cursor.next([&](Result<KvEntries, Error> batch) {
+  cursor.next().then([&](Result<KvEntries, Error> batch) {
     counted_ = static_cast<int>(batch.value().entries.size());
   });
   EXPECT_TRUE(eventually([&] { return counted_ == kKeys; }));
-  cursor.next([&](Result<KvEntries, Error> batch) { counted_ = code_of(batch) == "E_CLOSED"; });
+  cursor.next().then(
+      [&](Result<KvEntries, Error> batch) { counted_ = code_of(batch) == "E_CLOSED"; });
   cursor.close();
   EXPECT_TRUE(eventually([&] { return counted_ == 1; }));
 }
@@ -273,7 +274,7 @@ TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
       held.clear();
     });
     ASSERT_TRUE(eventually([&] { return counted_ == sent && is_writable; }));
-    EXPECT_TRUE(to->drain(kTimeout));  // the task refers to this scope
+    EXPECT_TRUE(to->drain(kTimeout).get());  // the task refers to this scope
   }
 }
 
@@ -347,19 +348,20 @@ TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
   ASSERT_TRUE(eventually([&] { return node->subscribers(self_).value().size() == 2; }));
   EXPECT_TRUE(node->subscribers("forbidden").value().empty());
   node->publish("forbidden", "x").value();
-  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_NO_SUBSCRIBER");
+  EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_NO_SUBSCRIBER");
   node->publish(self_, "x").value();
   node->flush(kTimeout).value();
   EXPECT_EQ(node->request(kAnyResponder, self_, "", kTimeout).get().value().from(), peer->id());
   EXPECT_EQ(code_of(node->request(kAnyResponder, "forbidden", "", 1h).get()), "E_NOT_SERVED");
   node->send(other_, "forbidden", "x").value();
-  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_DENIED");
+  EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_DENIED");
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
 }
 
 TEST_F(Conformance, DatagramsAndStreams) {
   const auto datagrams = count(*node, "other");
-  EXPECT_TRUE(eventually([&] { return peer->send_datagram(self_, "other", {}) && counted_ > 0; }));
+  EXPECT_TRUE(
+      eventually([&] { return peer->send_datagram(self_, "other", {}).get() && counted_ > 0; }));
   const auto acceptor = peer->on_stream("other", [](Stream stream) {
     stream.finish().value();
     stream.on_readable([stream] {});  // keeps it open
@@ -384,14 +386,79 @@ TEST_F(Conformance, StreamsOutliveTheirWriter) {
   EXPECT_TRUE(read_to_end(truncated).starts_with("2000000 E_"));
 }
 
+TEST_F(Conformance, CloseLetsAcceptedStreamsFinish) {
+  const auto acceptor = node->on_stream("served", [&](Stream stream) {
+    ++counted_;
+    stream.on_readable([stream]() mutable {
+      std::array<std::byte, 16> buffer;
+      while (const auto size = stream.read(buffer)) {
+        if (*size == 0) return (void)stream.finish();
+        (void)stream.write(std::span(buffer).first(*size));
+      }
+    });
+  });
+  Stream client = await(peer->open_stream(self_, "served", kTimeout)).value();
+  ASSERT_TRUE(eventually([&] { return counted_ == 1; }));
+  std::jthread late_writer([&] {
+    while (peer->open_stream(self_, "served", kTimeout).get()) continue;  // until closing starts
+    (void)client.write(std::as_bytes(std::span(std::string_view("late"))));
+    (void)client.finish();
+  });
+  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  late_writer.join();
+  open();
+  EXPECT_EQ(read_to_end(client), "4 ok");
+}
+
+// Each kind is started more often than the node's limits would allow if a canceled call stayed.
+TEST_F(Conformance, CanceledCallsHoldNothing) {
+  const std::vector<std::byte> data(1 << 20);
+  const auto cancel = [](auto future) {
+    (void)node->send_datagram(node->name(), "sync", {}).get();  // the node has the call by now
+    future.cancel();
+    return future.get();
+  };
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(code_of(cancel(node->request(other_, "unserved", data, 1h, IfUnserved::kWait))),
+              "E_CANCELLED");
+  }
+  for (int i = 0; i < 1100; ++i)
+    ASSERT_EQ(code_of(cancel(node->open_stream("nobody", "unserved", 1h))), "E_CANCELLED");
+  const auto responder = echo(*peer, "unserved");
+  EXPECT_EQ(code_of(node->request(other_, "unserved", data, kTimeout, IfUnserved::kWait).get()),
+            "ok");
+}
+
+TEST_F(Conformance, CancellationRacesWithAGrant) {
+  const std::string name = self_ + "-race";
+  for (int i = 0; i < 40; ++i) {
+    auto wait = node->lock(name, 1h);
+    (void)wait.wait_for(i * 50us);
+    wait.cancel();
+    EXPECT_TRUE(wait.is_ready());
+  }
+  EXPECT_EQ(code_of(await(peer->lock(name, kTimeout))), "ok");
+}
+
+TEST_F(Conformance, CanceledCursorLosesNothing) {
+  const std::string key = self_ + "/canceled";
+  KvCursor cursor = node->kv().open_cursor(key);
+  cursor.next().value();
+  cursor.next().cancel();
+  const auto revision = node->kv().put(key, "x").value();
+  cursor.next().then(
+      [&](const auto& batch) { counted_ = batch.value().entries.at(0).revision == revision; });
+  EXPECT_TRUE(eventually([&] { return counted_ == 1; }));
+}
+
 TEST_F(Conformance, UnreadStreamIsReportedAtBothEnds) {
   std::pair ends = connect(*peer, *node);
   write(ends.first, 10);
   ASSERT_TRUE(eventually([&] { return ends.first.unacknowledged() == 0; }));
-  EXPECT_EQ(node->close(kTimeout).value().unhandled, 1u);
+  EXPECT_EQ(node->close(1s).value().unhandled, 1u);
   open();
   EXPECT_TRUE(eventually([&] { return !ends.first.write({}); }));
-  EXPECT_FALSE(peer->flush(kTimeout));
+  EXPECT_FALSE(peer->flush(kTimeout).get());
 }
 
 TEST_F(Conformance, StreamThatReachesNoHandlerFails) {
@@ -403,7 +470,7 @@ TEST_F(Conformance, StreamThatReachesNoHandlerFails) {
   Stream(std::move(stream)).finish().value();
   acceptor.cancel();
   resume.set_value();
-  EXPECT_TRUE(eventually([&] { return code_of(node->flush(kTimeout)) == "E_CANCELLED"; }));
+  EXPECT_TRUE(eventually([&] { return code_of(node->flush(kTimeout).get()) == "E_CANCELLED"; }));
   EXPECT_EQ(counted_, 0);
 }
 
@@ -487,7 +554,7 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
   spawn([&] { replies += peer->request(self_, "outer", "", 2s).get().has_value(); });
   spawn([&] { (void)node->request(other_, "inner", "", kTimeout).get(); });
   spawn([&] {
-    (void)node->flush(1s);
+    (void)node->flush(1s).get();
     (void)node->peers();
     (void)node->try_lock(self_).get();
   });
@@ -500,7 +567,7 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
     });
     const auto paths = node->on_path([&](const PeerInfo&) { ++calls; });
     (void)node->publish(self_, "x");
-    node->send_acked({self_}, self_, {}, 1s, [](const std::vector<Failed>&) {});
+    node->send_acked({self_}, self_, {}, 1s).then([](const std::vector<Failed>&) {});
   });
   EXPECT_TRUE(eventually([&] { return replies >= kRounds; }));
   const auto undelivered = static_cast<int>(node->close(kTimeout).value().undelivered);
@@ -527,17 +594,17 @@ TEST_F(Restart, ReportsLossesAndResumesSubscriptions) {
 }
 
 TEST_F(Restart, FailsStreamsAndReportsTheConnection) {
-  ASSERT_TRUE(node->wait_online(kTimeout));
+  ASSERT_TRUE(node->wait_online(kTimeout).get());
   const auto connection = node->on_connection([&](ConnectionState state) {
     EXPECT_EQ(state, counted_++ == 1 ? ConnectionState::kOffline : ConnectionState::kOnline);
   });
   const auto acceptor = node->on_stream("other", [](Stream stream) { stream.finish().value(); });
   auto [local, remote] = connect(*node, *peer);
   const std::vector<std::byte> data(1 << 20);
-  while (local.write(data) && code_of(node->flush(1s)) != "E_TIMEOUT") {
+  while (local.write(data) && code_of(node->flush(1s).get()) != "E_TIMEOUT") {
   }
   std::cout << "restart the daemon" << std::endl;
-  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_UNREACHABLE");
+  EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_UNREACHABLE");
   EXPECT_EQ(read_to_end(local), "0 E_UNREACHABLE");
   EXPECT_TRUE(eventually([&] { return counted_ == 3; }));
   EXPECT_TRUE(await(peer->open_stream(self_, "other", kTimeout)));

@@ -101,6 +101,12 @@ bool SimProcess::call(const Task& task) {
   return true;
 }
 
+void SimProcess::set_alarm(Instant time) {
+  run_after(time - now(), [this, number = ++last_alarm_] {
+    if (number == last_alarm_) post([this] { run_retries(); });
+  });
+}
+
 void SimProcess::sleep(Nanoseconds duration) {
   const Instant end = now() + duration;
   while (now() < end) step(end - now());

@@ -65,7 +65,7 @@ void Worker::execute(const std::string& line) {
     node_.post([this, id = std::stoul(command.target)] { cancel(id); });
     record("done", command.id, "OK");
   } else if (command.verb == "flush") {
-    record("done", command.id, result_name(node_.flush(command.time)));
+    record("done", command.id, result_name(node_.flush(command.time).get()));
   } else if (command.verb == "open_outbox") {
     open_outbox(command);
   } else if (command.verb == "close") {
@@ -88,25 +88,28 @@ void Worker::send(const Command& command) {
   } else if (command.verb == "send_master") {
     done(result_name(node_.send_master(command.channel, data, command.time).get()));
   } else if (command.verb == "send_acked") {
-    node_.send_acked({command.target}, command.channel, data, command.time,
-                     [done](const std::vector<Failed>& failed) {
-                       done(failed.empty() ? "OK" : code_name(failed.front().error.code));
-                     });
+    node_.send_acked({command.target}, command.channel, data, command.time)
+        .then([done](const std::vector<Failed>& failed) {
+          done(failed.empty() ? "OK" : code_name(failed.front().error.code));
+        });
   } else if (command.verb == "request" || command.verb == "request_waiting") {
     const auto check_reply = [=, this](const Result<Message, Error>& reply) {
       if (reply && reply->text() != payload) record("corrupt", command.id);
       done(result_name(reply));
     };
-    node_.request(command.target, command.channel, data, command.time, check_reply,
-                  command.verb == "request" ? IfUnserved::kFail : IfUnserved::kWait);
+    node_
+        .request(command.target, command.channel, data, command.time,
+                 command.verb == "request" ? IfUnserved::kFail : IfUnserved::kWait)
+        .then(check_reply);
   } else if (command.verb == "send_durable") {
     const Outbox::Ttl ttl = command.time.count() > 0 ? Outbox::Ttl(command.time) : std::nullopt;
-    outbox_->send(
-        command.target, command.channel, data, ttl,
-        [done](const Result<std::string, Error>& id) { done(id ? "OK " + *id : result_name(id)); });
+    outbox_->send(command.target, command.channel, data, ttl)
+        .then([done](const Result<std::string, Error>& id) {
+          done(id ? "OK " + *id : result_name(id));
+        });
   } else if (command.verb == "stream") {
-    node_.open_stream(command.target, command.channel, command.time,
-                      std::bind_front(&Worker::handle_opened, this, command));
+    node_.open_stream(command.target, command.channel, command.time)
+        .then(std::bind_front(&Worker::handle_opened, this, command));
   } else {
     throw std::invalid_argument("unknown command " + command.verb);
   }

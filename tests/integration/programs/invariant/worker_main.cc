@@ -46,7 +46,7 @@ int main(int argc, char** argv) {
   RealProcess process(argv[1]);
   const std::string_view mode = argv[2];
   const Loop loop = mode.ends_with("external") ? Loop::kExternal : Loop::kManaged;
-  Node node = mode.starts_with("attached") ? Node::attach(argv[3], loop).value()
+  Node node = mode.starts_with("attached") ? Node::attach({argv[3], loop}).value()
                                            : Node::open({.dir = argv[3], .loop = loop}).value();
   ginnel::invariant::Worker worker(node, process);
   while (!worker.is_closed()) {

@@ -1,0 +1,111 @@
+/// @file
+/// Administration of a network: tokens, nodes and the policy.
+///
+/// @code
+///   const std::string token = node.admin().invite({.uses = 10}).value();
+///   node.admin().revoke("laptop").value();
+/// @endcode
+///
+/// Changes need an admin key on this node, from Node::create() or Admin::add_key(). On a peer, they
+/// wait until a hub has stored the change. A canceled change may still take effect.
+///
+/// Common errors: kDenied (no admin key), kKeyUnreadable (wrong passphrase), kHubUnreachable (the
+/// text says whether the change is saved and will be sent), kSharedSecret, kUsage, kFile (in
+/// effect, but not yet saved), kPermission (daemon client), kClosed.
+#pragma once
+#include <ginnel/export.h>
+#include <ginnel/future.h>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ginnel {
+
+namespace api {
+class Backend;
+}
+
+/// The terms of a token; see Admin::invite().
+struct Invitation {
+  bool hub = false;                ///< Invite a hub rather than a peer.
+  std::uint32_t uses = 1;          ///< How many nodes may enroll, up to 100,000.
+  std::chrono::seconds ttl{3600};  ///< How long the token is valid, up to one year.
+  std::string name = {};           ///< The name that the node gets. Default: its own choice.
+  std::map<std::string, std::string> tags = {};  ///< ACL tags for the nodes.
+  /// The nodes store nothing and need no Options::dir. They get a suffix if their name is taken,
+  /// and release it about a minute after going offline.
+  bool ephemeral = false;
+  /// A peer whose name, addresses and tags the new node takes over. It is revoked when the token is
+  /// used. Excludes all other terms except `ttl`.
+  std::string replace = {};
+  /// The overlay IPv4 address that the node gets. Requires a single use. Default: a hub's choice.
+  std::string address = {};
+};
+
+/// Options for Admin::add_key().
+struct AdminKeyOptions {
+  std::string name = {};             ///< The name of the new key. Default: that of the node.
+  std::string passphrase = {};       ///< Encrypts the new key, unless empty.
+  std::string root_passphrase = {};  ///< Decrypts the root key, if it is encrypted.
+};
+
+/// Validates the text of a policy file and runs its tests, without a network.
+///
+/// Errors: kConfigSyntax, kConfigKey, kConfigValue (also for an empty text or a failed test).
+GINNEL_EXPORT Result<void, Error> check_policy(std::string_view toml);
+
+/// A handle with the lifetime and thread safety of its Node. See admin.h for the common errors.
+class GINNEL_EXPORT Admin {
+ public:
+  /// For internal use; call Node::admin().
+  Admin(api::Backend* backend, std::string_view passphrase)
+      : backend_(backend), passphrase_(passphrase) {}
+
+  /// Returns a token for Node::join(). Also fails with kConfigValue (no hub has a public address).
+  Future<Result<std::string, Error>> invite(const Invitation& invitation = {});
+  /// Cancels a token, given itself or its id from `ginnel invite --list`. With `revoke_nodes`, also
+  /// revokes every node that it has enrolled. Also fails with kTokenInvalid.
+  Future<Result<void, Error>> cancel_invite(std::string_view token, bool revoke_nodes = false);
+  /// Permanently revokes the node with this name or Id. Also fails with kUnknownPeer.
+  Future<Result<void, Error>> revoke(std::string_view peer);
+  /// Sets and removes ACL tags of a node. Fails like revoke(), or with kRevoked.
+  Future<Result<void, Error>> tag(std::string_view peer,
+                                  const std::map<std::string, std::string>& set,
+                                  const std::vector<std::string>& del = {});
+  /// Renames a node. Fails like tag(), or with kNameTaken.
+  Future<Result<void, Error>> rename(std::string_view peer, std::string_view name);
+
+  /// Returns the policy in effect as the text of a policy file. Needs no admin key.
+  Future<Result<std::string, Error>> policy();
+  /// Returns the lines that applying `toml` would remove and add, if any. Needs no admin key. Fails
+  /// like check_policy(), and runs the tests with the nodes' actual tags too.
+  Future<Result<std::string, Error>> diff_policy(std::string_view toml);
+  /// Replaces the network's access rules, groups, routes and DNS settings. With a `trial` of up to
+  /// one hour, every node reverts after that time unless confirm_policy() is called. Also fails
+  /// like diff_policy().
+  Future<Result<void, Error>> apply_policy(std::string_view toml, std::chrono::seconds trial = {});
+  /// Keeps the pending policy. Fails with kUsage if there is none, or with kConflict if another
+  /// admin key has applied it.
+  Future<Result<void, Error>> confirm_policy();
+  /// Undoes the last change of the policy, or returns to the one with `id` in the audit log. Fails
+  /// with kUsage if there is no such policy.
+  Future<Result<void, Error>> rollback_policy(std::string_view id = {});
+
+  /// Generates an admin key on this node, and appoints it with the root key. Node::create() writes
+  /// that to `state/root.key` in Options::dir. Reads and decrypts the file before it returns.
+  ///
+  /// Errors: kExists (this node has an admin key), kNameTaken, kWrongNetwork, kKeyUnreadable,
+  /// kKeyFileMode, kHubUnreachable, kUsage (an ephemeral node), kFile, kPermission, kClosed.
+  Future<Result<void, Error>> add_key(std::string_view root_key_file,
+                                      const AdminKeyOptions& options = {});
+
+ private:
+  api::Backend* backend_;  ///< Null if the Node was moved from.
+  std::string passphrase_;
+};
+
+}  // namespace ginnel

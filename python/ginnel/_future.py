@@ -1,0 +1,110 @@
+"""Calls in progress. Each method that waits is written once, as a function that returns a Future."""
+from __future__ import annotations
+
+import ctypes as c
+import functools
+import itertools
+from collections.abc import Callable
+from typing import Any, Generic, ParamSpec
+
+from . import _native
+from ._call import GinnelError, Handler, T, c_callback, decode, reject_async, wait_in_slices
+from ._native import lib
+
+P = ParamSpec("P")
+
+# The futures that await their callbacks. One C callback serves them all, since creating one is slow.
+_pending: dict[int, Callable[[_native.Result], object]] = {}
+_keys = itertools.count(1)
+_complete = c_callback(_native.ResultFn, lambda key, view: _pending.pop(key)(view[0]), with_user=True)
+
+
+class Future(Generic[T]):
+    """A call in progress, from `start()`. Take its outcome once, with `result()` or `then()`."""
+
+    def __init__(self, handle: int | None, convert: Callable[[Any], T],
+                 tolerate: Callable[[GinnelError], bool] = lambda _: False) -> None:
+        """`convert` gets the C result, even after an error for which `tolerate` returns true."""
+        self._handle, self._convert, self._tolerate = handle, convert, tolerate
+        self._is_taken = False
+
+    def result(self) -> T:
+        """Waits for the result and returns it, or raises its error. Ctrl-C cancels the call."""
+        self._take()
+        try:
+            view = wait_in_slices(None, lambda ms: lib.ginnel_future_wait(self._handle, ms))
+        except BaseException:
+            self.cancel()
+            if view := lib.ginnel_future_wait(self._handle, 0):
+                self._outcome(view[0])  # dropping it frees a lock or stream
+            raise
+        return self._value(view[0])
+
+    def then(self, done: Handler[T | GinnelError]) -> None:
+        """Calls `done` once, as a handler, with the result or its `GinnelError`."""
+        reject_async(done)
+        self._take()
+        key = next(_keys)
+        _pending[key] = lambda result: done(self._outcome(result))
+        lib.ginnel_future_then(self._handle, _complete, key)
+
+    def cancel(self) -> None:
+        """Ends the call with `Code.CANCELLED` and frees what it holds, unless it has already ended.
+
+        A message may still be handled, and a write may still be applied.
+        """
+        lib.ginnel_future_cancel(self._handle)
+
+    def _take(self) -> None:
+        if self._is_taken:
+            raise RuntimeError("the outcome of this future has already been taken")
+        self._is_taken = True
+
+    def _value(self, result: _native.Result) -> T:
+        if result.error and not self._tolerate(GinnelError._from_c(result.error[0])):
+            raise GinnelError._from_c(result.error[0])
+        return self._convert(result)
+
+    def _outcome(self, result: _native.Result) -> T | GinnelError:
+        try:
+            return self._value(result)
+        except GinnelError as error:
+            return error.with_traceback(None)
+
+    def __del__(self) -> None:
+        if lib is not None:
+            lib.ginnel_future_free(self._handle)
+
+
+def blocking(begin: Callable[P, Future[T]]) -> Callable[P, T]:
+    """Turns a method that returns a Future into one that waits for it. `start()` undoes this."""
+
+    @functools.wraps(begin)
+    def wait(*arguments: P.args, **options: P.kwargs) -> T:
+        return begin(*arguments, **options).result()
+
+    return wait
+
+
+def start(method: Callable[P, T], /, *arguments: P.args, **options: P.kwargs) -> Future[T]:
+    """Calls a method without blocking, and returns a `Future`. It must be one of those marked `@blocking`.
+
+        ginnel.start(node.request, "bob", "time", "").then(print)
+    """
+    bound: Any = method
+    if not hasattr(bound, "__wrapped__"):
+        raise TypeError(f"{bound.__name__}() has no asynchronous form")
+    return bound.__wrapped__(bound.__self__, *arguments, **options)
+
+
+def to_none(_: object) -> None:
+    pass
+
+
+def to_text(result: _native.Result) -> str:
+    return decode(result.text)
+
+
+def to_list(item_type: Any, convert: Callable[[Any], T]) -> Callable[[_native.Result], list[T]]:
+    """Returns a function that converts a result's items, each given as a pointer of `item_type`."""
+    return lambda result: [convert(c.cast(item, item_type)) for item in result.items[:result.item_count]]

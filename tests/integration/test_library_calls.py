@@ -1,0 +1,276 @@
+"""Cancellation, concurrent handlers, draining and error texts, through the Python module and thus the C API."""
+import asyncio
+import contextlib
+import os
+import queue
+import re
+import signal
+import threading
+import uuid
+
+import pytest
+
+from support.daemon import join, start_peer
+from support.polling import TIMEOUT, wait_for
+
+WAITS = 300
+BLOCKING_THREADS_MAX = 4
+COMMAND = re.compile(r"(^|[ `(])(ginnel |--)[a-z]")
+
+
+@pytest.fixture(params=["embedded", "attached"])
+def opener(request, ginnel, shared_hub, workdir):
+    """Returns a function that opens a new node, given its class."""
+    name = "n" + uuid.uuid4().hex[:8]
+    if request.param == "embedded":
+        yield lambda cls: cls.join(shared_hub.invite(1), name, f"{workdir}/{name}")
+        return
+    daemon = start_peer(ginnel, workdir, name, shared_hub.invite(1))
+    yield lambda cls: cls.attach(daemon.dir)
+    daemon.stop()
+
+
+@pytest.fixture(scope="module")
+def sender(api, shared_hub, module_workdir):
+    with api.Node.join(shared_hub.invite(1), "sender", f"{module_workdir}/sender") as node:
+        assert node.wait_online(TIMEOUT)
+        yield node
+
+
+def count(kind):
+    return len(os.listdir(f"/proc/self/{kind}"))
+
+
+async def until(condition):
+    async with asyncio.timeout(TIMEOUT):
+        while not condition():
+            await asyncio.sleep(0.01)
+
+
+async def cancel_waits(api, name, wait, spare_threads=0):
+    """Returns how many of the waits were still pending."""
+    threads = count("task")
+    tasks = [asyncio.ensure_future(wait()) for _ in range(WAITS)]
+    await asyncio.sleep(0)
+    assert count("task") <= threads + spare_threads, name
+    for task in tasks:
+        task.cancel()
+    outcomes = await asyncio.gather(*tasks, return_exceptions=True)
+    await until(lambda: not api._future._pending)
+    assert count("task") <= threads + spare_threads, name
+    return sum(isinstance(outcome, asyncio.CancelledError) for outcome in outcomes)
+
+
+@pytest.mark.parametrize("mode", ["embedded", "attached"])
+def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_stack, mode):
+    """The hub or the daemon is stopped, so that the calls have to wait."""
+    stopped = hub
+    if mode == "attached":
+        stopped = start_peer(ginnel, workdir, "daemon", hub.invite(1))
+        exit_stack.callback(stopped.stop)
+    else:
+        join(hub, "app")
+
+    async def test():
+        if mode == "embedded":
+            os.kill(hub.process.pid, signal.SIGSTOP)
+            node = await api.aio.Node.open(dir=f"{workdir}/app")
+        else:
+            node = await api.aio.Node.attach(stopped.dir)
+            os.kill(stopped.process.pid, signal.SIGSTOP)
+        outbox = await node.open_outbox(f"{workdir}/outbox.db")
+        await outbox.send("nobody", "x", "")
+        await node.send("nobody", "x", bytes(5 << 20))  # fills the window
+        await until(lambda: threading.active_count() == python_threads)
+        descriptors, admin, large = count("fd"), node.admin(), bytes(100_000)
+        waits = {
+            "request": lambda: node.request("nobody", "x", large, None),
+            "send_acked": lambda: node.send_acked(["nobody", "none"], "x", "", None),
+            "send_master": lambda: node.send_master("x", "", None),
+            "send": lambda: node.send("nobody", "x", ""),
+            "send_datagram": lambda: node.send_datagram("nobody", "x", ""),
+            "open_stream": lambda: node.open_stream("nobody", "x", None),
+            "query": lambda: node.query("x", timeout=1),
+            "lock": lambda: node.lock("x"),
+            "flush": node.flush,
+            "wait_online": node.wait_online,
+            "subscribers": lambda: node.subscribers("x"),
+            "responders": lambda: node.responders("x"),
+            "members": node.members,
+            "endpoints": lambda: node.endpoints("nobody", None),
+            "why": lambda: node.why("nobody"),
+            "kv.get": lambda: node.kv.get("x", timeout=None),
+            "kv.put": lambda: node.kv.put("x", large, timeout=None),
+            "kv.list": lambda: node.kv.list(timeout=None),
+            "outbox.send": lambda: outbox.send("nobody", "x", ""),
+            "outbox.flush": outbox.flush,
+            "metadata.wait_synced": node.metadata.wait_synced,
+            "metadata.put": lambda: node.metadata.put("x", ""),
+            "admin.invite": admin.invite,
+            "admin.revoke": lambda: admin.revoke("nobody"),
+        }
+        for name, wait in waits.items():
+            assert await cancel_waits(api, name, wait) == WAITS, name
+        assert count("fd") <= descriptors + 1  # the node may be connecting to its hub
+        for name, wait in {"peers": node.peers, "attach": lambda: api.aio.Node.attach(workdir, timeout=None)}.items():
+            await cancel_waits(api, name, wait, BLOCKING_THREADS_MAX)
+        os.kill(stopped.process.pid, signal.SIGCONT)
+        await until(lambda: threading.active_count() == python_threads)
+
+        # The canceled calls had filled the limits of each of these.
+        assert await node.wait_online(TIMEOUT)
+        (await node.lock("x", TIMEOUT)).release()
+        await node.kv.put("x", large, timeout=TIMEOUT)
+        assert await node.members()
+        await node.close(0)
+
+    python_threads = threading.active_count()
+    exit_stack.callback(os.kill, stopped.process.pid, signal.SIGCONT)
+    asyncio.run(test())
+
+
+def test_future_reports_its_cancellation(api, sender):
+    outcomes = queue.Queue()
+    call = api.start(sender.request, "sender", "unserved", "", None, wait_for_responder=True)
+    call.then(outcomes.put)
+    call.cancel()
+    assert outcomes.get(timeout=TIMEOUT).code == api.Code.CANCELLED
+
+
+def test_concurrent_handlers_on_threads(api, opener, sender):
+    started, gates = queue.Queue(), {str(number): threading.Event() for number in range(5)}
+
+    def handle(message):
+        started.put(message.text)
+        gates[message.text].wait()
+        if message.text == "1":
+            raise ValueError("expected")
+
+    with opener(api.Node) as node, node.on_message("work", handle, concurrency=3):
+        results = {text: queue.Queue() for text in gates}
+        for text in gates:
+            api.start(sender.send_acked, node.name, "work", text, TIMEOUT).then(results[text].put)
+        assert {started.get(timeout=TIMEOUT) for _ in range(3)} == {"0", "1", "2"}
+        assert started.empty()
+        gates["2"].set()
+        assert results["2"].get(timeout=TIMEOUT) == [] and started.get(timeout=TIMEOUT) == "3"
+        assert results["0"].empty() and results["1"].empty() and started.empty()
+        for gate in gates.values():
+            gate.set()
+        assert [len(results[text].get(timeout=TIMEOUT)) for text in "0134"] == [0, 1, 0, 0]
+
+
+def test_concurrent_handlers_in_asyncio(api, opener, sender):
+    async def test():
+        seen, running, peak, gate = [], set(), 0, asyncio.Event()
+
+        async def handle(message):
+            nonlocal peak
+            running.add(message.text)
+            peak = max(peak, len(running))
+            await gate.wait()
+            await asyncio.sleep(0)
+            running.remove(message.text)
+            seen.append(message.text)
+
+        async with await opener(api.aio.Node) as node:
+            receiver = node.on_message("work", handle, concurrency=8)
+            for number in range(500):
+                sender.send(node.name, "work", str(number))
+            await until(lambda: len(running) == 8)
+            with pytest.raises(api.GinnelError, match="E_TIMEOUT"):
+                sender.flush(0.05)
+            gate.set()
+            await asyncio.to_thread(sender.flush, TIMEOUT)
+            assert peak == 8 and sorted(map(int, seen)) == list(range(500))
+
+            gate.clear()
+            interrupted = asyncio.ensure_future(asyncio.to_thread(sender.send_acked, node.name, "work", "x", TIMEOUT))
+            await until(lambda: running)
+            receiver.cancel()
+            assert "unknown" in (await interrupted)[0].error.text
+
+    asyncio.run(test())
+
+
+def test_close_lets_a_stream_handler_finish(api, opener, sender):
+    async def test():
+        accepted = asyncio.Event()
+
+        async def upper(stream):
+            accepted.set()
+            await stream.write((await stream.read()).upper())
+
+        def finish_once_closing(stream):
+            with contextlib.suppress(api.GinnelError):
+                while True:
+                    sender.open_stream(node.name, "probe", TIMEOUT).reset()
+            stream.write("late")
+            stream.finish()
+            return stream.read()
+
+        node = await opener(api.aio.Node)
+        node.on_stream("upper", upper)
+        node.on_stream("probe", lambda _: asyncio.sleep(0))
+        asyncio.get_running_loop().set_exception_handler(lambda *_: None)  # the probes are reset
+        stream = await asyncio.to_thread(sender.open_stream, node.name, "upper", TIMEOUT)
+        await accepted.wait()
+        response, _ = await asyncio.gather(asyncio.to_thread(finish_once_closing, stream), node.close(TIMEOUT))
+        assert response == b"LATE"
+
+    asyncio.run(test())
+
+
+def test_attach_waits_for_its_daemon(api, ginnel, shared_hub, workdir, exit_stack):
+    async def test():
+        directory = f"{workdir}/late"
+        with pytest.raises(api.GinnelError, match="E_NOT_RUNNING"):
+            api.Node.attach(directory, timeout=0.1)
+        waits = asyncio.gather(api.aio.Node.attach(directory, timeout=None),
+                               asyncio.to_thread(api.Node.attach, directory, timeout=TIMEOUT))
+        daemon = await asyncio.to_thread(start_peer, ginnel, workdir, "late", shared_hub.invite(1))
+        exit_stack.callback(daemon.stop)
+        first, second = await waits
+        assert first.name == second.name == "late"
+        await first.close()
+        second.close()
+
+    asyncio.run(test())
+
+
+def test_errors_suggest_no_commands(api, opener, sender, shared_hub, workdir):
+    used = shared_hub.invite(1)
+    api.Node.join(used, "u" + uuid.uuid4().hex[:8], f"{workdir}/used").close()
+    with opener(api.Node) as node:
+        assert node.wait_online(TIMEOUT)
+        calls = {
+            "NOT_JOINED": lambda: api.Node.open(dir=f"{workdir}/empty"),
+            "NOT_RUNNING": lambda: api.Node.attach(f"{workdir}/empty"),
+            "TOKEN_MALFORMED": lambda: api.Node.join("x", "a", f"{workdir}/a"),
+            "TOKEN_USED": lambda: api.Node.join(used, "b", f"{workdir}/b"),
+            "NAME_TAKEN": lambda: api.Node.join(shared_hub.invite(1), "sender", f"{workdir}/c"),
+            "CONFIG_SYNTAX": lambda: api.check_policy("[["),
+            "DENIED": node.admin().invite,
+            "UNKNOWN_PEER": lambda: node.why("nobody"),
+            "NOT_SERVED": lambda: node.request("sender", "unserved", "", TIMEOUT),
+            "UNKNOWN_KEY": lambda: node.kv.delete("absent", timeout=TIMEOUT),
+            "USAGE": lambda: node.send("@any", "x", ""),
+            "NO_SUBSCRIBER": lambda: (node.publish("unheard", ""), node.flush(TIMEOUT)),
+        }
+        for code, call in calls.items():
+            with pytest.raises(api.GinnelError) as caught:
+                call()
+            error = caught.value
+            assert error.code.name == code and not COMMAND.search(f"{error.text} {error.hint}"), error
+
+
+def test_errors_of_a_revoked_node_name_the_revocation(api, opener, shared_hub):
+    with opener(api.Node) as node:
+        states = []
+        node.on_connection(states.append)
+        assert node.wait_online(TIMEOUT)
+        shared_hub.run("revoke", node.name, "--yes")
+        wait_for("the node notices its revocation", lambda: "revoked" in states)
+        with pytest.raises(api.GinnelError, match="revoked") as caught:
+            node.request("nobody", "x", "", 0.1)
+        assert not COMMAND.search(caught.value.hint), caught.value
