@@ -20,7 +20,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <future>
 #include <memory>
@@ -73,8 +72,9 @@ class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureStat
 
   const std::shared_ptr<Executor> executor_;
   std::atomic<Phase> phase_{Phase::kPending};
+  std::promise<void> publication_;  // wakes only the thread that waits for this result
+  const std::future<void> published_ = publication_.get_future();
   std::mutex mutex_;  // guards the members below
-  std::condition_variable changed_;
   std::function<void()> undo_;
   std::function<void(FutureState&)> callback_;
 };

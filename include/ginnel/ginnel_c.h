@@ -215,7 +215,8 @@ GINNEL_EXPORT int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* 
 GINNEL_EXPORT size_t ginnel_unhandled(const ginnel_node* node);
 /** Closes and frees the node. Waits up to ginnel_options.linger_ms for queued messages, and up to
  * 3 s to notify the other nodes. Other handles remain valid and must still be freed. Inside a
- * callback, returns immediately and closes in the background; no further callbacks run. */
+ * callback, returns immediately and closes in the background; no further callbacks run, except
+ * those of pending futures. */
 GINNEL_EXPORT void ginnel_close(ginnel_node* node);
 
 /** Copies the node's Id to `out`, truncated to `size` bytes including the NUL. Returns

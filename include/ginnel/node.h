@@ -175,7 +175,7 @@ class GINNEL_EXPORT Node {
   Node& operator=(Node&&) noexcept;
   /// Calls close(), and logs a warning about undelivered messages that were not reported otherwise.
   /// Inside one of this node's handlers, returns immediately and closes in the background; no
-  /// further handlers run.
+  /// further handlers run, except the callbacks of pending futures.
   ~Node();
 
   /// Drains the node within `linger` (default: Options::linger):

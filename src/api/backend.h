@@ -2,7 +2,7 @@
 // daemon (api/daemon_client).
 //
 // Messages, requests, streams, watches and locks go through client(). The virtual methods cover
-// administration and status.
+// administration and status. Their callbacks run on the I/O thread or the calling one.
 //
 // Thread-safe, except with an external loop.
 #pragma once

@@ -111,9 +111,9 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) = 0;
   // Makes retry() and wait_until() check again.
   void notify();
-  // Drives an external loop, or else returns how long to sleep, for at most `max_wait`. Fails if
+  // Drives an external loop, or else sleeps until `ready`, for at most `max_wait`. Fails if
   // the node can make no progress.
-  virtual Result<Nanoseconds, Error> future_step(Nanoseconds max_wait) = 0;
+  virtual Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) = 0;
   virtual void run() = 0;
   virtual void stop() = 0;
 

@@ -1,7 +1,5 @@
 #include <ginnel/future.h>
 
-#include <algorithm>
-
 #include "api/executor.h"
 
 namespace ginnel::api {
@@ -15,15 +13,10 @@ bool FutureState::wait_for(Nanoseconds timeout) {
     phase_ = Phase::kReady;
     return true;
   }
-  const Instant deadline = executor_->now() + std::clamp(timeout, 0ns, kWaitMax);
+  const Instant deadline = executor_->deadline_after(timeout);
   for (Instant now = executor_->now(); !is_ready() && now < deadline; now = executor_->now()) {
-    const auto sleep = executor_->future_step(deadline - now);
-    if (!sleep) {
-      abort(sleep.error());
-    } else if (*sleep > 0ns) {
-      std::unique_lock lock(mutex_);
-      changed_.wait_for(lock, *sleep, [this] { return is_ready(); });
-    }
+    if (const auto step = executor_->future_step(published_, deadline - now); !step)
+      abort(step.error());
   }
   return is_ready();
 }
@@ -73,7 +66,7 @@ void FutureState::publish() {
   const auto undo = std::exchange(undo_, nullptr);
   auto callback = std::exchange(callback_, nullptr);
   lock.unlock();
-  changed_.notify_all();
+  publication_.set_value();
   if (callback) on_ready(std::move(callback));
 }
 

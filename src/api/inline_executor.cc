@@ -49,8 +49,8 @@ bool InlineExecutor::wait_until(const Condition& condition, Nanoseconds timeout,
   return satisfied;
 }
 
-Result<Nanoseconds, Error> InlineExecutor::future_step(Nanoseconds max_wait) {
-  if (turn(std::min(max_wait, kConditionPollInterval), Handlers::kRun)) return 0ns;
+Result<void, Error> InlineExecutor::future_step(const std::future<void>&, Nanoseconds max_wait) {
+  if (turn(std::min(max_wait, kConditionPollInterval), Handlers::kRun)) return {};
   if (!is_open()) return Fail(node_closed_error());
   return Fail(
       Error{Errc::kUsage, "a simulated node cannot block inside a handler", "use Future::then()"});

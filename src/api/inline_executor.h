@@ -13,7 +13,7 @@ class InlineExecutor : public Executor {
   bool in_handler() const override { return in_handler_ && !is_forked(); }
   void defer(Task task) override { deferred_ = std::move(task); }
   bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) override;
-  Result<Nanoseconds, Error> future_step(Nanoseconds max_wait) override;
+  Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) override;
   void run() override;
   void stop() override { stopped_ = true; }
 

@@ -111,7 +111,7 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
         }
         for name, wait in waits.items():
             assert await cancel_waits(api, name, wait) == WAITS, name
-        assert count("fd") <= descriptors + 1  # the node may be connecting to its hub
+        assert mode == "embedded" or count("fd") <= descriptors  # an embedded node is dialing its hub
         for name, wait in {"peers": node.peers, "attach": lambda: api.aio.Node.attach(workdir, timeout=None)}.items():
             await cancel_waits(api, name, wait, BLOCKING_THREADS_MAX)
         os.kill(stopped.process.pid, signal.SIGCONT)

@@ -115,9 +115,10 @@ class ThreadedExecutor final : public Executor {
     }
     return false;
   }
-  Result<Nanoseconds, Error> future_step(Nanoseconds max_wait) override {
+  Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) override {
     if (is_forked() || finished_) return Fail(node_closed_error());
-    return std::min<Nanoseconds>(max_wait, 200ms);
+    ready.wait_for(std::min<Nanoseconds>(max_wait, 200ms));
+    return {};
   }
   void run() override {
     if (!is_forked() && !in_handler()) stopped_.wait(false);

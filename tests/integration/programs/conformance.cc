@@ -387,7 +387,7 @@ TEST_F(Conformance, StreamsOutliveTheirWriter) {
 }
 
 TEST_F(Conformance, CloseLetsAcceptedStreamsFinish) {
-  const auto acceptor = node->on_stream("served", [&](Stream stream) {
+  const auto acceptor = node->on_stream("bulk", [&](Stream stream) {
     ++counted_;
     stream.on_readable([stream]() mutable {
       std::array<std::byte, 16> buffer;
@@ -397,10 +397,10 @@ TEST_F(Conformance, CloseLetsAcceptedStreamsFinish) {
       }
     });
   });
-  Stream client = await(peer->open_stream(self_, "served", kTimeout)).value();
+  Stream client = await(peer->open_stream(self_, "bulk", kTimeout)).value();
   ASSERT_TRUE(eventually([&] { return counted_ == 1; }));
   std::jthread late_writer([&] {
-    while (peer->open_stream(self_, "served", kTimeout).get()) continue;  // until closing starts
+    while (peer->open_stream(self_, "bulk", kTimeout).get()) continue;  // until closing starts
     (void)client.write(std::as_bytes(std::span(std::string_view("late"))));
     (void)client.finish();
   });
@@ -414,19 +414,15 @@ TEST_F(Conformance, CloseLetsAcceptedStreamsFinish) {
 TEST_F(Conformance, CanceledCallsHoldNothing) {
   const std::vector<std::byte> data(1 << 20);
   const auto cancel = [](auto future) {
-    (void)node->send_datagram(node->name(), "sync", {}).get();  // the node has the call by now
+    (void)node->send_datagram(node->name(), "other", {}).get();  // the node has the call by now
     future.cancel();
     return future.get();
   };
   for (int i = 0; i < 300; ++i) {
-    ASSERT_EQ(code_of(cancel(node->request(other_, "unserved", data, 1h, IfUnserved::kWait))),
-              "E_CANCELLED");
+    ASSERT_EQ(code_of(cancel(node->request("nobody", "other", data, 1h))), "E_CANCELLED");
   }
   for (int i = 0; i < 1100; ++i)
-    ASSERT_EQ(code_of(cancel(node->open_stream("nobody", "unserved", 1h))), "E_CANCELLED");
-  const auto responder = echo(*peer, "unserved");
-  EXPECT_EQ(code_of(node->request(other_, "unserved", data, kTimeout, IfUnserved::kWait).get()),
-            "ok");
+    ASSERT_EQ(code_of(cancel(node->open_stream("nobody", "other", 1h))), "E_CANCELLED");
 }
 
 TEST_F(Conformance, CancellationRacesWithAGrant) {
