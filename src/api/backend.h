@@ -2,7 +2,7 @@
 // daemon (api/daemon_client).
 //
 // Messages, requests, streams, watches and locks go through client(). The virtual methods cover
-// administration and status.
+// administration and status. Their callbacks run on the I/O thread or the calling one.
 //
 // Thread-safe, except with an external loop.
 #pragma once
@@ -17,6 +17,10 @@
 #include "base/instant.h"
 
 namespace ginnel::api {
+
+inline Error unknown_peer_error(const std::string& peer) {
+  return {Errc::kUnknownPeer, "no peer is known as " + peer, "ginnel peers"};
+}
 
 class Backend {
  public:
@@ -38,7 +42,7 @@ class Backend {
   std::optional<SendQueue::Failures> close(std::optional<Nanoseconds> linger = {}) {
     if (closed_.exchange(true)) return std::nullopt;
     executor_->stop();
-    const Instant deadline = executor_->now() + std::clamp(linger.value_or(linger_), 0ns, kWaitMax);
+    const Instant deadline = executor_->deadline_after(linger.value_or(linger_));
     std::shared_ptr<Dependent> sockets;
     executor_->call([&] { sockets = sockets_; });
     if (sockets) sockets->drain((deadline - executor_->now()) / 2);
@@ -76,18 +80,20 @@ class Backend {
 
   virtual std::optional<MasterInfo> master() = 0;
 
-  virtual AdminResult administer(const AdminRequest& request) = 0;
+  virtual void administer(const AdminRequest& request, AdminDone done,
+                          const CancelToken& token) = 0;
 
   virtual std::vector<PeerInfo> peers() = 0;
   virtual std::vector<HubInfo> hubs() = 0;
-  virtual std::vector<MemberInfo> members() = 0;
+  virtual void members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) = 0;
   virtual std::map<std::string, std::string> tags() = 0;
   virtual Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                           const std::vector<std::string>& del) = 0;
   virtual MetadataBackend& metadata() = 0;
-  virtual std::optional<PathInfo> path(std::string_view peer) = 0;
-  virtual std::vector<Attempt> reason(std::string_view peer) = 0;
-  virtual bool wait_online(Nanoseconds timeout) = 0;
+  virtual void path(const std::string& peer, ResultCallback<PathInfo> done,
+                    const CancelToken& token) = 0;
+  virtual void reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
+                      const CancelToken& token) = 0;
 
  protected:
   Backend(std::shared_ptr<Executor> executor, Nanoseconds linger)

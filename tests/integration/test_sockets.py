@@ -136,8 +136,8 @@ def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, sh
         accepted.recv(1)
         return server.whois(accepted).tags
 
-    with api.Node.attach(shared_hub.dir) as admin:
-        admin.tag(client.name, {"team": "dev"})
+    with api.Node.attach(shared_hub.dir) as hub:
+        hub.admin().tag(client.name, {"team": "dev"})
     wait_for("the open connection has the new tag", lambda: tags() == {"team": "dev"})
 
 
@@ -248,6 +248,63 @@ def test_close_delivers_what_was_written(nodes, join):
             assert leaving.close(TIMEOUT) == 0
             assert received.result() == (data, "end")
     assert not os.path.exists(os.path.dirname(path))
+
+
+def test_close_lets_a_request_finish(nodes, join):
+    _, client = nodes
+    leaving = join(f"draining-{client.name}")
+    with leaving.listen(PORT) as listener, leaving.listen_path(81), ThreadPoolExecutor() as pool:
+        dialed, accepted = connect(client, leaving.name, listener)
+        with dialed, accepted:
+            name, closed = leaving.name, pool.submit(leaving.close, TIMEOUT)
+            wait_for("the node is closing", lambda: error_of(client.dial, name, 81).startswith("E_NOT_SERVED"))
+            dialed.sendall(b"request")
+            dialed.shutdown(socket.SHUT_WR)
+            accepted.sendall(read_all(accepted)[0].upper())
+            accepted.close()
+            assert read_all(dialed) == (b"REQUEST", "end")
+        assert closed.result() == 0
+
+
+def test_close_ends_an_idle_connection(nodes, join):
+    _, client = nodes
+    leaving = join(f"idle-{client.name}")
+    with leaving.listen(PORT) as listener:
+        dialed, accepted = connect(client, leaving.name, listener)
+        with dialed, accepted:
+            leaving.close(1)
+            assert read_all(accepted)[0] == b"" and read_all(dialed) == (b"", "reset")
+
+
+def test_canceled_and_abandoned_dials_leave_nothing_behind(api, nodes):
+    """There are more of each than the 256 streams that two nodes may have."""
+    server, client = nodes
+
+    def serve():
+        while True:
+            with listener.accept()[0] as accepted:
+                if read_all(accepted)[0]:
+                    return
+
+    def descriptors():
+        return len(os.listdir("/proc/self/fd"))
+
+    with server.listen(PORT) as listener, ThreadPoolExecutor() as pool:
+        listener.settimeout(TIMEOUT)
+        served = pool.submit(serve)
+        client.dial(server.name, PORT, TIMEOUT).close()
+        before = descriptors()
+        for number in range(600):
+            call = api.start(client.dial, server.name, PORT, TIMEOUT)
+            if number % 3 == 0:  # so that some have progressed further
+                client.dial(server.name, PORT, TIMEOUT).close()
+            if number % 2 == 0:
+                call.cancel()
+        del call
+        wait_for("their descriptors are closed", lambda: descriptors() <= before)
+        with client.dial(server.name, PORT, TIMEOUT) as last:
+            last.sendall(b"stop")
+        served.result()
 
 
 def test_the_next_listener_removes_the_directory_of_a_killed_program(api, bob, artifact):
@@ -364,7 +421,7 @@ def behind_nats(api, workdir, exit_stack):
 
     def start(name, site):
         with world.sites[site].peers[0].ns.entered():
-            node = exit_stack.enter_context(api.Node.join(hub.invite(), name, f"{workdir}/{name}"))
+            node = exit_stack.enter_context(api.Node.join(hub.admin().invite(), name, f"{workdir}/{name}"))
         assert node.wait_online(TIMEOUT)
         return node
 

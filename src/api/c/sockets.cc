@@ -1,5 +1,5 @@
 // C API: sockets.
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -63,28 +63,10 @@ int ginnel_whois_address(ginnel_node* node, const char* address, ginnel_identity
       std::bind_front(report_identity, callback, user));
 }
 
-int ginnel_dial(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms,
-                ginnel_error* error) {
-  int fd = -1;
-  call(
-      node && peer, error,
-      [&] { return node->node.dial(peer, port, to_timeout(timeout_ms)).get(); },
-      [&](ginnel::Socket socket) { fd = socket.release(); });
-  return fd;
-}
-
-int ginnel_dial_async(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms,
-                      ginnel_dialed_fn done, void* user, ginnel_error* error) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!node || !peer || !done) return usage_error(error, "node, peer and done are required");
-    node->node.dial(peer, port, to_timeout(timeout_ms),
-                    [done, user](ginnel::Result<ginnel::Socket, ginnel::Error> socket) {
-                      if (socket) return done(user, socket->release(), nullptr);
-                      const ginnel_error failed = to_c_error(socket.error());
-                      done(user, -1, &failed);
-                    });
-    return GINNEL_OK;
-  });
+ginnel_future* ginnel_dial(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms) {
+  return start_future(
+      node && peer, [&] { return node->node.dial(peer, port, to_timeout(timeout_ms)); },
+      [](ResultView& view, ginnel::Socket& socket) { view.fd = socket.release(); });
 }
 
 }  // extern "C"

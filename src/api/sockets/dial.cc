@@ -41,6 +41,11 @@ Dial::Dial(io::EventLoop& loop, Client& client, PeerPort to, Nanoseconds timeout
   open();
 }
 
+Dial::~Dial() {
+  if (open_call_ != 0) client_.calls().cancel(open_call_);
+  loop_.remove(alarm_);
+}
+
 void Dial::advance() {
   if (stream_) return read_status();
   open();
@@ -52,11 +57,12 @@ void Dial::open() {
       if (const auto self = weak.lock()) (*self)->handle_opened(stream);
     });
   };
-  client_.open_stream(to_.peer, forward_channel(to_.port), deadline_ - io::now(), opened,
-                      refused_by_);
+  open_call_ = client_.open_stream(to_.peer, forward_channel(to_.port), deadline_ - io::now(),
+                                   opened, refused_by_);
 }
 
 void Dial::handle_opened(Result<Stream, Error> stream) {
+  open_call_ = 0;
   const Instant now = io::now();
   if (stream) {
     stream_ = std::make_unique<StreamConnection>(loop_, *std::move(stream));

@@ -18,9 +18,9 @@ class Dial {
   // Called once, from the loop, unless the Dial is destroyed first. May destroy it.
   using Done = std::function<void(Outcome)>;
 
-  // `loop` must outlive the client's calls.
+  // `loop` must outlive the client's calls, and `client` the Dial.
   Dial(io::EventLoop& loop, Client& client, PeerPort to, Nanoseconds timeout, Done done);
-  ~Dial() { loop_.remove(alarm_); }
+  ~Dial();
   Dial(const Dial&) = delete;
 
  private:
@@ -40,6 +40,7 @@ class Dial {
   const Done done_;
   const io::Alarm alarm_ = loop_.add_alarm([this] { advance(); });
   const std::shared_ptr<Dial*> self_ = std::make_shared<Dial*>(this);  // for weak pointers
+  std::uint64_t open_call_ = 0;                                        // while it is pending
   std::unique_ptr<StreamConnection> stream_;                           // awaits the status
   Instant status_deadline_;
   std::set<Id> refused_by_;

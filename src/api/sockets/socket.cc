@@ -13,12 +13,6 @@ std::optional<Error> check_socket_call(const api::Backend* backend, std::uint16_
   return std::nullopt;
 }
 
-void start_dial(api::Backend* backend, std::string_view peer, std::uint16_t port,
-                Nanoseconds timeout, const api::DialCallback& done) {
-  if (auto error = check_socket_call(backend, port)) return done(Fail(*std::move(error)));
-  api::dial(*backend, peer, port, timeout, done);
-}
-
 }  // namespace
 
 Socket::~Socket() {
@@ -38,15 +32,10 @@ Result<SocketPath, Error> Node::forward(std::string_view peer, std::uint16_t por
 
 Future<Result<Socket, Error>> Node::dial(std::string_view peer, std::uint16_t port,
                                          std::chrono::nanoseconds timeout) {
-  return api::make_future<Result<Socket, Error>>(impl_.get(), api::failure<Socket>, [&](auto done) {
-    start_dial(impl_.get(), peer, port, timeout, std::move(done));
+  return api::start_call<Socket>(impl_.get(), [&](const auto& done, const auto& token) {
+    if (auto error = check_socket_call(impl_.get(), port)) return done(Fail(*std::move(error)));
+    api::dial(*impl_, peer, port, timeout, done, token);
   });
-}
-
-void Node::dial(std::string_view peer, std::uint16_t port, std::chrono::nanoseconds timeout,
-                std::function<void(Result<Socket, Error>)> done) {
-  start_dial(impl_.get(), peer, port, timeout,
-             api::on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Result<PeerIdentity, Error> Node::whois(int accepted_socket) {

@@ -49,7 +49,7 @@ class SocketTable final : public Backend::Dependent {
 
   Result<ListeningSocket, Error> listen(std::uint16_t port);
   Result<SocketPath, Error> forward(const PeerPort& to, Nanoseconds timeout);
-  void dial(PeerPort to, Nanoseconds timeout, DialCallback done);
+  void dial(PeerPort to, Nanoseconds timeout, DialCallback done, const CancelToken& token);
   std::optional<PeerIdentity> identity(std::string_view address) const;
 
   void drain(Nanoseconds timeout) override;
@@ -170,8 +170,10 @@ std::optional<PeerIdentity> SocketTable::identity(std::string_view address) cons
 
 // --- Dialing
 
-void SocketTable::dial(PeerPort to, Nanoseconds timeout, DialCallback done) {
+void SocketTable::dial(PeerPort to, Nanoseconds timeout, DialCallback done,
+                       const CancelToken& token) {
   const std::uint64_t id = next_id_++;
+  if (!token->on_cancel([this, id] { dials_.erase(id); })) return;
   PendingDial& pending = dials_[id];
   pending.done = std::move(done);
   pending.dial.emplace(loop_, client_, std::move(to), timeout, [this, id](Dial::Outcome stream) {
@@ -264,9 +266,10 @@ Result<SocketPath, Error> forward(Backend& backend, std::string_view peer, std::
 }
 
 void dial(Backend& backend, std::string_view peer, std::uint16_t port, Nanoseconds timeout,
-          const DialCallback& done) {
+          const DialCallback& done, const CancelToken& token) {
   const PeerPort to{std::string(peer), port};
-  if (!SocketTable::with(backend, [&](SocketTable& table) { table.dial(to, timeout, done); }))
+  if (!SocketTable::with(backend,
+                         [&](SocketTable& table) { table.dial(to, timeout, done, token); }))
     done(Fail(node_closed_error()));
 }
 

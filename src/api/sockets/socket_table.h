@@ -5,12 +5,12 @@
 
 namespace ginnel::api {
 
-using DialCallback = Callback<Result<Socket, Error>>;
+using DialCallback = ResultCallback<Socket>;
 Result<ListeningSocket, Error> listen(Backend& backend, std::uint16_t port);
 Result<SocketPath, Error> forward(Backend& backend, std::string_view peer, std::uint16_t port,
                                   Nanoseconds timeout);
 void dial(Backend& backend, std::string_view peer, std::uint16_t port, Nanoseconds timeout,
-          const DialCallback& done);
+          const DialCallback& done, const CancelToken& token);
 Result<PeerIdentity, Error> whois(Backend& backend, std::string_view address);
 Result<PeerIdentity, Error> whois(Backend& backend, int socket);
 

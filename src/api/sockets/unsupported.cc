@@ -17,7 +17,8 @@ Result<SocketPath, Error> forward(Backend&, std::string_view, std::uint16_t, Nan
   return Fail(unsupported_error());
 }
 
-void dial(Backend&, std::string_view, std::uint16_t, Nanoseconds, const DialCallback& done) {
+void dial(Backend&, std::string_view, std::uint16_t, Nanoseconds, const DialCallback& done,
+          const CancelToken&) {
   done(Fail(unsupported_error()));
 }
 

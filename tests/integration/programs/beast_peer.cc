@@ -36,10 +36,12 @@ int get(const char* dir, std::uint16_t port) {
   ginnel_error error{};
   error.size = sizeof error;
   ginnel_node* const node = ginnel_attach(dir, &error);
-  const int fd = ginnel_dial(node, "@any", port, 60'000, &error);
-  if (fd < 0) throw std::runtime_error(error.text);
+  ginnel_future* const dialing = ginnel_dial(node, "@any", port, 60'000);
+  const ginnel_result* const dialed = ginnel_future_wait(dialing, -1);
+  if (dialed->error) throw std::runtime_error(dialed->error->text);
   asio::io_context context;
-  asio::ip::tcp::socket socket(context, asio::ip::tcp::v4(), fd);
+  asio::ip::tcp::socket socket(context, asio::ip::tcp::v4(), dialed->fd);
+  ginnel_future_free(dialing);
   http::request<http::string_body> request(http::verb::get, "/", 10);
   request.set(http::field::host, "web");
   http::write(socket, request);
