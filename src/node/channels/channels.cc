@@ -9,8 +9,17 @@ namespace {
 
 using wire::FrameType;
 
-std::size_t control_limit(wire::ControlType type) {
+// A long list of locks is bulk data like any other.
+std::uint32_t control_stream_for(wire::ControlType type, std::size_t bytes) {
   using enum wire::ControlType;
+  const bool is_lease =
+      (type == kLockRequest || type == kLockResponse) && bytes < kBaseKcpPacketBytes;
+  return is_lease ? wire::kLeaseKcpStream : wire::kControlKcpStream;
+}
+
+std::size_t control_limit(std::uint32_t number, wire::ControlType type) {
+  using enum wire::ControlType;
+  if (number == wire::kLeaseKcpStream) return kLeaseWindowBytes;
   if (type == kMessageAck || type == kMessageNack) return SIZE_MAX;
   const bool uses_reserve =
       type == kCancel || type == kGoAway || type == kKcpStreamReset || type == kStreamReset;
@@ -21,6 +30,15 @@ std::size_t control_limit(wire::ControlType type) {
 
 Channels::Channels(const Options& options, MemoryBudget& budget)
     : options_(options), budget_(budget) {}
+
+Channels::Control& Channels::control(std::uint32_t number) {
+  auto& control = controls_[control_index(number)];
+  if (control) return *control;
+  const std::size_t window_bytes =
+      number == wire::kLeaseKcpStream ? kLeaseWindowBytes : kControlWindowBytes + kAckReserveBytes;
+  control = std::make_unique<Control>(number, static_cast<std::uint32_t>(window_bytes));
+  return *control;
+}
 
 KcpSendStream* Channels::find_stream(const KcpStreamKey& key) const {
   const auto existing = out_by_key_.find(key);
@@ -123,8 +141,10 @@ bool Channels::send_control(wire::ControlType type, ConstBytes body) {
   invalidate_caches();
   std::array<std::byte, wire::kControlHeaderBytes> header{};
   Writer(header).u8(static_cast<std::uint8_t>(type)).u32le(static_cast<std::uint32_t>(body.size()));
-  if (control_outstanding() + header.size() + body.size() > control_limit(type)) return false;
-  return control().out.push(header, body);
+  const std::uint32_t number = control_stream_for(type, body.size());
+  if (control_outstanding(number) + header.size() + body.size() > control_limit(number, type))
+    return false;
+  return control(number).out.push(header, body);
 }
 
 Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, ConstBytes body) {
@@ -156,14 +176,14 @@ Result<void, Channels::Drop> Channels::handle_window_segment(const kcp::Segment&
 }
 
 KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
-  if (number == wire::kControlKcpStream) return &control().out;
+  if (wire::is_control_stream(number)) return &control(number).out;
   const auto found = out_.find(number);
   return found == out_.end() ? nullptr : found->second.get();
 }
 
 // May erase the stream.
 void Channels::after_ack(KcpSendStream& kcp_stream) {
-  if (kcp_stream.number() == wire::kControlKcpStream) return;
+  if (wire::is_control_stream(kcp_stream.number())) return;
   if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
   if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
@@ -189,7 +209,9 @@ void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   invalidate_caches();
   if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
-  if (control_) control_->out.handle_timeout(now);
+  for (const auto& control : controls_) {
+    if (control) control->out.handle_timeout(now);
+  }
   for (auto& [number, kcp_stream] : out_) kcp_stream->handle_timeout(now);
 }
 
@@ -208,7 +230,9 @@ void Channels::handle_budget_freed() {
 std::optional<Instant> Channels::next_timeout() const {
   if (cached_timeout_) return *cached_timeout_;
   auto out = stall_check_at_;
-  if (control_) out = earlier(out, control_->out.next_timeout());
+  for (const auto& control : controls_) {
+    if (control) out = earlier(out, control->out.next_timeout());
+  }
   for (const auto& [number, kcp_stream] : out_) out = earlier(out, kcp_stream->next_timeout());
   cached_timeout_ = out;
   return out;

@@ -7,8 +7,8 @@
 //   channels.handle_outcome(now, outcome);          // from the path's loss detector
 //   while (auto event = channels.poll_event()) ...  // on MessageArrived, take("chat")
 //
-// Each (sender, kind, channel) has a unidirectional KCP stream owned by the sender. Stream 0
-// carries control messages and is exempt from the budget, since its ACKs are what frees it.
+// Each (sender, kind, channel) has a unidirectional KCP stream owned by the sender. The two
+// control streams are exempt from the budget, since their ACKs are what frees it.
 // Sans-I/O; memory is bounded by the channel windows and the MemoryBudget.
 //
 // A sender may reset a stream (abandon_unacked). The receiver keeps complete messages, and the
@@ -47,6 +47,8 @@ inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
 // Extra control window for cancellations and resets, so that a large table transfer cannot displace
 // them.
 inline constexpr std::size_t kAckReserveBytes = std::size_t{256} << 10;
+// Window of the lease stream. Fits two requests for each lock that a node may hold.
+inline constexpr std::size_t kLeaseWindowBytes = std::size_t{128} << 10;
 
 // Sending pauses while this many segments await their outcome. The congestion window is no bound,
 // since a peer can inflate it and then elicit window updates, which the budget does not cover.
@@ -155,8 +157,11 @@ class Channels {
   // Returns false if the control window is full. kMessageAck and kMessageNack are always accepted:
   // the caller bounds them by not taking messages while the window is full.
   bool send_control(wire::ControlType type, ConstBytes body);
-  // Unacknowledged bytes on the control stream.
-  std::size_t control_outstanding() const { return control_ ? control_->out.outstanding() : 0; }
+  // Unacknowledged bytes on one of the control streams.
+  std::size_t control_outstanding(std::uint32_t number = wire::kControlKcpStream) const {
+    const auto& control = controls_[control_index(number)];
+    return control ? control->out.outstanding() : 0;
+  }
 
   // Handles the body of a KCP or KCP_WINDOW frame. If a KCP frame is dropped, its packet must not
   // be acknowledged.
@@ -200,7 +205,10 @@ class Channels {
   std::uint64_t own_epoch() const { return options_.own_epoch; }
   std::uint64_t peer_epoch() const { return options_.peer_epoch; }
   // Unacknowledged bytes, with and without control messages.
-  std::size_t outstanding() const { return control_outstanding() + outstanding_messages(); }
+  std::size_t outstanding() const {
+    return control_outstanding() + control_outstanding(wire::kLeaseKcpStream) +
+           outstanding_messages();
+  }
   std::size_t outstanding_messages() const;
 
  private:
@@ -216,14 +224,16 @@ class Channels {
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
 
-  // Both directions of the control stream.
+  // Both directions of a control stream.
   struct Control {
+    Control(std::uint32_t number, std::uint32_t window_bytes)
+        : out(number, {}, {}, budget), in(number, budget, window_bytes) {}
+
     // Never exhausted: sending is exempt, and the limit on the message size applies first.
     MemoryBudget parent_budget{2 * kControlWindowBytes, 0};
     PeerBudget budget{parent_budget};
-    KcpSendStream out{wire::kControlKcpStream, {}, {}, budget};
-    ControlReceiveStream in{wire::kControlKcpStream, budget,
-                            kControlWindowBytes + kAckReserveBytes};
+    KcpSendStream out;
+    ControlReceiveStream in;
   };
   // Outgoing streams that share a limit on their number.
   struct Pool {
@@ -243,10 +253,10 @@ class Channels {
     if (!tombstones_) tombstones_ = std::make_unique<Tombstones>();
     return *tombstones_;
   }
-  Control& control() {
-    if (!control_) control_ = std::make_unique<Control>();
-    return *control_;
+  static std::size_t control_index(std::uint32_t number) {
+    return number == wire::kLeaseKcpStream ? 0 : 1;
   }
+  Control& control(std::uint32_t number);
   Pool& pool_of(const KcpStreamKey& key);
   bool close_idle_channel(Pool& pool);
   void emit_writable(const KcpSendStream& kcp_stream);
@@ -270,7 +280,6 @@ class Channels {
   void emit_arrived(const KcpStreamKey& key);
   Result<void, Drop> handle_window_segment(const kcp::Segment& segment);
   Result<void, Drop> handle_data_segment(Instant now, const kcp::Segment& segment);
-  void pump_control();
   void release_stalled(Instant now);
   void after_receive(Incoming& kcp_stream);
   KcpSendStream* find_outgoing(std::uint32_t number);
@@ -288,8 +297,8 @@ class Channels {
   }
 
   const Options options_;
-  PeerBudget budget_;                 // must outlive the streams
-  std::unique_ptr<Control> control_;  // created lazily
+  PeerBudget budget_;                                 // must outlive the streams
+  std::array<std::unique_ptr<Control>, 2> controls_;  // by priority; created lazily
   std::map<std::uint32_t, std::unique_ptr<KcpSendStream>> out_;
   std::map<KcpStreamKey, std::uint32_t> out_by_key_;
   Pool channel_pool_;

@@ -10,9 +10,13 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
     peer_time_at_ = now;
   }
   const std::uint32_t number = segment.conv.value();
-  if (number == wire::kControlKcpStream) {
-    if (!control().in.handle_segment(segment)) return Fail(Drop::kRejected);
-    pump_control();
+  if (wire::is_control_stream(number)) {
+    ControlReceiveStream& kcp_stream = control(number).in;
+    if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
+    while (kcp_stream.is_ready()) {
+      auto message = kcp_stream.take();
+      events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
+    }
     return {};
   }
   auto found = in_.find(number);
@@ -48,14 +52,6 @@ bool Channels::has_room_for(const kcp::Segment& first) const {
     return !entry.second->key || entry.second->key->kind != KcpStreamKind::kReplies;
   };
   return std::ranges::count_if(in_, is_other) < std::ptrdiff_t{kIncomingMax};
-}
-
-void Channels::pump_control() {
-  ControlReceiveStream& kcp_stream = control_->in;
-  while (kcp_stream.is_ready()) {
-    auto message = kcp_stream.take();
-    events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
-  }
 }
 
 void Channels::release_stalled(Instant now) {

@@ -815,5 +815,16 @@ TEST_F(ChannelsTest, DiscardedStreamWithholdsOneAcknowledgment) {
   EXPECT_GT(std::ranges::count(b_->drops, Channels::Drop::kStreamReset), 0);
 }
 
+TEST_F(ChannelsTest, LockMessagesOvertakeBulkControlMessages) {
+  link_.loss = 0.02;
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLinks, filled(200'000, 1)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLockResponse, filled(200'000, 2)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLockResponse, filled(100, 3)));
+  ASSERT_TRUE(run(60s, [&] { return a_->channels->outstanding() == 0; }));
+  ASSERT_EQ(b_->control.size(), 3u);
+  EXPECT_EQ(b_->control[0].second, filled(100, 3));
+  EXPECT_EQ(b_->control[1].first, ControlType::kLinks);
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -32,16 +32,18 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   return kFramePrefixBytes + out.size();
 }
 
-// Priority order: window updates, the control stream, sparse streams, bulk streams.
+// Priority order: window updates, the control streams, sparse streams, bulk streams.
 std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& packet, Writer& out) {
-  if (control_) {
-    if (auto segment = control_->in.poll_segment(out)) return segment;
+  for (const auto& control : controls_) {
+    if (!control) continue;
+    if (auto segment = control->in.poll_segment(out)) return segment;
   }
   for (const auto& [number, kcp_stream] : in_) {
     if (auto segment = kcp_stream->poll_segment(out)) return segment;
   }
-  if (control_ && (!control_->out.is_bulk() || packet.permit.allows_bulk)) {
-    if (auto segment = control_->out.poll_segment(now, kBaseKcpPacketBytes, out)) return segment;
+  for (const auto& control : controls_) {
+    if (!control || (control->out.is_bulk() && !packet.permit.allows_bulk)) continue;
+    if (auto segment = control->out.poll_segment(now, kBaseKcpPacketBytes, out)) return segment;
   }
   if (packet.is_control_only) return std::nullopt;
   const bool bulk_first = (frames_sent_ + 1) % kBulkFrameInterval == 0;
@@ -74,7 +76,10 @@ std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& pa
 }
 
 bool Channels::has_unsent() const {
-  return (control_ && control_->out.has_data_to_send()) ||
+  const auto has_data = [](const auto& control) {
+    return control && control->out.has_data_to_send();
+  };
+  return std::ranges::any_of(controls_, has_data) ||
          std::ranges::any_of(out_,
                              [](const auto& entry) { return entry.second->has_data_to_send(); });
 }
@@ -105,7 +110,8 @@ void Channels::handle_segment_outcome(const SentSegment& segment, bool is_lost) 
     kcp_stream->handle_outcome(segment.sn, is_lost);
     if (!is_lost) after_ack(*kcp_stream);
   } else if (segment.cmd == kcp::Cmd::kWins && is_lost) {
-    if (segment.kcp_stream == wire::kControlKcpStream) return control().in.request_window_update();
+    if (wire::is_control_stream(segment.kcp_stream))
+      return control(segment.kcp_stream).in.request_window_update();
     if (const auto found = in_.find(segment.kcp_stream); found != in_.end())
       found->second->request_window_update();
   }

@@ -34,7 +34,7 @@ std::size_t KcpSendStream::window() const {
 }
 
 std::size_t KcpSendStream::guaranteed_bytes() const {
-  if (number_ == wire::kControlKcpStream) return SIZE_MAX;
+  if (wire::is_control_stream(number_)) return SIZE_MAX;
   return kStreamGuaranteedBytes - std::min(charged_, kStreamGuaranteedBytes);
 }
 
@@ -72,7 +72,7 @@ bool KcpSendStream::push(ConstBytes header, ConstBytes data, const Payload& payl
   const std::size_t size = header.size() + data.size() + (payload ? payload->size() : 0);
   // Control messages are never reported as undelivered, so small ones can share an entry.
   constexpr std::size_t kCoalesceBytesMax = 2048;
-  const bool coalesce = number_ == wire::kControlKcpStream && !queued_.empty() &&
+  const bool coalesce = wire::is_control_stream(number_) && !queued_.empty() &&
                         queued_.back().bytes.size() + size <= kCoalesceBytesMax;
   if (!charge(size + (coalesce ? 0 : kQueueEntryOverheadBytes))) return false;
   if (!coalesce) queued_.push_back({header.size(), write_offset_, {}, payload});

@@ -15,8 +15,10 @@ constexpr Nanoseconds kMasterPollInterval = 250ms;
 constexpr Nanoseconds kListRetryInterval = 1s;
 constexpr Nanoseconds kListTimeout = 5s;
 // No lists are sent to a node with this many unacknowledged bytes, since it could request them
-// without reading. A page of the key-value store must not reach this limit.
-constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax + (std::size_t{64} << 10);
+// without reading.
+constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax;
+// A further LockAcquire waits for its next retry, so that retries cannot pile up on a slow link.
+constexpr std::size_t kLeaseBacklogMax = std::size_t{16} << 10;
 
 }  // namespace
 
@@ -110,7 +112,8 @@ void LockService::send_request(Instant now, const Id& hub, const wire::LockReque
   if (hub == self_.id) return process_request(now, self_.id, request, nullptr);
   Session* session = opener_->ensure_session(now, hub);
   if (!session) return;
-  if (SessionTable::control_outstanding(*session) > kControlBacklogMax)
+  if (std::holds_alternative<wire::LockAcquire>(request.body) &&
+      SessionTable::control_outstanding(*session, wire::kLeaseKcpStream) > kLeaseBacklogMax)
     return out_.count_drop(DropReason::kControlBacklog);
   sessions_.send_control(*session, ControlType::kLockRequest, wire::to_bytes(request));
   sessions_.expedite(*session, Urgency::kStreams);

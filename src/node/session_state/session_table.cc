@@ -175,8 +175,8 @@ bool SessionTable::send_control(Session& session, wire::ControlType type, ConstB
   return true;
 }
 
-std::size_t SessionTable::control_outstanding(const Session& session) {
-  return session.has_streams() ? session.messages.channels->control_outstanding() : 0;
+std::size_t SessionTable::control_outstanding(const Session& session, std::uint32_t number) {
+  return session.has_streams() ? session.messages.channels->control_outstanding(number) : 0;
 }
 
 bool SessionTable::push_frame(Session& session, ByteVector frame) {

@@ -125,8 +125,9 @@ class SessionTable {
   // --- Control messages (reliable, ordered)
   // Returns false if the control stream is full or not open yet.
   bool send_control(Session& session, wire::ControlType type, ConstBytes body);
-  // Unacknowledged bytes on the control stream.
-  static std::size_t control_outstanding(const Session& session);
+  // Unacknowledged bytes on one of the control streams.
+  static std::size_t control_outstanding(const Session& session,
+                                         std::uint32_t number = wire::kControlKcpStream);
 
   // --- Frames and loss counters
   // Queues an encoded frame. Returns false if the queue is full or `frame` is empty.

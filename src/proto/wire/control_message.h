@@ -1,4 +1,4 @@
-// Framing of control messages, which are sent reliably on KCP stream 0.
+// Framing of control messages, which are sent reliably on the control streams (kcp_stream.h).
 //
 //    0         1                      5
 //    +---------+----------------------+------

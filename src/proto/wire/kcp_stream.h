@@ -20,6 +20,11 @@ inline constexpr std::size_t kRecordBytesMax = kMessageBytesMax + 256;
 inline constexpr std::size_t kMessageHeaderBytes = 12;
 inline constexpr std::uint8_t kPriorityMax = 7;  // lowest priority
 inline constexpr std::uint32_t kControlKcpStream = 0;
+// A second control stream, so that lock renewals do not wait behind records or lists.
+inline constexpr std::uint32_t kLeaseKcpStream = UINT32_MAX;
+constexpr bool is_control_stream(std::uint32_t number) {
+  return number == kControlKcpStream || number == kLeaseKcpStream;
+}
 
 // Names reach C strings and terminals, where a control character could disguise them.
 constexpr bool has_control_character(std::string_view name) {
