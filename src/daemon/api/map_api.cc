@@ -9,7 +9,7 @@
 namespace ginnel::daemon {
 namespace {
 
-constexpr Nanoseconds kMapQueryTimeout = 5s;
+constexpr Nanoseconds kMapQueryTimeout = 5s;  // without progress
 
 }  // namespace
 
@@ -36,6 +36,8 @@ void MapApi::handle(const node::Event& event) {
 }
 
 void MapApi::on_timeout() {
+  const Instant deadline = daemon_.node().sessions().last_progress(queried_hub_) + kMapQueryTimeout;
+  if (io::now() < deadline) return daemon_.loop().set(alarm_, deadline);
   const std::string hub = lookup_peer(daemon_.node(), queried_hub_).name;
   const Error error{Errc::kTimeout, "hub " + hub + " did not respond to the link map query",
                     "run `ginnel map` on a hub"};

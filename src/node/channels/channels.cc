@@ -238,6 +238,22 @@ std::optional<Instant> Channels::next_timeout() const {
   return out;
 }
 
+Instant Channels::last_progress(std::string_view channel) const {
+  if (channel.empty()) {
+    const auto& control = controls_[control_index(wire::kControlKcpStream)];
+    return control ? std::max(control->progressed_at, control->out.progressed_at()) : Instant{};
+  }
+  Instant out{};
+  for (const auto& [number, kcp_stream] : in_) {
+    if (kcp_stream->key && kcp_stream->key->channel == channel)
+      out = std::max(out, kcp_stream->progressed_at);
+  }
+  for (const auto& [number, kcp_stream] : out_) {
+    if (kcp_stream->key().channel == channel) out = std::max(out, kcp_stream->progressed_at());
+  }
+  return out;
+}
+
 std::optional<Channels::Event> Channels::poll_event() {
   if (events_.empty()) return std::nullopt;
   Event out = std::move(events_.front());

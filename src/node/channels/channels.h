@@ -196,6 +196,10 @@ class Channels {
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 
+  // When a message on `channel` that is still incomplete last advanced, in either direction. The
+  // empty name stands for the control stream. Timeouts of transfers are measured from this.
+  Instant last_progress(std::string_view channel) const;
+
   // Converts a kcp::to_timestamp() of the peer's clock, within 24 days of its latest data segment,
   // to our clock. The result is late by that segment's transit time.
   Instant to_local(std::uint32_t peer_ms) const;
@@ -221,6 +225,7 @@ class Channels {
 
     std::optional<KcpStreamKey> key{};  // set after OPEN has arrived
     bool is_reset = false;              // complete messages remain readable
+    Instant progressed_at{};
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
 
@@ -234,6 +239,7 @@ class Channels {
     PeerBudget budget{parent_budget};
     KcpSendStream out;
     ControlReceiveStream in;
+    Instant progressed_at;  // of `in`
   };
   // Outgoing streams that share a limit on their number.
   struct Pool {
@@ -283,10 +289,10 @@ class Channels {
   void release_stalled(Instant now);
   void after_receive(Incoming& kcp_stream);
   KcpSendStream* find_outgoing(std::uint32_t number);
-  void handle_segment_outcome(const SentSegment& segment, bool is_lost);
+  void handle_segment_outcome(Instant now, const SentSegment& segment, bool is_lost);
   void after_ack(KcpSendStream& kcp_stream);
   bool has_unsent() const;
-  void repeat_latest();
+  void repeat_latest(Instant now);
   std::optional<kcp::Segment> poll_segment(Instant now, const Packet& packet, Writer& out);
   std::optional<kcp::Segment> poll_streams(Instant now, const Packet& packet, Writer& out,
                                            bool bulk);

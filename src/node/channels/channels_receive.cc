@@ -13,6 +13,7 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   if (wire::is_control_stream(number)) {
     ControlReceiveStream& kcp_stream = control(number).in;
     if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
+    if (kcp_stream.has_partial_message()) control(number).progressed_at = now;
     while (kcp_stream.is_ready()) {
       auto message = kcp_stream.take();
       events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
@@ -32,7 +33,10 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
   const bool was_ready = kcp_stream.is_ready();
   if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
-  if (!stall_check_at_ && kcp_stream.has_partial_message()) stall_check_at_ = now + kStallTimeout;
+  if (kcp_stream.has_partial_message()) {
+    kcp_stream.progressed_at = now;
+    if (!stall_check_at_) stall_check_at_ = now + kStallTimeout;
+  }
   if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
   return {};
 }

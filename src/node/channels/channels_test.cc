@@ -826,5 +826,23 @@ TEST_F(ChannelsTest, LockMessagesOvertakeBulkControlMessages) {
   EXPECT_EQ(b_->control[1].first, ControlType::kLinks);
 }
 
+TEST_F(ChannelsTest, OnlyAnIncompleteMessageMakesProgress) {
+  consume_all_at_b();
+  run(1s);
+  ASSERT_TRUE(send("small", filled(100, 1)));
+  ASSERT_TRUE(send("large", filled(kMebibyte, 1)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLinks, filled(200'000, 1)));
+  run(100ms);
+  link_.loss = 1;
+  const Instant cut = now_;
+  run(10s);
+  for (const Side* side : {a_.get(), b_.get()}) {
+    EXPECT_EQ(side->channels->last_progress("small"), Instant{});
+    const Instant latest =
+        std::max(side->channels->last_progress("large"), side->channels->last_progress({}));
+    EXPECT_LE(std::chrono::abs(latest - cut), 2 * link_.delay);
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -8,7 +8,7 @@ namespace ginnel::node {
 using wire::FrameType;
 
 std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
-  if (packet.is_probe && !packet.needs_number && !has_unsent()) repeat_latest();
+  if (packet.is_probe && !packet.needs_number && !has_unsent()) repeat_latest(now);
   if (nothing_to_send_ || !packet.permit.allows_urgent) return 0;
   if (in_flight_.size() >= kSegmentsInFlightMax) return 0;
   frame_bytes_max_ = std::max(frame_bytes_max_, static_cast<std::uint16_t>(packet.frame_bytes));
@@ -84,9 +84,9 @@ bool Channels::has_unsent() const {
                              [](const auto& entry) { return entry.second->has_data_to_send(); });
 }
 
-bool Channels::handle_outcome(Instant, const recovery::PacketOutcome& outcome) {
+bool Channels::handle_outcome(Instant now, const recovery::PacketOutcome& outcome) {
   return in_flight_.remove(outcome.number, [&](const SentSegment& segment) {
-    handle_segment_outcome(segment, outcome.is_lost);
+    handle_segment_outcome(now, segment, outcome.is_lost);
   });
 }
 
@@ -96,19 +96,22 @@ void Channels::declare_all_lost(Instant now) {
 }
 
 // The packet stays in flight, since it may only be late.
-void Channels::repeat_latest() {
+void Channels::repeat_latest(Instant now) {
   if (in_flight_.size() == 0) return;
-  in_flight_.for_each(in_flight_.latest(),
-                      [&](const SentSegment& segment) { handle_segment_outcome(segment, true); });
+  in_flight_.for_each(in_flight_.latest(), [&](const SentSegment& segment) {
+    handle_segment_outcome(now, segment, true);
+  });
 }
 
-void Channels::handle_segment_outcome(const SentSegment& segment, bool is_lost) {
+void Channels::handle_segment_outcome(Instant now, const SentSegment& segment, bool is_lost) {
   invalidate_caches();
   if (segment.cmd == kcp::Cmd::kPush) {
     KcpSendStream* kcp_stream = find_outgoing(segment.kcp_stream);
     if (!kcp_stream) return;
     kcp_stream->handle_outcome(segment.sn, is_lost);
-    if (!is_lost) after_ack(*kcp_stream);
+    if (is_lost) return;
+    kcp_stream->record_progress(now);
+    after_ack(*kcp_stream);
   } else if (segment.cmd == kcp::Cmd::kWins && is_lost) {
     if (wire::is_control_stream(segment.kcp_stream))
       return control(segment.kcp_stream).in.request_window_update();

@@ -80,6 +80,11 @@ class KcpSendStream {
   bool take_writable();
   // Returns true once for each 64 KiB that is acknowledged, and once when everything is.
   bool take_progress();
+  // Call after an acknowledgment. See Channels::last_progress().
+  void record_progress(Instant now) {
+    if (outstanding_ > 0) progressed_at_ = now;
+  }
+  Instant progressed_at() const { return progressed_at_; }
   bool is_blocked() const { return blocked_.has_value(); }
   bool is_idle() const { return outstanding_ == 0 && !is_blocked(); }
   // Appends the IDs of the messages of which no byte was transmitted.
@@ -135,7 +140,8 @@ class KcpSendStream {
   std::size_t charged_ = 0;                        // budget held by queued_
   std::optional<std::size_t> blocked_;             // size of the smallest blocked message
   std::uint64_t reported_offset_ = write_offset_;  // see take_progress()
-  std::uint32_t path_window_ = 0;                  // from set_bdp()
+  Instant progressed_at_;
+  std::uint32_t path_window_ = 0;  // from set_bdp()
   bool owes_probe_ = false;
   bool closed_ = false;
 };

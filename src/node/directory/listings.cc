@@ -11,9 +11,10 @@ namespace {
 using directory::kCertificate;
 using directory::kProfile;
 
-// How long a hub may take to deliver a part before the others are asked. The second term allows for
-// a link of about 1 Mbit/s.
-constexpr Nanoseconds kFetchTimeout = 3s, kFetchTimeoutPerEntry = 10ms;
+// How long a hub may take to deliver a part before the others are asked. Progress does not extend
+// this, or a malicious hub could withhold a part indefinitely. The second term allows for a link of
+// about 128 kbit/s.
+constexpr Nanoseconds kFetchTimeout = 3s, kFetchTimeoutPerEntry = 80ms;
 constexpr Nanoseconds kClockConflictRetry = 5s;
 
 // Returns the part's value if the entry includes it.

@@ -74,6 +74,11 @@ void LockService::run_pending_lists(Instant now) {
   for (auto it = pending_lists_.begin(); it != pending_lists_.end();) {
     const std::uint64_t number = it->first;
     PendingList& listing = it->second;
+    // The list may be on its way, or behind other bulk data.
+    const Instant progress = sessions_.last_progress(master_);
+    listing.deadline = std::max(listing.deadline, progress + kListTimeout);
+    if (listing.is_sent)
+      listing.retry_at = std::max(listing.retry_at, progress + kListRetryInterval);
     if (listing.deadline <= now) {
       emit(LocksListed{listing.call, Fail(Error{Errc::kNoQuorum, "no response from the Master",
                                                 "ginnel master"})});
@@ -83,6 +88,7 @@ void LockService::run_pending_lists(Instant now) {
     ++it;
     if (listing.retry_at > now) continue;
     listing.retry_at = now + kListRetryInterval;
+    listing.is_sent = true;
     send_request(now, master_, {wire::LockList{number}});
     // A local Master responds synchronously, which may invalidate the iterator.
     it = pending_lists_.upper_bound(number);

@@ -51,6 +51,7 @@ class LockService : Component {
     std::uint64_t call = 0;
     Instant deadline;
     Instant retry_at;
+    bool is_sent = false;
   };
 
   bool is_busy() const { return !client_.empty() || !pending_lists_.empty(); }

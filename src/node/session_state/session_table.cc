@@ -179,6 +179,12 @@ std::size_t SessionTable::control_outstanding(const Session& session, std::uint3
   return session.has_streams() ? session.messages.channels->control_outstanding(number) : 0;
 }
 
+Instant SessionTable::last_progress(const Id& peer, std::string_view channel) const {
+  const Session* session = find(peer);
+  if (!session || !session->has_streams()) return {};
+  return session->messages.channels->last_progress(channel);
+}
+
 bool SessionTable::push_frame(Session& session, ByteVector frame) {
   if (session.is_closed) return false;
   if (frame.empty() || session.frames.size() >= kSessionFramesMax) {

@@ -128,6 +128,8 @@ class SessionTable {
   // Unacknowledged bytes on one of the control streams.
   static std::size_t control_outstanding(const Session& session,
                                          std::uint32_t number = wire::kControlKcpStream);
+  // See Channels::last_progress().
+  Instant last_progress(const Id& peer, std::string_view channel = {}) const;
 
   // --- Frames and loss counters
   // Queues an encoded frame. Returns false if the queue is full or `frame` is empty.

@@ -24,6 +24,12 @@ bool SightingService::is_recent(Instant now) const {
 
 bool SightingService::refresh(Instant now) {
   if (config_.hub || !authority_.admin_key_of(self_.id)) return true;
+  // A page can take longer to arrive than a hub may be silent.
+  for (const auto& [hub, transfer] : transfers_) {
+    const Instant progress = sessions_.last_progress(hub);
+    if (!transfer.is_complete && progress <= started_at_ + kSightingsTransferMax)
+      progressed_at_ = std::max(progressed_at_, progress);
+  }
   if (!is_recent(now)) {
     transfers_.clear();
     received_.clear();

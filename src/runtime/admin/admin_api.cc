@@ -137,6 +137,8 @@ std::optional<Response> AdminApi::advance(Job& job) {
     if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
     update_key_files(engine_);
   }
+  for (const auto& [hub, membership] : node_.authority().hubs())
+    job.since = std::max(job.since, node_.sessions().last_progress(hub));
   if (io::now() - job.since < job.delivery_timeout) return std::nullopt;
   return Response(Fail(Error{
       Errc::kHubUnreachable,
