@@ -90,6 +90,24 @@ TEST_F(PolicyTest, AllSectionsFollowRandomChangesTogether) {
   expect_everywhere(numbered(previous));
 }
 
+TEST_F(PolicyTest, UnconfirmedChangeIsSentAgainOnlyAfterAHubRestarts) {
+  const auto sent_bytes = [&] { return at("admin").sessions().find(id_of("hub"))->tx_bytes; };
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) machines_.at(hub)->fail_stores = true;
+  acl::Rules rules;
+  for (int i = 0; i < 200; ++i) rules.push_back(only_from("node" + std::to_string(i)).front());
+  const std::uint64_t before = sent_bytes();
+  ASSERT_TRUE(admin().apply_policy(now(), {.rules = rules}, 0s));
+  wait(1s);
+  const std::uint64_t first_copy = sent_bytes() - before;
+  wait(10s);
+  EXPECT_LT(sent_bytes() - before, 2 * first_copy);
+  ASSERT_FALSE(at("admin").replication().is_delivered());
+
+  restart("hub");
+  wait(15s);
+  EXPECT_TRUE(at("admin").replication().is_delivered());
+}
+
 TEST_F(PolicyTest, AuditLogNamesEachCommandAndOutcome) {
   const auto in_effect = [&] {
     return records::short_id(at("admin").access().network().in_effect()->hash);

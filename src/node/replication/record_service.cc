@@ -213,8 +213,14 @@ void RecordService::handle_session_down(const Id& peer) {
 void RecordService::handle_message(Instant now, Session& session, ConstBytes body) {
   const Id peer = *session.id;
   const bool was_delivered = is_delivered();
+  const bool had_request = replicator_.has_request(peer);
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
     undelivered_.erase(hash);
+  // A hub asks for a sync whenever its link restarts, which is when receipts can have been lost.
+  // Sending the records again elicits new ones.
+  if (peer.is_hub() && !had_request && replicator_.has_request(peer)) {
+    for (const records::Hash& hash : undelivered_) replicator_.transfer(peer, hash);
+  }
   const records::Replicator::Drops drops = replicator_.take_drops();
   out_.count_drop(DropReason::kMalformed, drops.invalid);
   out_.count_drop(DropReason::kRequestLimit, drops.rate_limited);
@@ -231,13 +237,9 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
 }
 
 void RecordService::handle_digest(const Id& peer, const records::SetDigest& remote) {
-  // Receipts can be lost with a session. Sending the records again elicits new ones.
   std::erase_if(undelivered_, [&](const records::Hash& hash) {
     return !authority_.set().find(hash) || !authority_.stands(*authority_.set().get(hash));
   });
-  for (const records::Hash& hash : undelivered_)
-    replicator_.announce(*authority_.set().get(hash), self_.id);
-
   if (remote == digest()) return void(mismatches_.erase(peer));
   auto& [last, count] = mismatches_[peer];
   if (std::exchange(last, remote) != remote) count = 0;

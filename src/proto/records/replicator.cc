@@ -54,6 +54,11 @@ bool Replicator::is_synced(const Id& peer) const {
          !found->second.needs_sync;
 }
 
+bool Replicator::has_request(const Id& peer) const {
+  const auto found = links_.find(peer);
+  return found != links_.end() && found->second.work && found->second.work->request;
+}
+
 // An offer costs a round trip more, but avoids duplicates.
 void Replicator::announce(const Record& record, const Id& source) {
   const RecordSet::Entry* entry = authority_.set().find(record.hash);

@@ -71,6 +71,12 @@ class Replicator {
   void sync_all();
   // Whether a sync() has completed since connect(), and no other is in progress.
   bool is_synced(const Id& peer) const;
+  // Whether a SYNC from `peer` awaits its response.
+  bool has_request(const Id& peer) const;
+  // Sends a record unasked. Requires a link.
+  void transfer(const Id& peer, const Hash& hash) {
+    links_.at(peer).pending().transfers.push(hash);
+  }
   // Offers a new record to its audience, except to `source`. That is this node for its own records.
   void announce(const Record& record, const Id& source);
 
