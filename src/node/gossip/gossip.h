@@ -136,6 +136,7 @@ class Gossip final : private swim::Topology {
   bool is_reachable(std::string_view name) const override;
   bool admits(std::string_view name, const Endpoint& at) const override;
   bool is_online(std::string_view name) const override;
+  Instant last_progress(const Endpoint& peer) const override;
   Endpoint endpoint_of(const Id& id) const;
   std::optional<Id> id_of(const Endpoint& at) const;
   bool has_direct_path(const Id& id) const { return is_target(id) || targets_.live.contains(id); }

@@ -28,6 +28,10 @@ void GossipLink::open(const Channels::Options& epochs, MemoryBudget& budget) {
   backlog_bytes_ = 0;
 }
 
+Instant GossipLink::last_progress() const {
+  return channels_ ? channels_->last_progress(kChannel) : Instant{};
+}
+
 bool GossipLink::send(ByteVector message) {
   if (backlog_bytes_ + message.size() > kGossipBacklogBytesMax) return false;
   backlog_bytes_ += message.size() + kQueueEntryOverheadBytes;

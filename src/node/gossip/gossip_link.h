@@ -41,6 +41,8 @@ class GossipLink {
   std::size_t outstanding() const {
     return backlog_bytes_ + (channels_ ? channels_->outstanding() : 0);
   }
+  // See Channels::last_progress().
+  Instant last_progress() const;
   // Returns false if the backlog is full.
   bool send(ByteVector message);
   // Handles a frame that carries KCP segments. Returns false if data was dropped.

@@ -106,6 +106,11 @@ void Gossip::accept_stream(const Id& from, std::uint32_t number) {
   inbound_streams_.emplace(std::pair(from, number), *id);
 }
 
+Instant Gossip::last_progress(const Endpoint& peer) const {
+  const auto link = links_.find(id_of(peer).value_or(Id()));
+  return link == links_.end() ? Instant{} : link->second.last_progress();
+}
+
 void Gossip::end_streams(const Id& peer) {
   std::vector<swim::StreamId> ended;
   for (auto& [id, stream] : streams_) {

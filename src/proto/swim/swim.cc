@@ -128,9 +128,8 @@ void Swim::handle_timeout(Instant now) {
     pending_pings_.erase(it);
     on_ping_timeout(now, SequenceNumber(*seq), pending_pings);
   }
-  while (const auto stream = stream_deadlines_.take_expired(now)) {
-    fail_stream(now, *stream, JoinError::kTimeout, "timed out");
-  }
+  while (const auto stream = stream_deadlines_.take_expired(now))
+    handle_stream_timeout(now, *stream);
   if (timers_.take_expired(Timer::kAckTimeout, now)) send_indirect_probes(now);
   if (timers_.take_expired(Timer::kProbeEnd, now)) fail_probe(now);
   if (timers_.take_expired(Timer::kProbe, now)) start_probe(now);

@@ -122,6 +122,9 @@ class Swim {
   // Sends over a new stream and emits SendDone. Errors: kTooLarge, kEmpty, kUnknownMember,
   // kQueueFull.
   Result<StreamId, Drop> send_reliable(Instant now, std::string_view name, ConstBytes message);
+  bool is_open(StreamId id) const { return streams_.contains(id); }
+  // Whether a message from `peer` is arriving on a stream.
+  bool is_receiving_from(const Endpoint& peer) const;
   // Returns a random live, reachable member, if any.
   std::optional<std::string> pick_sync_peer();
   // Emits PingDone. Errors: kUnknownMember, kQueueFull.
@@ -350,6 +353,7 @@ class Swim {
   void handle_reply(Instant now, StreamId id, Stream& stream);
   void reply(StreamId id, ConstBytes message);
   void close_stream(StreamId id);
+  void handle_stream_timeout(Instant now, StreamId id);
   void fail_stream(Instant now, StreamId id, JoinError error, std::string reason);
   void reject_stream(Instant now, StreamId id, Drop reason);
   ByteVector make_error_response(Instant now, const Stream& stream, Drop reason);

@@ -237,6 +237,25 @@ void Swim::handle_stream_closed(Instant now, StreamId id, StreamEnd end) {
   fail_stream(now, id, JoinError::kRejected, "connection closed without a response");
 }
 
+// A ping measures whether a member responds in time, so only the other streams may take longer.
+void Swim::handle_stream_timeout(Instant now, StreamId id) {
+  const Stream& stream = streams_.at(id);
+  const bool is_transfer = std::holds_alternative<Inbound>(stream.purpose) ||
+                           std::holds_alternative<PushPull>(stream.purpose) ||
+                           std::holds_alternative<UserSend>(stream.purpose);
+  if (is_transfer && topology_ != nullptr) {
+    const Instant deadline = topology_->last_progress(stream.peer) + config_.tcp_timeout;
+    if (now < deadline) return stream_deadlines_.set(id, deadline);
+  }
+  fail_stream(now, id, JoinError::kTimeout, "timed out");
+}
+
+bool Swim::is_receiving_from(const Endpoint& peer) const {
+  return std::ranges::any_of(streams_, [&](const auto& entry) {
+    return entry.second.peer == peer && std::holds_alternative<Inbound>(entry.second.purpose);
+  });
+}
+
 void Swim::fail_stream(Instant now, StreamId id, JoinError error, std::string reason) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/address.h"
+#include "base/instant.h"
 
 namespace ginnel::swim {
 
@@ -31,6 +32,9 @@ class Topology {
   virtual bool admits(std::string_view name, const Endpoint& at) const = 0;
   // Whether the member is known to be running. Replaces failure detection in a Star.
   virtual bool is_online(std::string_view) const { return true; }
+  // When stream data to or from an authenticated member last advanced. The timeouts of its streams
+  // start again from then. Those of anyone else are absolute, as in memberlist.
+  virtual Instant last_progress(const Endpoint&) const { return {}; }
 };
 
 }  // namespace ginnel::swim

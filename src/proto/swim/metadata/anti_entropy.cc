@@ -55,17 +55,33 @@ void sign_again_if_renamed(Instant now, Store& store, std::uint64_t hash,
 void Metadata::handle_timeout(Instant now) {
   while (pulls_.take_expired(now)) {
   }
-  if (timers_.take_expired(Timer::kGrace, now)) become_synced();
-  if (timers_.take_expired(Timer::kCatchUp, now)) catch_up(now);
+  if (take_unless_receiving(Timer::kGrace, now)) become_synced();
+  if (take_unless_receiving(Timer::kCatchUp, now)) catch_up(now);
   if (!timers_.take_expired(Timer::kSync, now)) return;
   const Nanoseconds interval = kSyncInterval;
   timers_.set(Timer::kSync, now + rng_.between(interval * 3 / 4, interval * 5 / 4));
   response_quota_.clear();
   response_bytes_quota_.clear();
+  std::erase_if(responses_, [&](const auto& entry) { return !swim_.is_open(entry.second); });
   remove_stale_entries(now);
   redate_unchecked_writes(now);
   renew_owned(now);
+  if (swim_.is_receiving_from(source_)) return;
   swim_.send_with_probe([this, now] { return encode_root(now, false); });
+}
+
+// Only the hubs of a Star can delay its syncs.
+void Metadata::set_source(const Endpoint& from) {
+  if (!swim_.star() || is_trusted(from)) source_ = from;
+}
+
+// While entries are arriving, the replica is not synced, and another member would only send them
+// again.
+bool Metadata::take_unless_receiving(Timer timer, Instant now) {
+  if (!timers_.take_expired(timer, now)) return false;
+  if (!swim_.is_receiving_from(source_)) return true;
+  timers_.set(timer, now + kCatchUpRetry);
+  return false;
 }
 
 void Metadata::remove_stale_entries(Instant now) {
@@ -146,8 +162,11 @@ void Metadata::request_archive(Instant now, const Endpoint& from, std::string_vi
   if (send(now, name, encode(Want{{}, local_name()}))) archive_sources_.emplace(name);
 }
 
-bool Metadata::send(Instant now, std::string_view to, const ByteVector& message) {
-  return to != local_name() && swim_.send_reliable(now, to, message);
+std::optional<StreamId> Metadata::send(Instant now, std::string_view to,
+                                       const ByteVector& message) {
+  if (to == local_name()) return std::nullopt;
+  const auto stream = swim_.send_reliable(now, to, message);
+  return stream ? std::optional(*stream) : std::nullopt;
 }
 
 void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
@@ -177,7 +196,8 @@ void Metadata::handle(Instant now, const Endpoint& from, const InSync& message) 
   if (is_synced()) timers_.stop(Timer::kCatchUp);
 }
 
-void Metadata::handle(Instant now, const Endpoint&, const Branches& message) {
+void Metadata::handle(Instant now, const Endpoint& from, const Branches& message) {
+  set_source(from);
   last_mismatch_ = now;
   timers_.stop(Timer::kCatchUp);
   if (!is_synced()) timers_.set(Timer::kCatchUp, now + kCatchUpRetryMax);
@@ -196,6 +216,9 @@ void Metadata::handle(Instant now, const Endpoint&, const Branches& message) {
 // Entries with equal timestamps but different content are sent both ways, and Store::apply() breaks
 // the tie.
 void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
+  // A repeated request, made before the response to the first one had arrived.
+  const auto response = responses_.find(message.from);
+  if (response != responses_.end() && swim_.is_open(response->second)) return;
   std::map<std::uint64_t, const Leaf*> remote;
   for (const Leaf& leaf : message.entries) {
     if (message.branches[Store::branch_of(leaf.key_hash)]) remote[leaf.key_hash] = &leaf;
@@ -217,14 +240,15 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
     if (!store_.clock().is_ahead(now, leaf->time)) want.keys.push_back(key);
   }
   if (newer_local.empty()) send(now, message.from, encode_in_sync(now));
-  send_entries(now, message.from, newer_local,
-               is_synced() ? Batch::kCompletesSync : Batch::kPartial);
+  const Batch batch = is_synced() ? Batch::kCompletesSync : Batch::kPartial;
+  if (const auto stream = send_entries(now, message.from, newer_local, batch))
+    responses_[std::string(message.from)] = *stream;
   if (!want.keys.empty()) send(now, message.from, encode(want));
 }
 
 void Metadata::handle(Instant now, const Endpoint& from, const Want& message) {
   if (message.keys.empty() && is_trusted(from))
-    return send_entries(now, message.from, store_.archived(), Batch::kArchive);
+    return void(send_entries(now, message.from, store_.archived(), Batch::kArchive));
   const bool is_upload = authenticator() != nullptr && is_trusted(from) && !store_.saves_replica();
   if (is_upload) {
     for (const std::uint64_t key : message.keys)
@@ -250,15 +274,18 @@ void Metadata::handle(Instant now, const Endpoint& from, const Want& message) {
 
 // Sends up to kResponseBytesMax in messages of kMessageBytesMax, and sets `more` if entries remain.
 // Messages may be reordered, so only a response that fits in one can be marked `complete`.
-void Metadata::send_entries(Instant now, std::string_view to,
-                            const std::vector<const Entry*>& entries, Batch batch) {
+// Returns the stream of the last message.
+std::optional<StreamId> Metadata::send_entries(Instant now, std::string_view to,
+                                               const std::vector<const Entry*>& entries,
+                                               Batch batch) {
   const bool completes_sync = batch == Batch::kCompletesSync;
+  std::optional<StreamId> stream;
   std::size_t total = 0;
   // Only hubs exchange archives, and they need no signatures from each other.
   const bool sign = authenticator() != nullptr && batch != Batch::kArchive;
   const std::size_t limit = sign ? kSignedEntriesMax : kEntriesMax;
   for (std::size_t index = 0; index < entries.size() && total < kResponseBytesMax;) {
-    if (!response_bytes_quota_.within_owner_limit(to)) return;
+    if (!response_bytes_quota_.within_owner_limit(to)) break;
     Entries message{.more = false, .changes = {}, .from = local_name(), .with_signatures = sign};
     std::size_t bytes = 0;
     for (; index < entries.size() && bytes < kMessageBytesMax && message.changes.size() < limit;
@@ -270,8 +297,10 @@ void Metadata::send_entries(Instant now, std::string_view to,
     response_bytes_quota_.add(std::string(to), bytes);
     message.more = index < entries.size() && total >= kResponseBytesMax;
     message.complete = completes_sync && message.changes.size() == entries.size();
-    if (!send(now, to, encode(message))) return;
+    stream = send(now, to, encode(message));
+    if (!stream) break;
   }
+  return stream;
 }
 
 void Metadata::handle(Instant now, const Endpoint& from, const Entries& message) {

@@ -254,7 +254,7 @@ void Metadata::handle(Instant now, const Endpoint& from, const Update& message) 
   if (swim_.forwards()) gossip_change(now, to_change(*store_.find(message.change.key)));
 }
 
-void Metadata::handle(Instant now, const Endpoint&, const Announce& message) {
+void Metadata::handle(Instant now, const Endpoint& from, const Announce& message) {
   const Change& change = message.change;
   const std::uint64_t hash = key_hash(change.key);
   const Entry* entry = store_.find(hash);
@@ -267,6 +267,7 @@ void Metadata::handle(Instant now, const Endpoint&, const Announce& message) {
   if (pulls_.deadline(hash) || pulls_.size() == kPullsMax) return;
   if (send(now, message.from, encode(Want{{hash}, local_name()}))) {
     pulls_.set(hash, now + kPullTimeout);
+    set_source(from);
   }
 }
 

@@ -139,6 +139,8 @@ class Metadata {
   // anti_entropy.cc
   void on_joined(Instant now, const Endpoint& via);
   void catch_up(Instant now);
+  void set_source(const Endpoint& from);
+  bool take_unless_receiving(Timer timer, Instant now);
   void request_archive(Instant now, const Endpoint& from, std::string_view name);
   void extend_grace(Instant now);
   void become_synced();
@@ -146,9 +148,10 @@ class Metadata {
   void remove_stale_entries(Instant now);
   ByteVector encode_root(Instant now, bool wants_response) const;
   ByteVector encode_in_sync(Instant now) const;
-  bool send(Instant now, std::string_view to, const ByteVector& message);
-  void send_entries(Instant now, std::string_view to, const std::vector<const Entry*>& entries,
-                    Batch batch = Batch::kPartial);
+  std::optional<StreamId> send(Instant now, std::string_view to, const ByteVector& message);
+  std::optional<StreamId> send_entries(Instant now, std::string_view to,
+                                       const std::vector<const Entry*>& entries,
+                                       Batch batch = Batch::kPartial);
   void handle(Instant now, const Endpoint& from, const Root& message);
   void handle(Instant now, const Endpoint& from, const InSync& message);
   void handle(Instant now, const Endpoint& from, const Branches& message);
@@ -169,6 +172,8 @@ class Metadata {
   Instant delay_writes_until_;
   std::uint64_t writes_ = 0;
   std::optional<Instant> last_mismatch_;  // when Branches last arrived
+  Endpoint source_;                       // the member whose entries were last asked for
+  std::map<std::string, StreamId, std::less<>> responses_;  // the latest to each member's Leaves
   std::set<std::string> archive_sources_;
   SkewDetector skew_;
   std::uint64_t future_time_ = 0;  // of the latest entry that the last sync rejected, or 0
