@@ -12,13 +12,18 @@ using namespace std::chrono_literals;
 
 // How long finish() waits for the other end.
 constexpr Nanoseconds kFinishTimeout = 2s;
+constexpr Nanoseconds kInterruptCheckPeriod = 200ms;
 
 }  // namespace
 
-Result<std::unique_ptr<ByteStream>, Error> NodeStream::open(Node& node, const std::string& peer,
-                                                            std::string_view channel,
-                                                            Nanoseconds timeout) {
-  auto stream = node.open_stream(peer, channel, timeout).get();
+Result<std::unique_ptr<ByteStream>, Error> NodeStream::open(
+    Node& node, const std::string& peer, std::string_view channel, Nanoseconds timeout,
+    const std::function<bool()>& interrupted) {
+  auto opening = node.open_stream(peer, channel, timeout);
+  while (opening.wait_for(kInterruptCheckPeriod) != std::future_status::ready) {
+    if (interrupted()) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  }
+  auto stream = opening.get();
   if (!stream) return Fail(stream.error());
   return std::unique_ptr<ByteStream>(std::make_unique<NodeStream>(*std::move(stream)));
 }

@@ -11,10 +11,11 @@ namespace ginnel::apps {
 
 class NodeStream final : public ByteStream {
  public:
-  // Errors: those of Node::open_stream.
+  // Errors: those of Node::open_stream, and kCancelled once `interrupted` returns true.
   static Result<std::unique_ptr<ByteStream>, Error> open(Node& node, const std::string& peer,
                                                          std::string_view channel,
-                                                         Nanoseconds timeout);
+                                                         Nanoseconds timeout,
+                                                         const std::function<bool()>& interrupted);
   explicit NodeStream(Stream stream);
 
   Result<std::size_t, Error> write(ConstBytes bytes) override { return stream_.write(bytes); }

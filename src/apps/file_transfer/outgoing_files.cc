@@ -17,10 +17,7 @@ using file_transfer::Sender;
 // Interval for checking Ctrl-C and redrawing progress.
 constexpr Nanoseconds kStepPeriod = 200ms;
 constexpr Nanoseconds kReconnectDelay = 100ms;
-// Timeout for each attempt to open a stream. Kept short because Ctrl-C is not noticed during an
-// attempt.
-constexpr Nanoseconds kStreamOpenTimeout = 2s;
-// The first attempt times out sooner, so that the user quickly sees why the command is waiting.
+// The first attempt to open a stream ends early, so that the user sees why the command is waiting.
 constexpr Nanoseconds kFirstOpenTimeout = 1s;
 
 Error file_changed_error(const Source& source) {
@@ -56,8 +53,8 @@ Error OutgoingFiles::timeout_error(const std::string& reason) const {
 Result<void, Error> OutgoingFiles::open() {
   for (;;) {
     const Nanoseconds remaining = deadline() - io::now();
-    const Nanoseconds timeout = wait_reported_ ? kStreamOpenTimeout : kFirstOpenTimeout;
-    auto stream = open_(std::max(Nanoseconds(1ms), std::min(remaining, timeout)));
+    const Nanoseconds timeout = wait_reported_ ? remaining : std::min(remaining, kFirstOpenTimeout);
+    auto stream = open_(std::max(Nanoseconds(1ms), timeout));
     if (options_.interrupted()) return Fail(Error{Errc::kCancelled, "interrupted", ""});
     if (stream) {
       stream_.emplace(*std::move(stream));

@@ -216,8 +216,9 @@ Outcome run_send(Context& context, const Arguments& arguments) {
   if (auto error = misplaced_peer(*node, arguments.positional)) return Fail(*std::move(error));
   if (const auto checked = check_domain(context, arguments, options->peer); !checked)
     return Fail(checked.error());
-  const apps::OpenStream open = [&, peer = options->peer](Nanoseconds limit) {
-    return apps::NodeStream::open(*node, peer, file_transfer::kChannel, limit);
+  const apps::OpenStream open = [&, peer = options->peer,
+                                 interrupted = options->interrupted](Nanoseconds limit) {
+    return apps::NodeStream::open(*node, peer, file_transfer::kChannel, limit, interrupted);
   };
   ProgressBar bar(context, context.terminal && !arguments.json);
   if (!arguments.json) {
