@@ -48,7 +48,7 @@ ginnel_module(node_coordination
     master/election_records.cc master/external_election.cc master/lock_client.cc
     master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
     replication/record_service.cc
-  DEPS ginnel_node_core)
+  DEPS ginnel_node_messaging)
 
 # Carries messages, streams and repaired packets over a session.
 ginnel_module(node_messaging

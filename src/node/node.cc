@@ -88,7 +88,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       admin_keys_(state_.context(), authority(), records_, admin_signer_),
       admin_(state_.context(), state_.trust, records_, admin_signer_, access_.network(),
              election_manager_, state_.rng.fork("admin")),
-      kv_(std::make_unique<KvService>(state_.context(), state_.identity, authority(), records_,
+      kv_(std::make_unique<KvService>(state_.context(), messaging_.sender(), messaging_.receiver(),
+                                      state_.identity, authority(), records_,
                                       state_.rng.fork("kv"))) {
   state_.services = {.names = &resolver_,
                      .opener = &session_manager_,
@@ -303,7 +304,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   if (channels == Messaging::ChannelsState::kNew) {
     hub_.directory().reset_watches(*session.id);
     link_repair_.reset_session(now, session);
-    kv_->handle_session_reset(now, *session.id);
+    kv_->handle_peer_restarted(*session.id);
     health_.handle_session_reset(*session.id);
   }
   paths_.open(now, session);

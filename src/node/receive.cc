@@ -11,7 +11,6 @@
 #include "dataplane/ip_packet.h"
 #include "dataplane/receiver.h"
 #include "node/common/ping_ids.h"
-#include "node/kv/kv_service.h"
 #include "node/node.h"
 
 namespace ginnel::node {
@@ -467,8 +466,10 @@ void Node::handle_fragment(Instant now, Session& session, const wireguard::Route
 void Node::handle_stream_events(Instant now, Session& session) {
   while (const auto event = messaging_.poll_event(session)) {
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
-      state_.idle.record_use(now);
-      session.data_at = now;
+      if (!arrived->kcp_stream.is_background()) {
+        state_.idle.record_use(now);
+        session.data_at = now;
+      }
       messaging_.handle_arrived(now, session, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
       messaging_.streams().handle_opened(session, opened->kcp_stream);
@@ -530,8 +531,6 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
       return election_manager_.handle_external_leader(now, session, body);
     case ControlType::kLockRequest: return locks_.handle_request(now, session, body);
     case ControlType::kLockResponse: return locks_.handle_response(now, session, body);
-    case ControlType::kKvRequest: return kv_->handle_request(now, session, body);
-    case ControlType::kKvResponse: return kv_->handle_response(now, session, body);
     case ControlType::kRenew: return admission_.handle_renew(now, session);
     default: return messaging_.handle_control(now, session, type, body);
   }

@@ -66,8 +66,8 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   certificate_.finish_rotation(now);
   if (access_.pump(now)) messaging_.enforce_acl();
   messaging_.pump(now);
+  while (kv_->pump(now)) messaging_.pump(now);
   cluster_.pump(now);
-  kv_->pump(now);
   if (auto transmit = packets_.poll_device(now, slot)) return transmit;
   if (auto transmit = state_.out.poll_datagram(slot)) return transmit;
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
@@ -95,7 +95,6 @@ std::optional<Transmit> Node::next_urgent_datagram(Instant now, Bytes slot) {
 void Node::handle_session_drained(Instant now, Session& session) {
   state_.sessions.mark_idle(session.handle);
   directory_client_.pump(now, session);  // may wake the session again
-  kv_->pump(now, session);
   relay_shaper_.on_idle(now, session);
   schedule_session(now, session);
 }

@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)kv::parse_request(message);
     (void)kv::parse_plan(as_string_view(message));
     (void)kv::RequestId::parse(as_string_view(message));
-    if (auto reply = kv::parse_reply(message)) watcher.handle(std::move(reply->response));
+    if (auto response = kv::parse_response(message)) watcher.handle(*std::move(response));
     (void)watcher.next();
     auto operation = kv::parse_operation(message);
     if (!operation) continue;

@@ -51,8 +51,6 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kConfChangeRequest:
     case ControlType::kExternalLeader: return;  // raft_messages_fuzz.cc
     case ControlType::kRecords: return;         // records_replicator_fuzz.cc
-    case ControlType::kKvRequest:
-    case ControlType::kKvResponse: return;  // kv_fuzz.cc
     case ControlType::kResyncRequest:
     case ControlType::kResyncResponse: return;  // records_fuzz.cc
     case ControlType::kRenew: return;           // empty

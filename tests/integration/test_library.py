@@ -213,6 +213,8 @@ VIOLATIONS = {
     "truncated message in a batch": send("hub", struct.pack("<I", 9)),
     "settlement of nothing": sized(struct.pack("<BQBQ", 4, 1, 0, 0)),
     "request on the reserved channel": call(1, 2, b"ginnel.wg"),
+    "request on a channel of the store": call(1, 2, b"ginnel.kv"),
+    "responder on a channel of the store": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.kv.pages")),
     "responder on the reserved channel": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.wg")),
 }
 

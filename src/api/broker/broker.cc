@@ -160,7 +160,7 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
 
 bool Broker::apply(Instant now, Session& session, const Call& call) {
   using Kind = Call::Kind;
-  if (call.channel == node::kWgClientChannel) return false;  // needs administrator rights
+  if (node::is_private_channel(call.channel)) return false;
   switch (call.kind) {
     case Kind::kSync: session.sink(Completed{call.call}); break;
     case Kind::kAcked:
@@ -291,6 +291,9 @@ void Broker::handle(Instant now, const node::Event& event) {
   } else if (const auto* stored = std::get_if<node::KvCompleted>(&event)) {
     if (!stored->response) return complete({stored->call, stored->response.error()});
     complete({.call = stored->call, .data = *stored->response});
+  } else if (const auto* progressed = std::get_if<node::KvProgressed>(&event)) {
+    const auto it = calls_.find(progressed->call);
+    if (it != calls_.end()) notify(it->second.client, Progressed{it->second.call});
   } else {
     distributor_.handle(now, event);
     streams_.handle(event);

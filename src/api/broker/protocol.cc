@@ -38,6 +38,7 @@ auto fields(Is<Deliver> auto& v) {
 auto fields(Is<Retract> auto& v) { return std::tie(v.subscription, v.from, v.channel); }
 auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
 auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
+auto fields(Is<Progressed> auto& v) { return std::tie(v.call); }
 
 auto fields(Is<StreamListen> auto& v) { return std::tie(v.listener, v.channel, v.is_active); }
 auto fields(Is<StreamWrite> auto& v) { return std::tie(v.stream, v.data); }

@@ -184,8 +184,12 @@ struct Granted {
   std::uint64_t fence = 0;
   Instant until;
 };
+// The call's timeout has started again, because its data is moving.
+struct Progressed {
+  std::uint64_t call = 0;
+};
 using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
-                                  StreamNotification, WatchEvent, Retract>;
+                                  StreamNotification, WatchEvent, Retract, Progressed>;
 
 // --- Framing
 

@@ -70,7 +70,7 @@ bool StreamBroker::execute(ClientId client, const StreamCommand& command) {
 }
 
 bool StreamBroker::apply(ClientId client, const StreamListen& listen) {
-  if (!wire::is_valid_channel(listen.channel) || listen.channel == node::kWgClientChannel)
+  if (!wire::is_valid_channel(listen.channel) || node::is_private_channel(listen.channel))
     return false;
   const Key key{client, listen.listener};
   const auto [first, last] = listeners_.equal_range(listen.channel);

@@ -29,7 +29,8 @@ std::uint64_t CallTable::add(broker::Call call, Entry entry) {
     return 0;
   }
   call.timeout = std::clamp(call.timeout, 0ns, broker::kTimeoutMax);
-  entry.deadline = executor_->now() + call.timeout + kTimeoutGrace;
+  entry.timeout = call.timeout + kTimeoutGrace;
+  entry.deadline = executor_->now() + entry.timeout;
   entry.is_write = call.kind == broker::Call::Kind::kKvWrite;
   const bool is_delayed = call.kind == broker::Call::Kind::kDelayedKvRead;
   std::unique_lock guard(mutex_);
@@ -58,6 +59,12 @@ std::optional<CallTable::Entry> CallTable::take(std::uint64_t call) {
 
 void CallTable::handle(broker::Completed result) {
   if (const auto entry = take(result.call)) entry->done(std::move(result));
+}
+
+void CallTable::handle(broker::Progressed progressed) {
+  const std::lock_guard guard(mutex_);
+  const auto it = entries_.find(progressed.call);
+  if (it != entries_.end()) it->second.deadline = executor_->now() + it->second.timeout;
 }
 
 void CallTable::give_up(std::uint64_t call, const Error& reason) {

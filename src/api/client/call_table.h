@@ -27,6 +27,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
 
   void handle(broker::Completed result);
   void handle(const broker::Granted& granted);
+  void handle(broker::Progressed progressed);
   void expire(Instant now);
   void abort(const Error& reason);
   bool empty() const;
@@ -36,6 +37,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   struct Entry {
     Done done;
     std::shared_ptr<LockState> lock = {};
+    Nanoseconds timeout = {};
     Instant deadline = {};
     bool is_write = false;  // to the key-value store
 

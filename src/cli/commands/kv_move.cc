@@ -62,7 +62,7 @@ Error interrupted_transfer_error(Error cause) {
 }
 
 Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operation) {
-  const ByteVector request = kv::encode(kv::Request{{}, side.store, std::move(operation)});
+  const ByteVector request = kv::encode(kv::Request{side.store, std::move(operation)});
   const doc::StoreMessage body{.hub = side.hub, .data = {std::string(as_string_view(request))}};
   const auto reply = fetch<doc::StoreMessage>(
       context_, arguments_, {"POST", "/v1/kv/transfer", doc::encode_request(body)});

@@ -172,7 +172,7 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
                                                const KcpStreamKey& stream_key) {
   if (!access_policy() || stream_key.kind == KcpStreamKind::kReplies || from == to)
     return std::nullopt;
-  if (stream_key.kind == KcpStreamKind::kRequests && stream_key.channel == kWgClientChannel)
+  if (stream_key.kind == KcpStreamKind::kRequests && is_private_channel(stream_key.channel))
     return std::nullopt;
   const Denial attempt{to == self_.id ? acl::Direction::kIn : acl::Direction::kOut,
                        principal_of(from), principal_of(to),

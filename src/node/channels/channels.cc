@@ -264,7 +264,9 @@ std::optional<Channels::Event> Channels::poll_event() {
 std::size_t Channels::outstanding_messages() const {
   if (outstanding_) return *outstanding_;
   std::size_t out = 0;
-  for (const auto& [number, kcp_stream] : out_) out += kcp_stream->outstanding();
+  for (const auto& [number, kcp_stream] : out_) {
+    if (!kcp_stream->key().is_background()) out += kcp_stream->outstanding();
+  }
   outstanding_ = out;
   return out;
 }

@@ -208,7 +208,7 @@ class Channels {
   std::uint64_t last_taken() const { return last_taken_; }
   std::uint64_t own_epoch() const { return options_.own_epoch; }
   std::uint64_t peer_epoch() const { return options_.peer_epoch; }
-  // Unacknowledged bytes, with and without control messages.
+  // Unacknowledged bytes, with and without control messages. Neither counts background streams.
   std::size_t outstanding() const {
     return control_outstanding() + control_outstanding(wire::kLeaseKcpStream) +
            outstanding_messages();

@@ -17,6 +17,7 @@
 #include "proto/kcp/sn_ring.h"
 #include "proto/kcp/window_probe.h"
 #include "proto/wire/kcp_stream.h"
+#include "proto/wire/kv_channels.h"
 
 namespace ginnel::node {
 
@@ -31,6 +32,12 @@ struct KcpStreamKey {
   std::string channel;
   std::uint64_t stream = 0;  // byte streams only
   bool is_stream() const { return wire::KcpStreamOpen::is_stream(kind); }
+  // Like control messages, such traffic does not count as use. A watch would otherwise keep its
+  // node from ever becoming idle.
+  bool is_background() const {
+    return (kind == KcpStreamKind::kRequests || kind == KcpStreamKind::kReplies) &&
+           channel == wire::kKvPageChannel;
+  }
   friend auto operator<=>(const KcpStreamKey&, const KcpStreamKey&) = default;
 };
 

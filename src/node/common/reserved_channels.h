@@ -1,17 +1,30 @@
 // Channels that the node serves itself, and to which applications may not subscribe.
 #pragma once
+#include <cstdint>
 #include <string_view>
+
+#include "proto/wire/kv_channels.h"
 
 namespace ginnel::node {
 
-// Request channel on which an admin's daemon asks a gateway for its clients' settings. Access rules
-// do not apply to it, so applications may not send on it either.
+// Request channel on which an admin's daemon asks a gateway for its clients' settings.
 inline constexpr std::string_view kWgClientChannel = "ginnel.wg";
 // Request channel for Node::endpoints().
 inline constexpr std::string_view kEndpointsChannel = "ginnel.endpoints";
+// The key-value store numbers its requests and replies from these. Drivers use lower numbers.
+inline constexpr std::uint64_t kKvRequestCalls = std::uint64_t{2} << 62;
+inline constexpr std::uint64_t kKvReplyCalls = std::uint64_t{3} << 62;
 
+constexpr bool is_kv_channel(std::string_view name) {
+  return name == wire::kKvChannel || name == wire::kKvPageChannel;
+}
+// The responder authorizes these requests in place of the rules for channels, so applications may
+// not send them.
+constexpr bool is_private_channel(std::string_view name) {
+  return name == kWgClientChannel || is_kv_channel(name);
+}
 constexpr bool is_reserved_channel(std::string_view name) {
-  return name == kWgClientChannel || name == kEndpointsChannel;
+  return is_private_channel(name) || name == kEndpointsChannel;
 }
 
 }  // namespace ginnel::node

@@ -146,6 +146,10 @@ struct KvCompleted {
   Id hub;
   Result<ByteVector, Error> response;  // an encoded kv::Response
 };
+// The timeout of that call has started again, because its data is moving.
+struct KvProgressed {
+  std::uint64_t call = 0;
+};
 // An inner IP packet to write to the TUN device.
 struct TunPacket {
   ByteVector bytes;
@@ -215,13 +219,16 @@ using EventVariant =
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
-                 AdminKeyRemoved, KvCompleted, LookupFinished>;
+                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;
   Event(Event&& other) noexcept;
   Event& operator=(Event&& other) noexcept;
   ~Event();
+
+  // Whether it concerns a request of the key-value store, which no driver may see.
+  bool is_for_kv() const;
 };
 
 }  // namespace ginnel::node

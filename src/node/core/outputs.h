@@ -39,7 +39,7 @@ class Outputs {
   // PeerChanged implies forwarding_changed() for that peer.
   void emit(Event event) {
     if (const auto* changed = std::get_if<PeerChanged>(&event)) forwarding_changed(changed->id);
-    events_.push_back(std::move(event));
+    (event.is_for_kv() ? kv_events_ : events_).push_back(std::move(event));
   }
   void notice(Notice::Level level, std::string code, std::string text) {
     emit(Notice{level, std::move(code), std::move(text)});
@@ -100,12 +100,8 @@ class Outputs {
   }
   std::span<const std::uint64_t> drops() const { return drops_; }
 
-  std::optional<Event> poll_event() {
-    if (events_.empty()) return std::nullopt;
-    Event out = std::move(events_.front());
-    events_.pop_front();
-    return out;
-  }
+  std::optional<Event> poll_event() { return pop(events_); }
+  std::optional<Event> poll_kv_event() { return pop(kv_events_); }
   // Returns the oldest StoreRequest, ahead of any other events.
   std::optional<StoreRequest> poll_store_request() {
     const auto found = std::ranges::find_if(
@@ -138,6 +134,12 @@ class Outputs {
     std::uint32_t sender = kLocalSender;
   };
 
+  static std::optional<Event> pop(std::deque<Event>& queue) {
+    if (queue.empty()) return std::nullopt;
+    Event out = std::move(queue.front());
+    queue.pop_front();
+    return out;
+  }
   ForwardingChanges& table_changes() {
     if (table_changes_.empty()) events_.emplace_back(ForwardingChanged{});
     return table_changes_;
@@ -149,6 +151,7 @@ class Outputs {
   std::uint64_t last_ticket_ = 0;
   std::array<std::uint64_t, static_cast<std::size_t>(DropReason::kCount)> drops_{};
   std::deque<Event> events_;
+  std::deque<Event> kv_events_;
   std::deque<Datagram> datagrams_;
   PerPeerQuota<std::uint32_t> quota_{{.total = kDatagramsMax, .per_owner = kDatagramsPerSenderMax}};
 };

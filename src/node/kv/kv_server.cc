@@ -8,23 +8,15 @@ namespace {
 constexpr Nanoseconds kKvTickInterval = 5s;
 // For the change log to reach a revision that a client has already seen.
 constexpr Nanoseconds kKvCatchUpTimeout = 1s;
-// For queued writes, and separately for unsent replies. A client that has nothing queued is exempt,
-// so that others cannot lock it out.
+// For queued writes, and separately for unacknowledged replies. A client that has nothing queued is
+// exempt, so that others cannot lock it out.
 constexpr std::size_t kKvHubBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kKvClientReplyBytesMax = std::size_t{4} << 20;
-// Per client, for waiting polls and separately for unsent replies.
-constexpr std::size_t kKvClientQueueMax = 2048;
-
-kv::Response overloaded() { return kv::failure(kv::Status::kUnavailable, "its hub is overloaded"); }
+constexpr std::size_t kKvClientJobsMax = 64;
+constexpr std::size_t kKvClientPollsMax = 2048;
 
 kv::Response wrong_location() {
   return kv::failure(kv::Status::kUnavailable, "this node and the hub disagree on its location");
-}
-
-std::size_t cost_of(const kv::Entries& entries) {
-  std::size_t out = 0;
-  for (const kv::Entry& entry : entries) out += entry.cost();
-  return out;
 }
 
 struct RequiredAccess {
@@ -45,6 +37,20 @@ struct RequiredAccess {
 };
 
 }  // namespace
+
+KvServer::KvServer(const NodeContext& context, MessageSender& sender, MessageReceiver& receiver,
+                   const records::Authority& authority, const RecordService& records,
+                   const std::optional<records::StoreLocation>& location)
+    : Component(context),
+      acl_(context.services.shared_acl),
+      sender_(sender),
+      receiver_(receiver),
+      authority_(authority),
+      records_(records),
+      location_(location) {
+  for (const auto channel : {wire::kKvChannel, wire::kKvPageChannel})
+    receiver_.subscribe(channel, KcpStreamKind::kRequests);
+}
 
 std::optional<Error> KvServer::problem() const {
   const auto& failed = log_.problem() ? log_.problem() : write_problem_;
@@ -103,29 +109,55 @@ std::optional<kv::Response> KvServer::check_transfer(const Id& from,
   return std::nullopt;
 }
 
-void KvServer::handle_request(Instant now, const Id& from, kv::Request request) {
+void KvServer::handle_ready(const RequestReady& ready) {
+  runnable_.insert({ready.from, {KcpStreamKind::kRequests, ready.channel}});
+}
+
+bool KvServer::pump(Instant now) {
+  if (runnable_.empty()) return false;
   if (!next_tick_) next_tick_ = now + kKvTickInterval;
-  const Client& client = clients_[from];
-  if (client.replies.size() + client.ready.size() >= 2 * kKvClientQueueMax) return;
-  if (auto rejection = check(now, from, request)) {
-    reply(from, {request.attempt, *std::move(rejection)});
-  } else if (std::holds_alternative<kv::Changes>(request.operation)) {
-    add_poll(now, from, std::move(request));
-  } else {
-    submit(from, std::move(request));
+  for (const auto& [job, response] : std::exchange(finished_, {})) {
+    Client& client = clients_[job.client];
+    --client.jobs;
+    // The size of a result is not known when its request is taken.
+    const bool fits = response.entries.empty() || has_reply_space(client);
+    reply(now, job.client, job.id,
+          fits ? response : kv::failure(kv::Status::kUnavailable, "its hub is overloaded"));
+  }
+  for (const Flow& flow : std::exchange(runnable_, {})) serve(now, flow);
+  return true;
+}
+
+void KvServer::serve(Instant now, const Flow& flow) {
+  Client& client = clients_[flow];
+  for (; !client.ready.empty() && has_reply_space(client); client.ready.pop_front()) {
+    Poll& poll = client.ready.front();
+    const auto rejection = check(now, flow.peer, poll.request);  // the rules may have changed
+    reply(now, flow, poll.id, rejection ? *rejection : log_.answer(poll.query()));
+  }
+  while (has_reply_space(client) &&
+         client.jobs < (running_bytes_ > kKvHubBytesMax ? 1 : kKvClientJobsMax)) {
+    const auto record = receiver_.take(now, flow.peer, flow.key.channel, flow.key.kind);
+    if (!record) return;
+    handle_request(now, *record);
   }
 }
 
-void KvServer::submit(const Id& from, kv::Request request) {
-  Client& client = clients_[from];
-  if (client.jobs >= kKvWindow || (client.jobs > 0 && running_bytes_ > kKvHubBytesMax))
-    return reply(from, {request.attempt, overloaded()});
-  const auto* write = std::get_if<kv::Write>(&request.operation);
-  const std::size_t bytes = kv::kKeyBytesMax + (write && write->value ? write->value->size() : 0);
-  ++client.jobs;
-  running_bytes_ += bytes;
-  running_[++last_ticket_] = {from, request.attempt, bytes, write != nullptr};
-  jobs_.push_back({last_ticket_, request.store, std::move(request.operation)});
+void KvServer::handle_request(Instant now, const IncomingRecord& record) {
+  const std::size_t bytes = record.data.size();
+  auto request =
+      out_.parsed(bytes <= kv::kMessageBytesMax ? kv::parse_request(record.data) : std::nullopt);
+  if (!request) return receiver_.reject(record, MessageReceiver::Code::kDenied);
+  if (const auto rejection = check(now, record.flow.peer, *request))
+    return reply(now, record.flow, record.id, *rejection);
+  if (std::holds_alternative<kv::Changes>(request->operation))
+    return add_poll(now, record, *std::move(request));
+  const Running job{record.flow, record.id, bytes + wire::kRecordOverheadBytes,
+                    std::holds_alternative<kv::Write>(request->operation)};
+  ++clients_[record.flow].jobs;
+  running_bytes_ += job.bytes;
+  running_[++last_ticket_] = job;
+  jobs_.push_back({last_ticket_, request->store, std::move(request->operation)});
 }
 
 void KvServer::probe() {
@@ -143,36 +175,43 @@ std::optional<KvJob> KvServer::poll_job() {
 
 void KvServer::handle_result(std::uint64_t ticket, kv::Response response) {
   const Running job = running_.extract(ticket).mapped();
-  if (job.client.is_nil()) {
+  if (job.client.peer.is_nil()) {
     is_probing_ = false;
     return;
   }
   running_bytes_ -= job.bytes;
-  --clients_[job.client].jobs;
   if (job.is_write && response.ok()) write_problem_.reset();
   if (job.is_write &&
       (response.status == kv::Status::kFull || response.status == kv::Status::kUnknown))
     write_problem_ = response;
-  reply(job.client, {job.attempt, std::move(response)});
+  finished_.emplace_back(job, std::move(response));
+  runnable_.insert(job.client);
 }
 
 // --- Watches
 
-void KvServer::add_poll(Instant now, const Id& from, kv::Request request) {
+void KvServer::add_poll(Instant now, const IncomingRecord& record, kv::Request request) {
   if (!log_.is_current()) probe();
-  Client& client = clients_[from];
+  Client& client = clients_[record.flow];
   const Nanoseconds wait =
       kv::is_long_poll(request.operation) ? kKvPollTimeout - kKvTickInterval : kKvCatchUpTimeout;
-  Poll poll{std::move(request), now + wait};
-  auto& list = log_.advance(poll.query()) ? client.ready : client.waiting;
-  list.push_back(std::move(poll));
+  Poll poll{record.id, std::move(request), now + wait};
+  if (log_.advance(poll.query()))
+    return reply(now, record.flow, record.id, log_.answer(poll.query()));
+  client.waiting.push_back(std::move(poll));
+  if (client.waiting.size() <= kKvClientPollsMax) return;
   // The oldest one most likely belongs to a watch that has ended.
-  if (client.waiting.size() > kKvClientQueueMax) {
-    reply(from, {client.waiting.front().request.attempt,
-                 kv::failure(kv::Status::kUnavailable, "this node has over 2048 watches")});
-    client.waiting.pop_front();
-  }
-  if (!client.ready.empty()) wake_client(from);
+  reply(now, record.flow, client.waiting.front().id,
+        kv::failure(kv::Status::kUnavailable, "this node has over 2048 watches"));
+  client.waiting.pop_front();
+}
+
+void KvServer::drop_polls(const Id& peer) {
+  const auto it =
+      clients_.find({peer, {KcpStreamKind::kRequests, std::string(wire::kKvPageChannel)}});
+  if (it == clients_.end()) return;
+  it->second.waiting.clear();
+  it->second.ready.clear();
 }
 
 void KvServer::handle_feed(const kv::StoreAddress& store, kv::Feed feed) {
@@ -184,70 +223,43 @@ void KvServer::handle_feed(const kv::StoreAddress& store, kv::Feed feed) {
 }
 
 void KvServer::release_polls(const std::function<bool(Poll&)>& is_ready) {
-  for (auto& [id, client] : clients_) {
+  for (auto& [flow, client] : clients_) {
     for (auto next = client.waiting.begin(); next != client.waiting.end();) {
       const auto poll = next++;
       if (is_ready(*poll)) client.ready.splice(client.ready.end(), client.waiting, poll);
     }
-    if (!client.ready.empty()) wake_client(id);
+    if (!client.ready.empty()) runnable_.insert(flow);
   }
 }
 
 // --- Replies
 
-void KvServer::reply(const Id& to, kv::Reply reply) {
-  Client& client = clients_[to];
-  const std::size_t limit = reply_bytes_ > kKvHubBytesMax ? 0 : kKvClientReplyBytesMax;
-  if (!reply.response.entries.empty() && client.reply_bytes > limit) reply.response = overloaded();
-  const std::size_t bytes = cost_of(reply.response.entries);
-  client.reply_bytes += bytes;
+bool KvServer::has_reply_space(const Client& client) const {
+  return client.reply_bytes <= (reply_bytes_ > kKvHubBytesMax ? 0 : kKvClientReplyBytesMax);
+}
+
+void KvServer::reply(Instant now, const Flow& to, std::uint64_t id, const kv::Response& response) {
+  auto payload = std::make_shared<ByteVector>(wire::encode_reply({.data = kv::encode(response)}));
+  const std::size_t bytes = payload->size() + wire::kRecordOverheadBytes;
+  clients_[to].reply_bytes += bytes;
   reply_bytes_ += bytes;
-  client.replies.push_back(std::move(reply));
-  wake_client(to);
+  replies_[++last_reply_] = {to, bytes};
+  sender_.submit(now, Outgoing::reply({.flow = to, .id = id}, std::move(payload), last_reply_));
 }
 
-std::optional<kv::Reply> KvServer::poll_reply(Instant now, const Id& to) {
-  const auto it = clients_.find(to);
-  if (it == clients_.end()) return std::nullopt;
-  Client& client = it->second;
-  client.is_polls_turn = !client.is_polls_turn;
-  if (!client.ready.empty() && (client.is_polls_turn || client.replies.empty())) {
-    Poll poll = std::move(client.ready.front());
-    client.ready.pop_front();
-    const auto rejection = check(now, to, poll.request);  // the rules may have changed
-    return kv::Reply{poll.request.attempt, rejection ? *rejection : log_.answer(poll.query())};
-  }
-  if (client.replies.empty()) return std::nullopt;
-  kv::Reply out = std::move(client.replies.front());
-  client.replies.pop_front();
-  const std::size_t bytes = cost_of(out.response.entries);
-  client.reply_bytes -= bytes;
+void KvServer::handle_reply_settled(std::uint64_t call) {
+  const auto [flow, bytes] = replies_.extract(call).mapped();
+  clients_[flow].reply_bytes -= bytes;
   reply_bytes_ -= bytes;
-  return out;
-}
-
-void KvServer::wake_client(const Id& id) {
-  if (const Session* session = find(id)) wake(*session);
-}
-
-void KvServer::handle_session_down(const Id& peer) {
-  const auto it = clients_.find(peer);
-  if (it == clients_.end()) return;
-  reply_bytes_ -= it->second.reply_bytes;
-  const std::size_t jobs = it->second.jobs;
-  it->second = {};
-  it->second.jobs = jobs;
+  runnable_.insert(flow);
 }
 
 void KvServer::handle_timeout(Instant now) {
   if (!next_tick_ || now < *next_tick_) return;
   release_polls([&](const Poll& poll) { return poll.expiry <= now; });
-  for (const auto& [id, client] : clients_) {
-    if (id != self_.id && !find(id)) handle_session_down(id);
-  }
   std::erase_if(clients_, [](const auto& entry) {
     const Client& x = entry.second;
-    return x.jobs == 0 && x.replies.empty() && x.waiting.empty() && x.ready.empty();
+    return x.jobs == 0 && x.reply_bytes == 0 && x.waiting.empty() && x.ready.empty();
   });
   next_tick_.reset();
   if (clients_.empty() && !(is_monitoring_ && served_)) return;

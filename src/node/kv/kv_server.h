@@ -1,5 +1,6 @@
 // A hub's side of the store. It authorizes requests, answers watches from memory, and passes
-// everything else to the driver, which runs a kv::Store on another thread.
+// everything else to the driver, which runs a kv::Store on another thread. While a client is at one
+// of its limits, its further requests wait in their KCP stream.
 #pragma once
 #include <list>
 
@@ -17,13 +18,9 @@ struct KvJob {
 
 class KvServer : Component {
  public:
-  KvServer(const NodeContext& context, const records::Authority& authority,
-           const RecordService& records, const std::optional<records::StoreLocation>& location)
-      : Component(context),
-        acl_(context.services.shared_acl),
-        authority_(authority),
-        records_(records),
-        location_(location) {}
+  KvServer(const NodeContext& context, MessageSender& sender, MessageReceiver& receiver,
+           const records::Authority& authority, const RecordService& records,
+           const std::optional<records::StoreLocation>& location);
 
   // The store that this hub is meant to serve now.
   const std::optional<kv::StoreAddress>& served() const { return served_; }
@@ -39,53 +36,62 @@ class KvServer : Component {
   void handle_feed(const kv::StoreAddress& store, kv::Feed feed);
 
   // --- Node
-  void handle_request(Instant now, const Id& from, kv::Request request);
-  std::optional<kv::Reply> poll_reply(Instant now, const Id& to);
-  void handle_session_down(const Id& peer);
+  void handle_ready(const RequestReady& ready);
+  void handle_reply_settled(std::uint64_t call);
+  // Sends replies and takes requests. Returns false if there was nothing to do.
+  bool pump(Instant now);
+  void drop_polls(const Id& peer);
   void handle_location(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return next_tick_; }
 
  private:
   struct Poll {
+    std::uint64_t id = 0;  // of the request's record
     kv::Request request;
     Instant expiry;
     kv::Changes& query() { return std::get<kv::Changes>(request.operation); }
   };
+  // One node on one channel.
   struct Client {
     std::size_t jobs = 0;
-    std::list<kv::Reply> replies;
-    std::size_t reply_bytes = 0;
+    std::size_t reply_bytes = 0;  // not yet acknowledged by the node
     std::list<Poll> waiting;
     std::list<Poll> ready;  // each reply is built when it can be sent
-    bool is_polls_turn = false;
   };
   struct Running {
-    Id client;  // nil for this hub's own probe
-    kv::Attempt attempt{};
+    Flow client;  // its peer is nil for this hub's own probe
+    std::uint64_t id = 0;
     std::size_t bytes = 0;
     bool is_write = false;
   };
 
   std::optional<kv::Response> check(Instant now, const Id& from, const kv::Request& request);
   std::optional<kv::Response> check_transfer(const Id& from, const kv::Request& request) const;
-  void submit(const Id& from, kv::Request request);
-  void add_poll(Instant now, const Id& from, kv::Request request);
+  void serve(Instant now, const Flow& flow);
+  void handle_request(Instant now, const IncomingRecord& record);
+  void add_poll(Instant now, const IncomingRecord& record, kv::Request request);
   void release_polls(const std::function<bool(Poll&)>& is_ready);
-  void reply(const Id& to, kv::Reply reply);
+  bool has_reply_space(const Client& client) const;
+  void reply(Instant now, const Flow& to, std::uint64_t id, const kv::Response& response);
   void probe();
-  void wake_client(const Id& id);
 
   Service<SharedStateAcl> acl_;
+  MessageSender& sender_;
+  MessageReceiver& receiver_;
   const records::Authority& authority_;
   const RecordService& records_;
   const std::optional<records::StoreLocation>& location_;
   std::optional<kv::StoreAddress> served_;
   kv::ChangeLog log_;
   std::optional<kv::Response> write_problem_;
-  std::map<Id, Client> clients_;
+  std::map<Flow, Client> clients_;
+  std::set<Flow> runnable_;  // for pump()
   std::list<KvJob> jobs_;
-  std::map<std::uint64_t, Running> running_;  // by ticket
+  std::map<std::uint64_t, Running> running_;                       // by ticket
+  std::vector<std::pair<Running, kv::Response>> finished_;         // for pump()
+  std::map<std::uint64_t, std::pair<Flow, std::size_t>> replies_;  // their costs, by call
+  std::uint64_t last_reply_ = kKvReplyCalls;
   std::size_t running_bytes_ = 0;
   std::size_t reply_bytes_ = 0;
   std::uint64_t last_ticket_ = 0;

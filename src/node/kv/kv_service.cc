@@ -1,40 +1,24 @@
 #include "node/kv/kv_service.h"
 
 namespace ginnel::node {
-namespace {
 
-// No higher than the limit of any other user of the control stream, which would then starve.
-constexpr std::size_t kKvBacklogBytes = std::size_t{16} << 10;
-
-}  // namespace
-
-KvService::KvService(const NodeContext& context, const LocalIdentity& own,
-                     const records::Authority& authority, const RecordService& records, Rng rng)
+KvService::KvService(const NodeContext& context, MessageSender& sender, MessageReceiver& receiver,
+                     const LocalIdentity& own, const records::Authority& authority,
+                     const RecordService& records, Rng rng)
     : Component(context),
       authority_(authority),
-      client_(context, own, authority, location_, std::move(rng)) {
+      client_(context, sender, own, authority, location_, std::move(rng)) {
   if (config_.hub && !own.uses_shared_secret())
-    server_ = std::make_unique<KvServer>(context, authority, records, location_);
+    server_ = std::make_unique<KvServer>(context, sender, receiver, authority, records, location_);
 }
 
-void KvService::handle_request(Instant now, const Session& session, ConstBytes body) {
-  auto request = out_.parsed(kv::parse_request(body));
-  if (request && server_) server_->handle_request(now, *session.id, *std::move(request));
-}
-
-void KvService::handle_response(Instant now, const Session& session, ConstBytes body) {
-  if (auto reply = out_.parsed(kv::parse_reply(body)))
-    client_.handle_reply(now, *session.id, *std::move(reply));
-}
-
-void KvService::handle_session_reset(Instant now, const Id& peer) {
-  if (peer.is_hub()) client_.handle_hub_lost(now, peer);
-  if (server_) server_->handle_session_down(peer);
+void KvService::handle_peer_restarted(const Id& peer) {
+  if (server_) server_->drop_polls(peer);
 }
 
 void KvService::handle_hubs_changed(Instant now) {
   for (const auto& [handle, session] : sessions_.hubs()) {
-    if (session->id && !session->is_to_online_hub()) client_.handle_hub_lost(now, *session->id);
+    if (session->id && !session->is_to_online_hub()) client_.handle_hub_offline(now, *session->id);
   }
 }
 
@@ -43,33 +27,23 @@ void KvService::handle_records(Instant now) {
   if (server_) server_->handle_location(now);
 }
 
-void KvService::pump(Instant now) {
-  while (server_) {
-    if (auto reply = server_->poll_reply(now, self_.id)) {
-      client_.handle_reply(now, self_.id, *std::move(reply));
-    } else if (auto request = client_.poll_request(now, self_.id)) {
-      server_->handle_request(now, self_.id, *std::move(request));
+bool KvService::pump(Instant now) {
+  bool had_events = false;
+  for (; const auto event = out_.poll_kv_event(); had_events = true) {
+    if (const auto* result = std::get_if<RequestCompleted>(&*event)) {
+      client_.handle_result(now, *result);
+    } else if (const auto* ready = std::get_if<RequestReady>(&*event)) {
+      server_->handle_ready(*ready);
     } else {
-      return;
+      server_->handle_reply_settled(std::get<BatchSettled>(*event).call);
     }
   }
-}
-
-void KvService::pump(Instant now, Session& session) {
-  using wire::ControlType;
-  if (!session.id || !session.is_ready() || !session.has_streams()) return;
-  while (SessionTable::control_outstanding(session) < kKvBacklogBytes) {
-    if (const auto reply = server_ ? server_->poll_reply(now, *session.id) : std::nullopt) {
-      sessions_.send_control(session, ControlType::kKvResponse, kv::encode(*reply));
-    } else if (const auto request = client_.poll_request(now, *session.id)) {
-      sessions_.send_control(session, ControlType::kKvRequest, kv::encode(*request));
-    } else {
-      return;
-    }
-  }
+  const bool has_served = server_ && server_->pump(now);
+  return had_events || has_served;
 }
 
 void KvService::handle_timeout(Instant now) {
+  pump(now);  // a reply that has arrived is not late
   client_.handle_timeout(now);
   if (server_) server_->handle_timeout(now);
 }

@@ -1,5 +1,5 @@
-// The key-value store. Connects this node's KvClient to the KvServer of a hub, over control
-// messages, or directly if this node is that hub. See docs/design/kv.md.
+// The key-value store. Passes the messaging component's events about the store's channels to this
+// node's KvClient and, on a hub, its KvServer. See docs/design/kv.md.
 #pragma once
 #include "node/kv/kv_server.h"
 
@@ -7,8 +7,9 @@ namespace ginnel::node {
 
 class KvService : Component {
  public:
-  KvService(const NodeContext& context, const LocalIdentity& own,
-            const records::Authority& authority, const RecordService& records, Rng rng);
+  KvService(const NodeContext& context, MessageSender& sender, MessageReceiver& receiver,
+            const LocalIdentity& own, const records::Authority& authority,
+            const RecordService& records, Rng rng);
 
   const std::optional<records::StoreLocation>& location() const { return location_; }
   KvClient& client() { return client_; }
@@ -17,16 +18,11 @@ class KvService : Component {
   KvServer* server() { return server_.get(); }
   const KvServer* server() const { return server_.get(); }
 
-  void handle_request(Instant now, const Session& session, ConstBytes body);
-  void handle_response(Instant now, const Session& session, ConstBytes body);
-  // Call when the messages in flight to and from `peer` have been lost.
-  void handle_session_reset(Instant now, const Id& peer);
+  void handle_peer_restarted(const Id& peer);
   void handle_hubs_changed(Instant now);
   void handle_records(Instant now);
-  // Passes messages between this hub's own client and server.
-  void pump(Instant now);
-  // Queues messages while the session has buffer space.
-  void pump(Instant now, Session& session);
+  // Returns true if it had work, which can cause more for the messaging component.
+  bool pump(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 

@@ -46,6 +46,18 @@ class SharedKv : public AdministeredNetwork, public ::testing::WithParamInterfac
       wait(20ms);
     }
   }
+  // Executes the jobs that the hubs have, and returns how many were of this type.
+  template <class Operation>
+  std::size_t take_jobs() {
+    std::size_t count = 0;
+    for (const char* hub : kHubs) {
+      while (const auto job = at(hub).kv().server()->poll_job()) {
+        count += std::holds_alternative<Operation>(job->operation);
+        execute(*machines_.at(hub), *job);
+      }
+    }
+    return count;
+  }
   void execute(TestNode& origin, const KvJob& job) {
     auto [responses, feed] = store_.execute(std::span(&job.operation, 1));
     for (const char* hub : kHubs) at(hub).kv().server()->handle_feed(job.store, *feed);
@@ -164,6 +176,60 @@ TEST_F(SharedKv, AWaitingWatchLosesAccessWithItsRule) {
   run_for(1s);
   ASSERT_TRUE(poll.result && !*poll.result);
   EXPECT_EQ(poll.result->error().code, Errc::kDenied);
+}
+
+TEST_F(SharedKv, ALiveHubGetsARequestOnlyOnce) {
+  ASSERT_EQ(error_of("alice", kv::Write{"a", ByteVector()}), std::nullopt);
+  const Call& write = begin("alice", {kv::Write{"a", ByteVector()}, 20s});
+  wait(15s);  // the backend hangs
+  EXPECT_EQ(take_jobs<kv::Write>(), 1u);
+  run_for(1s);
+  EXPECT_TRUE(write.result && *write.result);
+}
+
+TEST_F(SharedKv, ASilentHubIsReplacedBeforeItCountsAsOffline) {
+  for (const char* hub : kHubs) {
+    cut("alice", hub);
+    const Call& read = begin("alice", {kv::Get{"a"}, 3500ms});
+    run_for(3500ms);
+    EXPECT_TRUE(read.result && *read.result) << hub;
+    cuts_.clear();
+    run_for(10s);
+  }
+}
+
+TEST_F(SharedKv, AHubTakesABoundedNumberOfRequestsAndRejectsNone) {
+  for (int i = 0; i < 500; ++i)
+    begin("alice", {.operation = kv::Get{"a"}, .timeout = 10s, .hub = id_of("hub")});
+  wait(2s);
+  EXPECT_EQ(take_jobs<kv::Get>(), 64u);
+  run_for(1s);
+  for (const Call& call : history_) ASSERT_TRUE(call.result && *call.result);
+}
+
+TEST_F(SharedKv, ApplicationsDoNotSeeItsRequests) {
+  at("hub").receiver().subscribe("*", KcpStreamKind::kRequests);
+  begin("alice", {.operation = kv::Changes{""}, .timeout = 2s, .hub = id_of("hub")});
+  begin("alice", {.operation = kv::Get{"a"}, .timeout = 2s, .hub = id_of("hub")});
+  wait(1s);
+  ASSERT_EQ(take_jobs<kv::Get>(), 1u);
+  wait(1s);
+  for (const auto& [name, machine] : machines_) {
+    for (const Event& event : machine->events) {
+      EXPECT_FALSE(std::holds_alternative<RequestReady>(event) ||
+                   std::holds_alternative<RequestCompleted>(event) ||
+                   std::holds_alternative<BatchSettled>(event));
+    }
+  }
+}
+
+TEST_F(SharedKv, AWatchLetsItsNodeBecomeIdle) {
+  for (int polls = 0; polls < 4; ++polls) {
+    const Call& poll = begin("alice", {kv::Changes{"db/", store_.execute(kv::Probe()).revision}});
+    while (!poll.result) run_for(1s);
+    ASSERT_TRUE(*poll.result);
+  }
+  EXPECT_TRUE(at("alice").idle().is_idle());
 }
 
 TEST_F(SharedKv, RetiringRefusesToStrandTheStoreButRevokingDoesNot) {

@@ -102,6 +102,13 @@ std::size_t MessageSender::outstanding() const {
   return out;
 }
 
+bool MessageSender::has_records_for(const Id& peer) const {
+  const auto* records = table_.find_peer(peer);
+  return records && !std::ranges::all_of(records->flows, [](const auto& flow) {
+           return flow.first.is_background();
+         });
+}
+
 // --- Routing
 
 void MessageSender::start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement) {
@@ -113,6 +120,7 @@ void MessageSender::start(Instant now, Outgoing outgoing, std::shared_ptr<void> 
   if (record.is_to_any()) record.retry_until = now + kDiscoveryGrace;
   if (record.unserved == WhenUnserved::kWait) record.retry_until = record.deadline;
   if (record.kind == Kind::kReply) return queue_reply(now, record);
+  if (!record.peer.is_nil()) return enqueue(now, record, record.peer);
   route(now, record);
 }
 
@@ -199,7 +207,7 @@ void MessageSender::queue_reply(Instant now, Record& record) {
     out_.count_drop(DropReason::kControlBacklog);
     return erase(record);
   }
-  opener_->ensure_session(now, peer);
+  if (!record.key().is_background()) opener_->ensure_session(now, peer);
   enqueue(now, record, peer);
 }
 

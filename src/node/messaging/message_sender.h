@@ -55,7 +55,8 @@ class MessageSender : Component {
   // Returns the bytes that are queued or not acknowledged by their destination nodes, including
   // acknowledgments and other control messages.
   std::size_t outstanding() const;
-  bool has_records_for(const Id& peer) const { return table_.find_peer(peer) != nullptr; }
+  // Ignores background traffic.
+  bool has_records_for(const Id& peer) const;
 
   // --- Node events
 

@@ -26,7 +26,9 @@ struct Outgoing {
   WhenUnserved unserved = WhenUnserved::kFail;
   std::string durable_id = {};
   std::uint64_t reply_to = 0;
-  Id peer = {};  // of a reply, or else of the latest attempt
+  // Of the latest attempt. If the caller sets it, the record skips name resolution and needs an
+  // existing session.
+  Id peer = {};
 
   static Outgoing reply(const IncomingRecord& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }

@@ -86,8 +86,6 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRecords, From::kMember, To::kAnyNode, "RECORDS"},  // each is signed
     {ControlType::kLockRequest, From::kMember, To::kHub, "LOCK_REQUEST"},
     {ControlType::kLockResponse, From::kMember, To::kAnyNode, "LOCK_RESPONSE"},  // from the Master
-    {ControlType::kKvRequest, From::kMember, To::kHub, "KV_REQUEST"},
-    {ControlType::kKvResponse, From::kMember, To::kAnyNode, "KV_RESPONSE"},  // from the hub asked
 });
 
 bool satisfies(const SenderRole& sender, From from) {

@@ -1,6 +1,8 @@
 // Names match docs/protocol.md.
 #include "node/testing/message_fuzzer.h"
 #include "proto/kv/messages.h"
+#include "proto/wire/kv_channels.h"
+#include "proto/wire/record.h"
 
 namespace ginnel::node {
 
@@ -143,8 +145,8 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"EXTERNAL_LEADER", &MessageFuzzer::holder},
       {"LOCK_REQUEST", &MessageFuzzer::lock},
       {"LOCK_RESPONSE", &MessageFuzzer::locked},
-      {"KV_REQUEST", &MessageFuzzer::kv_request},
-      {"KV_RESPONSE", &MessageFuzzer::kv_response},
+      {"kv request", &MessageFuzzer::kv_request},
+      {"kv response", &MessageFuzzer::kv_response},
       {"LINKS_REQUEST", &MessageFuzzer::links_request},
       {"LINKS", &MessageFuzzer::links},
       {"DIRECTORY", &MessageFuzzer::update},
@@ -175,13 +177,22 @@ void MessageFuzzer::kv_request(Impostor& to) {
       kv::Probe(),    kv::Get{"a"},       kv::Scan(), kv::Changes{"", rng_.u64()},
       kv::Write{"a"}, kv::Inspect(),      kv::Stop(), kv::Dump(),
       kv::Load(),     kv::ResetFence{"a"}};
-  to.send(wire::ControlType::kKvRequest,
-          kv::encode(kv::Request{
-              {rng_.u64(), 1}, {.hub = random_identity().id()}, all[rng_.index(std::size(all))]}));
+  ByteVector record(wire::RecordHeader::kBytesMax);
+  Writer w(record);
+  encode(wire::RecordHeader{.is_transient = true, .deadline_ms = rng_.u32()}, w);
+  record.resize(w.size());
+  const kv::Request request{{.hub = random_identity().id()}, all[rng_.index(std::size(all))]};
+  std::ranges::copy(kv::encode(request), std::back_inserter(record));
+  send_kv(to, KcpStreamKind::kRequests, record);
 }
 
 void MessageFuzzer::kv_response(Impostor& to) {
-  to.send(wire::ControlType::kKvResponse, kv::encode(kv::Reply{{rng_.u64(), 1}, {}}));
+  send_kv(to, KcpStreamKind::kReplies, wire::encode_reply({.data = kv::encode(kv::Response())}));
+}
+
+void MessageFuzzer::send_kv(Impostor& to, KcpStreamKind kind, ConstBytes body) {
+  const std::string channel(rng_.chance(0.5) ? wire::kKvChannel : wire::kKvPageChannel);
+  if (to.channels()) (void)to.channels()->send({kind, channel}, message_id(), body);
 }
 
 }  // namespace ginnel::node

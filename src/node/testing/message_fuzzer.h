@@ -286,6 +286,7 @@ class MessageFuzzer {
 
   void kv_request(Impostor& to);
   void kv_response(Impostor& to);
+  void send_kv(Impostor& to, KcpStreamKind kind, ConstBytes body);
 
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void health(Impostor& to) { to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text"}}}); }

@@ -203,9 +203,9 @@ TEST(BodyVectors, KeyValueStore) {
                                       kv::Load{3, {entry}},
                                       kv::ResetFence{"a", 4, 3}};
   for (const kv::Operation& operation : operations)
-    expect_bytes("KV_REQUEST, operation " + std::to_string(operation.index()),
-                 kv::encode(kv::Request{{1, 2}, {}, operation}));
-  expect_bytes("KV_RESPONSE", kv::encode(kv::Reply{{1, 2}, {kv::Status::kOk, 4, {entry}, true}}));
+    expect_bytes("kv request, operation " + std::to_string(operation.index()),
+                 kv::encode(kv::Request{{}, operation}));
+  expect_bytes("kv response", kv::encode(kv::Response{kv::Status::kOk, 4, {entry}, true}));
 }
 
 TEST(BodyVectors, EveryTypeHasAFixedNumberAndAVector) {

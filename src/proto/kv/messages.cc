@@ -40,7 +40,6 @@ struct Validator {
 bool is_valid(const Operation& operation) { return validate(operation).has_value(); }
 bool is_valid(const Response& response) { return response.status <= Status::kUnknown; }
 bool is_valid(const Request& request) { return is_valid(request.operation); }
-bool is_valid(const Reply& reply) { return is_valid(reply.response); }
 
 template <class T>
 std::optional<T> parse_valid(ConstBytes bytes) {
@@ -74,6 +73,11 @@ bool is_administrative(const Operation& operation) {
 bool is_long_poll(const Operation& operation) {
   const auto* changes = std::get_if<Changes>(&operation);
   return changes && !changes->until;
+}
+
+bool is_paged(const Operation& operation) {
+  return std::holds_alternative<Scan>(operation) || std::holds_alternative<Changes>(operation) ||
+         std::holds_alternative<Dump>(operation) || std::holds_alternative<Load>(operation);
 }
 
 Result<void, Error> validate(const Operation& operation) {
@@ -119,12 +123,10 @@ Error to_error(const Response& response) {
 ByteVector encode(const Operation& operation) { return records::encode(operation); }
 ByteVector encode(const Response& response) { return records::encode(response); }
 ByteVector encode(const Request& request) { return records::encode(request); }
-ByteVector encode(const Reply& reply) { return records::encode(reply); }
 
 std::optional<Operation> parse_operation(ConstBytes bytes) { return parse_valid<Operation>(bytes); }
 std::optional<Response> parse_response(ConstBytes bytes) { return parse_valid<Response>(bytes); }
 std::optional<Request> parse_request(ConstBytes bytes) { return parse_valid<Request>(bytes); }
-std::optional<Reply> parse_reply(ConstBytes bytes) { return parse_valid<Reply>(bytes); }
 
 std::string plan_text(const records::StoreLocation& plan) { return to_hex(records::encode(plan)); }
 

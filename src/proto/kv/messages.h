@@ -12,8 +12,10 @@ using records::StoreAddress;
 
 inline constexpr std::size_t kKeyBytesMax = 512;
 inline constexpr std::size_t kValueBytesMax = std::size_t{128} << 10;
-// A page ends with the entry that reaches this size, so it always fits a control message.
+// A page ends with the entry that reaches this size, so it always fits a message.
 inline constexpr std::size_t kPageBytes = std::size_t{112} << 10;
+// A larger request or response from another node is not parsed.
+inline constexpr std::size_t kMessageBytesMax = std::size_t{256} << 10;
 // By default, etcd allows 128 operations in a transaction.
 inline constexpr std::size_t kLoadEntriesMax = 120;
 
@@ -119,6 +121,8 @@ using Operation =
 
 bool is_administrative(const Operation& operation);
 bool is_long_poll(const Operation& operation);
+// Whether it transfers one page of a larger whole.
+bool is_paged(const Operation& operation);
 // Errors: kUsage, kTooLarge.
 Result<void, Error> validate(const Operation& operation);
 
@@ -161,34 +165,20 @@ inline Response failure(Status status, std::string detail = {}) {
 Error to_error(const Response& response);
 Error outcome_unknown_error(const std::string& reason);
 
-// --- KV_REQUEST and KV_RESPONSE
-
-struct Attempt {
-  std::uint64_t call = 0;
-  std::uint32_t number = 0;
-  static auto fields(auto& x) { return std::tie(x.call, x.number); }
-};
+// What a node sends to a hub, whose reply is a Response.
 struct Request {
-  Attempt attempt;
   StoreAddress store;
   Operation operation;
-  static auto fields(auto& x) { return std::tie(x.attempt, x.store, x.operation); }
-};
-struct Reply {
-  Attempt attempt;
-  Response response;
-  static auto fields(auto& x) { return std::tie(x.attempt, x.response); }
+  static auto fields(auto& x) { return std::tie(x.store, x.operation); }
 };
 
 ByteVector encode(const Operation& operation);
 ByteVector encode(const Response& response);
 ByteVector encode(const Request& request);
-ByteVector encode(const Reply& reply);
 // These return nullopt if the input is malformed, or fails validate().
 std::optional<Operation> parse_operation(ConstBytes bytes);
 std::optional<Response> parse_response(ConstBytes bytes);
 std::optional<Request> parse_request(ConstBytes bytes);
-std::optional<Reply> parse_reply(ConstBytes bytes);
 
 // The text form of a location that has a successor, for the local API.
 std::string plan_text(const records::StoreLocation& plan);

@@ -35,8 +35,6 @@ enum class ControlType : std::uint8_t {
   kSightingsRequest = 0x2a,
   kSightings = 0x2b,
   kRecords = 0x1e,
-  kKvRequest = 0x23,
-  kKvResponse = 0x24,
 };
 
 inline constexpr std::size_t kControlHeaderBytes = 5;

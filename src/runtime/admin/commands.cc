@@ -363,7 +363,7 @@ Result<doc::StoreMessage, Error> sign_fence_reset(node::Node& node,
   if (auto valid = kv::validate(reset); !valid) return Fail(valid.error());
   reset.signature = node.admin_signer().sign_bytes(reset.signing_input());
   const auto location = node.authority().store_location().value_or(records::StoreLocation());
-  const ByteVector bytes = kv::encode(kv::Request{{}, location.current, std::move(reset)});
+  const ByteVector bytes = kv::encode(kv::Request{location.current, std::move(reset)});
   return doc::StoreMessage{.data = {std::string(as_string_view(bytes))}};
 }
 

@@ -9,7 +9,7 @@ namespace {
 // An exclusive storage commits a batch at once. A shared one batches concurrent calls by itself.
 constexpr std::size_t kExclusiveBatchMax = 128;
 constexpr std::size_t kSharedWorkers = 8;
-// After this time, the client is about to send the job again.
+// A job that has waited this long is rejected, so that its client can try another hub.
 constexpr Nanoseconds kJobQueueTimeout = 2500ms;
 constexpr Nanoseconds kFollowRetryInterval = 500ms;
 
