@@ -52,12 +52,14 @@ void store_handshake_history(Instant now, NodeState& state) {
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
   backlog_.start_turn();
+  if (auto transmit = packets_.poll_burst(now, slot)) return transmit;
   auto transmit = next_datagram(now, slot);
   const bool is_to_peer = transmit && (transmit->path == kSocket || transmit->path == kTrialSocket);
   if (is_to_peer && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
   if (transmit && transmit->path == kProbeSocket && transmit->source.is_unspecified())
     transmit->source = local_endpoints_.uplink_source(transmit->to.address);
+  if (transmit) packets_.set_burst_source(transmit->source);
   return transmit;
 }
 

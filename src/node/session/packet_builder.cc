@@ -15,6 +15,8 @@ constexpr std::size_t kFramesMax = 1168;
 static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRelayOverheadMax));
 // A packet with a single KCP frame may be larger if the path MTU is known.
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
+// The rest of the node gets a turn after this many packets, which is one UDP GSO send.
+constexpr std::size_t kBurstPacketsMax = 64;
 
 // If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
 // A port search would likewise keep itself running, as would reports of lost hole punching probes.
@@ -202,7 +204,51 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   session.tx_bytes += size;
   const wireguard::Route route = *session.route;
   if (composed.counts_as_activity) paths_.handle_sent(now, now, session);
-  return seal(now, session, route, size, slot);
+  const auto transmit = seal(now, session, route, size, slot);
+  if (transmit && composed.has_more && size > kSafePlaintextBytes && can_burst(session) &&
+      paths_.frame_capacity(session) >= kFramesMax) {
+    burst_ = {session.handle, now, *transmit, stream_frame_bytes(session),
+              paths_.overhead_to(route)};
+  }
+  return transmit;
+}
+
+// Other sessions take turns packet by packet, and relays and link repair account for each packet.
+bool PacketBuilder::can_burst(const Session& session) const {
+  return sessions_.ready().size() == 1 && !session.is_relayed() && session.link() &&
+         !session.is_managed() && session.frames.empty() && session.packets.empty();
+}
+
+std::optional<Transmit> PacketBuilder::poll_burst(Instant now, Bytes slot) {
+  auto transmit = burst_ ? next_in_burst(now, slot) : std::nullopt;
+  if (!transmit) burst_.reset();
+  return transmit;
+}
+
+std::optional<Transmit> PacketBuilder::next_in_burst(Instant now, Bytes slot) {
+  if (now != burst_->at || burst_->packets++ == kBurstPacketsMax) return std::nullopt;
+  // The driver may have paused for a full socket, and called into the node since.
+  Session* session = find(burst_->session);
+  const wireguard::Route route{burst_->transmit.path, burst_->transmit.to};
+  if (!session || session->route != route || !can_burst(*session)) return std::nullopt;
+  if (slot.size() < wireguard::kDataHeaderBytes + kStreamFrameMax + 2 * crypto::kTagBytes)
+    return std::nullopt;
+
+  Channels::Packet packet = LinkRepairManager::next_packet(now, *session);
+  if (!packet.permit.allows_bulk) return std::nullopt;
+  packet.frame_bytes = burst_->frame_bytes;
+  const Bytes out = slot.subspan(wireguard::kDataHeaderBytes, kStreamFrameMax);
+  std::size_t size = messaging_.write_frames(now, *session, packet, out.first(packet.frame_bytes));
+  if (size == 0) return std::nullopt;
+  PeerLink& link = *session->link();
+  constexpr std::size_t kAckEnd = kFramesMax - PeerLink::kNumberedBytes;
+  if (size < kAckEnd) size += link.write_ack(now, out.first(kAckEnd).subspan(size));
+  size = link.number_stream_packet(now, {burst_->overhead_bytes, packet.has_more, {}}, size, out);
+  session->tx_bytes += size;
+  const auto sealed = device_.seal(now, session->handle, out.first(size), slot);
+  if (!sealed) return std::nullopt;
+  burst_->transmit.size = *sealed;
+  return burst_->transmit;
 }
 
 PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& session,
@@ -310,7 +356,9 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   if (has_sendable_frame(session) && session.link())
     size += session.link()->write_ack(now, rest(kFramesMax));
   size += write_queued_frames(now, session, out.first(kFramesMax).subspan(size));
-  Channels::Packet packet = next_stream_packet(now, session, throttle_bulk);
+  Channels::Packet packet = LinkRepairManager::next_packet(now, session);
+  packet.permit.allows_bulk &= !throttle_bulk;
+  packet.frame_bytes = stream_frame_bytes(session);
   Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
   packet.is_control_only = sessions_.is_signaling_only(session);
   messages = messages.first(messaging_.write_frames(now, session, packet, messages));
@@ -329,7 +377,9 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
                                      size, out);
   }
   // A lone HELLO counts as use only on the side that requested the session.
-  return {.size = size, .counts_as_activity = has_payload || (hello_size > 0 && session.wanted)};
+  return {.size = size,
+          .counts_as_activity = has_payload || (hello_size > 0 && session.wanted),
+          .has_more = has_payload && packet.has_more};
 }
 
 std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, Bytes out) {
@@ -350,15 +400,10 @@ std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, By
   return size;
 }
 
-Channels::Packet PacketBuilder::next_stream_packet(Instant now, const Session& session,
-                                                   bool throttle_bulk) const {
-  Channels::Packet packet = LinkRepairManager::next_packet(now, session);
-  packet.permit.allows_bulk &= !throttle_bulk;
+std::size_t PacketBuilder::stream_frame_bytes(const Session& session) const {
   const std::size_t known_capacity =
       paths_.mtu_is_known(session) ? paths_.frame_capacity(session) : 0;
-  packet.frame_bytes =
-      std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes;
-  return packet;
+  return std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes;
 }
 
 std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out) {

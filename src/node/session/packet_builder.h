@@ -38,6 +38,14 @@ class PacketBuilder : Component {
   std::optional<Transmit> poll_device(Instant now, Bytes slot);
   /// Returns the session's next probe or data packet.
   std::optional<Transmit> poll_session(Instant now, Session& session, Bytes slot);
+  /// A packet from poll_session() starts a burst if nothing but more KCP data for the same direct
+  /// path is waiting. This returns the rest of the burst without deciding anything again, and
+  /// nullopt once it has ended. Call it before the other two.
+  std::optional<Transmit> poll_burst(Instant now, Bytes slot);
+  /// Sets the source address of the burst that has just started, if any.
+  void set_burst_source(const Address& source) {
+    if (burst_) burst_->transmit.source = source;
+  }
   /// Queues a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed);
   /// Bypasses the session's queue, so that the frame is sent even if the session closes next.
@@ -57,6 +65,16 @@ class PacketBuilder : Component {
   struct Composed {
     std::size_t size = 0;
     bool counts_as_activity = false;  // contains more than gossip
+    bool has_more = false;            // KCP data is still waiting
+  };
+  // What was decided for the first packet of a burst.
+  struct Burst {
+    wireguard::PeerHandle session;
+    Instant at;
+    Transmit transmit;
+    std::size_t frame_bytes = 0;
+    std::size_t overhead_bytes = 0;
+    std::size_t packets = 1;
   };
 
   bool has_sending_keys(Instant now, const Session& session) const;
@@ -68,8 +86,9 @@ class PacketBuilder : Component {
   Composed next_packet(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed compose(Instant now, Session& session, bool throttle_bulk, Bytes out);
   std::size_t write_queued_frames(Instant now, Session& session, Bytes out);
-  Channels::Packet next_stream_packet(Instant now, const Session& session,
-                                      bool throttle_bulk) const;
+  bool can_burst(const Session& session) const;
+  std::optional<Transmit> next_in_burst(Instant now, Bytes slot);
+  std::size_t stream_frame_bytes(const Session& session) const;
   Composed next_transport_packet(Instant now, Session& session, Bytes out);
   std::size_t write_hello(Instant now, Session& session, Bytes out);
   std::optional<Transmit> seal(Instant now, Session& session, const wireguard::Route& route,
@@ -91,6 +110,7 @@ class PacketBuilder : Component {
   HubClient& hub_client_;
   const Connector& connector_;
   const StatusView& status_;
+  std::optional<Burst> burst_;
 };
 
 }  // namespace ginnel::node
