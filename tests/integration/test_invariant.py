@@ -1,8 +1,12 @@
 """The messaging invariant with real processes, in every mode of the library. See docs/design/testing.md."""
+import json
+import subprocess
+
 import pytest
 
 from support import SANITIZED
 from support.invariant import scenarios
+from support.invariant.checker import BYTES_PER_SENT_BYTE
 from support.invariant.process_cluster import ProcessCluster
 from support.invariant.schedule import Schedule
 
@@ -26,6 +30,35 @@ def test_random_schedule(schedule):
 @pytest.mark.soak
 def test_long_random_schedule(schedule, soak_seconds):
     schedule.run(soak_seconds)
+
+
+@pytest.mark.netns
+def test_durable_message_on_a_slow_link_is_sent_once(private_network, artifact, workdir, exit_stack):
+    """Only real processes have an outbox. The message takes well over a minute, and all nodes share the link."""
+    def traffic_control(*arguments):
+        return subprocess.run(["tc", *arguments], check=True, capture_output=True).stdout
+
+    size, rate = 2_500_000, 256_000
+    cluster = ProcessCluster(artifact, exit_stack, workdir, {"a": "embedded", "b": "embedded"})
+    for node in "ab":
+        cluster.start(node)
+    cluster.subscribe("b", "data")
+    scenarios.connect(cluster, "a", "send_acked", "b")
+    traffic_control("qdisc", "add", "dev", "lo", "root", "tbf", "rate", f"{rate}bit", "burst", "4k", "limit", "32k")
+
+    def is_within_bound():
+        return json.loads(traffic_control("-s", "-j", "qdisc", "show", "dev", "lo"))[0]["bytes"] < BYTES_PER_SENT_BYTE * size
+
+    message = cluster.command("a", "send_durable", "b", size=size)
+    deadline = cluster.now() + 8 * size / rate + 2 * cluster.limits.recovery
+    while not message.first("handled") and is_within_bound() and cluster.now() < deadline:
+        cluster.sleep(1)
+    # This waits behind any further copy, because they share a KCP stream.
+    last = cluster.command("a", "send_acked", "b", seconds=600)
+    while not last.result and is_within_bound():
+        cluster.sleep(1)
+    assert is_within_bound() and last.result == "OK" and len(message.all("received")) == 1
+    cluster.check()
 
 
 @pytest.fixture

@@ -169,6 +169,16 @@ def test_stream_fails_when_its_peer_is_killed(cluster, victim):
     assert stream.first("read" if victim == "a" else "done").details[0] == "E_UNREACHABLE"
 
 
+@pytest.mark.parametrize("rate", [128_000, 256_000])
+@pytest.mark.parametrize("verb, channel", [("send", "data"), ("send_acked", "data"), ("request", "work"), ("stream", "pipe")])
+def test_long_transfer_on_a_slow_link_is_sent_once(cluster, verb, channel, rate):
+    cluster.subscribe("b", channel)
+    cluster.set_rate("a", rate)
+    command = cluster.command("a", verb, "b", size=700_000, seconds=120)
+    cluster.check()
+    assert command.result == "OK" and not command.first("undelivered")
+
+
 @pytest.mark.parametrize("style", ["inline", "deferred"])
 def test_rolling_restart_fails_no_request(cluster, style):
     scenarios.rolling_restart(cluster, style)

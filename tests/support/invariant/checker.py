@@ -10,6 +10,12 @@ REJECTIONS = ("E_WOULD_BLOCK", "E_NOT_SERVED", "E_REFUSED", "E_NO_SUBSCRIBER")
 DISCONNECTIONS = ("outage", "loss", "daemon", "down", "revoked")
 LEAVE_SECONDS = 3  # see Node::close()
 EXAMPLES_MAX = 2
+# What a peer may send. On a slow link, the transport adds up to two thirds in headers, probes and lost packets.
+BYTES_PER_SENT_BYTE = 1.8
+BYTES_PER_RECEIVED_BYTE = 0.2
+BYTES_PER_MESSAGE = 200
+STARTUP_BYTES = 50_000  # enrollment, handshakes and hole punching
+BACKGROUND_BYTES_PER_SECOND = 1500
 
 
 class Limits(NamedTuple):
@@ -188,6 +194,22 @@ def is_established(history, limits, publisher, subscriber, subscribed_at, since,
     return any(not history.has_fault("hub", start, start + limits.discovery, DISCONNECTIONS)
                and not history.has_fault(publisher, start, start + limits.discovery, ("outage", "loss", "revoked"))
                for start in starts)
+
+
+def check_bytes(history, sent_bytes, seconds):
+    """No layer sends a payload again while the first copy is under way. The hub also relays, so it is exempt."""
+    limits = collections.defaultdict(lambda: STARTUP_BYTES + BACKGROUND_BYTES_PER_SECOND * seconds)
+    for command in history.commands:
+        cost = BYTES_PER_SENT_BYTE * command.size + BYTES_PER_MESSAGE
+        if command.verb in (*QUEUED, *CONFIRMED, "stream") and command.result != "E_WOULD_BLOCK":
+            limits[command.program.node] += cost * (len(sent_bytes) - 1 if command.verb == "publish" else 1)
+        for arrival in command.all("received") + command.all("read"):
+            limits[arrival.program.node] += BYTES_PER_RECEIVED_BYTE * command.size + BYTES_PER_MESSAGE
+            if command.verb.startswith("request"):
+                limits[arrival.program.node] += cost  # the reply
+    for node, sent in sent_bytes.items():
+        if node != "hub" and sent > limits[node]:
+            yield "a node sent too many bytes", f"{node} sent {sent}, and its limit is {limits[node]:.0f}"
 
 
 def violations(history, limits):

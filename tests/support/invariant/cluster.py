@@ -16,12 +16,14 @@ CERTIFICATE_AGE = 3600
 
 class Cluster(abc.ABC):
     """A node named "hub" and its peers, each of which runs one worker at a time. Times are in seconds."""
+    has_slow_links = False  # if set, there is a set_rate()
 
     def __init__(self, nodes, limits):
         self.nodes, self.limits, self.history = list(nodes), limits, History()
         self.programs = {}  # the latest on each node
         self.daemons = {}  # of the nodes whose workers attach
         self.outboxes = {}  # paths, for the nodes that have a disk
+        self.sent_bytes = {}  # of the nodes whose traffic is counted
 
     def start(self, node):
         self.programs[node] = self.history.add_program(node)
@@ -77,6 +79,7 @@ class Cluster(abc.ABC):
         found += [("a program does not exit", node) for node in self.programs if not self.has_exited(node)]
         self.sleep(0)
         found += checker.violations(self.history, self.limits)
+        found += checker.check_bytes(self.history, self.sent_bytes, self.now())
         if found:
             pytest.fail(checker.describe(self.history, dict.fromkeys(found)), pytrace=False)
 

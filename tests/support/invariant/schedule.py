@@ -75,6 +75,7 @@ class Schedule:
             self.deck += [("program", self.restart_daemon, [node]) for node in self.cluster.daemons]
             self.deck += [("program", self.resubscribe, self.cluster.nodes)] * 5
             self.deck += [("link", self.drop_packets, nodes) for nodes in (["hub"], peers, peers)]
+            self.deck += [("rate", self.slow_down, peers)] * (2 if self.cluster.has_slow_links else 0)
             self.deck += [("clock", self.skew_clock, peers), ("program", self.deny, ["hub"])]
             self.random.shuffle(self.deck)
         resource, fault, nodes = card = self.deck.pop()
@@ -158,6 +159,13 @@ class Schedule:
             yield from self.pause(0.5)
             yield from self.pause()
             self.cluster.set_loss(node, 0)
+
+    def slow_down(self, node):
+        """The checker allows nothing more during this fault, because a slow peer is not a dead one."""
+        with self.cluster.fault("slow", node):
+            self.cluster.set_rate(node, self.random.choice((128_000, 256_000)))
+            yield from self.pause(self.random.choice((5, 1.5 * self.cluster.limits.retain)))
+            self.cluster.set_rate(node, 0)
 
     def skew_clock(self, node):
         with self.cluster.fault("clock", node):

@@ -6,6 +6,8 @@ from support.invariant.cluster import CERTIFICATE_AGE, Cluster
 
 
 class SimCluster(Cluster):
+    has_slow_links = True
+
     def __init__(self, artifact, exit_stack, peers, seed, retain=30, watch_limit=256):
         super().__init__(["hub", *peers], Limits(retain, discovery=15, lateness=3, recovery=120))
         self._simulator = exit_stack.enter_context(subprocess.Popen(
@@ -27,7 +29,9 @@ class SimCluster(Cluster):
         while not (line := self._simulator.stdout.readline()).startswith("now "):
             assert line, f"the simulator exited with status {self._simulator.wait()} after {self._now} s"
             self.history.add_event(line)
-        self._now = int(line.split()[1]) / 1e9
+        _, now, *counters = line.split()
+        self._now = int(now) / 1e9
+        self.sent_bytes = {node: int(count) for node, count in (counter.split("=") for counter in counters)}
 
     def has_exited(self, node):
         program = self.programs[node]
@@ -35,6 +39,10 @@ class SimCluster(Cluster):
 
     def set_loss(self, node, ratio):
         self._control("loss", node, ratio)
+
+    def set_rate(self, node, bits_per_second):
+        """Limits the node's link in both directions, or lifts the limit if it is 0."""
+        self._control("rate", node, bits_per_second)
 
     def set_clock(self, node, offset):
         self._control("clock", node, CERTIFICATE_AGE + offset)

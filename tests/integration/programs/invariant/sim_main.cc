@@ -33,7 +33,10 @@ class Simulation {
     const auto command = next<std::string>(words);
     if (command == "run") {
       world_.run_for(std::chrono::microseconds(next<std::int64_t>(words)));
-      std::cout << "now " << world_.now().ns << std::endl;
+      std::cout << "now " << world_.now().ns;
+      for (const auto& [name, member] : members_)
+        std::cout << " " << name << "=" << member.sent_bytes;
+      std::cout << std::endl;
     } else if (command == "add") {
       add(next<std::string>(words));
     } else if (command == "allow") {
@@ -50,6 +53,8 @@ class Simulation {
   struct Member {
     sim::MachineId machine;
     sim::AttachmentId attachment;
+    sim::LinkConfig link{.delay = 5ms, .jitter = 1ms, .burst = {}};
+    std::uint64_t sent_bytes = 0;                             // of UDP payload
     std::vector<std::shared_ptr<SimProcess>> processes = {};  // only the last can be alive
   };
 
@@ -66,7 +71,11 @@ class Simulation {
       const Wall target = world_.wall() + std::chrono::seconds(next<std::int64_t>(words));
       world_.jump_wall(member.machine, target - world_.clock(member.machine).wall);
     } else if (command == "loss") {
-      set_loss(member, next<double>(words));
+      member.link.loss = next<double>(words);
+      configure_link(member);
+    } else if (command == "rate") {
+      member.link.rate_bits = next<std::uint64_t>(words);
+      configure_link(member);
     } else {
       throw std::invalid_argument("unknown command " + command);
     }
@@ -84,9 +93,10 @@ class Simulation {
         world_.add_machine(name, std::make_unique<sim::NodeHost>(std::move(setup)));
     const auto nat =
         is_hub || rng_.chance(.5) ? sim::NatKind::kOpen : sim::NatKind::kPortrestricted;
-    const Member member{machine, sites_.attach(machine, sites_.add_site(nat))};
-    members_.emplace(name, member);
-    set_loss(member, 0);
+    Member& member = members_[name] = {machine, sites_.attach(machine, sites_.add_site(nat))};
+    configure_link(member);
+    world_.host<sim::NodeHost>(machine).on_datagram(
+        [&member](ConstBytes bytes) { member.sent_bytes += bytes.size(); });
     world_.start(machine);
     while (!world_.host<sim::NodeHost>(machine).node()) world_.step();
     if (!is_hub) world_.crash(machine);
@@ -112,11 +122,10 @@ class Simulation {
             .config = {}};
   }
 
-  void set_loss(const Member& member, double loss) {
-    const sim::LinkConfig link{.delay = 5ms, .jitter = 1ms, .loss = loss, .burst = {}};
+  void configure_link(const Member& member) {
     sim::Attachment& attachment = world_.net().attachment(member.attachment);
-    attachment.up.set_config(link);
-    attachment.down.set_config(link);
+    attachment.up.set_config(member.link);
+    attachment.down.set_config(member.link);
   }
 
   // Replaces the rules, so that only the listed nodes can be reached.
