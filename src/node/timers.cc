@@ -52,12 +52,14 @@ void store_handshake_history(Instant now, NodeState& state) {
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
   backlog_.start_turn();
+  if (auto transmit = packets_.poll_burst(now, slot)) return transmit;
   auto transmit = next_datagram(now, slot);
   const bool is_to_peer = transmit && (transmit->path == kSocket || transmit->path == kTrialSocket);
   if (is_to_peer && transmit->source.is_unspecified())
     transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
   if (transmit && transmit->path == kProbeSocket && transmit->source.is_unspecified())
     transmit->source = local_endpoints_.uplink_source(transmit->to.address);
+  if (transmit) packets_.set_burst_source(transmit->source);
   return transmit;
 }
 
@@ -66,8 +68,8 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   certificate_.finish_rotation(now);
   if (access_.pump(now)) messaging_.enforce_acl();
   messaging_.pump(now);
+  while (kv_->pump(now)) messaging_.pump(now);
   cluster_.pump(now);
-  kv_->pump(now);
   if (auto transmit = packets_.poll_device(now, slot)) return transmit;
   if (auto transmit = state_.out.poll_datagram(slot)) return transmit;
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
@@ -95,7 +97,6 @@ std::optional<Transmit> Node::next_urgent_datagram(Instant now, Bytes slot) {
 void Node::handle_session_drained(Instant now, Session& session) {
   state_.sessions.mark_idle(session.handle);
   directory_client_.pump(now, session);  // may wake the session again
-  kv_->pump(now, session);
   relay_shaper_.on_idle(now, session);
   schedule_session(now, session);
 }

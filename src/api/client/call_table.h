@@ -29,6 +29,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
 
   void handle(broker::Completed result);
   void handle(const broker::Granted& granted);
+  void handle(broker::Progressed progressed);
   // Withdraws a call from the node, and ends it with kCancelled.
   void cancel(std::uint64_t call);
   void expire(Instant now);
@@ -40,6 +41,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   struct Entry {
     Done done;
     std::shared_ptr<LockState> lock = {};
+    Nanoseconds timeout = {};
     Instant deadline = {};
     bool is_write = false;  // to the key-value store
 

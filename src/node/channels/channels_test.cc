@@ -815,5 +815,34 @@ TEST_F(ChannelsTest, DiscardedStreamWithholdsOneAcknowledgment) {
   EXPECT_GT(std::ranges::count(b_->drops, Channels::Drop::kStreamReset), 0);
 }
 
+TEST_F(ChannelsTest, LockMessagesOvertakeBulkControlMessages) {
+  link_.loss = 0.02;
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLinks, filled(200'000, 1)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLockResponse, filled(200'000, 2)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLockResponse, filled(100, 3)));
+  ASSERT_TRUE(run(60s, [&] { return a_->channels->outstanding() == 0; }));
+  ASSERT_EQ(b_->control.size(), 3u);
+  EXPECT_EQ(b_->control[0].second, filled(100, 3));
+  EXPECT_EQ(b_->control[1].first, ControlType::kLinks);
+}
+
+TEST_F(ChannelsTest, OnlyAnIncompleteMessageMakesProgress) {
+  consume_all_at_b();
+  run(1s);
+  ASSERT_TRUE(send("small", filled(100, 1)));
+  ASSERT_TRUE(send("large", filled(kMebibyte, 1)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLinks, filled(200'000, 1)));
+  run(100ms);
+  link_.loss = 1;
+  const Instant cut = now_;
+  run(10s);
+  for (const Side* side : {a_.get(), b_.get()}) {
+    EXPECT_EQ(side->channels->last_progress("small"), Instant{});
+    const Instant latest =
+        std::max(side->channels->last_progress("large"), side->channels->last_progress({}));
+    EXPECT_LE(std::chrono::abs(latest - cut), 2 * link_.delay);
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::node

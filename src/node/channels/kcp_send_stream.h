@@ -17,6 +17,7 @@
 #include "proto/kcp/sn_ring.h"
 #include "proto/kcp/window_probe.h"
 #include "proto/wire/kcp_stream.h"
+#include "proto/wire/kv_channels.h"
 
 namespace ginnel::node {
 
@@ -31,6 +32,12 @@ struct KcpStreamKey {
   std::string channel;
   std::uint64_t stream = 0;  // byte streams only
   bool is_stream() const { return wire::KcpStreamOpen::is_stream(kind); }
+  // Like control messages, such traffic does not count as use. A watch would otherwise keep its
+  // node from ever becoming idle.
+  bool is_background() const {
+    return (kind == KcpStreamKind::kRequests || kind == KcpStreamKind::kReplies) &&
+           channel == wire::kKvPageChannel;
+  }
   friend auto operator<=>(const KcpStreamKey&, const KcpStreamKey&) = default;
 };
 
@@ -80,6 +87,11 @@ class KcpSendStream {
   bool take_writable();
   // Returns true once for each 64 KiB that is acknowledged, and once when everything is.
   bool take_progress();
+  // Call after an acknowledgment. See Channels::last_progress().
+  void record_progress(Instant now) {
+    if (outstanding_ > 0) progressed_at_ = now;
+  }
+  Instant progressed_at() const { return progressed_at_; }
   bool is_blocked() const { return blocked_.has_value(); }
   bool is_idle() const { return outstanding_ == 0 && !is_blocked(); }
   // Appends the IDs of the messages of which no byte was transmitted.
@@ -136,7 +148,8 @@ class KcpSendStream {
   std::size_t charged_ = 0;                        // budget held by queued_
   std::optional<std::size_t> blocked_;             // size of the smallest blocked message
   std::uint64_t reported_offset_ = write_offset_;  // see take_progress()
-  std::uint32_t path_window_ = 0;                  // from set_bdp()
+  Instant progressed_at_;
+  std::uint32_t path_window_ = 0;  // from set_bdp()
   bool owes_probe_ = false;
   bool closed_ = false;
 };

@@ -15,8 +15,10 @@ constexpr Nanoseconds kMasterPollInterval = 250ms;
 constexpr Nanoseconds kListRetryInterval = 1s;
 constexpr Nanoseconds kListTimeout = 5s;
 // No lists are sent to a node with this many unacknowledged bytes, since it could request them
-// without reading. A page of the key-value store must not reach this limit.
-constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax + (std::size_t{64} << 10);
+// without reading.
+constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax;
+// A further LockAcquire waits for its next retry, so that retries cannot pile up on a slow link.
+constexpr std::size_t kLeaseBacklogMax = std::size_t{16} << 10;
 
 }  // namespace
 
@@ -72,6 +74,11 @@ void LockService::run_pending_lists(Instant now) {
   for (auto it = pending_lists_.begin(); it != pending_lists_.end();) {
     const std::uint64_t number = it->first;
     PendingList& listing = it->second;
+    // The list may be on its way, or behind other bulk data.
+    const Instant progress = sessions_.last_progress(master_);
+    listing.deadline = std::max(listing.deadline, progress + kListTimeout);
+    if (listing.is_sent)
+      listing.retry_at = std::max(listing.retry_at, progress + kListRetryInterval);
     if (listing.deadline <= now) {
       emit(LocksListed{listing.call, Fail(Error{Errc::kNoQuorum, "no response from the Master",
                                                 "ginnel master"})});
@@ -81,6 +88,7 @@ void LockService::run_pending_lists(Instant now) {
     ++it;
     if (listing.retry_at > now) continue;
     listing.retry_at = now + kListRetryInterval;
+    listing.is_sent = true;
     send_request(now, master_, {wire::LockList{number}});
     // A local Master responds synchronously, which may invalidate the iterator.
     it = pending_lists_.upper_bound(number);
@@ -110,7 +118,8 @@ void LockService::send_request(Instant now, const Id& hub, const wire::LockReque
   if (hub == self_.id) return process_request(now, self_.id, request, nullptr);
   Session* session = opener_->ensure_session(now, hub);
   if (!session) return;
-  if (SessionTable::control_outstanding(*session) > kControlBacklogMax)
+  if (std::holds_alternative<wire::LockAcquire>(request.body) &&
+      SessionTable::control_outstanding(*session, wire::kLeaseKcpStream) > kLeaseBacklogMax)
     return out_.count_drop(DropReason::kControlBacklog);
   sessions_.send_control(*session, ControlType::kLockRequest, wire::to_bytes(request));
   sessions_.expedite(*session, Urgency::kStreams);

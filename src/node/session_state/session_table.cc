@@ -175,8 +175,14 @@ bool SessionTable::send_control(Session& session, wire::ControlType type, ConstB
   return true;
 }
 
-std::size_t SessionTable::control_outstanding(const Session& session) {
-  return session.has_streams() ? session.messages.channels->control_outstanding() : 0;
+std::size_t SessionTable::control_outstanding(const Session& session, std::uint32_t number) {
+  return session.has_streams() ? session.messages.channels->control_outstanding(number) : 0;
+}
+
+Instant SessionTable::last_progress(const Id& peer, std::string_view channel) const {
+  const Session* session = find(peer);
+  if (!session || !session->has_streams()) return {};
+  return session->messages.channels->last_progress(channel);
 }
 
 bool SessionTable::push_frame(Session& session, ByteVector frame) {

@@ -1,4 +1,4 @@
-// Framing of control messages, which are sent reliably on KCP stream 0.
+// Framing of control messages, which are sent reliably on the control streams (kcp_stream.h).
 //
 //    0         1                      5
 //    +---------+----------------------+------
@@ -35,8 +35,6 @@ enum class ControlType : std::uint8_t {
   kSightingsRequest = 0x2a,
   kSightings = 0x2b,
   kRecords = 0x1e,
-  kKvRequest = 0x23,
-  kKvResponse = 0x24,
 };
 
 inline constexpr std::size_t kControlHeaderBytes = 5;
