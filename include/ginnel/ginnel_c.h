@@ -348,6 +348,7 @@ typedef struct ginnel_message {
   const void* data;      /**< Payload. */
   size_t data_size;      /**< Size of `data` in bytes. */
   const char* id;        /**< The same in every redelivery of a durable message; otherwise empty. */
+  uint32_t delivery_count; /**< Deliveries of a durable message to a handler, including this one. */
 } ginnel_message;
 /** Handler for ginnel_on_message(). */
 typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
@@ -356,6 +357,11 @@ typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
 GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
                                                      ginnel_message_fn handler, void* user,
                                                      ginnel_error* error);
+/** Like ginnel_on_message, but only looks: an observer is never chosen by `@any`, and never
+ * acknowledges a durable message. See Node::observe() in node.h. */
+GINNEL_EXPORT ginnel_subscription* ginnel_observe(ginnel_node* node, const char* channel,
+                                                  ginnel_message_fn handler, void* user,
+                                                  ginnel_error* error);
 
 /** A message that is still being processed. Free it with ginnel_delivery_free(). It may be used
  * by any one thread at a time, and may outlive the node. */
@@ -366,11 +372,13 @@ typedef struct ginnel_delivery ginnel_delivery;
 GINNEL_EXPORT ginnel_delivery* ginnel_defer(const ginnel_message* message);
 /** Acknowledges a deferred message. */
 GINNEL_EXPORT void ginnel_delivery_complete(ginnel_delivery* delivery);
+/** Refuses a deferred message permanently, which makes a durable one a dead letter. */
+GINNEL_EXPORT void ginnel_delivery_reject(ginnel_delivery* delivery);
 /** Returns a deferred message unprocessed. To leave it for the next subscriber, unsubscribe first
  * and decline that sender's later messages too. Otherwise its sender gets an error. */
 GINNEL_EXPORT void ginnel_delivery_decline(ginnel_delivery* delivery);
-/** Frees a delivery. Unless it was completed or declined, the message counts as seen, and an
- * acknowledged send fails with GINNEL_E_REPLY_FAILED. */
+/** Frees a delivery. Unless it was completed, rejected or declined, the message counts as seen, and
+ * an acknowledged send fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_delivery_free(ginnel_delivery* delivery);
 
 /** A subscription from which any one thread at a time takes messages or requests when it is ready
@@ -379,15 +387,16 @@ GINNEL_EXPORT void ginnel_delivery_free(ginnel_delivery* delivery);
 typedef struct ginnel_inbox ginnel_inbox;
 /** Consecutive messages of one sender and channel. An acknowledged message has its own batch. */
 typedef struct ginnel_batch {
-  size_t size;           /**< Size of this struct. */
-  const char* from;      /**< The sender's Id. */
-  const char* from_name; /**< May be empty. */
-  const void* data;      /**< The concatenated payloads. */
-  size_t data_size;      /**< Size of `data` in bytes. */
-  const uint32_t* ends;  /**< The offset in `data` at which each payload ends. */
-  size_t count;          /**< Number of messages; at least 1. */
-  const char* channel;   /**< Channel name. */
-  const char* id;        /**< See ginnel_message.id. */
+  size_t size;             /**< Size of this struct. */
+  const char* from;        /**< The sender's Id. */
+  const char* from_name;   /**< May be empty. */
+  const void* data;        /**< The concatenated payloads. */
+  size_t data_size;        /**< Size of `data` in bytes. */
+  const uint32_t* ends;    /**< The offset in `data` at which each payload ends. */
+  size_t count;            /**< Number of messages; at least 1. */
+  const char* channel;     /**< Channel name. */
+  const char* id;          /**< See ginnel_message.id. */
+  uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
 } ginnel_batch;
 /** Signals the first arrival, and then the first one after each take that returned NULL.
  * Return nonzero to be called again after other pending callbacks. */
@@ -396,11 +405,17 @@ typedef int (*ginnel_inbox_fn)(void* user);
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel,
                                               ginnel_inbox_fn ready, void* user,
                                               ginnel_error* error);
+/** Like ginnel_inbox_open, for an observer; see ginnel_observe(). */
+GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open_observer(ginnel_node* node, const char* channel,
+                                                       ginnel_inbox_fn ready, void* user,
+                                                       ginnel_error* error);
 /** Returns a batch that is valid until the next call, or NULL if there is none or the previous one
- * has not been settled. Never blocks. */
+ * has not been settled. Never waits for a message or the network. */
 GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
 /** For ginnel_inbox_settle: the last seen message was interrupted, so its outcome is unknown. */
 #define GINNEL_INBOX_ABORTED 2
+/** For ginnel_inbox_settle: like ginnel_delivery_reject. */
+#define GINNEL_INBOX_REJECTED 3
 /** Confirms the first `seen` messages of the current batch to their sender, and puts the others
  * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
  * few milliseconds, so that other senders get their turn. */
@@ -712,6 +727,18 @@ typedef void (*ginnel_expired_fn)(void* user, ginnel_expired* expired);
 /** Frees a report and deletes its message. If `failed` is nonzero, it is reported again instead. */
 GINNEL_EXPORT void ginnel_expired_free(ginnel_expired* expired, int failed);
 
+/** A message that was rejected, or has reached `max_deliveries`. */
+typedef struct ginnel_dead_letter {
+  size_t size;             /**< Size of this struct. */
+  const char* id;          /**< As returned by ginnel_outbox_send(). */
+  const char* peer;        /**< As given by the sender. */
+  const char* channel;     /**< Channel name. */
+  const void* data;        /**< Payload. */
+  size_t data_size;        /**< Size of `data` in bytes. */
+  uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
+  const char* reason;      /**< How the last delivery ended. */
+} ginnel_dead_letter;
+
 /** Options for ginnel_outbox_open(). */
 typedef struct ginnel_outbox_options {
   size_t size;                  /**< Size of this struct. */
@@ -719,32 +746,34 @@ typedef struct ginnel_outbox_options {
   uint64_t max_bytes;           /**< The capacity. Default: 256 MiB. */
   ginnel_expired_fn on_expired; /**< Required for messages with a TTL. */
   void* user;                   /**< Passed to `on_expired`. */
+  uint32_t max_deliveries;      /**< Before a message becomes a dead letter. Default: 20. */
 } ginnel_outbox_options;
 /** Initializer for a ginnel_outbox_options that selects all defaults. */
-#define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL}
+#define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL, 0}
 /** Opens or creates an outbox, and resumes the delivery of its messages. `options` may be NULL. */
 GINNEL_EXPORT ginnel_outbox* ginnel_outbox_open(ginnel_node* node,
                                                 const ginnel_outbox_options* options,
                                                 ginnel_error* error);
 /** Blocks until the message has been synced to disk. `peer` may be `@any`. `ttl_ms` is positive or
- * GINNEL_NO_TTL. `id` is NULL or has GINNEL_MESSAGE_ID_SIZE bytes. Fails with GINNEL_E_LIMIT if the
- * outbox is full, and with GINNEL_E_FILE if the disk is full or has failed. */
+ * GINNEL_NO_TTL. `id` is up to 64 bytes, or NULL for a random one. `stored_id` is NULL or has
+ * GINNEL_MESSAGE_ID_SIZE bytes. Fails with GINNEL_E_LIMIT if the outbox is full, and with
+ * GINNEL_E_FILE if the disk is full or has failed. */
 GINNEL_EXPORT int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                                     const void* data, size_t size, int64_t ttl_ms, char* id,
-                                     ginnel_error* error);
+                                     const void* data, size_t size, int64_t ttl_ms, const char* id,
+                                     char* stored_id, ginnel_error* error);
 /** Exactly one of `id` and `error` is NULL. */
 typedef void (*ginnel_stored_fn)(void* user, const char* id, const ginnel_error* error);
 /** Like ginnel_outbox_send, but calls `done` once with the result. Pending calls share a commit.
  * Blocks only while 16 MiB of messages wait for the disk. */
 GINNEL_EXPORT int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer,
                                            const char* channel, const void* data, size_t size,
-                                           int64_t ttl_ms, ginnel_stored_fn done, void* user,
-                                           ginnel_error* error);
-/** Waits until each message sent so far has been acknowledged or reported as expired. After
- * GINNEL_E_TIMEOUT, the messages stay stored. */
+                                           int64_t ttl_ms, const char* id, ginnel_stored_fn done,
+                                           void* user, ginnel_error* error);
+/** Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
+ * After GINNEL_E_TIMEOUT, the messages stay stored. */
 GINNEL_EXPORT int ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms,
                                       ginnel_error* error);
-/** Returns the number of stored messages. */
+/** Returns the number of stored messages, without the dead letters. */
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
 /** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
  * delivery. Other threads may still use the handle, and get GINNEL_E_CLOSED. */
@@ -761,13 +790,24 @@ GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
 typedef struct ginnel_future ginnel_future;
 /** The result of a future, valid until that is freed. Fields of other calls are zero. */
 typedef struct ginnel_result {
-  size_t size;                 /**< Size of this struct. */
-  const ginnel_error* error;   /**< NULL on success. */
-  const ginnel_message* reply; /**< The reply to a request. */
-  const ginnel_failed* failed; /**< The failures of an acknowledged send. */
-  size_t failed_count;         /**< Number of entries in `failed`. */
-  ginnel_stream* stream;       /**< The opened stream, which the caller must free. */
+  size_t size;                            /**< Size of this struct. */
+  const ginnel_error* error;              /**< NULL on success. */
+  const ginnel_message* reply;            /**< The reply to a request. */
+  const ginnel_failed* failed;            /**< The failures of an acknowledged send. */
+  size_t failed_count;                    /**< Number of entries in `failed`. */
+  ginnel_stream* stream;                  /**< The opened stream, which the caller must free. */
+  const ginnel_dead_letter* dead_letters; /**< The listed dead letters. */
+  size_t dead_letter_count; /**< Number of dead letters that were listed, retried or removed. */
 } ginnel_result;
+/** Lists the oldest dead letters, up to `limit`. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit,
+                                                        ginnel_error* error);
+/** Sends the dead letters with this id again. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id,
+                                                             ginnel_error* error);
+/** Deletes the dead letters with this id. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox, const char* id,
+                                                              ginnel_error* error);
 /** Like ginnel_send_request, but returns a future. */
 GINNEL_EXPORT ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer,
                                                    const char* channel, const void* data,

@@ -12,31 +12,37 @@ namespace ginnel {
 class GINNEL_EXPORT Inbox {
  public:
   /// What an inbox receives.
-  enum class Kind { kMessages, kRequests };
+  enum class Kind {
+    kMessages,  ///< Like Node::on_message().
+    kRequests,  ///< Like Node::on_request().
+    kObserved,  ///< Like Node::observe().
+  };
   /// Runs as a handler after the first arrival, and then after the first one that follows an
   /// unsuccessful take. Returns true to be called again after the other pending handlers.
   using ReadyFn = std::function<bool()>;
   /// Consecutive messages of one sender and channel. An acknowledged message has its own batch.
   struct Batch {
-    Id from;                          ///< The sender.
-    std::string from_name;            ///< May be empty.
-    std::string channel;              ///< Channel name.
-    std::string id;                   ///< See Message::id().
-    std::vector<std::byte> data;      ///< The concatenated payloads.
-    std::vector<std::uint32_t> ends;  ///< The offset in `data` at which each payload ends.
+    Id from;                           ///< The sender.
+    std::string from_name;             ///< May be empty.
+    std::string channel;               ///< Channel name.
+    std::string id;                    ///< See Message::id().
+    std::vector<std::byte> data;       ///< The concatenated payloads.
+    std::vector<std::uint32_t> ends;   ///< The offset in `data` at which each payload ends.
+    std::uint32_t delivery_count = 1;  ///< See Message::delivery_count().
   };
   /// How the processing of the last seen message ended.
   enum class Outcome {
     kCompleted,  ///< Successfully.
     kFailed,     ///< With an error, which fails an acknowledged message.
     kAborted,    ///< It was interrupted. The sender is told that the outcome is unknown.
+    kRejected,   ///< See Delivery::reject().
   };
 
   /// Cancels the subscription. An unsettled batch counts as seen and failed.
   virtual ~Inbox() = default;
 
   /// Returns the next sender's messages, or nothing if there are none or the previous batch has not
-  /// been settled. Never blocks.
+  /// been settled. Never waits for a message or the network.
   virtual std::optional<Batch> take() = 0;
   /// Confirms the first `seen` messages of the current batch to their sender, and puts the others
   /// back. Settle every few milliseconds, so that other senders get their turn.

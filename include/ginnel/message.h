@@ -25,7 +25,7 @@ namespace ginnel {
 class [[nodiscard]] Delivery {
  public:
   /// For internal use.
-  enum class Outcome { kCompleted, kFailed, kDeclined };
+  enum class Outcome { kCompleted, kFailed, kDeclined, kRejected };
   /// For internal use: the messages that arrived together.
   class Batch {
    public:
@@ -51,10 +51,13 @@ class [[nodiscard]] Delivery {
   }
   ~Delivery() { fail(); }
 
-  /// Acknowledges the message. After any of these three calls, later ones do nothing.
+  /// Acknowledges the message. After any of these four calls, later ones do nothing.
   void complete() { settle(Outcome::kCompleted); }
   /// Acts as if the handler had thrown an exception.
   void fail() { settle(Outcome::kFailed); }
+  /// Refuses the message permanently, which makes a durable one a dead letter (see outbox.h).
+  /// An acknowledged send fails with kReplyFailed.
+  void reject() { settle(Outcome::kRejected); }
   /// Returns the message unprocessed. To leave it for the channel's next subscriber, cancel the
   /// subscription first and decline all later messages of that sender too. Otherwise the sender is
   /// told that it was not delivered, and that those which arrived with it may not have been.
@@ -82,17 +85,18 @@ class GINNEL_EXPORT Message {
     out.owned_ = owned;
     return out;
   }
-  /// Creates a message that borrows its contents. The last three arguments are for internal use.
+  /// Creates a message that borrows its contents. The last four arguments are for internal use.
   Message(const Id& from, std::string_view from_name, std::string_view channel,
           std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr,
-          bool acked = false, std::string_view id = {})
+          bool acked = false, std::string_view id = {}, std::uint32_t deliveries = 1)
       : from_(from),
         from_name_(from_name),
         channel_(channel),
         id_(id),
         data_(data),
         defer_(defer_fn),
-        wants_ack_(acked) {}
+        wants_ack_(acked),
+        delivery_count_(deliveries) {}
 
   /// Returns the sender's Id.
   const Id& from() const { return from_; }
@@ -109,6 +113,11 @@ class GINNEL_EXPORT Message {
   /// Returns the id of a durable message, which is the same in every redelivery. It is empty for
   /// other messages.
   std::string_view id() const { return id_; }
+  /// Returns how often a handler has been given this durable message, including this time and those
+  /// that crashed their program; see outbox.h. It is 1 for other messages.
+  std::uint32_t delivery_count() const { return delivery_count_; }
+  /// Short for defer().reject().
+  void reject() const { defer().reject(); }
   /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
   /// delivered, but this one occupies its sender's window, and Node::close() waits for it. Call it
   /// only inside an on_message() handler. It does not extend the lifetime of the views.
@@ -127,6 +136,7 @@ class GINNEL_EXPORT Message {
   std::span<const std::byte> data_;
   const std::function<Delivery()>* defer_;
   bool wants_ack_;
+  std::uint32_t delivery_count_;
   std::shared_ptr<const Owned> owned_;  ///< Backing storage; null if borrowed.
 };
 

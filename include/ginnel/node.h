@@ -76,6 +76,9 @@ enum class IfUnserved {
 /// The live one with the fewest unanswered calls from this node is chosen. If it no longer serves
 /// the channel or is overloaded, the next one is tried. If there is none, the call waits up to 3 s
 /// for one that is just starting. A call that may have been handled is never resent.
+///
+/// After a timeout, or five consecutive failures of its handler, a node is avoided for 30 s, and
+/// for up to 5 minutes if that recurs. Errors with an application code or text do not count.
 inline constexpr std::string_view kAnyResponder = "@any";
 
 /// The default for how long closing a node waits for queued messages.
@@ -302,7 +305,7 @@ class GINNEL_EXPORT Node {
   /// Overload for text.
   Result<void, Error> publish(std::string_view channel, std::string_view text,
                               std::chrono::nanoseconds timeout = {});
-  /// Returns the live nodes, including this one, that have an on_message() handler for `channel`
+  /// Returns the live nodes, including this one, that consume or observe `channel`
   /// and that the access rules let this node reach. Changes spread within seconds.
   /// Blocks for up to 10 s while the node cannot know them.
   ///
@@ -426,7 +429,15 @@ class GINNEL_EXPORT Node {
   /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Senders
   /// take turns. Messages that a canceled subscription has not handled go to the next one.
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
-  /// Like on_message() or on_request(), but the application takes what has arrived from an Inbox.
+  /// Like on_message(), but only looks. An observer is never chosen by kAnyResponder and never
+  /// acknowledges a durable message. Beside a *consumer*, which is an on_message() handler on the
+  /// same node, it gets copies, and misses some if it is slow.
+  ///
+  /// Alone, it confirms publications. It also confirms ordinary messages to this node, unless a
+  /// consumer has left within network.retain. One that subscribes in that time still gets them.
+  Subscription observe(std::string_view channel, std::function<void(const Message&)> handler);
+  /// Like on_message(), observe() or on_request(), but the application takes what has arrived from
+  /// an Inbox.
   ///
   /// Errors: kUsage (invalid channel or empty function), kLimit, kClosed.
   Result<std::unique_ptr<Inbox>, Error> open_inbox(Inbox::Kind kind, std::string_view channel,

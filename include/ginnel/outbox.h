@@ -7,8 +7,13 @@
 /// @endcode
 ///
 /// The receiver uses Node::on_message(). A message arrives at least once, always with the same
-/// Message::id(). Messages to the same named peer and channel are sent in order. If the
-/// receiver's handler fails, that message is retried with backoff while later ones proceed.
+/// Message::id(). Messages to the same named peer and channel reach the handler in order. If it
+/// fails, that message is retried with backoff, and later ones wait unless it was deferred.
+///
+/// A message becomes a *dead letter* if the handler calls Message::reject(), or after
+/// OutboxOptions::max_deliveries. A delivery counts if the handler fails, hangs or crashes its
+/// program, but not if the message never reaches it. The count is a lower bound: in particular, the
+/// first crash can go uncounted while more than 16 messages are in flight.
 ///
 /// The threading rules are those of the Node. Each outbox has a thread for disk I/O, even with
 /// Loop::kExternal. That thread runs no handlers.
@@ -33,6 +38,17 @@ struct Expired {
   std::function<Delivery()> defer;
 };
 
+/// A message that the outbox has given up on. It counts against OutboxOptions::max_bytes, and does
+/// not expire.
+struct DeadLetter {
+  std::string id;                    ///< As returned by Outbox::send().
+  std::string peer;                  ///< As given by the sender.
+  std::string channel;               ///< Channel name.
+  std::vector<std::byte> data;       ///< Payload.
+  std::uint32_t delivery_count = 0;  ///< See Message::delivery_count().
+  std::string reason;                ///< How the last delivery ended, as "E_CODE: text".
+};
+
 /// Options for Node::open_outbox().
 struct OutboxOptions {
   /// The SQLite file. Default: outbox.db in Options::dir. Attached and ephemeral nodes need a path.
@@ -43,6 +59,9 @@ struct OutboxOptions {
   /// message is deleted after the handler has returned, and is reported again after an exception or
   /// a crash. Without a handler, no message expires.
   std::function<void(const Expired&)> on_expired = {};
+  /// The deliveries after which a message becomes a dead letter; at least 1. The delay between them
+  /// doubles from 0.1 s to 30 s, so the default takes about six minutes.
+  std::uint32_t max_deliveries = 20;
 };
 
 namespace api {
@@ -65,30 +84,45 @@ class GINNEL_EXPORT Outbox {
   ~Outbox();
 
   /// Stores a message for `peer`, which is a name, an Id string, `@master` or `@any` (one
-  /// subscriber). The result is its id, once it has been synced to disk. Calls that are pending at
+  /// consumer). The result is its id, once it has been synced to disk. Calls that are pending at
   /// the same time share a commit. Blocks only while 16 MiB of messages wait for the disk.
   ///
+  /// The id is random, unless `id` gives one of up to 64 bytes, such as an order number. The
+  /// receiver can then also recognize a message that was stored twice.
+  ///
   /// Errors: kLimit (the outbox is full), kFile (the disk is full or has failed, or the file is
-  /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel or TTL, or a TTL without
+  /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel, id or TTL, or a TTL without
   /// OutboxOptions::on_expired), kClosed.
   [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
                                                         std::string_view channel,
                                                         std::span<const std::byte> data,
-                                                        Ttl ttl = {});
+                                                        Ttl ttl = {}, std::string_view id = {});
   /// Overload for text.
   [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
                                                         std::string_view channel,
-                                                        std::string_view text, Ttl ttl = {});
+                                                        std::string_view text, Ttl ttl = {},
+                                                        std::string_view id = {});
   /// Callback version. `done` runs on the handler thread.
   void send(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-            Ttl ttl, std::function<void(Result<std::string, Error>)> done);
+            Ttl ttl, std::function<void(Result<std::string, Error>)> done,
+            std::string_view id = {});
 
-  /// Waits until each message sent so far, even by an earlier process, has been acknowledged or
-  /// reported to OutboxOptions::on_expired.
+  /// Returns the oldest dead letters, up to `limit`. Errors of these three calls: kFile, kClosed.
+  [[nodiscard]] Future<Result<std::vector<DeadLetter>, Error>> dead_letters(
+      std::size_t limit = 100);
+  /// Sends the dead letters with this id again, ahead of newer messages, with their original TTL
+  /// and a new count of deliveries. Returns how many there were.
+  [[nodiscard]] Future<Result<std::size_t, Error>> retry_dead_letter(std::string_view id);
+  /// Deletes the dead letters with this id. Returns how many there were.
+  [[nodiscard]] Future<Result<std::size_t, Error>> remove_dead_letter(std::string_view id);
+
+  /// Waits until each message sent so far, even by an earlier process, has been acknowledged, has
+  /// been reported to OutboxOptions::on_expired, or is a dead letter.
   ///
   /// Errors: kTimeout (the messages stay stored; the text has the latest failure), kFile, kClosed.
   Result<void, Error> flush(std::chrono::nanoseconds timeout);
-  /// Returns the number of stored messages. After close(), returns the number left in the file.
+  /// Returns the number of stored messages, without the dead letters. After close(), returns the
+  /// number left in the file.
   std::size_t pending() const;
   /// Waits for a running expiry handler, commits pending calls and releases the file. Does not wait
   /// for delivery, which resumes when the file is opened again. Later calls do nothing.

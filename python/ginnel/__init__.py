@@ -31,7 +31,7 @@ from ._lock import Lock
 from ._memberlist import Delegate, GossipMember, Memberlist
 from ._message import Message, Request
 from ._node import Node, token_from_env, version
-from ._outbox import Expired, Outbox
+from ._outbox import DeadLetter, Expired, Outbox
 from ._metadata import Metadata, Value
 from ._query import QueryResult
 from ._stream import Stream
@@ -42,5 +42,5 @@ __version__ = version()
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
-           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
-           "QueryResult", "Endpoints", "token_from_env", "version"]
+           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter", "Memberlist", "Delegate",
+           "GossipMember", "QueryResult", "Endpoints", "token_from_env", "version"]

@@ -334,8 +334,8 @@ class RequestReceiver(InboxReceiver[Request]):
 
 
 class MessageReceiver(InboxReceiver[Message]):
-    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str) -> None:
-        super().__init__(registry, node, lib.ginnel_inbox_open, channel)
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str, observe: bool = False) -> None:
+        super().__init__(registry, node, lib.ginnel_inbox_open_observer if observe else lib.ginnel_inbox_open, channel)
         self._is_iterating = False  # if so, the loop settles the current message
         self._turn_end = 0.0
 

@@ -113,7 +113,10 @@ class NodeHandle(SubscriptionOwner):
         return work() if self._external else run_interruptibly(work, cleanup)
 
     def _wait(self, convert: Callable[[Any], T], start: CFunction, *arguments: Any) -> T:
-        future = create_handle(start, self._checked_handle(), *arguments)
+        return self._await(convert, create_handle(start, self._checked_handle(), *arguments))
+
+    @staticmethod
+    def _await(convert: Callable[[Any], T], future: int) -> T:
         try:
             return convert(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(future, ms))[0])
         finally:

@@ -30,9 +30,12 @@ class Message:
     - `channel`: the channel on which it arrived.
     - `data`: the payload as bytes.
     - `id`: the id of a durable message, which is the same in every redelivery. Empty for other messages.
+    - `delivery_count`: how often a handler has been given this durable message, including this time and those
+      that crashed their program. 1 for other messages.
     """
 
     __slots__ = ("from_id", "from_name", "channel", "data", "id")
+    delivery_count = 1
 
     def __init__(self, from_id: str, from_name: str, channel: str, data: bytes, id: str = "") -> None:
         self.from_id = from_id
@@ -50,6 +53,19 @@ class Message:
     def text(self) -> str:
         """`data` decoded as UTF-8, with invalid bytes replaced."""
         return self.data.decode("utf-8", "replace")
+
+    def reject(self) -> None:
+        """Makes a durable message a dead letter when its handler ends, instead of acknowledging or retrying it."""
+        raise ValueError("only a durable message can be rejected")
+
+
+class DurableMessage(Message):
+    """A separate class, so that ordinary messages stay cheap to create."""
+
+    is_rejected = False
+
+    def reject(self) -> None:
+        self.is_rejected = True
 
 
 class Request(Message):
@@ -140,7 +156,7 @@ class Inbox(Subscription):
     Messages are taken in batches, since a C call costs microseconds.
     """
 
-    _ABORTED = 2  # for ginnel_inbox_settle()
+    _ABORTED, _REJECTED = 2, 3  # for ginnel_inbox_settle()
     _count_missed = lib.ginnel_inbox_missed
     _allocation: int | None = None  # outlives cancel(), since the current batch is settled later
 
@@ -148,6 +164,7 @@ class Inbox(Subscription):
         self._count = 0  # of the current batch; 0 once it is settled
         self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
+        self._durable: DurableMessage | None = None  # the current batch, if it is one
         self.failed = False  # whether the current message could not be processed
         self.aborted = False  # whether its processing was interrupted, so that the outcome is unknown
         self.is_read_during_close = False
@@ -172,7 +189,11 @@ class Inbox(Subscription):
         sender, name, channel, id = decode(batch.from_), decode(batch.from_name), decode(batch.channel), decode(batch.id)
         data, ends = copy_data(batch), batch.ends[:batch.count]
         self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
-        self.messages = (Message(sender, name, channel, data[start:end], id) for start, end in zip([0] + ends, self._unseen))
+        self._durable = durable = DurableMessage(sender, name, channel, data, id) if id else None
+        if durable:
+            durable.delivery_count = batch.delivery_count
+        self.messages = (durable or Message(sender, name, channel, data[start:end])
+                         for start, end in zip([0] + ends, self._unseen))
         return True
 
     def settle(self) -> None:
@@ -180,6 +201,8 @@ class Inbox(Subscription):
         count, self._count = self._count, 0
         if count:
             outcome = self._ABORTED if self.aborted else self.failed
+            if self._durable and self._durable.is_rejected:
+                outcome = self._REJECTED
             lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), outcome)
 
     def fail(self) -> None:
@@ -206,10 +229,11 @@ class Inbox(Subscription):
 class MessageSubscription(Inbox):
     """Calls a handler for each message of an inbox, on the handler thread."""
 
-    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message]) -> None:
+    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message], observe: bool = False) -> None:
         reject_async(handler)
         self._handler = handler
-        super().__init__(node, lib.ginnel_inbox_open, channel, self._run_turn)
+        super().__init__(node, lib.ginnel_inbox_open_observer if observe else lib.ginnel_inbox_open, channel,
+                         self._run_turn)
         self.is_read_during_close = True
 
     def _run_turn(self) -> bool:

@@ -32,7 +32,8 @@ class Failed(c.Structure):
 
 class Message(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p),
-                ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p)]
+                ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p),
+                ("delivery_count", c.c_uint32)]
 
 
 class Undelivered(c.Structure):
@@ -43,6 +44,11 @@ class Undelivered(c.Structure):
 class Expired(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
                 ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
+
+
+class DeadLetter(c.Structure):
+    _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
+                ("data", P), ("data_size", S), ("delivery_count", c.c_uint32), ("reason", c.c_char_p)]
 
 
 class Peer(c.Structure):
@@ -103,12 +109,14 @@ class Master(c.Structure):
 
 class Batch(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
-                ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p)]
+                ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p),
+                ("delivery_count", c.c_uint32)]
 
 
 class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
-                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P)]
+                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P),
+                ("dead_letters", c.POINTER(DeadLetter)), ("dead_letter_count", S)]
 
 
 class Bytes(c.Structure):
@@ -169,7 +177,8 @@ HOOKS: dict[str, Any] = {
 
 
 class OutboxOptions(c.Structure):
-    _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P)]
+    _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P),
+                ("max_deliveries", c.c_uint32)]
 
 
 class Delegate(c.Structure):
@@ -204,8 +213,10 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_max_datagram": (S, [P, T]),
     "ginnel_send_acked": (c.c_int, [P, c.POINTER(T), S, T, T, S, I64, AckedFn, P, E]),
     "ginnel_on_message": (P, [P, T, MessageFn, P, E]),
+    "ginnel_observe": (P, [P, T, MessageFn, P, E]),
     "ginnel_defer": (P, [c.POINTER(Message)]),
     "ginnel_delivery_complete": (None, [P]),
+    "ginnel_delivery_reject": (None, [P]),
     "ginnel_delivery_decline": (None, [P]),
     "ginnel_delivery_free": (None, [P]),
     "ginnel_on_undelivered": (P, [P, UndeliveredFn, P, E]),
@@ -302,6 +313,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_subscribers": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_responders": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
+    "ginnel_inbox_open_observer": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
     "ginnel_inbox_settle": (None, [P, S, c.c_int]),
     "ginnel_inbox_open_requests": (P, [P, T, InboxFn, P, E]),
@@ -318,8 +330,11 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_future_wait": (c.POINTER(Result), [P, I64]),
     "ginnel_future_free": (None, [P]),
     "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions), E]),
-    "ginnel_outbox_send": (c.c_int, [P, T, T, T, S, I64, P, E]),
-    "ginnel_outbox_send_async": (c.c_int, [P, T, T, T, S, I64, StoredFn, P, E]),
+    "ginnel_outbox_send": (c.c_int, [P, T, T, T, S, I64, T, P, E]),
+    "ginnel_outbox_send_async": (c.c_int, [P, T, T, T, S, I64, T, StoredFn, P, E]),
+    "ginnel_outbox_dead_letters": (P, [P, S, E]),
+    "ginnel_outbox_retry_dead_letter": (P, [P, T, E]),
+    "ginnel_outbox_remove_dead_letter": (P, [P, T, E]),
     "ginnel_outbox_flush": (c.c_int, [P, I64, E]),
     "ginnel_outbox_pending": (S, [P]),
     "ginnel_outbox_close": (None, [P]),

@@ -377,6 +377,13 @@ class Node(NodeHandle):
         """
         return MessageSubscription(self, channel, handler)
 
+    def observe(self, channel: str, handler: Handler[Message]) -> Subscription:
+        """Like `on_message()`, but takes nothing from the handlers that consume the channel.
+
+        An observer is never chosen by `"@any"`, and never acknowledges a durable message.
+        """
+        return MessageSubscription(self, channel, handler, observe=True)
+
     def on_request(self, channel: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Calls `handler(Request)` for each request on `channel`.
 
@@ -441,18 +448,19 @@ class Node(NodeHandle):
         return self._subscribe(lib.ginnel_on_writable, function)
 
     def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
-                    on_expired: Handler[Expired] | None = None) -> Outbox:
+                    on_expired: Handler[Expired] | None = None, max_deliveries: int | None = None) -> Outbox:
         """Opens or creates an `Outbox` for durable sends, and resumes the delivery of its messages.
 
         - `path`: the SQLite file. Defaults to `outbox.db` in `dir`. Attached and ephemeral nodes need a path.
         - `max_bytes`: the capacity. Defaults to 256 MiB.
         - `on_expired`: a handler for each `Expired` message, which may run before this call returns. The message
           is deleted once it has returned, and reported again if it raises. Without it, no message expires.
+        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to 20.
 
         Starts a thread for disk I/O, even with `external=True`. Fails with `Code.ALREADY_RUNNING` if the file is
         open elsewhere, and with `Code.FILE` if it is corrupt.
         """
-        return Outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None)
+        return Outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None, max_deliveries)
 
     def master(self) -> Master | None:
         """Returns the current `Master`, or None if there is none."""

@@ -26,6 +26,34 @@ class Expired(NamedTuple):
     error: GinnelError
 
 
+class DeadLetter(NamedTuple):
+    """A durable message that was rejected or has reached `max_deliveries`. It stays stored, and does not expire.
+
+    - `id`, `peer`, `channel`, `data`: as in `Expired`.
+    - `delivery_count`: how often a handler had it.
+    - `reason`: how the last delivery ended.
+    """
+
+    id: str
+    peer: str
+    channel: str
+    data: bytes
+    delivery_count: int
+    reason: str
+
+
+def _dead_letter_count(result: Any) -> int:
+    if result.error:
+        raise GinnelError._from_c(result.error[0])
+    return int(result.dead_letter_count)
+
+
+def _dead_letters(result: Any) -> list[DeadLetter]:
+    items = (result.dead_letters[index] for index in range(_dead_letter_count(result)))
+    return [DeadLetter(decode(item.id), decode(item.peer), decode(item.channel), copy_data(item), item.delivery_count,
+                       decode(item.reason)) for item in items]
+
+
 class ExpiryReport:
     """Owns a C report. Its message is deleted only if a `with` block ends without an exception."""
 
@@ -66,36 +94,54 @@ class Outbox:
     _handle: int | None = None  # freed last, since other threads may be inside a call
 
     def __init__(self, node: NodeHandle, path: StrPath | None, max_bytes: int | None,
-                 report: Handler[ExpiryReport] | None) -> None:
+                 report: Handler[ExpiryReport] | None, max_deliveries: int | None) -> None:
         if max_bytes is not None and not 0 < max_bytes < 1 << 64:
             raise ValueError("max_bytes must be positive")
+        if max_deliveries is not None and not 0 < max_deliveries < 1 << 32:
+            raise ValueError("max_deliveries must be positive")
         self._node = node
         self._callback = c_callback(_native.ExpiredFn, report, ExpiryReport) if report else _native.ExpiredFn(0)
-        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback)
+        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback,
+                                        None, max_deliveries or 0)
         self._handle = create_handle(lib.ginnel_outbox_open, node._checked_handle(), options)
         node._outboxes.add(self)
 
-    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
+    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *, id: str | None = None) -> str:
         """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
 
-        `peer` may be `"@any"` for one subscriber. Delivery is attempted for `ttl` seconds (None: no limit), which
-        requires an `on_expired` handler. Concurrent calls share a commit.
+        `peer` may be `"@any"` for one consumer. Delivery is attempted for `ttl` seconds (None: no limit), which
+        requires an `on_expired` handler. Concurrent calls share a commit. The id is random, unless `id` gives one of
+        up to 64 bytes, by which the receiver can also recognize a message that was stored twice.
 
         Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
         """
         out = c.create_string_buffer(_native.MESSAGE_ID_SIZE)
-        check(lib.ginnel_outbox_send, *self._arguments(peer, channel, data, ttl), out)
+        check(lib.ginnel_outbox_send, *self._arguments(peer, channel, data, ttl, id), out)
         return out.value.decode()
 
-    def start_send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *,
+    def start_send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *, id: str | None = None,
                    done: Handler[str | GinnelError]) -> None:
         """Like `send()`, but later calls `done` as a handler. Blocks only while 16 MiB wait for the disk."""
         self._node._start_call(
             _native.StoredFn, done, lambda id, error: decode(id) if id else GinnelError._from_c(error[0]),
-            lambda _, *arguments: lib.ginnel_outbox_send_async(*arguments), *self._arguments(peer, channel, data, ttl))
+            lambda _, *arguments: lib.ginnel_outbox_send_async(*arguments), *self._arguments(peer, channel, data, ttl, id))
+
+    def dead_letters(self, limit: int = 100) -> list[DeadLetter]:
+        """Returns the oldest dead letters, up to `limit`."""
+        return self._node._await(_dead_letters, create_handle(lib.ginnel_outbox_dead_letters, self._handle, limit))
+
+    def retry_dead_letter(self, id: str) -> int:
+        """Sends the dead letters with this id again, with a new count of deliveries. Returns how many there were."""
+        future = create_handle(lib.ginnel_outbox_retry_dead_letter, self._handle, c_string(id))
+        return self._node._await(_dead_letter_count, future)
+
+    def remove_dead_letter(self, id: str) -> int:
+        """Deletes the dead letters with this id. Returns how many there were."""
+        future = create_handle(lib.ginnel_outbox_remove_dead_letter, self._handle, c_string(id))
+        return self._node._await(_dead_letter_count, future)
 
     def flush(self, timeout: float | None = None) -> None:
-        """Waits until each message sent so far has been acknowledged or reported as expired.
+        """Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
 
         Fails with `Code.TIMEOUT`, whose text has the latest delivery failure. The messages then stay stored.
         """
@@ -103,7 +149,7 @@ class Outbox:
 
     @property
     def pending(self) -> int:
-        """The number of stored messages."""
+        """The number of stored messages, without the dead letters."""
         return lib.ginnel_outbox_pending(self._handle)
 
     def close(self) -> None:
@@ -123,6 +169,6 @@ class Outbox:
             lib.ginnel_outbox_free(handle)
             retired_callbacks.append(self._callback)
 
-    def _arguments(self, peer: str, channel: str, data: Data, ttl: float | None) -> tuple[object, ...]:
+    def _arguments(self, peer: str, channel: str, data: Data, ttl: float | None, id: str | None) -> tuple[object, ...]:
         raw = to_bytes(data)
-        return self._handle, c_string(peer), c_string(channel), raw, len(raw), milliseconds(ttl)
+        return self._handle, c_string(peer), c_string(channel), raw, len(raw), milliseconds(ttl), c_string(id)

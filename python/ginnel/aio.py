@@ -148,11 +148,13 @@ class Node:
             lambda done: self._node.start_open_stream(peer, channel, timeout, done=done), _stream.Stream.reset))
 
     async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
-                          on_expired: Handler[_outbox.Expired] | None = None) -> Outbox:
+                          on_expired: Handler[_outbox.Expired] | None = None,
+                          max_deliveries: int | None = None) -> Outbox:
         """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
         runner = _ExpiryRunner()
         add = threadsafe(runner.add) if on_expired else None
-        raw = await in_thread(lambda: _outbox.Outbox(self._node, path, max_bytes, add), _outbox.Outbox.close)
+        raw = await in_thread(lambda: _outbox.Outbox(self._node, path, max_bytes, add, max_deliveries),
+                              _outbox.Outbox.close)
         if on_expired:
             self._expiry_runners.add(runner)
             runner.start(on_expired)
@@ -181,6 +183,10 @@ class Node:
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
+    def observed(self, channel: str) -> Receiver[Message]:
+        """Like `messages()`, but only looks; see `ginnel.Node.observe()`."""
+        return MessageReceiver(self._receivers, self._node, channel, observe=True)
+
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
         return RequestReceiver(self._receivers, self._node, channel)
@@ -195,6 +201,12 @@ class Node:
         If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown.
         """
         receiver = MessageReceiver(self._receivers, self._node, channel)
+        receiver._spawn(receiver.run(handler))
+        return receiver
+
+    def observe(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
+        """Like `on_message()`, but only looks; see `ginnel.Node.observe()`."""
+        receiver = MessageReceiver(self._receivers, self._node, channel, observe=True)
         receiver._spawn(receiver.run(handler))
         return receiver
 
@@ -549,12 +561,24 @@ class Outbox:
     def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner) -> None:
         self._raw, self._runner = raw, runner
 
-    async def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
+    async def send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *, id: str | None = None) -> str:
         """See `ginnel.Outbox.send()`. A canceled call may have stored the message.
 
         If concurrent calls hold over 16 MiB, a further one blocks the event loop for one commit.
         """
-        return await completion(lambda done: self._raw.start_send(peer, channel, data, ttl, done=done))
+        return await completion(lambda done: self._raw.start_send(peer, channel, data, ttl, id=id, done=done))
+
+    async def dead_letters(self, limit: int = 100) -> list[_outbox.DeadLetter]:
+        """See `ginnel.Outbox.dead_letters()`."""
+        return await asyncio.to_thread(self._raw.dead_letters, limit)
+
+    async def retry_dead_letter(self, id: str) -> int:
+        """See `ginnel.Outbox.retry_dead_letter()`."""
+        return await asyncio.to_thread(self._raw.retry_dead_letter, id)
+
+    async def remove_dead_letter(self, id: str) -> int:
+        """See `ginnel.Outbox.remove_dead_letter()`."""
+        return await asyncio.to_thread(self._raw.remove_dead_letter, id)
 
     async def flush(self, timeout: float | None = None) -> None:
         """See `ginnel.Outbox.flush()`."""
@@ -562,7 +586,7 @@ class Outbox:
 
     @property
     def pending(self) -> int:
-        """The number of stored messages."""
+        """The number of stored messages, without the dead letters."""
         return self._raw.pending
 
     async def close(self) -> None:

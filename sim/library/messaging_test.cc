@@ -300,6 +300,117 @@ TEST_F(SimulatedMessaging, AnyResponderAvoidsAHungProgram) {
   EXPECT_EQ(ask_any(20).count("b"), 19u);
 }
 
+TEST_F(SimulatedMessaging, FailingResponderIsEjectedForLongerEachTime) {
+  const auto failing = net_["c"].on_request("work", [](const Request& r) { r.fail().value(); });
+  const auto at_b = serve(b_);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  EXPECT_EQ(ask_any(40).count("E_REPLY_FAILED"), 5u);
+  for (const auto& [pause, failures] : {std::pair(31s, 1u), {31s, 0u}, {31s, 1u}, {62s, 0u}}) {
+    net_.run_for(pause);
+    EXPECT_EQ(ask_any(20).count("E_REPLY_FAILED"), failures);
+  }
+}
+
+TEST_F(SimulatedMessaging, ApplicationErrorsEjectNoResponder) {
+  const auto at_c = net_["c"].on_request("work", [](const Request& r) { r.fail(404, "").value(); });
+  const auto at_b = serve(b_);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  EXPECT_EQ(ask_any(40).count("b"), 20u);
+}
+
+TEST_F(SimulatedMessaging, LastResponderIsNotEjected) {
+  const auto failing = net_["c"].on_request("work", [](const Request& r) { r.fail().value(); });
+  bool is_healthy = true;
+  const auto at_b = b_.on_request(
+      "work", [&](const Request& r) { (is_healthy ? r.reply("b") : r.fail()).value(); });
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  EXPECT_EQ(ask_any(20).count("b"), 15u);
+  is_healthy = false;
+  EXPECT_EQ(ask_any(20).count("b"), 0u);
+  is_healthy = true;
+  EXPECT_EQ(ask_any(20).count("b"), 20u);
+}
+
+class SimulatedObserver : public SimulatedMessaging {
+ protected:
+  using Texts = std::vector<std::string>;
+  Subscription observe() {
+    return b_.observe("job.*", [this](const Message& m) { observed_.push_back(m.text()); });
+  }
+  Subscription consume(Node& node) {
+    return node.on_message("job.a", [this](const Message& m) { consumed_.push_back(m.text()); });
+  }
+  Texts observed_, consumed_;
+};
+
+TEST_F(SimulatedObserver, GetsPublicationsButIsNeverChosen) {
+  const auto observer = observe();
+  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("job.a").value().size() == 1; }));
+  EXPECT_EQ(a_.send_acked({"@any"}, "job.a", {}, 5s).get().at(0).error.code, Errc::kNoSubscriber);
+  const auto consumer = consume(net_["c"]);
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(a_.send_acked({"@any"}, "job.a", {}, 5s).get().empty());
+  a_.publish("job.a", "news").value();
+  EXPECT_TRUE(a_.flush(5s));
+  EXPECT_EQ(observed_, Texts{"news"});
+  EXPECT_EQ(consumed_.size(), 11u);
+}
+
+TEST_F(SimulatedObserver, ConfirmsNothingWhileTheConsumerRestarts) {
+  const auto observer = observe();
+  consume(b_).cancel();
+  a_.send("b", "job.a", "1").value();
+  auto acked = a_.send_acked({"b"}, "job.a", {}, 1min);
+  EXPECT_EQ(a_.flush(10s).error().code, Errc::kTimeout);
+  EXPECT_FALSE(acked.is_ready());
+  EXPECT_EQ(observed_, (Texts{"1", ""}));
+  const auto consumer = consume(b_);
+  EXPECT_TRUE(acked.get().empty());
+  EXPECT_TRUE(a_.flush(1s));
+  EXPECT_EQ(consumed_, (Texts{"1", ""}));
+  EXPECT_EQ(observed_, consumed_);
+}
+
+TEST_F(SimulatedObserver, LeavesWhatItHasConfirmedForAConsumer) {
+  Subscription once;
+  once = b_.observe("job.a", [&](const Message&) { once.cancel(); });
+  for (const char* text : {"1", "2", "3"}) a_.send("b", "job.a", text).value();
+  net_.run_for(1s);
+  const auto observer = observe();
+  EXPECT_TRUE(a_.flush(1s));
+  EXPECT_EQ(observed_, (Texts{"2", "3"}));
+  net_.run_for(20s);
+  const auto consumer = consume(b_);
+  net_.run_for(1s);
+  EXPECT_EQ(consumed_, (Texts{"1", "2", "3"}));
+  EXPECT_EQ(observed_.size(), 2u);
+}
+
+TEST_F(SimulatedObserver, StuckOneDelaysNoConsumer) {
+  const auto stuck = b_.open_inbox(Inbox::Kind::kObserved, "job.*", [] { return false; }).value();
+  Texts sent;
+  for (int run = 0; run < 3; ++run) {
+    for (int i = 0; i < 3000; ++i)
+      a_.send("b", "job.a", sent.emplace_back(std::to_string(sent.size()) + kilobyte_)).value();
+    net_.run_for(1s);
+    const auto consumer = consume(b_);
+    ASSERT_TRUE(a_.flush(10s));
+  }
+  EXPECT_TRUE(consumed_ == sent);
+}
+
+TEST_F(SimulatedObserver, DoesNotChangeTheOutcome) {
+  bool should_fail = true;
+  const auto observer = b_.observe("job.a", [&](const Message& m) {
+    if (!should_fail) m.reject();
+  });
+  const auto consumer = b_.on_message("job.a", [&](const Message& m) {
+    if (should_fail) m.defer().fail();
+  });
+  EXPECT_EQ(a_.send_acked({"b"}, "job.a", {}, 5s).get().size(), 1u);
+  should_fail = false;
+  EXPECT_TRUE(a_.send_acked({"b"}, "job.a", {}, 5s).get().empty());
+}
+
 TEST_F(SimulatedMessaging, RequestWithoutTimeIsNotSent) {
   const auto responder = b_.on_request("work", [&](const Request&) { ++received_; });
   EXPECT_EQ(a_.request("b", "work", "", 0s).get().error().code, Errc::kTimeout);

@@ -275,6 +275,12 @@ Subscription Node::on_message(std::string_view channel,
                                    std::move(handler));
 }
 
+Subscription Node::observe(std::string_view channel, std::function<void(const Message&)> handler) {
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().subscribe({.channel = std::string(channel), .is_observer = true},
+                                   std::move(handler));
+}
+
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout,
@@ -303,7 +309,8 @@ Result<std::unique_ptr<Inbox>, Error> Node::open_inbox(Inbox::Kind kind, std::st
   if (!impl_ || !ready) return Fail(rejected_subscription(impl_.get()).status().error());
   const auto topic = kind == Inbox::Kind::kRequests ? broker::Topic::Kind::kRequests
                                                     : broker::Topic::Kind::kMessages;
-  return impl_->client().open_inbox({topic, std::string(channel)}, std::move(ready));
+  return impl_->client().open_inbox({topic, std::string(channel), kind == Inbox::Kind::kObserved},
+                                    std::move(ready));
 }
 
 Subscription Node::on_request(std::string_view channel,

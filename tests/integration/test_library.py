@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from support.broker_frames import NOT_DURABLE
 from support.daemon import join
 from support.polling import TIMEOUT, wait_for
 
@@ -73,7 +74,7 @@ def test_daemon_restart(start_suite):
     start_suite("attached", "Restart").result()
 
 
-def attach(daemon, stack, version=3):
+def attach(daemon, stack, version=4):
     """Returns the socket and the daemon's response to the upgrade."""
     client = stack.enter_context(socket.socket(socket.AF_UNIX))
     client.settimeout(TIMEOUT)
@@ -88,14 +89,14 @@ def sized(data):
 
 
 def call(number, kind=0, channel=b""):
-    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b"") * 2)
+    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b"") + NOT_DURABLE)
 
 
 def test_calls_are_pipelined(shared_hub, exit_stack):
     client, response = attach(shared_hub, exit_stack)
     assert response.startswith(b"HTTP/1.1 101")
     client.sendall(b"".join(call(number) for number in range(100)))
-    expected = b"".join(sized(struct.pack("<BQB", COMPLETED, number, 0) + b"C" + bytes(24)) for number in range(100))
+    expected = b"".join(sized(struct.pack("<BQB", COMPLETED, number, 0) + b"C" + bytes(26)) for number in range(100))
     with client.makefile("rb") as frames:
         assert frames.read(len(expected)) == expected
 
@@ -138,7 +139,7 @@ def test_many_subscriptions_do_not_multiply_the_daemons_memory(shared_hub, exit_
     node.up()
     exit_stack.callback(node.stop)
     client, _ = attach(node, exit_stack)
-    client.sendall(b"".join(sized(struct.pack("<BQB", 2, number, 0) + sized(b"bulk")) for number in range(2000)))
+    client.sendall(b"".join(sized(struct.pack("<BQB", 2, number, 0) + sized(b"bulk") + b"\0") for number in range(2000)))
     client.sendall(send("copies", sized(bytes(1 << 20))))
     while client.recv(1 << 20):
         pass

@@ -69,21 +69,49 @@ def deduplicated(items):
     return list(dict.fromkeys(items))
 
 
-def test_observer_does_not_hide_a_failed_handler(api, sink, bob, path, channel):
-    attempts = []
+@pytest.mark.parametrize("other", ["observe", "on_message"])
+def test_other_program_does_not_hide_a_failed_handler(api, sink, bob, path, channel, other):
+    attempts, observed = [], []
 
     def fail_once(message):
         attempts.append(message.id)
-        wait_for("the observer to see it", lambda: observed)
+        wait_for("the other program to see it", lambda: observed)
         if len(attempts) == 1:
             raise RuntimeError("expected by the test")
 
     with api.Node.attach(bob.dir) as observer, api.Node.attach(bob.dir) as collector, sink.open_outbox(path) as outbox:
-        observed = record_ids(observer, "*")
+        getattr(observer, other)(channel, observed.append)
         collector.on_message(channel, fail_once)
         sent = outbox.send("bob", channel, "job")
         outbox.flush(TIMEOUT)
     assert attempts == [sent, sent]
+
+
+def test_sub_takes_durable_messages_only_with_consume(alice, bob, sink, path, channel, exit_stack):
+    def start(node, *flags):
+        program = Program(node.command("sub", f"{channel}.*", *flags), os.environ)
+        exit_stack.callback(program.wait, 0)
+        return program
+
+    observers = [start(alice), start(bob)]
+    wait_for("both observers", lambda: len(sink.subscribers(f"{channel}.a")) == 2)
+    with sink.open_outbox(path) as outbox:
+        for peer in ["bob"] + 20 * ["@any"]:
+            outbox.send(peer, f"{channel}.a", peer)
+        wait_for("the observer to see the named one", lambda: observers[1].lines)
+        assert outbox.pending == 21
+        consumer = start(bob, "--consume", "-n", "21")
+        outbox.flush(TIMEOUT)
+    consumer.assert_success()
+    assert len(consumer.lines) == 21 and observers[0].lines == []
+
+
+def test_any_goes_to_one_program_of_a_node(api, sink, bob, path, channel):
+    with api.Node.attach(bob.dir) as first, api.Node.attach(bob.dir) as second, sink.open_outbox(path) as outbox:
+        received = record_ids(first, channel), record_ids(second, channel)
+        ids = [outbox.send("@any", channel, "job") for _ in range(20)]
+        outbox.flush(TIMEOUT)
+    assert sorted(received[0] + received[1]) == sorted(ids)
 
 
 def test_pipelined_sends_arrive_in_order(node, sink, path, channel):
@@ -139,18 +167,51 @@ def test_hung_subscriber_does_not_block_any(api, shared_hub, node, sink, path, c
     assert {*received, *held} == ids | later
 
 
-def test_failed_message_is_retried_without_blocking_later_ones(node, sink, path, channel):
-    attempts = []
+def test_order_survives_a_failing_handler(node, sink, path, channel):
+    handled = []
 
     def handle(message):
-        attempts.append((message.id, message.text))
-        if not any(text == "antidote" for _, text in attempts):
+        if int(message.text) % 100 == 70 and message.delivery_count < 3:
+            raise ValueError("expected by the test")
+        handled.append((int(message.text), message.delivery_count))
+
+    with node.open_outbox(path) as outbox:
+        for number in range(300):
+            outbox.start_send("sink", channel, str(number), done=lambda _: None)
+        with sink.on_message(channel, handle):
+            outbox.flush(TIMEOUT)
+    assert handled == [(number, 3 if number % 100 == 70 else 1) for number in range(300)]
+
+
+@pytest.mark.parametrize("peer", ["sink", "@any"])
+def test_dead_letters_can_be_listed_retried_and_removed(node, sink, path, channel, peer):
+    handled, broken = [], {"rejected", "failing"}
+
+    def handle(message):
+        if message.id not in broken:
+            handled.append((message.id, message.delivery_count))
+        elif message.id == "rejected":
+            message.reject()
+        else:
             raise ValueError("expected by the test")
 
-    with node.open_outbox(path) as outbox, sink.on_message(channel, handle):
-        sent = [(outbox.send("sink", channel, text), text) for text in ("poison", "antidote")]
-        outbox.flush(TIMEOUT)
-    assert deduplicated(attempts) == sent and attempts[-1] == sent[0]
+    with sink.on_message(channel, handle):
+        with node.open_outbox(path, max_deliveries=2) as outbox:
+            for name in "rejected", "failing", "good":
+                assert outbox.send(peer, channel, name, id=name) == name
+            outbox.flush(TIMEOUT)
+        with node.open_outbox(path) as outbox:
+            assert [letter[:5] for letter in outbox.dead_letters()] == [
+                ("rejected", peer, channel, b"rejected", 1), ("failing", peer, channel, b"failing", 2)]
+            assert ["rejected the message" in letter.reason for letter in outbox.dead_letters(limit=1)] == [True]
+            broken.clear()
+            assert [outbox.remove_dead_letter(name) for name in ("rejected", "good")] == [1, 0]
+            assert outbox.retry_dead_letter("failing") == 1
+            outbox.flush(TIMEOUT)
+            assert outbox.dead_letters() == []
+    assert handled == [("good", 1), ("failing", 1)]
+    with fails_with("E_CLOSED"):
+        outbox.dead_letters()
 
 
 def test_expired_message_stays_until_a_handler_succeeds(node, path):
@@ -181,6 +242,9 @@ def test_errors(node, path):
         for peer, channel, ttl in ("", "c", None), ("sink", "c*", None), ("sink", "c", 0), ("sink", "c", 1):
             with fails_with("E_USAGE"):
                 outbox.send(peer, channel, "", ttl)
+        for invalid_id in "x" * 65, "a\nb":
+            with fails_with("E_USAGE"):
+                outbox.send("sink", "c", "", id=invalid_id)
         with fails_with("E_ALREADY_RUNNING"):
             node.open_outbox(path)
     with fails_with("E_CLOSED"):
@@ -292,6 +356,37 @@ def test_killed_receiver_gets_everything_in_order(api, shared_hub, bob, start_sc
     assert deduplicated(received + receiver.lines) == ids
 
 
+CRASHER = r"""
+import os, signal, sys, ginnel
+node = getattr(ginnel.Node, sys.argv[1])(dir=sys.argv[2], external=sys.argv[3] == "external")
+def handle(message):
+    os.write(1, f"{message.id} {message.delivery_count}\n".encode())
+    if message.id == "poison":
+        os.kill(os.getpid(), signal.SIGKILL)
+node.on_message(sys.argv[4], handle)
+node.run()
+"""
+
+
+@pytest.mark.parametrize("factory, loop", [("open", "managed"), ("open", "external"), ("attach", "managed")])
+def test_message_that_crashes_its_receiver_becomes_a_dead_letter(api, shared_hub, bob, sink, path, start_script,
+                                                                 channel, factory, loop):
+    target, lines = bob if factory == "attach" else join(shared_hub, next(NAMES)), []
+    ids = [*"abcde", "poison", *"fghij"]
+    with sink.open_outbox(path, max_deliveries=3) as outbox:
+        for name in ids:
+            outbox.send(target.name, channel, "x", id=name)
+        for _ in range(3):
+            receiver = start_script(CRASHER, factory, target.dir, loop, channel)
+            assert receiver.wait() == -signal.SIGKILL, receiver.errors
+            lines += receiver.lines
+        receiver = start_script(CRASHER, factory, target.dir, loop, channel)
+        outbox.flush(TIMEOUT)
+        assert [(letter.id, letter.delivery_count) for letter in outbox.dead_letters()] == [("poison", 3)]
+    receiver.wait(0)
+    assert lines + receiver.lines == [f"{name} {count + 1}" for name in ids for count in range(3 if name == "poison" else 1)]
+
+
 def test_attached_outbox_outlasts_its_daemon(api, shared_hub, sink, path, channel, exit_stack):
     daemon, received = join(shared_hub, next(NAMES)), record_ids(sink, channel)
     daemon.up()
@@ -331,6 +426,22 @@ def test_forked_child_neither_uses_nor_holds_the_file(bob, start_script, path):
     program = start_script(FORKER, bob.dir, path)
     program.assert_success()
     assert program.lines == ["E_CLOSED", "0", "0"]
+
+
+def test_asyncio_observer_and_dead_letters(api, bob, path, channel):
+    async def main():
+        async with await api.aio.Node.attach(bob.dir) as node, await node.open_outbox(path) as outbox:
+            with node.observed(channel) as observed:
+                await outbox.send("bob", channel, "x", id="order 1")
+                assert (await anext(observed)).id == "order 1"
+            with node.on_message(channel, lambda message: message.reject()):
+                await outbox.flush()
+                assert await outbox.retry_dead_letter("order 1") == 1
+                await outbox.flush()
+            assert [letter.id for letter in await outbox.dead_letters()] == ["order 1"]
+            assert await outbox.remove_dead_letter("order 1") == 1
+
+    asyncio.run(asyncio.wait_for(main(), TIMEOUT))
 
 
 def test_asyncio(api, bob, sink, path, channel):

@@ -4,10 +4,11 @@ import struct
 
 SYNC, ACKED, REQUEST, WAITING_REQUEST, DATAGRAM = range(5)  # call kinds
 MESSAGES, REQUESTS = range(2)  # topic kinds
+NOT_DURABLE = bytes(33)  # an empty wire::Durable, and no stall timeout
 
 
 def upgrade(connection):
-    body = json.dumps({"version": 3})
+    body = json.dumps({"version": 4})
     connection.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     assert connection.recv(4096).startswith(b"HTTP/1.1 101")
     return connection
@@ -19,11 +20,11 @@ def sized(data):
 
 def call(kind, peer="", channel="", data=b"", seconds=0):
     return sized(struct.pack("<BQB", 1, 0, kind) + sized(peer.encode()) + sized(channel.encode())
-                 + struct.pack("<Q", seconds * 10**9) + sized(data) + sized(b""))
+                 + struct.pack("<Q", seconds * 10**9) + sized(data) + NOT_DURABLE)
 
 
 def subscribe(kind, channel):
-    return sized(struct.pack("<BQB", 2, 1 + kind, kind) + sized(channel.encode()))
+    return sized(struct.pack("<BQB", 2, 1 + kind, kind) + sized(channel.encode()) + b"\0")
 
 
 def unlock(number):

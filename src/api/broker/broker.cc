@@ -155,7 +155,8 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
             .payload = call.data,
             .deadline = now + call.timeout,
             .unserved = waits ? node::WhenUnserved::kWait : node::WhenUnserved::kFail,
-            .durable_id = call.message_id});
+            .durable = call.durable,
+            .stall_timeout = call.stall_timeout});
 }
 
 bool Broker::apply(Instant now, Session& session, const Call& call) {
@@ -209,13 +210,17 @@ Completed Broker::list_listeners(Instant now, const Call& call) const {
   return {.call = call.call, .data = to_vector(bytes_of(ids))};
 }
 
-bool Broker::apply(Instant, Session& session, const Subscribe& subscribe) {
-  return distributor_.subscribe(session.id, subscribe);
+bool Broker::apply(Instant now, Session& session, const Subscribe& subscribe) {
+  return distributor_.subscribe(now, session.id, subscribe);
 }
 
-bool Broker::apply(Instant, Session& session, const Unsubscribe& unsubscribe) {
-  distributor_.unsubscribe(session.id, unsubscribe.subscription);
+bool Broker::apply(Instant now, Session& session, const Unsubscribe& unsubscribe) {
+  distributor_.unsubscribe(now, session.id, unsubscribe.subscription);
   return true;
+}
+
+bool Broker::apply(Instant, Session& session, const Begin& begin) {
+  return distributor_.begin(session.id, begin.delivery);
 }
 
 bool Broker::apply(Instant now, Session& session, const Settle& settle) {
@@ -277,7 +282,10 @@ void Broker::handle(Instant now, const node::Event& event) {
     notify(it->second.origin.client, Undelivered{lost->peer, lost->peer_text, lost->channel,
                                                  lost->sent, lost->error, lost->batch});
   } else if (const auto* acked = std::get_if<node::AckCompleted>(&event)) {
-    complete({acked->call, acked->error});
+    complete({.call = acked->call,
+              .error = acked->error,
+              .was_delivered = acked->was_delivered,
+              .is_rejected = acked->is_rejected});
   } else if (const auto* request = std::get_if<node::RequestCompleted>(&event)) {
     if (!request->reply) return complete({request->call, request->reply.error()});
     complete(

@@ -55,6 +55,7 @@ class Broker {
   bool apply(Instant now, Session& session, const Call& call);
   bool apply(Instant now, Session& session, const Subscribe& subscribe);
   bool apply(Instant now, Session& session, const Unsubscribe& unsubscribe);
+  bool apply(Instant now, Session& session, const Begin& begin);
   bool apply(Instant now, Session& session, const Settle& settle);
   bool apply(Instant now, Session& session, const Unlock& unlock);
   bool apply(Instant now, Session& session, const StreamCommand& command);

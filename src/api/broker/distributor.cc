@@ -10,6 +10,18 @@ using Outcome = Settle::Outcome;
 
 // Marks the flow of a channel's datagrams, which must not use up the window of its messages.
 constexpr std::uint64_t kDatagramFlow = 1;
+// Likewise for what observers get, so that a slow one cannot delay a consumer.
+constexpr std::uint64_t kObserverFlow = 2;
+
+node::Flow observer_window(node::Flow flow) {
+  flow.key.stream = kObserverFlow;
+  return flow;
+}
+
+// A publication does not wait for a consumer, so an observer settles it as a consumer would.
+bool is_lent_to_observers(const node::IncomingRecord& record, const node::Flow& window) {
+  return window.key.stream == kObserverFlow && !record.is_transient;
+}
 
 std::size_t delivery_cost(const node::IncomingRecord& record) {
   return record.buffer->size() +
@@ -27,7 +39,7 @@ std::string peer_name(const node::Node& core, Instant now, const Id& id) {
 
 // --- Subscriptions
 
-bool Distributor::subscribe(ClientId client, const Subscribe& command) {
+bool Distributor::subscribe(Instant now, ClientId client, const Subscribe& command) {
   auto& subscribers = clients_[client].subscribers;
   const node::KcpStreamKey pattern{
       command.topic.is_requests() ? KcpStreamKind::kRequests : KcpStreamKind::kMessages,
@@ -35,13 +47,32 @@ bool Distributor::subscribe(ClientId client, const Subscribe& command) {
   if (subscribers.contains(command.subscription)) return true;  // repeated after a reconnection
   if (subscribers.size() == kSubscriptionsMax || node::is_reserved_channel(pattern.channel))
     return false;
-  subscribers[command.subscription] = {client, command.subscription, pattern};
+  subscribers[command.subscription] = {client, command.subscription, pattern,
+                                       command.topic.is_observer};
   subscribers_[pattern].push_back(&subscribers[command.subscription]);
-  core_.receiver().subscribe(pattern.channel, pattern.kind);
+  if (command.topic.is_observer) {
+    core_.receiver().add_observer(pattern.channel);
+  } else {
+    core_.receiver().subscribe(pattern.channel, pattern.kind);
+    recall_from_observers(now);
+  }
   return true;
 }
 
-void Distributor::unsubscribe(ClientId client, std::uint64_t subscription) {
+// A new consumer gets the records that observers have not confirmed yet.
+void Distributor::recall_from_observers(Instant now) {
+  for (const auto& [id, client] : clients_) {
+    for (const auto& [number, delivery] : client.deliveries) {
+      OpenRecord& open = *delivery.open;
+      if (!open.needs_ack || !is_lent_to_observers(open.record, open.window)) continue;
+      if (!core_.subscriptions().has_consumer(open.record.flow.key)) continue;
+      open.needs_ack = false;
+      core_.receiver().set_aside(now, open.record);
+    }
+  }
+}
+
+void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscription) {
   Client& state = clients_[client];
   const auto entry = state.subscribers.extract(subscription);
   if (entry.empty()) return;
@@ -49,29 +80,35 @@ void Distributor::unsubscribe(ClientId client, std::uint64_t subscription) {
   state.with_missed.erase(subscription);
   std::erase(subscribers_[pattern], &entry.mapped());
   if (subscribers_[pattern].empty()) subscribers_.erase(pattern);
-  core_.receiver().unsubscribe(pattern.channel, pattern.kind);
+  if (entry.mapped().is_observer) {
+    core_.receiver().remove_observer(pattern.channel);
+  } else {
+    core_.receiver().unsubscribe(now, pattern.channel, pattern.kind);
+  }
   if (pattern.kind == KcpStreamKind::kRequests || entry.mapped().open_deliveries == 0) return;
   for (const auto& [flow, bytes] : state.windows.owners()) {
-    if (flow.key.kind == pattern.kind && !subscribers_.matches(flow.key))
+    if (flow.key.kind != pattern.kind) continue;
+    const Subscribers left = subscribers_of({flow.key.kind, flow.key.channel});
+    if ((flow.key.stream == kObserverFlow ? left.observers : left.consumers).empty())
       flows_.at(flow).is_draining = true;
   }
 }
 
 void Distributor::disconnect(Instant now, ClientId client) {
   const Client& state = clients_[client];
-  while (!state.subscribers.empty()) unsubscribe(client, state.subscribers.begin()->first);
+  while (!state.subscribers.empty()) unsubscribe(now, client, state.subscribers.begin()->first);
   while (!state.deliveries.empty())
     settle(now, client, {state.deliveries.begin()->first, Outcome::kAborted});
   clients_.erase(client);
 }
 
-std::vector<Distributor::Subscriber*> Distributor::subscribers_of(
-    const node::KcpStreamKey& key) const {
-  std::vector<Subscriber*> out;
+Distributor::Subscribers Distributor::subscribers_of(const node::KcpStreamKey& key) const {
+  Subscribers out;
   subscribers_.for_each_match(key, [&](const auto& list) {
     // Only the longest match gets requests.
-    if (out.empty() || key.kind != KcpStreamKind::kRequests)
-      out.insert(out.end(), list.begin(), list.end());
+    if (key.kind == KcpStreamKind::kRequests && !out.consumers.empty()) return;
+    for (Subscriber* subscriber : list)
+      (subscriber->is_observer ? out.observers : out.consumers).push_back(subscriber);
   });
   return out;
 }
@@ -99,7 +136,7 @@ void Distributor::retract_denied(const node::AccessReduced& change) {
   for (const auto& [id, client] : clients_) {
     std::set<Retract> retractions;
     for (const auto& [number, delivery] : client.deliveries) {
-      const node::Flow& flow = delivery.open->record.flow;
+      const node::Flow& flow = delivery.open->window;
       if (!denied.contains(flow)) continue;
       delivery.open->is_denied = true;
       retractions.insert({delivery.subscription, flow.peer, flow.key.channel});
@@ -124,57 +161,86 @@ Distributor::Subscriber* Distributor::choose_responder(const std::vector<Subscri
 }
 
 void Distributor::resume(Instant now, const node::Flow& flow) {
-  const auto subscribers = subscribers_of(flow.key);
+  const Subscribers subscribers = subscribers_of(flow.key);
+  const bool has_consumer = !subscribers.consumers.empty();
+  const auto& readers = has_consumer ? subscribers.consumers : subscribers.observers;
+  const node::Flow window = has_consumer ? flow : observer_window(flow);
   const bool is_request = flow.key.kind == KcpStreamKind::kRequests;
   const auto is_ready = [&](const Subscriber* subscriber) {
-    return has_capacity(*subscriber, flow, is_request ? kCallWindowBytes : kMessageWindowBytes);
+    return has_capacity(*subscriber, window, is_request ? kCallWindowBytes : kMessageWindowBytes);
   };
-  const auto state = flows_.find(flow);
+  const auto state = flows_.find(window);
   const bool is_draining = state != flows_.end() && state->second.is_draining;
   if (state != flows_.end()) state->second.is_blocked = false;
-  if (subscribers.empty()) return;
-  while (!is_draining && std::ranges::any_of(subscribers, is_ready)) {
+  if (readers.empty()) return;
+  while (!is_draining && std::ranges::any_of(readers, is_ready)) {
     auto record = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
     if (!record) return;
-    deliver(now, {*std::move(record)},
-            is_request ? std::vector{choose_responder(subscribers, flow)} : subscribers);
+    distribute(now, *std::move(record), subscribers);
   }
-  if (flows_.contains(flow)) flows_.at(flow).is_blocked = true;
+  if (flows_.contains(window)) flows_.at(window).is_blocked = true;
+}
+
+void Distributor::distribute(Instant now, node::IncomingRecord record,
+                             const Subscribers& subscribers) {
+  const auto& [consumers, observers] = subscribers;
+  if (consumers.empty() && !core_.receiver().needs_consumer(record))
+    return deliver(now, {record, observer_window(record.flow)}, observers);
+  if (!observers.empty() && record.observed != record.kAll) {
+    OpenRecord copy{.record = record, .window = observer_window(record.flow), .needs_ack = false};
+    // An observer is subject to neither the order nor the count of deliveries.
+    copy.record.durable = {record.durable.id, record.durable.deliveries};
+    deliver(now, std::move(copy), observers);
+    record.observed = record.kAll;
+  }
+  if (consumers.empty()) return core_.receiver().set_aside(now, std::move(record));
+  if (record.observed != record.kAll) record.observed = 0;
+  if (!record.is_request() && !record.is_to_any())
+    return deliver(now, {std::move(record)}, consumers);
+  Subscriber* const chosen = choose_responder(consumers, record.flow);
+  deliver(now, {std::move(record)}, {chosen});
 }
 
 void Distributor::deliver_datagram(Instant now, const node::DatagramReceived& datagram) {
   const auto batch = std::make_shared<ByteVector>();
   wire::append_message(*batch, datagram.data);
   const node::Flow flow{datagram.from, {KcpStreamKind::kMessages, datagram.channel, kDatagramFlow}};
+  auto [recipients, observers] = subscribers_of({KcpStreamKind::kMessages, datagram.channel});
+  recipients.insert(recipients.end(), observers.begin(), observers.end());
   deliver(now, {.record = {.flow = flow, .buffer = batch, .data = *batch}, .needs_ack = false},
-          subscribers_of({KcpStreamKind::kMessages, datagram.channel}));
+          recipients);
 }
 
 void Distributor::deliver(Instant now, OpenRecord next,
                           const std::vector<Subscriber*>& subscribers) {
   const auto open = std::make_shared<OpenRecord>(std::move(next));
   const node::IncomingRecord& record = open->record;
+  const node::Flow& window = open->window;
+  const ConstBytes data = window.key.stream == kObserverFlow
+                              ? wire::skip_messages(record.data, record.observed)
+                              : record.data;
   // Decided in advance, since the subscriptions of one program share its window.
   auto recipients = subscribers;
   std::erase_if(recipients, [&](Subscriber* subscriber) {
-    const std::size_t lag_max = open->needs_ack ? kCallWindowBytes : kMessageWindowBytes;
-    if (has_capacity(*subscriber, record.flow, lag_max)) return false;
-    subscriber->missed += record.is_call() ? 1 : wire::count_messages(record.data);
+    const std::size_t lag_max =
+        window.key.stream == kDatagramFlow ? kMessageWindowBytes : kCallWindowBytes;
+    if (has_capacity(*subscriber, window, lag_max)) return false;
+    subscriber->missed += record.is_call() ? 1 : wire::count_messages(data);
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
     return true;
   });
   if (recipients.empty()) return;
   open->is_incomplete = recipients.size() < subscribers.size();
-  ++flows_[record.flow].open_records;
+  ++flows_[window].open_records;
   // One subscriber's acknowledgment must not let the message expire for another.
-  const bool may_expire = record.is_call() && recipients.size() == 1;
+  const bool may_expire = record.is_call() && open->needs_ack && recipients.size() == 1;
   for (Subscriber* subscriber : recipients) {
     Client& client = clients_.at(subscriber->client);
     subscriber->last_delivery = ++last_delivery_;
     ++subscriber->open_deliveries;
     open->pending.push_back(subscriber->client);
     client.deliveries.emplace(last_delivery_, OpenDelivery{open, subscriber->id});
-    client.windows.add(record.flow, delivery_cost(record));
+    client.windows.add(window, delivery_cost(record));
     notify_(subscriber->client,
             Deliver{.delivery = last_delivery_,
                     .subscription = subscriber->id,
@@ -183,9 +249,9 @@ void Distributor::deliver(Instant now, OpenRecord next,
                     .channel = record.flow.key.channel,
                     .is_call = record.is_call(),
                     .deadline = may_expire ? *record.deadline : now + kTimeoutMax,
-                    .message_id = record.durable_id,
+                    .durable = record.durable,
                     .buffer = record.buffer,
-                    .offset = record.buffer->size() - record.data.size()});
+                    .offset = record.buffer->size() - data.size()});
   }
 }
 
@@ -202,12 +268,21 @@ std::optional<node::IncomingRecord> Distributor::take_request(Instant now, Clien
   return std::move(open->record);
 }
 
+bool Distributor::begin(ClientId client, std::uint64_t delivery) {
+  const auto& deliveries = clients_[client].deliveries;
+  const auto it = deliveries.find(delivery);
+  if (it == deliveries.end()) return false;
+  node::IncomingRecord& record = it->second.open->record;
+  if (std::exchange(record.durable.is_tracked, false)) core_.receiver().announce(record);
+  return true;
+}
+
 bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   Client& state = clients_[client];
   const auto entry = state.deliveries.extract(command.delivery);
   if (entry.empty()) return false;
   OpenRecord& open = *entry.mapped().open;
-  const node::Flow& flow = open.record.flow;
+  const node::Flow& flow = open.window;
   const bool was_full = state.windows.total_usage() >= kProgramBytesMax;
   state.windows.remove(flow, delivery_cost(open.record));
   const auto subscriber = state.subscribers.find(entry.mapped().subscription);
@@ -216,8 +291,8 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
     notify_(client, Missed{id, std::exchange(state.subscribers.at(id).missed, 0)});
 
   open.pending.erase(std::ranges::find(open.pending, client));
-  // A program that merely observes a durable message must not hide the failure of another.
-  const bool needs_all = !open.record.durable_id.empty();
+  // One consumer of a durable message must not hide the failure of another.
+  const bool needs_all = static_cast<bool>(open.record.durable);
   open.result.outcome = std::max(open.result.outcome, command.outcome);
   open.is_incomplete |= command.outcome != Outcome::kHandled;
   if (needs_all && open.is_incomplete && open.result.outcome == Outcome::kHandled)
@@ -234,17 +309,36 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   if (was_full) {
     core_.receiver().schedule_review();  // other flows are waiting too
   } else if (is_blocked) {
-    resume(now, flow);
+    resume(now, open.record.flow);
   }
   return true;
+}
+
+// Whatever the observers have done, the record stays available to a consumer.
+void Distributor::finish_observed(Instant now, const OpenRecord& open) {
+  node::MessageReceiver& receiver = core_.receiver();
+  node::IncomingRecord record = open.record;
+  if (open.result.outcome == Outcome::kHandled) {
+    receiver.acknowledge(record);
+    record.is_confirmed = true;
+  }
+  if (open.is_denied) return receiver.reject(record, wire::MessageNack::Code::kDenied);
+  if (open.result.outcome == Outcome::kDeclined && flows_.at(open.window).is_draining) {
+    if (!record.is_call()) record.observed += static_cast<std::uint32_t>(open.result.handled);
+    if (record.is_call() || record.observed < wire::count_messages(record.data))
+      return receiver.put_back(now, std::move(record));  // for the next observer too
+  }
+  receiver.set_aside(now, std::move(record));
 }
 
 void Distributor::send_ack(Instant now, const OpenRecord& open) {
   using Code = wire::MessageNack::Code;
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;
+  if (is_lent_to_observers(open.record, open.window)) return finish_observed(now, open);
   if (outcome == Outcome::kHandled) return receiver.acknowledge(open.record);
   if (outcome == Outcome::kFailed) return receiver.reject(open.record, Code::kHandlerFailed);
+  if (outcome == Outcome::kRejected) return receiver.reject(open.record, Code::kRejected);
   if (outcome == Outcome::kShed) return receiver.reject(open.record, Code::kOverloaded);
   node::IncomingRecord rest = open.record;
   if (!rest.is_call()) {
@@ -254,12 +348,9 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
   }
   if (open.is_denied)
     return receiver.reject(rest, outcome == Outcome::kAborted ? Code::kAborted : Code::kDenied);
-  // A durable message may be handled twice, so it keeps its position for the next subscriber.
-  const bool may_repeat =
-      !rest.durable_id.empty() && !rest.is_request() && flows_.at(rest.flow).is_draining;
-  if (outcome == Outcome::kAborted && !may_repeat) return receiver.reject(rest, Code::kAborted);
+  if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
   if (rest.is_call() && *rest.deadline <= now) return;  // its sender has timed out
-  if (rest.is_request() || flows_.at(rest.flow).is_draining)
+  if (rest.is_request() || flows_.at(open.window).is_draining)
     return receiver.put_back(now, std::move(rest));
   receiver.reject(rest, Code::kNoSubscriber);  // later messages may have been handled
 }

@@ -1,8 +1,10 @@
-// Passes each incoming message to all matching subscriptions of the Broker's clients, and each
-// request to one of them. Keeps the record until they have settled it, and then tells the node.
+// Passes each incoming message to all matching subscriptions of the Broker's clients. A request, or
+// a message to `@any`, goes to one consumer. Keeps the record until they have settled it, and then
+// tells the node.
 //
-// The fastest program sets the rate. While none has window space for a flow, its records stay in
-// their KCP stream.
+// The fastest consumer sets the rate. While none has window space for a flow, its records stay in
+// their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
+// no consumer is expected do they confirm a record, and the node still holds it for one.
 #pragma once
 #include <functional>
 
@@ -22,9 +24,10 @@ class Distributor {
   Distributor(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
 
   // These return false if the client has violated the protocol.
-  bool subscribe(ClientId client, const Subscribe& command);
+  bool subscribe(Instant now, ClientId client, const Subscribe& command);
+  bool begin(ClientId client, std::uint64_t delivery);
   bool settle(Instant now, ClientId client, const Settle& command);
-  void unsubscribe(ClientId client, std::uint64_t subscription);
+  void unsubscribe(Instant now, ClientId client, std::uint64_t subscription);
   // Ends the delivery of a request. The caller must send the reply.
   std::optional<node::IncomingRecord> take_request(Instant now, ClientId client,
                                                    std::uint64_t delivery);
@@ -37,12 +40,17 @@ class Distributor {
     ClientId client = 0;
     std::uint64_t id = 0;
     node::KcpStreamKey pattern;
+    bool is_observer = false;
     std::size_t open_deliveries = 0;
     std::uint64_t last_delivery = 0;
     std::uint64_t missed = 0;  // not yet reported
   };
+  struct Subscribers {
+    std::vector<Subscriber*> consumers, observers;
+  };
   struct OpenRecord {
     node::IncomingRecord record;
+    node::Flow window = record.flow;     // observers and datagrams have their own
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_ack = true;
@@ -62,19 +70,22 @@ class Distributor {
   struct FlowState {
     std::size_t open_records = 0;
     bool is_blocked = false;  // more records may be waiting
-    // Set when the last subscription ends with records open. The flow then pauses until they are
-    // settled, so that the next subscriber gets the unhandled ones first.
+    // Set when the last consumer or observer leaves with records open. The flow then pauses until
+    // they are settled, so that the next subscriber gets the unhandled ones first.
     bool is_draining = false;
   };
 
-  std::vector<Subscriber*> subscribers_of(const node::KcpStreamKey& key) const;
+  Subscribers subscribers_of(const node::KcpStreamKey& key) const;
   bool has_capacity(const Subscriber& subscriber, const node::Flow& flow, std::size_t window) const;
   Subscriber* choose_responder(const std::vector<Subscriber*>& responders,
                                const node::Flow& flow) const;
   void resume(Instant now, const node::Flow& flow);
+  void distribute(Instant now, node::IncomingRecord record, const Subscribers& subscribers);
+  void recall_from_observers(Instant now);
   void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
   void retract_denied(const node::AccessReduced& change);
+  void finish_observed(Instant now, const OpenRecord& open);
   void send_ack(Instant now, const OpenRecord& open);
 
   node::Node& core_;

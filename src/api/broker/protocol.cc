@@ -12,16 +12,20 @@ template <class T, class Type>
 concept Is = std::same_as<std::remove_const_t<T>, Type>;
 
 // The fields of each structure in wire order, for both directions.
-auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel); }
+auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel, v.is_observer); }
+auto fields(Is<wire::Durable> auto& v) {
+  return std::tie(v.id, v.deliveries, v.label, v.after, v.is_tracked);
+}
 auto fields(Is<Error> auto& v) { return std::tie(v.code, v.text, v.hint, v.application_code); }
 auto fields(Is<Send> auto& v) {
   return std::tie(v.call, v.kind, v.peer, v.channel, v.batch, v.delivery);
 }
 auto fields(Is<Call> auto& v) {
-  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.message_id);
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable, v.stall_timeout);
 }
 auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
 auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
+auto fields(Is<Begin> auto& v) { return std::tie(v.delivery); }
 auto fields(Is<Settle> auto& v) { return std::tie(v.delivery, v.outcome, v.handled); }
 auto fields(Is<Unlock> auto& v) { return std::tie(v.call, v.let_expire); }
 auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
@@ -29,11 +33,11 @@ auto fields(Is<Undelivered> auto& v) {
   return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.batch);
 }
 auto fields(Is<Completed> auto& v) {
-  return std::tie(v.call, v.error, v.peer, v.peer_name, v.data);
+  return std::tie(v.call, v.error, v.peer, v.peer_name, v.data, v.was_delivered, v.is_rejected);
 }
 auto fields(Is<Deliver> auto& v) {
   return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
-                  v.message_id, v.buffer, v.offset);
+                  v.durable, v.buffer, v.offset);
 }
 auto fields(Is<Retract> auto& v) { return std::tie(v.subscription, v.from, v.channel); }
 auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
@@ -238,9 +242,12 @@ bool is_valid(const Call& call) {
          call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
          !(call.sends_record() && !is_valid_channel(call.channel)) &&
          call.data->size() <= wire::kMessageBytesMax &&
-         call.message_id.size() <= wire::kDurableIdBytesMax;
+         call.durable.id.size() <= wire::kDurableIdBytesMax;
 }
-bool is_valid(const Subscribe& subscribe) { return is_valid_channel(subscribe.topic.channel); }
+bool is_valid(const Subscribe& subscribe) {
+  const Topic& topic = subscribe.topic;
+  return is_valid_channel(topic.channel) && !(topic.is_observer && topic.is_requests());
+}
 bool is_valid(const Deliver& delivery) {
   return delivery.offset <= delivery.buffer->size() &&
          (delivery.is_call || wire::is_valid_batch(delivery.data()));

@@ -18,7 +18,7 @@
 
 namespace ginnel::broker {
 
-inline constexpr int kProtocolVersion = 3;
+inline constexpr int kProtocolVersion = 4;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
 inline constexpr std::size_t kSubscriptionsMax = 16'384;
@@ -61,7 +61,8 @@ inline Payload make_payload(ByteVector bytes) {
 struct Topic {
   enum class Kind : std::uint8_t { kMessages, kRequests, kCount };  // kMessages includes datagrams
   Kind kind = Kind::kMessages;
-  std::string channel;  // or a prefix followed by `*`
+  std::string channel;       // or a prefix followed by `*`
+  bool is_observer = false;  // of messages
   bool is_requests() const { return kind == Kind::kRequests; }
 };
 
@@ -104,7 +105,8 @@ struct Call {
   std::string channel = {};
   Nanoseconds timeout{};
   Payload data = make_payload({});
-  std::string message_id = {};  // see Message::id()
+  wire::Durable durable = {};
+  Nanoseconds stall_timeout = {};  // see node::Outgoing
 
   bool sends_record() const {
     return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
@@ -119,10 +121,22 @@ struct Subscribe {
 struct Unsubscribe {
   std::uint64_t subscription = 0;
 };
+// The handler of a tracked durable message is about to run.
+struct Begin {
+  std::uint64_t delivery = 0;
+};
 // Ends a Deliver.
 struct Settle {
   // If several subscriptions got the record, the greatest value counts.
-  enum class Outcome : std::uint8_t { kDeclined, kShed, kAborted, kHandled, kFailed, kCount };
+  enum class Outcome : std::uint8_t {
+    kDeclined,
+    kShed,
+    kAborted,
+    kHandled,
+    kFailed,
+    kRejected,
+    kCount
+  };
   std::uint64_t delivery = 0;
   Outcome outcome = Outcome::kHandled;
   std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply
@@ -131,8 +145,8 @@ struct Unlock {
   std::uint64_t call = 0;
   bool let_expire = false;  // the holder may still be working
 };
-using Command =
-    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand, Watch, Respond>;
+using Command = std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand,
+                             Watch, Respond, Begin>;
 
 // --- Notifications
 
@@ -154,6 +168,8 @@ struct Completed {
   Id peer = {};
   std::string peer_name = {};
   ByteVector data = {};
+  bool was_delivered = false;  // see node::AckCompleted
+  bool is_rejected = false;
 };
 struct Deliver {
   std::uint64_t delivery = 0;
@@ -163,7 +179,7 @@ struct Deliver {
   std::string channel;
   bool is_call = false;  // a request or an acknowledged message, rather than a batch
   Instant deadline;
-  std::string message_id;
+  wire::Durable durable;
   Payload buffer;
   std::uint64_t offset = 0;
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }

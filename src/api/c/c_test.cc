@@ -107,6 +107,39 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
   ginnel_close(node);
 }
 
+TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
+  options_.name = "solo";
+  options_.listen = "127.0.0.1:0";
+  options_.loop = GINNEL_LOOP_EXTERNAL;
+  ginnel_node* node = ginnel_create(&options_, &error_);
+  ASSERT_NE(node, nullptr) << error_.text;
+  const auto reject = [](void*, const ginnel_message* message) {
+    EXPECT_EQ(message->delivery_count, 1u);
+    ginnel_delivery* delivery = ginnel_defer(message);
+    ginnel_delivery_reject(delivery);
+    ginnel_delivery_free(delivery);
+  };
+  int observed = 0;
+  const auto count = [](void* user, const ginnel_message*) { ++*static_cast<int*>(user); };
+  ginnel_subscription* observer = ginnel_observe(node, "jobs", count, &observed, &error_);
+  ginnel_subscription* consumer = ginnel_on_message(node, "jobs", reject, nullptr, &error_);
+  ginnel_outbox* outbox = ginnel_outbox_open(node, nullptr, &error_);
+  ASSERT_EQ(
+      ginnel_outbox_send(outbox, "solo", "jobs", "x", 1, GINNEL_NO_TTL, "17", nullptr, &error_),
+      GINNEL_OK);
+  EXPECT_EQ(ginnel_outbox_flush(outbox, 60'000, &error_), GINNEL_OK);
+  ginnel_future* future = ginnel_outbox_dead_letters(outbox, 10, &error_);
+  const ginnel_result* result = ginnel_future_wait(future, 60'000);
+  ASSERT_EQ(result->dead_letter_count, 1u);
+  EXPECT_STREQ(result->dead_letters[0].id, "17");
+  EXPECT_EQ(observed, 1);
+  ginnel_future_free(future);
+  ginnel_outbox_free(outbox);
+  ginnel_unsubscribe(consumer);
+  ginnel_unsubscribe(observer);
+  ginnel_close(node);
+}
+
 TEST_F(CAbiTest, KvDefaultsAndInvalidArguments) {
   options_.name = "solo";
   options_.listen = "127.0.0.1:0";

@@ -8,8 +8,8 @@ namespace ginnel::c {
 class PendingResult : public Pinnable<ginnel_future> {
  public:
   template <class T>
-  PendingResult(ginnel_node* node, Future<T> future)
-      : link_(node->link), future_(std::move(future)) {}
+  PendingResult(std::shared_ptr<NodeLink> link, Future<T> future)
+      : link_(std::move(link)), future_(std::move(future)) {}
 
   const ginnel_result* wait(std::chrono::nanoseconds timeout) {
     const auto complete = [&](auto& future) {
@@ -54,16 +54,34 @@ class PendingResult : public Pinnable<ginnel_future> {
     result_.failed_count = entries.size();
     if (!entries.empty()) result_.error = entries.front().error;
   }
+  void store(const Result<std::size_t, Error>& count) {
+    if (!count) return store(count.error());
+    result_.dead_letter_count = *count;
+  }
+  void store(Result<std::vector<DeadLetter>, Error> letters) {
+    if (!letters) return store(letters.error());
+    letters_ = *std::move(letters);
+    for (const DeadLetter& letter : letters_) {
+      letter_views_.push_back({sizeof(ginnel_dead_letter), letter.id.c_str(), letter.peer.c_str(),
+                               letter.channel.c_str(), letter.data.data(), letter.data.size(),
+                               letter.delivery_count, letter.reason.c_str()});
+    }
+    result_.dead_letters = letter_views_.data();
+    result_.dead_letter_count = letter_views_.size();
+  }
 
   std::shared_ptr<NodeLink> link_;
   std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
-               Future<std::vector<Failed>>>
+               Future<std::vector<Failed>>, Future<Result<std::size_t, Error>>,
+               Future<Result<std::vector<DeadLetter>, Error>>>
       future_;
   ginnel_result result_{};  // points into the members below
   std::optional<ginnel_error> error_;
   std::optional<Message> reply_;
   std::optional<MessageView> reply_view_;
   std::optional<FailuresView> failures_;
+  std::vector<DeadLetter> letters_;
+  std::vector<ginnel_dead_letter> letter_views_;
 };
 
 }  // namespace ginnel::c
@@ -76,12 +94,12 @@ using namespace ginnel::c;
 
 namespace {
 
-ginnel_future* start_future(ginnel_node* node, bool args_valid, ginnel_error* error,
-                            auto function) {
+// `owner` is a node or an outbox.
+ginnel_future* start_future(auto* owner, bool args_valid, ginnel_error* error, auto function) {
   ginnel_future* out = nullptr;
   catch_exceptions(error, [&]() -> int {
-    if (!node || !args_valid) return usage_error(error, "node, peer and channel are required");
-    out = ginnel_future::make(node, function());
+    if (!owner || !args_valid) return usage_error(error, "a required argument is NULL");
+    out = ginnel_future::make(owner->link, function());
     return GINNEL_OK;
   });
   return out;
@@ -114,6 +132,21 @@ ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer, co
   return start_future(node, peer && channel, error, [&] {
     return node->node.open_stream(peer, channel, to_timeout(timeout_ms));
   });
+}
+
+ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit,
+                                          ginnel_error* error) {
+  return start_future(outbox, true, error, [&] { return outbox->outbox.dead_letters(limit); });
+}
+
+ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id,
+                                               ginnel_error* error) {
+  return start_future(outbox, id, error, [&] { return outbox->outbox.retry_dead_letter(id); });
+}
+
+ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox, const char* id,
+                                                ginnel_error* error) {
+  return start_future(outbox, id, error, [&] { return outbox->outbox.remove_dead_letter(id); });
 }
 
 const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {

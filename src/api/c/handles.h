@@ -57,6 +57,10 @@ struct ginnel_memberlist {
   ginnel::gossip::Memberlist list;
   ginnel_metadata metadata{[this] { return list.metadata(); }};
 };
+struct ginnel_outbox {
+  ginnel::Outbox outbox;
+  std::shared_ptr<ginnel::c::NodeLink> link;
+};
 struct ginnel_subscription {
   ginnel::Subscription subscription;
 };

@@ -32,6 +32,11 @@ ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel, ginnel_i
   return open_inbox(node, Inbox::Kind::kMessages, channel, ready, user, error);
 }
 
+ginnel_inbox* ginnel_inbox_open_observer(ginnel_node* node, const char* channel,
+                                         ginnel_inbox_fn ready, void* user, ginnel_error* error) {
+  return open_inbox(node, Inbox::Kind::kObserved, channel, ready, user, error);
+}
+
 ginnel_inbox* ginnel_inbox_open_requests(ginnel_node* node, const char* channel,
                                          ginnel_inbox_fn ready, void* user, ginnel_error* error) {
   return open_inbox(node, Inbox::Kind::kRequests, channel, ready, user, error);
@@ -45,13 +50,15 @@ const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox) {
   inbox->sender = batch.from.text();
   inbox->view = {sizeof(ginnel_batch), inbox->sender.c_str(), batch.from_name.c_str(),
                  batch.data.data(),    batch.data.size(),     batch.ends.data(),
-                 batch.ends.size(),    batch.channel.c_str(), batch.id.c_str()};
+                 batch.ends.size(),    batch.channel.c_str(), batch.id.c_str(),
+                 batch.delivery_count};
   return &inbox->view;
 }
 
 void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed) {
   if (!inbox) return;
   if (failed == GINNEL_INBOX_ABORTED) return inbox->inbox->settle(seen, Inbox::Outcome::kAborted);
+  if (failed == GINNEL_INBOX_REJECTED) return inbox->inbox->settle(seen, Inbox::Outcome::kRejected);
   inbox->inbox->settle(seen, failed != 0 ? Inbox::Outcome::kFailed : Inbox::Outcome::kCompleted);
 }
 

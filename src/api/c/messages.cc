@@ -22,8 +22,9 @@ MessageView::MessageView(const Message& message)
       channel_(message.channel()),
       id_(message.id()) {
   ginnel_message& view = *this;
-  view = {sizeof view,           from_.c_str(),         from_name_.c_str(), channel_.c_str(),
-          message.data().data(), message.data().size(), id_.c_str()};
+  view = {sizeof view,      from_.c_str(),           from_name_.c_str(),
+          channel_.c_str(), message.data().data(),   message.data().size(),
+          id_.c_str(),      message.delivery_count()};
 }
 
 }  // namespace ginnel::c
@@ -137,12 +138,25 @@ ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
   });
 }
 
+ginnel_subscription* ginnel_observe(ginnel_node* node, const char* channel,
+                                    ginnel_message_fn handler, void* user, ginnel_error* error) {
+  return subscribe(node && channel && handler, error, [&] {
+    return node->node.observe(channel, [handler, user](const ginnel::Message& message) {
+      handler(user, MessageView(message).get());
+    });
+  });
+}
+
 ginnel_delivery* ginnel_defer(const ginnel_message* message) {
   return message ? new ginnel_delivery{static_cast<const MessageView*>(message)->defer()} : nullptr;
 }
 
 void ginnel_delivery_complete(ginnel_delivery* delivery) {
   if (delivery) delivery->delivery.complete();
+}
+
+void ginnel_delivery_reject(ginnel_delivery* delivery) {
+  if (delivery) delivery->delivery.reject();
 }
 
 void ginnel_delivery_decline(ginnel_delivery* delivery) {

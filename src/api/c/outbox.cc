@@ -30,6 +30,7 @@ class ExpiredView : public ginnel_expired {
 OutboxOptions to_outbox_options(const ginnel_outbox_options& options) {
   OutboxOptions out{.path = text_or_empty(options.path)};
   if (options.max_bytes != 0) out.max_bytes = options.max_bytes;
+  if (options.max_deliveries != 0) out.max_deliveries = options.max_deliveries;
   if (options.on_expired) {
     out.on_expired = [handler = options.on_expired, user = options.user](const Expired& expired) {
       handler(user, new ExpiredView(expired));
@@ -48,10 +49,6 @@ Outbox::Ttl to_ttl(std::int64_t milliseconds) {
 }  // namespace
 }  // namespace ginnel::c
 
-struct ginnel_outbox {
-  ginnel::Outbox outbox;
-};
-
 using namespace ginnel::c;
 
 extern "C" {
@@ -63,31 +60,36 @@ ginnel_outbox* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options
   ginnel_outbox* out = nullptr;
   call(
       node && is_valid, error, [&] { return node->node.open_outbox(to_outbox_options(known)); },
-      [&](ginnel::Outbox outbox) { out = new ginnel_outbox{std::move(outbox)}; });
+      [&](ginnel::Outbox outbox) { out = new ginnel_outbox{std::move(outbox), node->link}; });
   return out;
 }
 
 int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                       const void* data, size_t size, int64_t ttl_ms, char* id,
-                       ginnel_error* error) {
+                       const void* data, size_t size, int64_t ttl_ms, const char* id,
+                       char* stored_id, ginnel_error* error) {
   return call(
       outbox && peer && channel, error,
-      [&] { return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms)).get(); },
-      [&](const std::string& text) { copy_text(text, id, GINNEL_MESSAGE_ID_SIZE); });
+      [&] {
+        return outbox->outbox
+            .send(peer, channel, to_span(data, size), to_ttl(ttl_ms), text_or_empty(id))
+            .get();
+      },
+      [&](const std::string& text) { copy_text(text, stored_id, GINNEL_MESSAGE_ID_SIZE); });
 }
 
 int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer, const char* channel,
-                             const void* data, size_t size, int64_t ttl_ms, ginnel_stored_fn done,
-                             void* user, ginnel_error* error) {
+                             const void* data, size_t size, int64_t ttl_ms, const char* id,
+                             ginnel_stored_fn done, void* user, ginnel_error* error) {
   return catch_exceptions(error, [&]() -> int {
     if (!outbox || !peer || !channel || !done)
       return usage_error(error, "outbox, peer, channel and done are required");
-    const auto report = [done, user](const ginnel::Result<std::string, ginnel::Error>& id) {
-      if (id) return done(user, id->c_str(), nullptr);
-      const ginnel_error failed = to_c_error(id.error());
+    const auto report = [done, user](const ginnel::Result<std::string, ginnel::Error>& stored) {
+      if (stored) return done(user, stored->c_str(), nullptr);
+      const ginnel_error failed = to_c_error(stored.error());
       done(user, nullptr, &failed);
     };
-    outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms), report);
+    outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms), report,
+                        text_or_empty(id));
     return GINNEL_OK;
   });
 }

@@ -50,6 +50,10 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     --handled_;
     forced_outcome_ = broker::Settle::Outcome::kAborted;
   }
+  bool has_failed() {
+    const std::lock_guard lock(mutex_);
+    return outcome() != broker::Settle::Outcome::kHandled && !is_rejected_;
+  }
   void advance() {
     ++handled_;
     if (!delivery.is_call) wire::pop_message(rest_);
@@ -57,10 +61,20 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
   // --- Any thread
 
+  // The notice must leave this process before the handler can crash it. Call it without locks.
+  void announce(Executor& executor) {
+    if (!delivery.durable.is_tracked) return;
+    out_->push(broker::Begin{delivery.delivery}, connection_);
+    out_->transmit_now();
+    // An embedded node transmits at the end of its loop's iteration.
+    executor.run_posted();
+    executor.call([] {});
+  }
   void settle(std::uint32_t index, Delivery::Outcome outcome) override {
     if (outcome == Delivery::Outcome::kCompleted) return;
     const std::lock_guard lock(mutex_);
     has_failed_ |= outcome == Delivery::Outcome::kFailed;
+    is_rejected_ |= outcome == Delivery::Outcome::kRejected;
     if (outcome != Delivery::Outcome::kDeclined) return;
     first_declined_ = std::min(first_declined_, index);
     ++declined_;
@@ -83,6 +97,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     // Only the end of a batch can be returned.
     if (declined_ > 0 && first_declined_ + declined_ != handled_) return Outcome::kAborted;
     if (declined_ > 0 || has_next()) return Outcome::kDeclined;
+    if (delivery.is_call && is_rejected_) return Outcome::kRejected;
     return delivery.is_call && has_failed_ ? Outcome::kFailed : Outcome::kHandled;
   }
 
@@ -97,6 +112,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   std::uint32_t first_declined_ = UINT32_MAX;
   std::uint32_t declined_ = 0;
   bool has_failed_ = false;
+  bool is_rejected_ = false;
 };
 
 // Lives until its request is answered.
@@ -263,13 +279,15 @@ ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
     Queue& queue = next_queue();
     Incoming& incoming = *queue.front();
     const broker::Deliver& delivery = incoming.delivery;
-    if (incoming.is_retracted) {
+    const std::uint64_t after = delivery.durable.after;
+    const bool would_overtake = after != 0 && !labels.contains({delivery.from, after});
+    if (incoming.is_retracted || would_overtake) {
       pop();
       continue;
     }
     if (!delivery.is_call) return &queue;
     // A durable message would come back, out of order, so it is dropped only once it has expired.
-    const bool may_yield = delivery.message_id.empty() && (queues.size() > 1 || queue.size() > 1);
+    const bool may_yield = !delivery.durable && (queues.size() > 1 || queue.size() > 1);
     running = shedder.admit(now, {incoming.arrived_at, delivery.deadline, may_yield});
     if (running) return &queue;
     if (now < delivery.deadline) incoming.shed();
@@ -279,8 +297,14 @@ ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
   return nullptr;
 }
 
-void ReceiveQueue::Subscriber::finish_messages(Instant now) {
+void ReceiveQueue::Subscriber::finish_messages(Instant now, Incoming& incoming) {
   if (const auto admission = std::exchange(running, std::nullopt)) shedder.finish(now, *admission);
+  const broker::Deliver& delivery = incoming.delivery;
+  if (!delivery.durable || incoming.has_next()) return;
+  labels.erase({delivery.from, delivery.durable.after});
+  if (delivery.durable.label == 0 || incoming.has_failed()) return;
+  if (labels.size() == kLabelsMax) labels.erase(labels.begin());
+  labels.emplace(delivery.from, delivery.durable.label);
 }
 
 // --- Handler thread
@@ -295,10 +319,11 @@ void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
   if (const Queue* queue = subscriber->admit_messages(executor_->now())) {
     const auto incoming = queue->front();
     lock.unlock();
+    incoming->announce(*executor_);
     const bool is_done = deliver_messages(*subscriber, incoming);
     if (executor_->is_forked()) return;
     lock.lock();
-    subscriber->finish_messages(executor_->now());
+    subscriber->finish_messages(executor_->now(), *incoming);
     if (is_done) subscriber->pop();
   }
   subscriber->is_scheduled = false;
@@ -316,7 +341,7 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
   do {
     const HandlerResult result = subscriber.listener->call(
         Message(delivery.from, delivery.from_name, delivery.channel, incoming->next(), &defer,
-                delivery.is_call, delivery.message_id));
+                delivery.is_call, delivery.durable.id, delivery.durable.deliveries + 1));
     if (result == HandlerResult::kCanceled) return true;
     if (result == HandlerResult::kThrew) defer().fail();
     incoming->advance();
@@ -372,13 +397,18 @@ class ReceiveQueue::InboxImpl final : public Inbox {
 
   std::optional<Batch> take() override {
     if (queue_->executor_->is_forked() || subscriber_->topic.is_requests()) return std::nullopt;
-    const Guard lock(queue_->mutex_);
-    if (taken_.empty()) {
-      if (const Queue* next = subscriber_->admit_messages(queue_->executor_->now()))
-        return copy_batch(*next);
+    Guard lock(queue_->mutex_);
+    const Queue* next =
+        taken_.empty() ? subscriber_->admit_messages(queue_->executor_->now()) : nullptr;
+    if (!next) {
+      subscriber_->is_scheduled = false;
+      return std::nullopt;
     }
-    subscriber_->is_scheduled = false;
-    return std::nullopt;
+    Batch batch = copy_batch(*next);
+    const auto first = next->front();
+    lock.unlock();
+    first->announce(*queue_->executor_);
+    return batch;
   }
 
   void settle(std::size_t seen, Outcome outcome) override {
@@ -388,13 +418,14 @@ class ReceiveQueue::InboxImpl final : public Inbox {
     for (const auto& incoming : taken_) {
       if (seen == 0) break;
       if (outcome == Outcome::kFailed) incoming->settle(0, Delivery::Outcome::kFailed);
+      if (outcome == Outcome::kRejected) incoming->settle(0, Delivery::Outcome::kRejected);
       for (; seen > 0 && incoming->has_next(); --seen) incoming->advance();
       const bool is_aborted = seen == 0 && outcome == Outcome::kAborted;
       if (is_aborted) incoming->abort_last();
       if (is_aborted || !incoming->has_next()) subscriber_->pop();
     }
+    if (!taken_.empty()) subscriber_->finish_messages(queue_->executor_->now(), *taken_.front());
     taken_.clear();
-    subscriber_->finish_messages(queue_->executor_->now());
     queue_->schedule(lock, subscriber_);
   }
 
@@ -411,7 +442,13 @@ class ReceiveQueue::InboxImpl final : public Inbox {
  private:
   Batch copy_batch(const Queue& deliveries) {
     const broker::Deliver& first = deliveries.front()->delivery;
-    Batch batch{first.from, first.from_name, first.channel, first.message_id, {}, {}};
+    Batch batch{first.from,
+                first.from_name,
+                first.channel,
+                first.durable.id,
+                {},
+                {},
+                first.durable.deliveries + 1};
     const auto append = [&](ConstBytes message) {
       batch.data.insert(batch.data.end(), message.begin(), message.end());
       batch.ends.push_back(static_cast<std::uint32_t>(batch.data.size()));

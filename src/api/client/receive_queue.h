@@ -47,6 +47,8 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   class Incoming;
   class RunningRequest;
   class InboxImpl;
+  // Beyond this, one is forgotten, and the message after it goes back to its outbox.
+  static constexpr std::size_t kLabelsMax = 4096;
   using Queue = std::list<std::shared_ptr<Incoming>>;
   using Queues = std::map<Id, Queue>;  // by sender
   struct Subscriber {
@@ -59,12 +61,14 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
     bool is_scheduled = false;  // an inbox stays scheduled until it finds nothing to take
     LoadShedder shedder = {};
     std::optional<LoadShedder::Admission> running = {};  // an acknowledged message
+    // The durable messages that have not failed here, and whose successors have yet to arrive.
+    std::set<std::pair<Id, std::uint64_t>> labels = {};
 
     Queue& next_queue();
     // Removes the first delivery of the last served queue, unless the queues have been cleared.
     void pop();
     Queue* admit_messages(Instant now);
-    void finish_messages(Instant now);
+    void finish_messages(Instant now, Incoming& incoming);
   };
   struct Admitted {
     std::shared_ptr<Incoming> incoming;

@@ -16,19 +16,24 @@ class Model final : private Storage {
     bool is_online = true;
     Nanoseconds failure_delay = 1ms;  // while offline
     Nanoseconds handler_time = 0ns;
-    double rejection_ratio = 0;
+    double failure_ratio = 0;
     Instant busy_until;
     std::size_t attempts = 0;
     std::size_t unanswered = 0;
-    bool has_timed_out = false;  // in its latest call
-    std::size_t newest = 0;      // the highest Record::number that it has seen
+    bool has_timed_out = false;           // in its latest call
+    std::set<std::uint64_t> labels = {};  // see wire::Durable
   };
+  enum class Effect { kNone, kThrow, kCrash, kReject };  // of a message on every handler
   struct Record {
     std::size_t number = 0;
     Instant deadline;
-    bool is_ordered = true;
-    bool is_poison = false;
-    int seen = 0, handled = 0, reported = 0;
+    std::string peer;
+    Effect effect = Effect::kNone;
+    std::uint32_t seen = 0;
+    int handled = 0, reported = 0;
+    bool was_given_up = false;  // later messages no longer had to wait for it
+    bool is_dead = false;
+    bool is_in_flight = false;
   };
 
   explicit Model(std::uint64_t seed = 1) : rng(Rng::from_seed(seed)) { open(); }
@@ -40,6 +45,7 @@ class Model final : private Storage {
     events_.clear();
     in_flight_bytes = 0;
     for (auto& [peer, receiver] : receivers) receiver.unanswered = 0;
+    for (auto& [id, record] : records) record.is_in_flight = false;
   }
   void open() {
     storage_ = SqliteStorage::open(file.path()).value();
@@ -54,23 +60,39 @@ class Model final : private Storage {
   // Fails what is in flight, as a restart of the receiver does.
   void disconnect(const std::string& peer) {
     receivers[peer].is_online = false;
+    receivers[peer].labels.clear();
     ++epochs_[peer];
   }
 
   // Returns the result of the last message.
   SendResult send(const std::string& peer, std::size_t count = 1,
-                  std::optional<Nanoseconds> ttl = {}, std::size_t bytes = 8) {
+                  std::optional<Nanoseconds> ttl = {}, std::size_t bytes = 8,
+                  const std::string& chosen_id = {}) {
     std::vector<Submission> submissions;
     while (submissions.size() < count)
-      submissions.push_back({{++sequence_, {peer, "c"}, ByteVector(bytes)}, ttl});
+      submissions.push_back({{++sequence_, {peer, "c"}, ByteVector(bytes), chosen_id}, ttl});
     const auto results = scheduler_->commit(now, wall(), std::move(submissions));
     for (const SendResult& id : results) {
       if (!id) continue;
-      const Record record{records.size() + 1, now + ttl.value_or(24h * 365 * 200), peer != "@any"};
+      const Record record{records.size() + 1, now + ttl.value_or(24h * 365 * 200), peer};
+      if (peer != "@any") unfinished_[peer].emplace(record.number, *id);
       EXPECT_TRUE(records.emplace(*id, record).second) << "the id was used before";
     }
     EXPECT_LE(usage().bytes, options.bytes_max);
     return results.back();
+  }
+
+  std::vector<Entry> dead_letters() {
+    std::vector<Entry> out;
+    scan_dead_letters([&](Entry entry) {
+      out.push_back(std::move(entry));
+      return true;
+    });
+    return out;
+  }
+  void release(const std::string& id, DeadLetterAction action) {
+    EXPECT_EQ(scheduler_->release_dead_letters(now, id, action).value(), 1u);
+    if (action == DeadLetterAction::kRetry) records.at(id).is_dead = false;
   }
 
   void run(Nanoseconds duration) {
@@ -115,44 +137,75 @@ class Model final : private Storage {
     };
     return std::ranges::min_element(receivers, {}, load)->first;
   }
-  // A receiver handles a queued message even if the attempt has timed out.
+  // A receiver handles a queued message even if the attempt has stalled or expired.
   void transmit(const Attempt& attempt) {
     const std::string peer = resolve(attempt.entry.to.peer);
     Receiver& receiver = receivers[peer];
     Record& record = records.at(attempt.entry.id);
+    EXPECT_FALSE(std::exchange(record.is_in_flight, true)) << "sent again while in flight";
+    EXPECT_FALSE(record.is_dead) << "sent a dead letter";
+    EXPECT_LE(attempt.entry.deliveries, record.seen) << "counted a delivery that did not happen";
     ++receiver.attempts;
     ++receiver.unanswered;
     in_flight_bytes += attempt.entry.cost();
-    const auto finish = [this, &receiver, sequence = attempt.entry.sequence,
-                         cost = attempt.entry.cost()](std::optional<Errc> code) {
-      in_flight_bytes -= cost;
+    const auto finish = [=, this, &receiver, &record](const AttemptResult& result) {
+      in_flight_bytes -= attempt.entry.cost();
       --receiver.unanswered;
-      receiver.has_timed_out = code == Errc::kTimeout;
-      scheduler_->handle_result(now, sequence, code ? std::optional(Error{*code}) : std::nullopt);
+      receiver.has_timed_out = result.error && result.error->code == Errc::kTimeout;
+      record.is_in_flight = false;
+      if (result.was_delivered && attempt.entry.deliveries + 1 >= options.deliveries_max)
+        record.was_given_up = true;
+      scheduler_->handle_result(now, attempt.entry.sequence, result);
     };
     if (!receiver.is_online) {
       events_.emplace(now + std::min(receiver.failure_delay, attempt.timeout),
-                      [=] { finish(Errc::kUnreachable); });
+                      [=] { finish({Error{Errc::kUnreachable}}); });
       return;
     }
     receiver.busy_until = std::max(receiver.busy_until, now + 20ms) + receiver.handler_time;
-    const bool is_late = receiver.busy_until > now + attempt.timeout;
-    if (is_late) events_.emplace(now + attempt.timeout, [=] { finish(Errc::kTimeout); });
-    events_.emplace(receiver.busy_until, [=, this, &receiver, &record, epoch = epochs_[peer]] {
-      const auto code = epoch == epochs_[peer] ? handle(receiver, record) : Errc::kUnreachable;
-      if (!is_late) finish(code);
+    const bool is_stalled = receiver.handler_time > attempt.stall_timeout;
+    const Instant end =
+        now + (is_stalled ? std::min(attempt.stall_timeout, attempt.timeout) : attempt.timeout);
+    const bool is_late = receiver.busy_until > end;
+    if (is_late) events_.emplace(end, [=] { finish({Error{Errc::kTimeout}}); });
+    events_.emplace(receiver.busy_until, [=, this, epoch = epochs_[peer]] {
+      const auto result =
+          epoch == epochs_[peer] ? handle(peer, attempt) : AttemptResult{Error{Errc::kUnreachable}};
+      if (!is_late) finish(result);
     });
   }
-  std::optional<Errc> handle(Receiver& receiver, Record& record) {
-    // A message that one run skipped as expired may be valid by the wrong clock of the next.
-    if (record.seen++ == 0 && record.is_ordered &&
-        (!may_expire_early || record.deadline - now > 24h * 365)) {
-      EXPECT_GT(record.number, receiver.newest) << "reordered";
+  AttemptResult handle(const std::string& peer, const Attempt& attempt) {
+    Receiver& receiver = receivers[peer];
+    Record& record = records.at(attempt.entry.id);
+    if (attempt.after != 0 && receiver.labels.erase(attempt.after) == 0)
+      return {Error{Errc::kNoSubscriber}};
+    expect_in_order(record);
+    ++record.seen;
+    if (record.effect == Effect::kCrash) {
+      disconnect(peer);
+      receiver.is_online = true;
+      return {Error{Errc::kUnreachable}, attempt.is_tracked};
     }
-    if (record.is_ordered) receiver.newest = std::max(receiver.newest, record.number);
-    if (record.is_poison || rng.chance(receiver.rejection_ratio)) return Errc::kReplyFailed;
+    if (record.effect == Effect::kThrow || rng.chance(receiver.failure_ratio))
+      return {Error{Errc::kReplyFailed}, true};
+    if (attempt.label != 0) receiver.labels.insert(attempt.label);
+    if (record.effect == Effect::kReject) {
+      record.was_given_up = true;
+      return {Error{Errc::kReplyFailed}, true, true};
+    }
     ++record.handled;
-    return std::nullopt;
+    return {};
+  }
+  // Every earlier message to a named peer has been handled, has expired or is a dead letter.
+  void expect_in_order(const Record& record) {
+    auto& earlier = unfinished_[record.peer];
+    for (auto it = earlier.begin(); it != earlier.end() && it->first < record.number;
+         it = earlier.erase(it)) {
+      const Record& other = records.at(it->second);
+      const bool may_have_expired = other.deadline <= now + (may_expire_early ? 24h * 365 : 100ms);
+      EXPECT_TRUE(other.handled > 0 || other.was_given_up || may_have_expired)
+          << record.number << " overtook " << other.number;
+    }
   }
   void report(const Entry& entry) {
     Record& record = records.at(entry.id);
@@ -176,6 +229,21 @@ class Model final : private Storage {
     ++commits;
     return storage_->commit(added, removed, clock);
   }
+  Result<void, Error> record_failures(const FailedDeliveries& failed) override {
+    if (full_disk_removals_max) return Fail(Error{Errc::kFile});
+    for (const auto& [sequence, state] : failed) {
+      if (state.reason.empty()) continue;
+      Record& record = records.at(ids_.at(sequence));
+      EXPECT_TRUE(record.effect == Effect::kReject || record.seen >= options.deliveries_max);
+      record.is_dead = true;
+    }
+    return storage_->record_failures(failed);
+  }
+  Result<std::vector<Entry>, Error> release_dead_letters(std::string_view id,
+                                                         DeadLetterAction action) override {
+    return storage_->release_dead_letters(id, action);
+  }
+  void scan_dead_letters(const Visitor& visit) override { storage_->scan_dead_letters(visit); }
   void scan(const Destination& to, Sequence after, Age age, const Visitor& visit) override {
     storage_->scan(to, after, age, visit);
   }
@@ -190,27 +258,43 @@ class Model final : private Storage {
   Sequence sequence_ = 0;
   std::map<Sequence, std::string> ids_;
   std::map<std::string, int> epochs_;
+  std::map<std::string, std::map<std::size_t, std::string>> unfinished_;  // ids, by peer and number
   std::multimap<Instant, std::function<void()>> events_;
 };
+
+using Effect = Model::Effect;
+
+void release_random_dead_letter(Model& model) {
+  const auto letters = model.dead_letters();
+  if (letters.empty()) return;
+  const std::string& id = letters[model.rng.index(letters.size())].id;
+  if (model.rng.chance(0.5)) model.records.at(id).effect = Effect::kNone;
+  model.release(id, model.rng.chance(0.7) ? DeadLetterAction::kRetry : DeadLetterAction::kRemove);
+}
 
 void take_random_step(Model& model) {
   Rng& rng = model.rng;
   const std::string peer(1, "abc"[rng.index(3)]);
   Model::Receiver& receiver = model.receivers[peer];
   const std::string to = rng.chance(0.25) ? "@any" : peer;
-  switch (rng.index(14)) {
+  switch (rng.index(16)) {
     case 0: model.restart(rng.between(0s, 30s)); break;
     case 1: model.disconnect(peer); break;
     case 2: model.disconnect(peer); [[fallthrough]];
     case 3: receiver.is_online = true; break;
     case 4: receiver.handler_time = rng.chance(0.3) ? rng.between(0s, 2s) : 1ms; break;
-    case 5: receiver.rejection_ratio = rng.chance(0.4) ? rng.uniform() : 0; break;
+    case 5: receiver.failure_ratio = rng.chance(0.4) ? rng.uniform() : 0; break;
     case 6: model.report_failure_ratio = rng.chance(0.4) ? rng.uniform() : 0; break;
     case 7:
       model.full_disk_removals_max = rng.chance(0.3) ? std::optional(rng.index(3)) : std::nullopt;
       break;
     case 8:
       if (model.may_expire_early) model.wall_offset = rng.between(0s, 24h * 365 * 100);
+      break;
+    case 14: release_random_dead_letter(model); break;
+    case 15:
+      if (const auto id = model.send(to, 1, {}, 8, "order " + std::to_string(model.records.size())))
+        model.records.at(*id).effect = static_cast<Effect>(rng.index(4));
       break;
     case 9:
     case 10: (void)model.send(to, 1 + rng.index(20), rng.between(1ms, 1min)); break;
@@ -222,10 +306,11 @@ void take_random_step(Model& model) {
 class OutboxSeed : public ::testing::TestWithParam<int> {};
 INSTANTIATE_TEST_SUITE_P(Random, OutboxSeed, ::testing::Range(0, sweep_size(4, 24)));
 
-TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledOrReported) {
+TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledReportedOrDead) {
   Model model(GetParam());
   model.may_expire_early = GetParam() % 2 == 1;
   model.options.bytes_max = 100'000;
+  model.options.deliveries_max = 2 + GetParam() % 4;
   model.restart();
   for (int step = 0; step < 300; ++step) {
     take_random_step(model);
@@ -241,12 +326,18 @@ TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledOrReported) {
   for (auto& [peer, receiver] : model.receivers)
     receiver = {.busy_until = receiver.busy_until,
                 .unanswered = receiver.unanswered,
-                .newest = receiver.newest};
+                .labels = receiver.labels};
   model.run(10min);
   EXPECT_EQ(model.pending(), 0u);
+  for (const Entry& letter : model.dead_letters()) {
+    EXPECT_TRUE(model.records.at(letter.id).is_dead);
+    model.release(letter.id, DeadLetterAction::kRemove);
+  }
   EXPECT_EQ(model.usage().bytes, 0u);
+  EXPECT_EQ(model.usage().dead_letters, 0u);
   EXPECT_GT(model.records.size(), 300u);
-  for (const auto& [id, record] : model.records) ASSERT_GT(record.handled + record.reported, 0);
+  for (const auto& [id, record] : model.records)
+    ASSERT_TRUE(record.handled + record.reported > 0 || record.is_dead);
 }
 
 TEST(OutboxModel, BacksOffDuringADayOfflineAndResumesPromptly) {
@@ -261,40 +352,87 @@ TEST(OutboxModel, BacksOffDuringADayOfflineAndResumesPromptly) {
   EXPECT_EQ(model.pending(), 0u);
 }
 
-TEST(OutboxModel, SlowReceiverGetsFewDuplicates) {
-  for (const auto& [handler_time, duplicates] : {std::pair(1s, 0u), {50s, 0u}, {600s, 6u}}) {
+TEST(OutboxModel, SlowReceiverGetsNoDuplicates) {
+  for (const Nanoseconds handler_time : {1s, 50s, 600s}) {
     Model model;
+    ASSERT_TRUE(model.send("a", 1500));
+    model.run(190ms);  // the bursts have grown
     model.receivers["a"].handler_time = handler_time;
-    ASSERT_TRUE(model.send("a", 500));
-    model.run(520 * handler_time);
+    model.run(1520 * handler_time);
     EXPECT_EQ(model.pending(), 0u);
-    EXPECT_LE(model.receivers["a"].attempts, 500 + duplicates);
+    EXPECT_EQ(model.receivers["a"].attempts, 1500u);
   }
 }
 
-TEST(OutboxModel, SuddenSlowdownRepeatsAtMostOneBurst) {
-  Model model;
-  ASSERT_TRUE(model.send("a", 5000));
-  model.run(210ms);
-  model.receivers["a"].handler_time = 1s;
-  model.run(2h);
-  EXPECT_EQ(model.pending(), 0u);
-  EXPECT_LE(model.receivers["a"].attempts, 5000 + kBurstMessagesMax);
+TEST(OutboxModel, FailingMessageBacksOffAndDelaysOnlyAnOrderedDestination) {
+  for (const auto& [peer, pending] : {std::pair("a", 1801u), {"@any", 1u}}) {
+    Model model;
+    model.receivers["a"] = {};
+    Model::Record& poison = model.records.at(model.send(peer).value());
+    poison.effect = Effect::kThrow;
+    for (int second = 0; second < 600; ++second) {
+      ASSERT_TRUE(model.send(peer, 3));
+      model.run(1s);
+    }
+    EXPECT_EQ(model.pending(), pending);
+    EXPECT_LT(poison.seen, 600s / kRedeliveryDelayMax + 12);
+    poison.effect = Effect::kNone;
+    model.run(kRedeliveryDelayMax + 1s);
+    EXPECT_EQ(model.pending(), 0u);
+  }
 }
 
-TEST(OutboxModel, PoisonMessageBlocksNothingAndBacksOff) {
+TEST(OutboxModel, OnlyTheMessageThatCrashesItsReceiverBecomesADeadLetter) {
+  for (const std::string peer : {"a", "@any"}) {
+    for (const auto& [before, crashes] : {std::pair(1u, 3u), {700u, 4u}}) {
+      Model model;
+      model.options.deliveries_max = 3;
+      model.restart();
+      model.receivers["a"] = {};
+      ASSERT_TRUE(model.send(peer, before));
+      const std::string id = model.send(peer).value();
+      model.records.at(id).effect = Effect::kCrash;
+      ASSERT_TRUE(model.send(peer, 300));
+      model.run(1min);
+      EXPECT_EQ(model.pending(), 0u);
+      EXPECT_EQ(model.records.at(id).seen, crashes);
+      model.restart();
+      ASSERT_EQ(model.dead_letters().size(), 1u);
+      EXPECT_EQ(model.dead_letters()[0].deliveries, 3u);
+
+      model.records.at(id).effect = Effect::kNone;
+      model.release(id, DeadLetterAction::kRetry);
+      model.run(1s);
+      for (const auto& [other, record] : model.records) ASSERT_EQ(record.handled, 1);
+    }
+  }
+}
+
+TEST(OutboxModel, CountOfDeliveriesSurvivesRestarts) {
   Model model;
+  model.options.deliveries_max = 5;
   Model::Record& poison = model.records.at(model.send("a").value());
-  poison.is_poison = true;
-  for (int second = 0; second < 600; ++second) {
-    ASSERT_TRUE(model.send("a", 3));
-    model.run(1s);
-    ASSERT_EQ(model.pending(), 1u);
+  poison.effect = Effect::kThrow;
+  for (int run = 0; run < 10; ++run) {
+    model.restart();
+    model.run(50ms);
   }
-  EXPECT_LT(poison.seen, 600s / kSweepBackoffMax + 12);
-  poison.is_poison = false;
-  model.run(kSweepBackoffMax + 1s);
-  EXPECT_EQ(model.pending(), 0u);
+  EXPECT_EQ(poison.seen, 5u);
+  EXPECT_TRUE(poison.is_dead);
+}
+
+TEST(OutboxModel, DeadLetterExpiresOnlyAfterARetry) {
+  Model model;
+  const std::string id = model.send("a", 1, 1min).value();
+  model.records.at(id).effect = Effect::kReject;
+  ASSERT_TRUE(model.send("nobody", 1, 2min));
+  model.disconnect("nobody");
+  model.run(1h);
+  EXPECT_EQ(model.records.at(id).reported, 0);
+  model.release(id, DeadLetterAction::kRetry);
+  model.run(1s);
+  EXPECT_EQ(model.records.at(id).reported, 1);
+  EXPECT_EQ(model.usage().bytes, 0u);
 }
 
 TEST(OutboxAny, FirstAttemptAtAHungSubscriberBlocksNoOthers) {
@@ -305,7 +443,7 @@ TEST(OutboxAny, FirstAttemptAtAHungSubscriberBlocksNoOthers) {
     model.run(1s);
     EXPECT_EQ(model.pending(), model.receivers["a"].unanswered);
     EXPECT_LE(model.pending(), 4u);
-    model.run(kAttemptTimeoutMin);
+    model.run(kStallTimeoutMin);
     EXPECT_EQ(model.pending(), 0u);
     EXPECT_EQ(model.receivers["b"].attempts, 20u);
   }
@@ -323,7 +461,7 @@ TEST(OutboxAny, SubscriberThatHangsWithHalfOfALargeWindowBlocksNoOthers) {
     model.run(1500 * handler_time + 1s);
     EXPECT_EQ(model.receivers["a"].unanswered, kBurstMessagesMax / 2);
     EXPECT_EQ(model.pending(), kBurstMessagesMax / 2);
-    model.run(kAttemptTimeoutMin);
+    model.run(kStallTimeoutMin);
     EXPECT_EQ(model.pending(), 0u);
     for (const auto& [id, record] : model.records) ASSERT_EQ(record.handled, 1);
   }
@@ -354,7 +492,7 @@ TEST(OutboxAny, SlowSubscriberGetsFewDuplicates) {
   }
 }
 
-TEST(OutboxAny, BacksOffWhileOfflineOrRejectedAndResumes) {
+TEST(OutboxAny, BacksOffWhileOfflineOrFailingAndResumes) {
   Model model;
   Model::Receiver& receiver = model.receivers["a"];
   receiver.is_online = false;
@@ -362,13 +500,13 @@ TEST(OutboxAny, BacksOffWhileOfflineOrRejectedAndResumes) {
   model.run(1h);
   EXPECT_LT(receiver.attempts, 4 * std::size_t{1h / (kBackoffMax / 2)});
   receiver.is_online = true;
-  receiver.rejection_ratio = 1;
+  receiver.failure_ratio = 1;
   model.run(1min);
   receiver.attempts = 0;
-  model.run(4 * kSweepBackoffMax);
+  model.run(4 * kRedeliveryDelayMax);
   EXPECT_LE(receiver.attempts, 5 * kBurstMessagesMax);
-  receiver.rejection_ratio = 0;
-  model.run(2 * kSweepBackoffMax + 5s);
+  receiver.failure_ratio = 0;
+  model.run(2 * kRedeliveryDelayMax + 5s);
   EXPECT_EQ(model.pending(), 0u);
 }
 

@@ -4,9 +4,41 @@
 #include "api/completion.h"
 #include "api/outbox/sqlite_storage.h"
 #include "api/outbox/worker.h"
+#include "io/clock.h"
 #include "io/entropy.h"
 
 namespace ginnel {
+namespace {
+
+template <class T>
+Future<Result<T, Error>> call_worker(api::OutboxWorker* worker, auto work) {
+  return api::make_future<Result<T, Error>>(worker, api::failure<T>, [&](auto done) {
+    if (!worker) return done(Fail(api::outbox_closed_error()));
+    worker->call<T>(work, std::move(done));
+  });
+}
+
+auto release_dead_letters(api::OutboxWorker* worker, std::string id,
+                          outbox::DeadLetterAction action) {
+  return call_worker<std::size_t>(worker, [=](outbox::Scheduler& scheduler, outbox::Storage&) {
+    return scheduler.release_dead_letters(io::now(), id, action);
+  });
+}
+
+Result<std::vector<DeadLetter>, Error> list_dead_letters(outbox::Storage& storage,
+                                                         std::size_t limit) {
+  std::vector<DeadLetter> out;
+  storage.scan_dead_letters([&](outbox::Entry entry) {
+    if (out.size() == limit) return false;
+    out.push_back({entry.id, entry.to.peer, entry.to.channel, std::move(entry.data),
+                   entry.deliveries, entry.reason});
+    return true;
+  });
+  if (storage.failure()) return Fail(*storage.failure());
+  return out;
+}
+
+}  // namespace
 
 Result<Outbox, Error> Node::open_outbox(const OutboxOptions& options) {
   if (!impl_ || impl_->executor()->is_muted()) return Fail(api::node_closed_error());
@@ -14,6 +46,8 @@ Result<Outbox, Error> Node::open_outbox(const OutboxOptions& options) {
     return Fail(Error{Errc::kUsage, "an attached or ephemeral node has no default outbox",
                       "pass the path of a file"});
   }
+  if (options.max_deliveries == 0)
+    return Fail(Error{Errc::kUsage, "max_deliveries must be positive", ""});
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
   const auto path =
@@ -39,24 +73,40 @@ Outbox& Outbox::operator=(Outbox&& other) noexcept {
 }
 
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
-                                        std::span<const std::byte> data, Ttl ttl) {
+                                        std::span<const std::byte> data, Ttl ttl,
+                                        std::string_view id) {
   return api::make_future<outbox::SendResult>(
       worker_.get(), api::failure<std::string>, [&](auto done) {
         if (!worker_) return done(Fail(api::outbox_closed_error()));
-        worker_->submit(peer, channel, data, ttl, std::move(done));
+        worker_->submit(peer, channel, data, ttl, id, std::move(done));
       });
 }
 
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
-                                        std::string_view text, Ttl ttl) {
-  return send(peer, channel, bytes_of(text), ttl);
+                                        std::string_view text, Ttl ttl, std::string_view id) {
+  return send(peer, channel, bytes_of(text), ttl, id);
 }
 
 void Outbox::send(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-                  Ttl ttl, std::function<void(outbox::SendResult)> done) {
+                  Ttl ttl, std::function<void(outbox::SendResult)> done, std::string_view id) {
   auto callback = api::on_handler_thread(worker_.get(), std::move(done));
   if (!worker_) return callback(Fail(api::outbox_closed_error()));
-  worker_->submit(peer, channel, data, ttl, std::move(callback));
+  worker_->submit(peer, channel, data, ttl, id, std::move(callback));
+}
+
+Future<Result<std::vector<DeadLetter>, Error>> Outbox::dead_letters(std::size_t limit) {
+  return call_worker<std::vector<DeadLetter>>(worker_.get(),
+                                              [=](outbox::Scheduler&, outbox::Storage& storage) {
+                                                return list_dead_letters(storage, limit);
+                                              });
+}
+
+Future<Result<std::size_t, Error>> Outbox::retry_dead_letter(std::string_view id) {
+  return release_dead_letters(worker_.get(), std::string(id), outbox::DeadLetterAction::kRetry);
+}
+
+Future<Result<std::size_t, Error>> Outbox::remove_dead_letter(std::string_view id) {
+  return release_dead_letters(worker_.get(), std::string(id), outbox::DeadLetterAction::kRemove);
 }
 
 Result<void, Error> Outbox::flush(std::chrono::nanoseconds timeout) {

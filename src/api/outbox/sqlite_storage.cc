@@ -6,7 +6,7 @@
 namespace ginnel::outbox {
 namespace {
 
-constexpr const char* kSchemaVersion = "1";
+constexpr const char* kSchemaVersion = "2";
 constexpr const char* kApplicationId = "1196314434";  // "GNOB"
 // The journal keeps this much disk space, so that messages can be removed when the disk is full.
 constexpr std::size_t kJournalReserveBytes = std::size_t{1} << 20;
@@ -40,9 +40,12 @@ Result<void, Error> create_if_missing(const std::filesystem::path& path) {
   db.execute(std::string("PRAGMA application_id = ") + kApplicationId);
   db.execute(std::string("PRAGMA user_version = ") + kSchemaVersion);
   db.execute("CREATE TABLE clock (age INTEGER, wall INTEGER, checksum INTEGER)");
-  db.execute(
-      "CREATE TABLE messages (sequence INTEGER PRIMARY KEY, peer BLOB, channel BLOB, id BLOB, "
-      "expires INTEGER, checksum INTEGER, data BLOB)");
+  for (const std::string table : {"messages", "dead_letters"}) {
+    db.execute("CREATE TABLE " + table +
+               " (sequence INTEGER PRIMARY KEY, peer BLOB, channel BLOB, id BLOB, expires INTEGER, "
+               "checksum INTEGER, deliveries INTEGER, reason BLOB, data BLOB)");
+  }
+  db.execute("CREATE INDEX by_id ON dead_letters (id)");
   db.execute("CREATE INDEX by_destination ON messages (peer, channel)");
   db.execute("CREATE INDEX by_expiry ON messages (expires)" + where_expiring());
   const ByteVector image = db.serialize();
@@ -109,6 +112,12 @@ Result<void, Error> SqliteStorage::recover() {
     recovered_.newest = entry.sequence;
     return true;
   });
+  scan_dead_letters([this](const Entry& entry) {
+    ++usage_.dead_letters;
+    usage_.bytes += entry.cost();
+    recovered_.newest = std::max(recovered_.newest, entry.sequence);
+    return true;
+  });
   if (failure_) return Fail(*failure_);
   return {};
 }
@@ -141,7 +150,7 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
     usage.bytes -= cost;
   }
   for (const Entry& entry : added) {
-    db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, ?)",
+    db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?)",
                 {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel),
                  bytes_of(entry.id), entry.expires.count(), checksum(entry), entry.data});
     ++usage.messages;
@@ -150,6 +159,57 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
   db_.execute(
       "REPLACE INTO clock (rowid, age, wall, checksum) VALUES (1, ?, ?, ?)",
       {clock.age.count(), clock.wall.count(), checksum({clock.age.count(), clock.wall.count()})});
+  return finish_transaction(usage);
+}
+
+Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& failed) {
+  if (failure_) return Fail(*failure_);
+  Usage usage = usage_;
+  db_.execute("BEGIN IMMEDIATE");
+  for (const auto& [sequence, state] : failed) {
+    const std::int64_t deliveries = state.deliveries;
+    if (state.reason.empty()) {
+      db_.execute("UPDATE messages SET deliveries = ? WHERE sequence = ?", {deliveries, sequence});
+      continue;
+    }
+    db_.execute(
+        "INSERT INTO dead_letters SELECT sequence, peer, channel, id, expires, checksum, ?, ?, "
+        "data FROM messages WHERE sequence = ?",
+        {deliveries, bytes_of(state.reason), sequence});
+    db_.execute("DELETE FROM messages WHERE sequence = ?", {sequence});
+    if (!db_.ok() || !db_.has_changed_rows()) continue;
+    --usage.messages;
+    ++usage.dead_letters;
+  }
+  return finish_transaction(usage);
+}
+
+Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::string_view id,
+                                                                      DeadLetterAction action) {
+  std::vector<Entry> released;
+  Usage usage = usage_;
+  db_.query("SELECT * FROM dead_letters WHERE id = ?", {bytes_of(id)});
+  visit_rows([&](const Entry& entry) {
+    --usage.dead_letters;
+    if (action == DeadLetterAction::kRetry) ++usage.messages;
+    if (action == DeadLetterAction::kRemove) usage.bytes -= entry.cost();
+    released.push_back({entry.sequence, entry.to, {}});
+    return true;
+  });
+  if (failure_) return Fail(*failure_);
+  db_.execute("BEGIN IMMEDIATE");
+  if (action == DeadLetterAction::kRetry) {
+    db_.execute(
+        "INSERT INTO messages SELECT sequence, peer, channel, id, expires, checksum, 0, x'', data "
+        "FROM dead_letters WHERE id = ?",
+        {bytes_of(id)});
+  }
+  db_.execute("DELETE FROM dead_letters WHERE id = ?", {bytes_of(id)});
+  if (const auto finished = finish_transaction(usage); !finished) return Fail(finished.error());
+  return released;
+}
+
+Result<void, Error> SqliteStorage::finish_transaction(Usage usage) {
   db_.query("SELECT sequence FROM messages ORDER BY sequence LIMIT 1");
   usage.oldest = db_.next_row() ? std::optional(db_.integer(0)) : std::nullopt;
   db_.execute("COMMIT");
@@ -179,14 +239,21 @@ void SqliteStorage::scan_by_expiry(ExpiryKey after, const Visitor& visit) {
   visit_rows(visit);
 }
 
+void SqliteStorage::scan_dead_letters(const Visitor& visit) {
+  db_.query("SELECT * FROM dead_letters ORDER BY sequence");
+  visit_rows(visit);
+}
+
 void SqliteStorage::visit_rows(const Visitor& visit) {
   const auto text = [this](int index) { return std::string(as_string_view(db_.column(index))); };
   while (!failure_ && db_.next_row()) {
     Entry entry{.sequence = db_.integer(0),
                 .to = {text(1), text(2)},
-                .data = to_vector(db_.column(6)),
+                .data = to_vector(db_.column(8)),
                 .id = text(3),
-                .expires = Age(db_.integer(4))};
+                .expires = Age(db_.integer(4)),
+                .deliveries = static_cast<std::uint32_t>(db_.integer(6)),
+                .reason = text(7)};
     if (db_.integer(5) != checksum(entry)) failure_ = corrupt_error();
     if (failure_ || !visit(std::move(entry))) return;
   }

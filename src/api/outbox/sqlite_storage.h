@@ -16,8 +16,12 @@ class SqliteStorage final : public Storage {
 
   Result<void, Error> commit(std::span<const Entry> added, const Costs& removed,
                              const ClockReading& clock) override;
+  Result<void, Error> record_failures(const FailedDeliveries& failed) override;
+  Result<std::vector<Entry>, Error> release_dead_letters(std::string_view id,
+                                                         DeadLetterAction action) override;
   void scan(const Destination& to, Sequence after, Age age, const Visitor& visit) override;
   void scan_by_expiry(ExpiryKey after, const Visitor& visit) override;
+  void scan_dead_letters(const Visitor& visit) override;
 
   const Recovered& recovered() const override { return recovered_; }
   const Usage& usage() const override { return usage_; }
@@ -27,6 +31,7 @@ class SqliteStorage final : public Storage {
   SqliteStorage(std::filesystem::path path, io::LockFile lock);
   Result<void, Error> recover();
   Result<void, Error> reserve_journal();
+  Result<void, Error> finish_transaction(Usage usage);
   void visit_rows(const Visitor& visit);
   Error corrupt_error() const;
   Error database_error(const std::string& operation) const;

@@ -34,7 +34,9 @@ OutboxWorker::OutboxWorker(Backend& backend, const OutboxOptions& options)
     : executor_(backend.executor()),
       has_external_loop_(executor_->fd() >= 0),
       client_(backend.client()),
-      options_{.bytes_max = options.max_bytes, .reports_expiry = options.on_expired != nullptr},
+      options_{.bytes_max = options.max_bytes,
+               .reports_expiry = options.on_expired != nullptr,
+               .deliveries_max = options.max_deliveries},
       on_expired_(Listener<Expired>::make(executor_, options.on_expired)) {}
 
 void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
@@ -50,16 +52,22 @@ void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
 // --- Application threads
 
 void OutboxWorker::submit(std::string_view peer, std::string_view channel, ConstBytes data,
-                          Outbox::Ttl ttl, Done done) {
+                          Outbox::Ttl ttl, std::string_view id, Done done) {
   if (executor_->is_forked()) return done(Fail(outbox_closed_error()));
   if (auto error = check_message(peer, channel, data.size())) return done(Fail(*std::move(error)));
   if (peer.empty()) return done(Fail(Error{Errc::kUsage, "the peer name is empty", ""}));
+  if (id.size() > wire::kDurableIdBytesMax || wire::has_control_character(id)) {
+    return done(Fail(Error{Errc::kUsage, "a message id must be at most 64 bytes",
+                           "control characters are not allowed"}));
+  }
   if (ttl && *ttl <= 0ns) return done(Fail(Error{Errc::kUsage, "a TTL must be positive", ""}));
   if (ttl && !options_.reports_expiry) {
     return done(Fail(Error{Errc::kUsage, "a message with a TTL needs an expiry handler",
                            "set on_expired when opening the outbox"}));
   }
-  outbox::Entry entry{.to = {std::string(peer), std::string(channel)}, .data = to_vector(data)};
+  outbox::Entry entry{.to = {std::string(peer), std::string(channel)},
+                      .data = to_vector(data),
+                      .id = std::string(id)};
   std::unique_lock lock(mutex_);
   has_space_.wait(lock, [this] { return queued_bytes_ < kQueuedBytesMax; });
   if (is_closed_) {
@@ -71,6 +79,15 @@ void OutboxWorker::submit(std::string_view peer, std::string_view channel, Const
   queue_.emplace_back(outbox::Submission{std::move(entry), ttl}, std::move(done));
   lock.unlock();
   has_input_.notify_one();
+}
+
+bool OutboxWorker::post(Task task) {
+  if (executor_->is_forked()) return false;
+  const std::lock_guard lock(mutex_);
+  if (is_closed_) return false;
+  tasks_.push_back(std::move(task));
+  has_input_.notify_one();
+  return true;
 }
 
 Result<void, Error> OutboxWorker::flush(Nanoseconds timeout) {
@@ -112,8 +129,8 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
     Input input = wait_for_input(scheduler.next_timeout());
     is_last = input.is_last;
     const Instant now = io::now();
-    for (const auto& [sequence, error] : input.feedback.results)
-      scheduler.handle_result(now, sequence, error);
+    for (const auto& [sequence, result] : input.feedback.results)
+      scheduler.handle_result(now, sequence, result);
     for (const auto& [sequence, was_handled] : input.feedback.reports)
       scheduler.handle_report(now, sequence, was_handled);
     if (!is_last) hand_out(scheduler);  // the network works during the commit
@@ -122,7 +139,10 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
     if (!input.submissions.empty() || is_last)
       results = scheduler.commit(io::now(), io::wall(), std::move(input.submissions));
     scheduler.handle_timeout(io::now(), io::wall());
+    std::vector<Executor::Task> completions;
+    for (const Task& task : input.tasks) completions.push_back(task(scheduler, storage));
     publish(storage, scheduler, input.next_sequence);
+    for (const Executor::Task& complete : completions) complete();
     for (std::size_t i = 0; i < results.size(); ++i) input.callbacks[i](std::move(results[i]));
     executor_->notify();
     if (has_external_loop_) executor_->post([] {});  // an external loop waits in epoll
@@ -135,10 +155,12 @@ OutboxWorker::Input OutboxWorker::wait_for_input(std::optional<Instant> deadline
       deadline ? std::min(*deadline - io::now(), kWorkerSleepMax) : kWorkerSleepMax;
   std::unique_lock lock(mutex_);
   has_input_.wait_for(lock, std::max(sleep, 0ns), [this] {
-    return is_closed_ || !queue_.empty() || !feedback_.results.empty() ||
+    return is_closed_ || !queue_.empty() || !tasks_.empty() || !feedback_.results.empty() ||
            !feedback_.reports.empty();
   });
-  Input input{.feedback = std::exchange(feedback_, {}), .is_last = is_closed_ && queue_.empty()};
+  Input input{.feedback = std::exchange(feedback_, {}),
+              .tasks = std::exchange(tasks_, {}),
+              .is_last = is_closed_ && queue_.empty()};
   std::size_t bytes = 0;
   while (!queue_.empty() && input.submissions.size() < outbox::kBurstMessagesMax &&
          bytes < outbox::kBurstBytes) {
@@ -171,41 +193,40 @@ void OutboxWorker::publish(const outbox::Storage& storage, const outbox::Schedul
   pending_ = storage.usage().messages;
   oldest_ = storage.usage().oldest.value_or(next_sequence);
   last_error_ = scheduler.last_error();
+  const auto warn = [this](const std::string& text) {
+    executor_->post([executor = executor_, text] { executor->warn(text); });
+  };
+  const std::size_t dead_letters = storage.usage().dead_letters;
+  if (std::exchange(dead_letters_, dead_letters) < dead_letters)
+    warn("dead letters in the outbox: " + std::to_string(dead_letters));
   if (failure_ || !storage.failure()) return;
   failure_ = storage.failure();
-  executor_->post([executor = executor_, text = failure_->text] {
-    executor->warn("E_FILE: the outbox has stopped: " + text);
-  });
+  warn("E_FILE: the outbox has stopped: " + failure_->text);
 }
 
 // --- I/O thread
 
-// If a call fails immediately, so does the rest of the burst, which would otherwise overtake it.
 void OutboxWorker::transmit(std::vector<outbox::Attempt>& burst) {
-  const auto failure = std::make_shared<std::optional<Error>>();
   for (outbox::Attempt& attempt : burst) {
     outbox::Entry& entry = attempt.entry;
-    if (*failure) {
-      add_result(entry.sequence, *failure);
-      continue;
-    }
-    client_.start(
-        {.kind = broker::Call::Kind::kAcked,
-         .peer = std::move(entry.to.peer),
-         .channel = std::move(entry.to.channel),
-         .timeout = attempt.timeout,
-         .data = broker::make_payload(std::move(entry.data)),
-         .message_id = std::move(entry.id)},
-        [self = shared_from_this(), failure, sequence = entry.sequence](broker::Completed result) {
-          if (result.error) *failure = result.error;
-          self->add_result(sequence, std::move(result.error));
-        });
+    client_.start({.kind = broker::Call::Kind::kAcked,
+                   .peer = std::move(entry.to.peer),
+                   .channel = std::move(entry.to.channel),
+                   .timeout = attempt.timeout,
+                   .data = broker::make_payload(std::move(entry.data)),
+                   .durable = {std::move(entry.id), entry.deliveries, attempt.label, attempt.after,
+                               attempt.is_tracked},
+                   .stall_timeout = attempt.stall_timeout},
+                  [self = shared_from_this(), sequence = entry.sequence](broker::Completed result) {
+                    self->add_result(sequence, {std::move(result.error), result.was_delivered,
+                                                result.is_rejected});
+                  });
   }
 }
 
-void OutboxWorker::add_result(Sequence sequence, std::optional<Error> error) {
+void OutboxWorker::add_result(Sequence sequence, outbox::AttemptResult result) {
   const std::lock_guard lock(mutex_);
-  feedback_.results.emplace_back(sequence, std::move(error));
+  feedback_.results.emplace_back(sequence, std::move(result));
   // Posted, so that all results of this loop iteration share one wakeup.
   if (feedback_.results.size() == 1)
     executor_->post([self = shared_from_this()] { self->has_input_.notify_one(); });

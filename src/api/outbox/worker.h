@@ -30,7 +30,17 @@ class OutboxWorker final : public Backend::Dependent,
   void start(std::unique_ptr<outbox::Storage> storage, Rng rng);
 
   void submit(std::string_view peer, std::string_view channel, ConstBytes data, Outbox::Ttl ttl,
-              Done done);
+              std::string_view id, Done done);
+  // Runs `work` on the worker thread, and passes its result to `done`, which is like Done.
+  template <class T>
+  void call(auto work, std::function<void(Result<T, Error>)> done) {
+    const Task task = [=](outbox::Scheduler& scheduler, outbox::Storage& storage) {
+      return [done, result = Result<T, Error>(work(scheduler, storage))]() mutable {
+        done(std::move(result));
+      };
+    };
+    if (!post(task)) done(Fail(outbox_closed_error()));
+  }
   Result<void, Error> flush(Nanoseconds timeout);
   std::size_t pending() const { return pending_; }
   void close() override;
@@ -38,20 +48,24 @@ class OutboxWorker final : public Backend::Dependent,
 
  private:
   using Sequence = outbox::Sequence;
+  // Returns what to call once its effects have been published.
+  using Task = std::function<Executor::Task(outbox::Scheduler&, outbox::Storage&)>;
   struct Report;
   // Both are bounded by what the scheduler has handed out.
   struct Feedback {
-    std::vector<std::pair<Sequence, std::optional<Error>>> results;
+    std::vector<std::pair<Sequence, outbox::AttemptResult>> results;
     std::vector<std::pair<Sequence, bool>> reports;
   };
   struct Input {
     Feedback feedback;
     std::vector<outbox::Submission> submissions;
     std::vector<Done> callbacks;
+    std::vector<Task> tasks = {};
     Sequence next_sequence = 0;  // follows the submissions
     bool is_last = false;
   };
 
+  bool post(Task task);
   // --- Worker thread
   void run(outbox::Storage& storage, Rng rng);
   Input wait_for_input(std::optional<Instant> deadline);
@@ -60,7 +74,7 @@ class OutboxWorker final : public Backend::Dependent,
                Sequence next_sequence);
   // --- I/O thread
   void transmit(std::vector<outbox::Attempt>& burst);
-  void add_result(Sequence sequence, std::optional<Error> error);
+  void add_result(Sequence sequence, outbox::AttemptResult result);
   // --- Handler thread
   void report(const outbox::Expiry& expiry);
 
@@ -77,7 +91,9 @@ class OutboxWorker final : public Backend::Dependent,
   std::condition_variable has_input_, has_space_;
   std::deque<std::pair<outbox::Submission, Done>> queue_;
   std::size_t queued_bytes_ = 0;
+  std::vector<Task> tasks_;
   Feedback feedback_;
+  std::size_t dead_letters_ = 0;
   Sequence next_sequence_ = 0;
   Sequence oldest_ = 0;  // all earlier messages have left the outbox
   std::optional<Error> last_error_;

@@ -58,13 +58,15 @@ class MessagePrinter {
 
   Outcome run(std::string_view channel, std::optional<std::int64_t> count) {
     Node& node = attachment_.node();
-    subscription_ = node.on_message(channel, [&](const Message& message) {
+    const auto print = [&](const Message& message) {
       Delivery delivery = message.defer();
       report_missed();
       if (!write(format(message))) return delivery.decline();
       delivery.complete();
       if (count && --*count == 0) finish(0);
-    });
+    };
+    subscription_ = arguments_.has("--consume") ? node.on_message(channel, print)
+                                                : node.observe(channel, print);
     if (!subscription_.status()) return Fail(subscription_.status().error());
     do {
       if (const auto polled = node.poll(); !polled) finish(Fail(polled.error()));
@@ -169,16 +171,21 @@ std::vector<Command> pubsub_commands() {
       {.name = "sub",
        .synopsis = "[CHANNEL]",
        .summary = "Print incoming messages, one per line",
-       .examples = {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub -n 1"},
+       .examples = {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub jobs --consume -n 1"},
        .groups = {{.title = "Subscribe",
                    .flags = {{.name = "--number",
                               .value = "N",
                               .description = "exit after N messages",
                               .default_value = "until interrupted",
-                              .letter = 'n'}}}},
+                              .letter = 'n'},
+                             {.name = "--consume",
+                              .description =
+                                  "also take durable messages and those sent to @any"}}}},
        .exits = {1, 3, 4, 130},
        .args_max = 1,
-       .run = run_sub},
+       .run = run_sub,
+       .notes = "Without --consume, it only observes: it takes no work from the programs that "
+                "consume the channel, and a durable message stays in its outbox."},
   };
 }
 

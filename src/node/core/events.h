@@ -28,6 +28,8 @@ struct AckCompleted {
   Id peer;
   std::string peer_text;       // as given by the caller
   std::optional<Error> error;  // unset if an application received the message
+  bool was_delivered = false;  // a handler had the message, despite the error
+  bool is_rejected = false;    // by the handler, permanently
 };
 // Messages that no application has confirmed.
 struct Undelivered {

@@ -6,6 +6,9 @@
 namespace ginnel::node {
 namespace {
 
+// Beyond this, the consumer that left first is no longer awaited.
+constexpr std::size_t kAwaitedPatternsMax = 1024;
+
 std::size_t held_cost(const IncomingRecord& record) {
   return record.buffer->size() + wire::kRecordOverheadBytes;
 }
@@ -13,22 +16,55 @@ std::size_t held_cost(const IncomingRecord& record) {
 // A call is rejected before its deadline, since a timeout would leave its outcome unknown.
 Nanoseconds hold_time(Instant now, const IncomingRecord& record, Nanoseconds retain) {
   constexpr Nanoseconds kRejectionLeadMax = 500ms;
+  constexpr Nanoseconds kDurableHoldTimePerByte = 60us;  // about 128 kbit/s
   if (record.is_transient) return 0ns;
   if (!record.is_call()) return retain;
   const Nanoseconds remaining = std::max(*record.deadline - now, 0ns);
-  return remaining - std::min(remaining / 4, kRejectionLeadMax);
+  const Nanoseconds time = remaining - std::min(remaining / 4, kRejectionLeadMax);
+  if (!record.durable) return time;
+  // Its outbox sends it again after the rejection, so a large one is worth a longer wait.
+  return std::min(time, retain + std::ssize(record.data) * kDurableHoldTimePerByte);
 }
 
 }  // namespace
 
 void MessageReceiver::subscribe(std::string_view pattern, KcpStreamKind kind) {
-  subscriptions_.add({kind, std::string(pattern)});
+  if (kind == KcpStreamKind::kMessages) add_observer(pattern);
+  subscriptions_.add(consumer_key({kind, std::string(pattern)}));
   schedule_review();
 }
 
-void MessageReceiver::unsubscribe(std::string_view pattern, KcpStreamKind kind) {
-  subscriptions_.remove({kind, std::string(pattern)});
+void MessageReceiver::unsubscribe(Instant now, std::string_view pattern, KcpStreamKind kind) {
+  const KcpStreamKey key{kind, std::string(pattern)};
+  subscriptions_.remove(consumer_key(key));
   schedule_review();
+  if (kind != KcpStreamKind::kMessages) return;
+  remove_observer(pattern);
+  awaited_[key] = true;
+  awaited_until_.set(key, now + config_.retain);
+  if (awaited_until_.size() > kAwaitedPatternsMax)
+    awaited_.erase(*awaited_until_.take_expired(*awaited_until_.next()));
+}
+
+void MessageReceiver::add_observer(std::string_view pattern) {
+  subscriptions_.add({KcpStreamKind::kMessages, std::string(pattern)});
+  schedule_review();
+}
+
+void MessageReceiver::remove_observer(std::string_view pattern) {
+  subscriptions_.remove({KcpStreamKind::kMessages, std::string(pattern)});
+  schedule_review();
+}
+
+// A publication never waits for a consumer, so observers cannot take it from one.
+bool MessageReceiver::needs_consumer(const IncomingRecord& record) const {
+  if (record.durable || record.is_to_any()) return true;
+  return !record.is_transient && awaited_.matches(record.flow.key);
+}
+
+bool MessageReceiver::has_taker(const IncomingRecord& record) const {
+  if (record.observed == IncomingRecord::kAll) return subscriptions_.has_consumer(record.flow.key);
+  return subscriptions_.contains(record.flow.key);
 }
 
 // --- Arrival
@@ -51,6 +87,14 @@ void MessageReceiver::put_back(Instant now, IncomingRecord record) {
   handle_arrived(now, flow);
 }
 
+void MessageReceiver::set_aside(Instant now, IncomingRecord record) {
+  if (is_stopping_) return reject(record, Code::kStopping);
+  if (record.is_confirmed && held_bytes_.total_usage() + held_cost(record) > kConfirmedBytesMax)
+    return;
+  record.observed = IncomingRecord::kAll;
+  hold(now, std::move(record));
+}
+
 void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
   const auto datagram = out_.parsed(wire::parse_datagram(body));
   if (!datagram) return;
@@ -63,7 +107,7 @@ void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
 // Empties the flow and returns true if no application may receive from it.
 bool MessageReceiver::reject_if_blocked(Instant now, const Flow& flow) {
   if (!is_stopping_ && is_allowed(flow)) return false;
-  while (const auto record = next(now, flow))
+  while (const auto record = next(now, flow, &HeldFlow::all))
     reject(*record, is_stopping_ ? Code::kStopping : Code::kDenied);
   return true;
 }
@@ -74,17 +118,19 @@ std::optional<IncomingRecord> MessageReceiver::take(Instant now, const Id& from,
                                                     std::string_view channel, KcpStreamKind kind) {
   const Flow flow{from, {kind, std::string(channel)}};
   if (reject_if_blocked(now, flow)) return std::nullopt;
-  while (auto record = next(now, flow)) {
+  const auto queue = subscriptions_.has_consumer(flow.key) ? &HeldFlow::all : &HeldFlow::unobserved;
+  while (auto record = next(now, flow, queue)) {
     if (record->is_call() && *record->deadline <= now) continue;  // its sender has timed out
     return record;
   }
   return std::nullopt;
 }
 
-std::optional<IncomingRecord> MessageReceiver::next(Instant now, const Flow& flow) {
+std::optional<IncomingRecord> MessageReceiver::next(Instant now, const Flow& flow,
+                                                    Queue HeldFlow::* queue) {
   const auto ids = held_ids_.find(flow);
-  return ids == held_ids_.end() ? read(now, flow)
-                                : release({flow.peer, ids->second.begin()->second});
+  if (ids == held_ids_.end() || (ids->second.*queue).empty()) return read(now, flow);
+  return release({flow.peer, (ids->second.*queue).begin()->second});
 }
 
 // Returns the next valid record of the flow's KCP stream.
@@ -107,7 +153,7 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
     IncomingRecord out{.flow = flow,
                        .id = message->id,
                        .is_transient = header.is_transient,
-                       .durable_id = std::string(header.durable_id),
+                       .durable = header.durable,
                        .buffer = buffer,
                        .data = record->payload,
                        .arrival = ++arrivals_};
@@ -122,14 +168,16 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
 void MessageReceiver::hold(Instant now, IncomingRecord record) {
   const HeldKey key{record.flow.peer, record.id};
   if (held_.contains(key)) return;
-  const bool is_subscribed = subscriptions_.contains(record.flow.key);
   // The send windows already bound this node's own records.
   const bool fits = key.first == self_.id ||
                     held_bytes_.usage(key.first) + held_cost(record) <= kPeerGuaranteedBytes ||
                     held_bytes_.has_capacity(key.first, held_cost(record));
-  if (!fits || (record.is_transient && !is_subscribed)) return reject(record, Code::kNoSubscriber);
+  if (!fits || (record.is_transient && !has_taker(record)))
+    return reject(record, Code::kNoSubscriber);
   held_bytes_.add(key.first, held_cost(record));
-  held_ids_[record.flow].emplace(record.arrival, record.id);
+  HeldFlow& ids = held_ids_[record.flow];
+  ids.all.emplace(record.arrival, record.id);
+  if (record.observed != IncomingRecord::kAll) ids.unobserved.emplace(record.arrival, record.id);
   const Instant expires_at = now + hold_time(now, record, config_.retain);
   expiries_.set(key, expires_at);
   held_.emplace(key, Held{std::move(record), expires_at});
@@ -143,19 +191,20 @@ std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
   IncomingRecord& record = entry.mapped().record;
   held_bytes_.remove(key.first, held_cost(record));
   const auto ids = held_ids_.find(record.flow);
-  ids->second.erase(record.arrival);
-  if (ids->second.empty()) held_ids_.erase(ids);
+  ids->second.all.erase(record.arrival);
+  ids->second.unobserved.erase(record.arrival);
+  if (ids->second.all.empty()) held_ids_.erase(ids);
   return std::move(record);
 }
 
 void MessageReceiver::pump(Instant now) {
+  while (const auto pattern = awaited_until_.take_expired(now)) awaited_.erase(*pattern);
   if (std::exchange(needs_review_, false) || (review_at_ && *review_at_ <= now)) review(now);
   while (const auto key = expiries_.take_expired(now)) expire_if_unsubscribed(*key);
 }
 
 void MessageReceiver::expire_if_unsubscribed(const HeldKey& key) {
-  if (!subscriptions_.contains(held_.at(key).record.flow.key))
-    reject(*release(key), Code::kNoSubscriber);
+  if (!has_taker(held_.at(key).record)) reject(*release(key), Code::kNoSubscriber);
 }
 
 void MessageReceiver::review(Instant now) {
@@ -210,11 +259,18 @@ void MessageReceiver::send_ack(const Id& to, const auto& ack) {
 }
 
 void MessageReceiver::acknowledge(const IncomingRecord& record) {
-  send_ack(record.flow.peer, wire::MessageAck{record.id});
+  if (!record.is_confirmed) send_ack(record.flow.peer, wire::MessageAck{record.id});
 }
 
 void MessageReceiver::reject(const IncomingRecord& record, Code code) {
-  send_ack(record.flow.peer, wire::MessageNack{record.id, code, record.handled});
+  if (record.is_confirmed) return;
+  // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
+  const std::uint32_t observed = record.observed == IncomingRecord::kAll ? 0 : record.observed;
+  send_ack(record.flow.peer, wire::MessageNack{record.id, code, record.handled + observed});
+}
+
+void MessageReceiver::announce(const IncomingRecord& record) {
+  send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kStarted});
 }
 
 std::optional<ControlArrived> MessageReceiver::poll_local_ack() {
@@ -231,7 +287,8 @@ std::size_t MessageReceiver::stop(Instant now) {
   review(now);
   std::size_t count = 0;
   for (const auto& [key, held] : held_) {
-    if (!held.record.is_call()) count += wire::count_messages(held.record.data);
+    if (!held.record.is_call() && !held.record.is_confirmed)
+      count += wire::count_messages(held.record.data);
   }
   is_stopping_ = true;
   for (const auto& [handle, session] : sessions_.all()) handle_session_ready(*session);

@@ -7,6 +7,9 @@
 //
 // On a subscribed channel, a record stays in its KCP stream until it is taken. It is *held* here
 // if it has no subscriber yet, was put back, or comes from this node.
+//
+// *Observers* get the messages that consumers get. Without a consumer, take() returns each record
+// until they have seen it, and it is then *set aside*: held for a consumer only.
 #pragma once
 #include <set>
 
@@ -27,18 +30,23 @@ struct Flow {
 };
 
 struct IncomingRecord {
+  static constexpr std::uint32_t kAll = UINT32_MAX;
+
   Flow flow;
   std::uint64_t id = 0;
   bool is_transient = false;        // see wire::RecordHeader
   std::optional<Instant> deadline;  // set for a call
-  std::string durable_id;
+  wire::Durable durable = {};
   Payload buffer;
-  ConstBytes data;            // a suffix of `buffer`: a call's payload, or the unhandled messages
-  std::uint32_t handled = 0;  // messages before `data`
-  std::uint64_t arrival = 0;  // gives the order within a flow, also across restarts of the sender
+  ConstBytes data;             // a suffix of `buffer`: a call's payload, or the unhandled messages
+  std::uint32_t handled = 0;   // messages before `data`
+  std::uint64_t arrival = 0;   // gives the order within a flow, also across restarts of the sender
+  std::uint32_t observed = 0;  // the leading messages of `data` that observers have seen, or kAll
+  bool is_confirmed = false;   // by an observer, so the sender expects no response
 
   bool is_call() const { return deadline.has_value(); }
   bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
+  bool is_to_any() const { return is_call() && is_transient && !is_request(); }
   ConstBytes first_message() const { return is_call() ? data : wire::first_message(data); }
 };
 
@@ -48,6 +56,8 @@ class MessageReceiver : Component {
   // Further records are returned to their senders with kNoSubscriber.
   static constexpr std::size_t kHeldBytesMax = std::size_t{96} << 20;
   static constexpr std::size_t kHeldBytesPerPeerMax = kHeldBytesMax / 3;
+  // While more than this is held, a record that an observer has confirmed is dropped instead.
+  static constexpr std::size_t kConfirmedBytesMax = std::size_t{8} << 20;
 
   MessageReceiver(const NodeContext& node, Subscriptions& subscriptions,
                   SuspendedChannels& suspended)
@@ -60,8 +70,12 @@ class MessageReceiver : Component {
 
   // MessageReady and RequestReady are emitted only for subscribed channels; see PatternMap.
   void subscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
-  void unsubscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
-  // Each record must be acknowledged, rejected or put back. A reply acknowledges a request.
+  void unsubscribe(Instant now, std::string_view pattern,
+                   KcpStreamKind kind = KcpStreamKind::kMessages);
+  void add_observer(std::string_view pattern);
+  void remove_observer(std::string_view pattern);
+  // Each record must be acknowledged, rejected, put back or set aside. A reply acknowledges a
+  // request.
   std::optional<IncomingRecord> take(Instant now, const Id& from, std::string_view channel,
                                      KcpStreamKind kind = KcpStreamKind::kMessages);
   bool is_allowed(const Flow& flow) { return !acl_->check_stream(flow.peer, self_.id, flow.key); }
@@ -69,6 +83,11 @@ class MessageReceiver : Component {
   void reject(const IncomingRecord& record, Code code);
   // Queues the record, ahead of those that arrived later.
   void put_back(Instant now, IncomingRecord record);
+  void set_aside(Instant now, IncomingRecord record);
+  // Returns true if observers may not confirm the record, even while there is no consumer.
+  bool needs_consumer(const IncomingRecord& record) const;
+  // Tells the sender that the handler is starting.
+  void announce(const IncomingRecord& record);
   // Returns all waiting and future records to their senders. The result is the number of messages
   // in the batches that were waiting.
   std::size_t stop(Instant now);
@@ -95,11 +114,17 @@ class MessageReceiver : Component {
   using HeldKey = std::pair<Id, std::uint64_t>;
   struct Held {
     IncomingRecord record;
-    Instant expires_at;  // applies only while there is no subscriber
+    Instant expires_at;  // applies only while no subscriber can take it
+  };
+  using Queue = std::map<std::uint64_t, std::uint64_t>;  // IDs, by arrival
+  struct HeldFlow {
+    Queue all;  // not empty
+    Queue unobserved;
   };
 
   std::optional<IncomingRecord> read(Instant now, const Flow& flow);
-  std::optional<IncomingRecord> next(Instant now, const Flow& flow);
+  std::optional<IncomingRecord> next(Instant now, const Flow& flow, Queue HeldFlow::* queue);
+  bool has_taker(const IncomingRecord& record) const;
   bool reject_if_blocked(Instant now, const Flow& flow);
   void hold(Instant now, IncomingRecord record);
   std::optional<IncomingRecord> release(const HeldKey& key);
@@ -113,7 +138,10 @@ class MessageReceiver : Component {
   SuspendedChannels& suspended_;
   std::map<HeldKey, Held> held_;
   DeadlineQueue<HeldKey> expiries_;
-  std::map<Flow, std::map<std::uint64_t, std::uint64_t>> held_ids_;  // by arrival; none is empty
+  std::map<Flow, HeldFlow> held_ids_;
+  // The patterns whose consumers have left within Config::retain, and may be restarting.
+  PatternMap<bool> awaited_;
+  DeadlineQueue<KcpStreamKey> awaited_until_;
   std::uint64_t arrivals_ = 0;
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
   std::list<ControlArrived> local_acks_;

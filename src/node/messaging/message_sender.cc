@@ -129,7 +129,9 @@ void MessageSender::route(Instant now, Record& record) {
   if (is_next && try_route(now, record)) return;
   table_.set_state(record, State::kUnrouted);
   const Nanoseconds timeout = record.is_to_subscribers() ? config_.retain : config_.resolve_timeout;
-  timers_.set(record.id, record.is_call() ? record.deadline : now + timeout);
+  Instant end = record.is_call() ? record.deadline : now + timeout;
+  if (record.durable) end = std::min(end, now + timeout);  // it may have no deadline
+  timers_.set(record.id, end);
   check_later(now);
 }
 
@@ -149,12 +151,12 @@ bool MessageSender::try_route(Instant now, Record& record) {
   return true;
 }
 
-// Least outstanding calls, with round-robin among equals. A node that may be dead is chosen only if
-// there is no other.
+// Least outstanding calls, with round-robin among equals. A node that may be dead or is ejected is
+// chosen only if there is no other.
 bool MessageSender::try_route_to_any(Instant now, Record& record) {
   const KcpStreamKey key = record.key();
   const auto coverage = subscriptions_.coverage(now, key);
-  auto candidates = subscriptions_.listeners(key);
+  auto candidates = subscriptions_.consumers(key);
   if (candidates.empty() && coverage != ChannelDirectory::Coverage::kCurrent) return false;
   std::erase_if(candidates, [&](const auto& node) {
     if (node.has_clock_conflict && !record.rejection)
@@ -166,15 +168,15 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     back_off(now, record);
     return true;
   }
-  if (listeners_.size() > directory_.peers().size() + 1) listeners_.clear();
+  if (last_choices_.size() > directory_.peers().size() + 1) last_choices_.clear();
   const auto rank = [&](const ChannelDirectory::Listener& node) {
     const auto* flow = table_.find_flow(node.id, key);
-    return std::tuple(
-        is_unresponsive(node.id, record), node.is_suspect, now < listeners_[node.id].avoid_until,
-        flow ? flow->queued.size() + flow->sent.size() : 0, listeners_[node.id].last_choice);
+    return std::tuple(is_unresponsive(node.id, record), node.is_suspect,
+                      outliers_.is_ejected(now, {node.id, key}),
+                      flow ? flow->queued.size() + flow->sent.size() : 0, last_choices_[node.id]);
   };
   const Id best = std::ranges::min_element(candidates, {}, rank)->id;
-  listeners_[best].last_choice = ids_.allocate();
+  last_choices_[best] = ids_.allocate();
   if (best != self_.id) opener_->ensure_session(now, best);
   enqueue(now, record, best);
   return true;
@@ -212,6 +214,10 @@ void MessageSender::enqueue(Instant now, Record& record, const Id& peer) {
   } else {
     timers_.stop(record.id);
   }
+  if (record.durable) {
+    durable_flows_.try_emplace({peer, record.key()}, SubscriberProgress{now});
+    check_later(now);
+  }
   const auto* flow = table_.find_flow(peer, record.key());
   if ((!flow || flow->queued.empty()) && transmit(now, record)) return;
   table_.set_state(record, State::kQueued);
@@ -233,7 +239,7 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
     if (sent) erase(record);
     return sent;
   }
-  wire::RecordHeader header{.is_transient = record.is_transient(), .durable_id = record.durable_id};
+  wire::RecordHeader header{.is_transient = record.is_transient(), .durable = record.durable};
   if (record.is_call()) {
     // The receiver's view of our clock lags by one network delay, and its response takes another.
     const Nanoseconds timeout = std::min(record.deadline - now, kWireTimeoutMax);
@@ -260,7 +266,7 @@ void MessageSender::send_to_self(Instant now, Record& record) {
                       .id = record.id,
                       .is_transient = record.is_transient(),
                       .deadline = record.is_call() ? std::optional(record.deadline) : std::nullopt,
-                      .durable_id = record.durable_id,
+                      .durable = record.durable,
                       .buffer = record.payload,
                       .data = *record.payload,
                       .arrival = record.id});

@@ -6,6 +6,7 @@
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
+#include "node/messaging/outlier_detector.h"
 #include "node/messaging/record_table.h"
 
 namespace ginnel::node {
@@ -59,7 +60,7 @@ class MessageSender : Component {
 
   // --- Node events
 
-  void handle_ack(const Id& from, std::uint64_t id);
+  void handle_ack(Instant now, const Id& from, std::uint64_t id);
   void handle_nack(Instant now, const Id& from, const wire::MessageNack& nack);
   void handle_reply(Instant now, const Id& from, std::uint64_t id, ConstBytes body);
   void handle_go_away(Instant now, Session& session, std::uint64_t last_id);
@@ -85,12 +86,7 @@ class MessageSender : Component {
   using State = Record::State;
   enum class Fate : std::uint8_t { kNotHandled, kUnknown };
   static constexpr Nanoseconds kCheckInterval = 1s;
-  // What kAnyAlias remembers about a node.
-  struct ListenerHistory {
-    std::uint64_t last_choice = 0;
-    Instant avoid_until;  // set by a timeout, and cleared by a success
-  };
-  // The progress of a subscriber that has unconfirmed batches.
+  // The progress of a subscriber that has unconfirmed batches or durable messages.
   struct SubscriberProgress {
     Instant last_progress;
     std::uint64_t oldest = 0;
@@ -112,7 +108,8 @@ class MessageSender : Component {
   void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }
 
   Record* find_sent(const Id& peer, std::uint64_t id);
-  void succeed(Record& record);
+  void count_answer(Instant now, const Record& record);
+  void fail_listener(Instant now, Record& record, const Error& reason);
   std::string destination_name(const Record& record) const;
   void handle_rejection(Instant now, Record& record, const Error& reason);
   void handle_stopping(Instant now, Record& record);
@@ -120,6 +117,9 @@ class MessageSender : Component {
   void reroute(Record& record);
   void withdraw(const Record& record);
   void handle_timer(Instant now, Record& record);
+  void time_out(Instant now, Record& record);
+  bool check_stall(Instant now, const Flow& flow, SubscriberProgress& progress);
+  void update_progress(Instant now, const Record& oldest, SubscriberProgress& progress);
   Error timeout_error(const Record& record) const;
   void fail(Record& record, const Error& reason);
   void fail(Record& record, const Error& reason, Fate fate);
@@ -145,7 +145,9 @@ class MessageSender : Component {
   DeadlineQueue<std::uint64_t> timers_;  // by record
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
-  std::map<Id, ListenerHistory> listeners_;
+  std::map<Flow, SubscriberProgress> durable_flows_;
+  std::map<Id, std::uint64_t> last_choices_;  // of kAnyAlias, for round-robin
+  OutlierDetector outliers_;
   std::optional<Instant> check_at_;
   bool should_resume_ = false;
 };

@@ -153,7 +153,7 @@ void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKe
 void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body) {
   if (type == wire::ControlType::kMessageAck) {
     if (const auto ack = out_.parsed(wire::parse_message_ack(body)))
-      sender_.handle_ack(from, ack->message_id);
+      sender_.handle_ack(now, from, ack->message_id);
   } else if (const auto nack = out_.parsed(wire::parse_message_nack(body))) {
     sender_.handle_nack(now, from, *nack);
   }

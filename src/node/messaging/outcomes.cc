@@ -9,9 +9,6 @@ namespace {
 
 constexpr Nanoseconds kCallBackoffMax = 500ms;
 
-// How long kAnyAlias avoids a node whose program may be hung, like Envoy's outlier ejection.
-constexpr Nanoseconds kEjectionTime = 30s;
-
 Error overloaded_error(const std::string& peer) {
   return {Errc::kRefused, peer + " is overloaded and did not run the handler",
           "send less, or add receivers"};
@@ -38,9 +35,21 @@ std::string MessageSender::destination_name(const Record& record) const {
 
 // --- Acknowledgments and replies
 
-void MessageSender::succeed(Record& record) {
-  if (record.is_to_any()) listeners_[record.peer].avoid_until = {};
-  erase(record);
+// Any deliberate answer shows that the listener works, even an application's error.
+void MessageSender::count_answer(Instant now, const Record& record) {
+  if (record.is_to_any()) outliers_.handle_answer(now, {record.peer, record.key()});
+}
+
+// Fails a record through the fault of its listener. The last listener is never ejected.
+void MessageSender::fail_listener(Instant now, Record& record, const Error& reason) {
+  const Flow flow{record.peer, record.key()};
+  const auto is_alternative = [&](const ChannelDirectory::Listener& node) {
+    return node.id != flow.peer && !outliers_.is_ejected(now, {node.id, flow.key});
+  };
+  if (record.is_to_any() && outliers_.handle_failure(now, flow, reason.code) &&
+      std::ranges::any_of(subscriptions_.consumers(flow.key), is_alternative))
+    outliers_.eject(now, flow);
+  fail(record, reason);
 }
 
 // Only the addressee may respond, since IDs are guessable.
@@ -49,11 +58,12 @@ OutgoingRecord* MessageSender::find_sent(const Id& peer, std::uint64_t id) {
   return record && record->state == State::kSent && record->peer == peer ? record : nullptr;
 }
 
-void MessageSender::handle_ack(const Id& from, std::uint64_t id) {
+void MessageSender::handle_ack(Instant now, const Id& from, std::uint64_t id) {
   Record* record = find_sent(from, id);
   if (!record || record->kind == Kind::kRequest) return;
   if (record->is_call()) emit(AckCompleted{record->call, from, record->peer_text, {}});
-  succeed(*record);
+  count_answer(now, *record);
+  erase(*record);
 }
 
 void MessageSender::handle_nack(Instant now, const Id& from, const wire::MessageNack& nack) {
@@ -76,10 +86,19 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
            "ginnel why " + name});
     case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kStopping: return handle_stopping(now, *record);
+    case Code::kStarted: record->was_delivered = true; return;
+    case Code::kRejected:
+      record->was_delivered = record->is_rejected = true;
+      count_answer(now, *record);
+      return fail(*record,
+                  {Errc::kReplyFailed, "the handler on " + name + " rejected the message", ""});
     case Code::kHandlerFailed:
-      return fail(*record, {Errc::kReplyFailed, "the message handler on " + name + " failed", ""});
+      record->was_delivered = true;
+      return fail_listener(now, *record,
+                           {Errc::kReplyFailed, "the message handler on " + name + " failed", ""});
     case Code::kAborted:
-      return fail(*record, {Errc::kReplyFailed,
+      return fail_listener(now, *record,
+                           {Errc::kReplyFailed,
                             "the program on " + name + " stopped; delivery status is unknown", ""});
   }
 }
@@ -93,16 +112,22 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
   switch (reply.code) {
     case Code::kOk:
       emit(RequestCompleted{record->call, from, record->peer_text, to_vector(reply.data)});
-      return succeed(*record);
+      count_answer(now, *record);
+      return erase(*record);
     case Code::kNotServed:
       return handle_rejection(now, *record, no_listener_error(name, record->key()));
     case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kDenied: return fail(*record, {Errc::kDenied, name + " denied the request", ""});
-    case Code::kFailed:
-      return fail(*record, {Errc::kReplyFailed,
-                            reply.data.empty() ? "the request handler on " + name + " failed"
-                                               : printable(as_string_view(reply.data)),
-                            "", reply.application_code});
+    case Code::kFailed: {
+      const Error error{Errc::kReplyFailed,
+                        reply.data.empty() ? "the request handler on " + name + " failed"
+                                           : printable(as_string_view(reply.data)),
+                        "", reply.application_code};
+      if (reply.application_code == 0 && reply.data.empty())
+        return fail_listener(now, *record, error);
+      count_answer(now, *record);
+      return fail(*record, error);
+    }
   }
 }
 
@@ -111,6 +136,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 void MessageSender::handle_rejection(Instant now, Record& record, const Error& reason) {
   if (!record.is_call()) return fail(record, reason, Fate::kNotHandled);
   record.rejection = reason;
+  record.was_delivered = false;
   // Queueing as long again elsewhere would turn a definite failure into a timeout.
   const bool is_too_late =
       reason.code == Errc::kRefused && record.deadline - now < now - record.started_at;
@@ -149,6 +175,7 @@ void MessageSender::handle_go_away(Instant now, Session& session, std::uint64_t 
 
 // Messages wait for the peer to restart, like those that are sent after it has left.
 void MessageSender::handle_stopping(Instant now, Record& record) {
+  record.was_delivered = false;
   const Session* session = find(record.peer);
   if (session && session->messages.is_peer_stopping && !record.is_transient())
     return table_.set_state(record, State::kQueued);
@@ -177,8 +204,8 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
                            (record->state == State::kQueued || (ignored_early && record->is_early));
     const bool may_wait = record->is_to_any() || record->unserved == WhenUnserved::kWait ||
                           (has_left && !record->is_transient());
-    // A durable message must not overtake a failed one. Its outbox resends both in order.
-    const bool may_keep = is_unsent && !(has_failed && !record->durable_id.empty());
+    // The receiver would refuse a durable message that follows a failed one.
+    const bool may_keep = is_unsent && !(has_failed && record->durable);
     if (may_keep && loss == PeerLoss::kRestarted) {
       table_.set_state(*record, State::kQueued);
     } else if (may_keep && may_wait) {
@@ -237,21 +264,54 @@ void MessageSender::handle_timeout(Instant now) {
     resume(now);
     for (auto it = subscribers_.begin(); it != subscribers_.end();)
       it = check_subscriber(now, it->first, it->second) ? std::next(it) : subscribers_.erase(it);
-    if (table_.has_unrouted() || !subscribers_.empty()) check_later(now);
+    for (auto it = durable_flows_.begin(); it != durable_flows_.end();)
+      it = check_stall(now, it->first, it->second) ? std::next(it) : durable_flows_.erase(it);
+    if (table_.has_unrouted() || !subscribers_.empty() || !durable_flows_.empty()) check_later(now);
   }
   while (const auto id = timers_.take_expired(now)) handle_timer(now, *table_.find(*id));
 }
 
 void MessageSender::handle_timer(Instant now, Record& record) {
-  if (!record.is_call() || record.deadline <= now) {
+  if (!record.is_call() || record.deadline <= now || record.state == State::kUnrouted) {
     if (record.peer == self_.id) withdraw(record);  // other receivers know the deadline
-    if (record.is_to_any() && record.state == State::kSent)
-      listeners_[record.peer].avoid_until = now + kEjectionTime;
-    return fail(record, timeout_error(record));
+    return time_out(now, record);
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
   record.needs_ready_peer = record.state == State::kQueued;
   reroute(record);
+}
+
+void MessageSender::time_out(Instant now, Record& record) {
+  if (record.state == State::kSent) return fail_listener(now, record, timeout_error(record));
+  fail(record, timeout_error(record));
+}
+
+// The transport reveals progress within a large message.
+void MessageSender::update_progress(Instant now, const Record& oldest,
+                                    SubscriberProgress& progress) {
+  const Session* session = find(oldest.peer);
+  const std::size_t unacknowledged =
+      session && session->has_streams() ? session->messages.channels->outstanding_data(oldest.key())
+                                        : 0;
+  if (oldest.id != progress.oldest || unacknowledged < progress.unacknowledged_bytes)
+    progress.last_progress = now;
+  progress.oldest = oldest.id;
+  progress.unacknowledged_bytes = unacknowledged;
+}
+
+// Fails the durable messages of a flow that has stopped moving. Returns false if it is empty.
+bool MessageSender::check_stall(Instant now, const Flow& flow, SubscriberProgress& progress) {
+  const auto* records = table_.find_flow(flow.peer, flow.key);
+  if (!records) return false;
+  const auto backlog = table_.of_flow(*records);
+  update_progress(now, *backlog.front(), progress);
+  for (Record* record : backlog) {
+    const Nanoseconds stalled = now - std::max(progress.last_progress, record->started_at);
+    if (!record->durable || stalled < record->stall_timeout) continue;
+    withdraw(*record);
+    time_out(now, *record);
+  }
+  return true;
 }
 
 Error MessageSender::timeout_error(const Record& record) const {
@@ -285,7 +345,8 @@ void MessageSender::fail(Record& record, const Error& reason) {
 
 void MessageSender::fail(Record& record, const Error& reason, Fate fate) {
   if (record.kind == Kind::kAcked) {
-    emit(AckCompleted{record.call, record.peer, record.peer_text, reason});
+    emit(AckCompleted{record.call, record.peer, record.peer_text, reason, record.was_delivered,
+                      record.is_rejected});
   } else if (record.kind == Kind::kRequest) {
     emit(RequestCompleted{record.call, record.peer, record.peer_text, Fail(reason)});
   } else if (record.kind != Kind::kReply && !record.is_reported) {

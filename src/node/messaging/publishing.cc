@@ -50,16 +50,7 @@ bool MessageSender::check_subscriber(Instant now, const Flow& flow, SubscriberPr
   std::erase_if(backlog, [](const Record* record) { return record->kind != Kind::kPublished; });
   if (backlog.empty()) return false;
 
-  // The transport reveals progress within a large message.
-  const Session* session = find(flow.peer);
-  const std::size_t unacknowledged = session && session->has_streams()
-                                         ? session->messages.channels->outstanding_data(flow.key)
-                                         : 0;
-  if (backlog.front()->id != progress.oldest || unacknowledged < progress.unacknowledged_bytes)
-    progress.last_progress = now;
-  progress.oldest = backlog.front()->id;
-  progress.unacknowledged_bytes = unacknowledged;
-
+  update_progress(now, *backlog.front(), progress);
   std::size_t bytes = 0;
   for (const Record* record : backlog)
     bytes += record->payload->size() + wire::kRecordOverheadBytes;

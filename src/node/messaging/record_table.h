@@ -24,7 +24,8 @@ struct Outgoing {
   Payload payload;        // a batch, the data of a call, or an encoded reply
   Instant deadline = {};  // of a call
   WhenUnserved unserved = WhenUnserved::kFail;
-  std::string durable_id = {};
+  wire::Durable durable = {};
+  Nanoseconds stall_timeout = {};  // a durable message fails after this time without progress
   std::uint64_t reply_to = 0;
   Id peer = {};  // of a reply, or else of the latest attempt
 
@@ -58,6 +59,8 @@ struct OutgoingRecord : Outgoing {
   Instant retry_until = {};
   Nanoseconds backoff = 20ms;
   bool needs_ready_peer = false;
+  bool was_delivered = false;  // see AckCompleted
+  bool is_rejected = false;
   std::set<Id> rejected_by = {};        // since the last backoff
   std::optional<Error> rejection = {};  // the result if the call times out now
 };

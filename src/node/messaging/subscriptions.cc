@@ -35,13 +35,24 @@ Result<std::vector<Id>, Error> Subscriptions::known_listeners(
 
 std::vector<ChannelDirectory::Listener> Subscriptions::listeners(
     const KcpStreamKey& kcp_stream) const {
-  auto out = channels_->listeners(kcp_stream);
+  return lookup(kcp_stream, kcp_stream);
+}
+
+// The watch of the channel covers this, since each consumer is listed under both keys.
+std::vector<ChannelDirectory::Listener> Subscriptions::consumers(
+    const KcpStreamKey& kcp_stream) const {
+  return lookup(consumer_key(kcp_stream), kcp_stream);
+}
+
+std::vector<ChannelDirectory::Listener> Subscriptions::lookup(
+    const KcpStreamKey& listed, const KcpStreamKey& kcp_stream) const {
+  auto out = channels_->listeners(listed);
   std::erase_if(out, [&](const ChannelDirectory::Listener& listener) {
     if (listener.has_clock_conflict) return !admission_->is_allowed(listener.id);
     return !directory_.find(listener.id) || !admission_->is_allowed(listener.id) ||
            acl_->check_stream(self_.id, listener.id, kcp_stream);
   });
-  if (contains(kcp_stream)) out.push_back({self_.id});
+  if (contains(listed)) out.push_back({self_.id});
   return out;
 }
 

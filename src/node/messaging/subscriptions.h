@@ -4,8 +4,15 @@
 
 #include "node/core/component.h"
 #include "node/messaging/pattern_map.h"
+#include "proto/wire/channel_set.h"
 
 namespace ginnel::node {
+
+// Returns the key under which only the consumers of a channel are subscribed.
+inline KcpStreamKey consumer_key(KcpStreamKey key) {
+  if (key.kind == KcpStreamKind::kMessages) key.kind = wire::kConsumedKind;
+  return key;
+}
 
 class Subscriptions : Component {
  public:
@@ -18,9 +25,12 @@ class Subscriptions : Component {
   void add(const KcpStreamKey& pattern);
   void remove(const KcpStreamKey& pattern);
   bool contains(const KcpStreamKey& kcp_stream) const { return counts_.matches(kcp_stream); }
+  bool has_consumer(const KcpStreamKey& key) const { return contains(consumer_key(key)); }
 
   // Returns the live nodes, including this one, that listen on the channel and may be sent to.
   std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& kcp_stream) const;
+  // Like listeners(), without the nodes that only observe.
+  std::vector<ChannelDirectory::Listener> consumers(const KcpStreamKey& kcp_stream) const;
   // Like listeners(), but fails with kHubUnreachable if the result would be a guess.
   Result<std::vector<Id>, Error> known_listeners(Instant now, const KcpStreamKey& kcp_stream) const;
   ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
@@ -31,6 +41,9 @@ class Subscriptions : Component {
   std::optional<Instant> next_timeout() const { return quiet_until_; }
 
  private:
+  std::vector<ChannelDirectory::Listener> lookup(const KcpStreamKey& listed,
+                                                 const KcpStreamKey& kcp_stream) const;
+
   Service<AdmissionPolicy> admission_;
   Service<ChannelAcl> acl_;
   Service<ChannelDirectory> channels_;

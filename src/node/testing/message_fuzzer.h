@@ -333,7 +333,7 @@ class MessageFuzzer {
   void renew(Impostor& to) { to.send(wire::ControlType::kRenew, {}); }
   void taken(Impostor& to) { to.send(wire::MessageAck{message_id()}); }
   void not_taken(Impostor& to) {
-    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(6) + 1),
+    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(8) + 1),
                               static_cast<std::uint32_t>(rng_.below(3))});
   }
   void go_away(Impostor& to) { to.send(wire::GoAway{message_id()}); }

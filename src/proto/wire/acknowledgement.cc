@@ -18,7 +18,7 @@ Result<MessageNack, Drop> parse_message_nack(ConstBytes body) {
   const std::uint64_t id = r.u64le();
   const std::uint8_t code = r.u8();
   const std::uint32_t handled = r.u32le();
-  if (id == 0 || code < 1 || code > 6) return parse_error(r);
+  if (id == 0 || code < 1 || code > 8) return parse_error(r);
   return finish(r, MessageNack{id, static_cast<MessageNack::Code>(code), handled});
 }
 

@@ -33,7 +33,9 @@ struct MessageNack {
     kOverloaded = 3,
     kStopping = 4,  // the receiver is shutting down
     kHandlerFailed = 5,
-    kAborted = 6,  // an application had the record, and its outcome is unknown
+    kAborted = 6,   // an application had the record, and its outcome is unknown
+    kRejected = 7,  // by the handler, permanently
+    kStarted = 8,   // the handler is starting; an interim response, which another one follows
   };
 
   std::uint64_t message_id = 0;

@@ -12,6 +12,9 @@ namespace ginnel::wire {
 inline constexpr std::size_t kChannelHashesMax = 24'576;
 inline constexpr std::size_t kChannelSetBytesMax = (1 + kChannelHashesMax) * sizeof(std::uint64_t);
 
+// A channel of messages is also listed with this kind if it has a consumer, not only observers.
+inline constexpr KcpStreamOpen::Kind kConsumedKind{0x80};
+
 struct ChannelName {
   KcpStreamOpen::Kind kind{};
   std::string_view name;  // in a set, a trailing `*` makes it a prefix pattern

@@ -38,7 +38,7 @@ TEST(Acknowledgements, RoundTripAndRejectZeroId) {
   expect_exact_size(encoded(rejection), parse_message_nack);
   EXPECT_EQ(*parse_message_nack(encoded(rejection)), rejection);
   ByteVector bad = encoded(rejection);
-  bad[8] = std::byte{7};
+  bad[8] = std::byte{9};
   EXPECT_EQ(parse_message_nack(bad).error(), Drop::kBadField);
 }
 

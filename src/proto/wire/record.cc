@@ -12,6 +12,18 @@ ConstBytes truncate_error_text(ConstBytes text) {
   return text.first(std::min(text.size(), kErrorTextBytesMax));
 }
 
+Durable read_durable(Reader& r) {
+  Durable out{std::string(as_string_view(read_text8(r)))};
+  if (!out) return out;
+  out.deliveries = r.u32le();
+  out.label = r.u64le();
+  out.after = r.u64le();
+  const std::uint8_t is_tracked = r.u8();
+  if (is_tracked > 1) r.fail();
+  out.is_tracked = is_tracked == 1;
+  return out;
+}
+
 }  // namespace
 
 void encode(const RecordHeader& header, Writer& w) {
@@ -19,7 +31,10 @@ void encode(const RecordHeader& header, Writer& w) {
                                  (header.is_transient ? kTransientFlag : 0)));
   if (!header.deadline_ms) return;
   w.u32le(*header.deadline_ms);
-  write_text8(w, header.durable_id);
+  const Durable& durable = header.durable;
+  write_text8(w, durable.id);
+  if (!durable) return;
+  w.u32le(durable.deliveries).u64le(durable.label).u64le(durable.after).u8(durable.is_tracked);
 }
 
 Result<Record, Drop> parse_record(ConstBytes body) {
@@ -29,15 +44,15 @@ Result<Record, Drop> parse_record(ConstBytes body) {
   out.header.is_transient = (flags & kTransientFlag) != 0;
   if ((flags & kCallFlag) != 0) {
     out.header.deadline_ms = r.u32le();
-    out.header.durable_id = as_string_view(read_text8(r));
+    out.header.durable = read_durable(r);
   }
   if (!r.ok() || flags > (kCallFlag | kTransientFlag)) return parse_error(r);
-  if (has_control_character(out.header.durable_id)) return Fail(Drop::kBadField);
+  if (has_control_character(out.header.durable.id)) return Fail(Drop::kBadField);
   out.payload = r.rest();
   if (!out.header.deadline_ms) {
     if (!is_valid_batch(out.payload)) return Fail(Drop::kBadField);
   } else if (out.payload.size() > kMessageBytesMax ||
-             out.header.durable_id.size() > kDurableIdBytesMax) {
+             out.header.durable.id.size() > kDurableIdBytesMax) {
     return Fail(Drop::kTooLong);
   }
   return out;

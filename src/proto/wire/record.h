@@ -3,7 +3,8 @@
 // (kcp_stream.h).
 //
 //   batch   0  flags u8    1  {length u32le, data}…
-//   call    0  flags u8    1  deadline u32le    5  durable id text8    …  data
+//   call    0  flags u8    1  deadline u32le    5  durable id text8    …  durable    …  data
+//   durable 0  deliveries u32le    4  label u64le    12  after u64le    20  is_tracked u8
 //   reply   0  code u8     1  data; after kFailed: application code u32le, text
 //
 // A batch passes between threads, processes and nodes as one buffer, so the cost of each step is
@@ -22,12 +23,24 @@ inline constexpr std::size_t kErrorTextBytesMax = 1024;
 // Charged against each limit in addition to the size of a record.
 inline constexpr std::size_t kRecordOverheadBytes = 512;
 
+// Describes one attempt to deliver a durable message. Other records have only the empty id.
+struct Durable {
+  static constexpr std::size_t kBytesMax = 22 + kDurableIdBytesMax;
+
+  std::string id = {};
+  std::uint32_t deliveries = 0;  // to a handler, in earlier attempts
+  std::uint64_t label = 0;       // by which the next message refers to this attempt, or 0
+  std::uint64_t after = 0;       // the label of an attempt that must not have failed, or 0
+  bool is_tracked = false;       // the receiver reports when the handler starts
+  explicit operator bool() const { return !id.empty(); }
+};
+
 struct RecordHeader {
-  static constexpr std::size_t kBytesMax = 6 + kDurableIdBytesMax;
+  static constexpr std::size_t kBytesMax = 5 + Durable::kBytesMax;
 
   bool is_transient = false;  // rejected, rather than held, if there is no subscriber
   std::optional<std::uint32_t> deadline_ms;  // set for a call; on the clock of KCP's timestamps
-  std::string_view durable_id;
+  Durable durable = {};
 };
 void encode(const RecordHeader& header, Writer& w);
 

@@ -8,15 +8,21 @@ namespace ginnel::wire {
 namespace {
 
 TEST(Record, CallRoundTripsAndRejectsTruncation) {
-  ByteVector body = to_bytes(RecordHeader{true, 0x01020304, "id"});
-  EXPECT_EQ(to_hex(body), "0304030201026964");
+  ByteVector body = to_bytes(RecordHeader{true, 0x01020304, {"id", 5, 6, 7, true}});
+  EXPECT_EQ(to_hex(body),
+            "0304030201026964"
+            "05000000"
+            "0600000000000000"
+            "0700000000000000"
+            "01");
   for (std::size_t size = 0; size < body.size(); ++size)
     EXPECT_FALSE(parse_record(ConstBytes(body).first(size)));
   body.push_back(std::byte{'x'});
   const Record record = parse_record(body).value();
   EXPECT_TRUE(record.header.is_transient);
   EXPECT_EQ(record.header.deadline_ms, 0x01020304u);
-  EXPECT_EQ(record.header.durable_id, "id");
+  EXPECT_EQ(record.header.durable.id, "id");
+  EXPECT_EQ(to_hex(to_bytes(record.header)) + "78", to_hex(body));
   EXPECT_EQ(as_string_view(record.payload), "x");
 }
 
@@ -32,7 +38,7 @@ TEST(Record, BatchMustBeNonemptyCompleteAndSmall) {
 
 TEST(Record, NamesWithControlCharactersAreRejected) {
   const std::string disguised("admin\0x", 7);
-  EXPECT_FALSE(parse_record(to_bytes(RecordHeader{false, 1, disguised})));
+  EXPECT_FALSE(parse_record(to_bytes(RecordHeader{false, 1, {disguised}})));
   EXPECT_FALSE(parse_kcp_stream_open(to_bytes(KcpStreamOpen{.channel = disguised})));
 }
 

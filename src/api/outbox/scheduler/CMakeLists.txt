@@ -1,2 +1,1 @@
-ginnel_module(outbox_scheduler SOURCES ordered_retry.cc scheduler.cc unordered_retry.cc
-  DEPS ginnel::base)
+ginnel_module(outbox_scheduler SOURCES retry_state.cc scheduler.cc DEPS ginnel::base)

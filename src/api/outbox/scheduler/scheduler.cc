@@ -1,7 +1,5 @@
 #include "api/outbox/scheduler/scheduler.h"
 
-#include "api/outbox/scheduler/ordered_retry.h"
-#include "api/outbox/scheduler/unordered_retry.h"
 #include "base/assert.h"
 
 namespace ginnel::outbox {
@@ -44,7 +42,7 @@ ClockReading Scheduler::read_clock(Instant now, Wall wall) const {
 std::vector<SendResult> Scheduler::commit(Instant now, Wall wall,
                                           std::vector<Submission> submissions) {
   if (destinations_.size() + submissions.size() > kDestinationsMax)
-    std::erase_if(destinations_, [](const auto& item) { return item.second->is_idle(); });
+    std::erase_if(destinations_, [](const auto& item) { return item.second.is_idle(); });
   std::vector<SendResult> results;
   std::vector<Entry> added;
   std::uint64_t used_bytes = storage_.usage().bytes;
@@ -54,7 +52,7 @@ std::vector<SendResult> Scheduler::commit(Instant now, Wall wall,
       continue;
     }
     // A counter would repeat after the file was deleted or restored from a backup.
-    entry.id = to_hex(bytes_of(rng_.array<16>()));
+    if (entry.id.empty()) entry.id = to_hex(bytes_of(rng_.array<16>()));
     if (ttl) entry.expires = age(now) + std::max(std::chrono::floor<Age>(*ttl), 1ms);
     next_expiry_ = std::min(next_expiry_, entry.expires);
     used_bytes += entry.cost();
@@ -72,14 +70,14 @@ std::optional<Error> Scheduler::admit(const Entry& entry, std::uint64_t used_byt
   if (used_bytes + entry.cost() > options_.bytes_max) {
     return Error{Errc::kLimit,
                  "the outbox is full (limit " + std::to_string(options_.bytes_max) + " bytes)",
-                 "wait for messages to be delivered, or raise max_bytes"};
+                 "wait for messages to be delivered, remove dead letters, or raise max_bytes"};
   }
   if (destinations_.size() >= kDestinationsMax && !destinations_.contains(entry.to)) {
     return Error{Errc::kLimit, "the outbox has messages for 4096 pairs of peer and channel",
                  "wait for messages to be delivered"};
   }
   const auto destination = find_or_add(entry.to);
-  destination->second->handle_added();
+  destination->second.handle_added();
   schedule(destination);
   return std::nullopt;
 }
@@ -91,7 +89,10 @@ Result<void, Error> Scheduler::write(Instant now, std::span<const Entry> added) 
     remove_in_parts();
     if (!added.empty()) written = storage_.commit(added, {}, clock_);
   }
-  remove_at_ = settled_.empty() ? std::nullopt : std::optional(now + kRepeatDelay);
+  // Separately, since this may need disk space, which removals must not wait for.
+  if (!failed_.empty() && storage_.record_failures(failed_)) failed_.clear();
+  write_at_.reset();
+  if (!settled_.empty() || !failed_.empty()) write_at_ = now + kRepeatDelay;
   if (storage_.usage().messages == 0) last_error_.reset();
   return written;
 }
@@ -112,20 +113,26 @@ void Scheduler::remove_in_parts() {
 
 void Scheduler::settle(Instant now, Sequence sequence, std::size_t cost) {
   settled_.emplace(sequence, cost);
-  if (!remove_at_) remove_at_ = now + kRemovalDelay;
+  if (!write_at_) write_at_ = now + kRemovalDelay;
+}
+
+// Returns true if the message is settled or a dead letter, although the storage may still list it.
+bool Scheduler::is_finished(Sequence sequence) const {
+  const auto failed = failed_.find(sequence);
+  return settled_.contains(sequence) || (failed != failed_.end() && !failed->second.reason.empty());
 }
 
 void Scheduler::handle_timeout(Instant now, Wall wall) {
   const ClockReading clock = read_clock(now, wall);
   const Age step = (clock.wall - clock_.wall) - (clock.age - clock_.age);
-  if ((remove_at_ && *remove_at_ <= now) || std::chrono::abs(step) > kClockStepMax)
+  if ((write_at_ && *write_at_ <= now) || std::chrono::abs(step) > kClockStepMax)
     commit(now, wall, {});
 }
 
 std::optional<Instant> Scheduler::next_timeout() const {
   if (storage_.failure()) return std::nullopt;
-  if (is_paused()) return remove_at_;
-  const auto next = earlier(remove_at_, ready_.next());
+  if (is_paused()) return write_at_;
+  const auto next = earlier(write_at_, ready_.next());
   const Age report_at = std::min(next_expiry_, repeat_reports_at_);
   if (!options_.reports_expiry || !reporting_.empty() || report_at == kNever) return next;
   return earlier(next, opened_at_ + std::clamp(report_at - age_at_open_, 0ms, kExpiryWaitMax));
@@ -134,15 +141,12 @@ std::optional<Instant> Scheduler::next_timeout() const {
 // --- Sending
 
 Scheduler::Destinations::iterator Scheduler::find_or_add(const Destination& to) {
-  if (const auto it = destinations_.find(to); it != destinations_.end()) return it;
-  if (to.peer == kAnySubscriber)
-    return destinations_.emplace(to, std::make_unique<UnorderedRetry>()).first;
-  return destinations_.emplace(to, std::make_unique<OrderedRetry>()).first;
+  return destinations_.try_emplace(to, to.peer != kAnySubscriber).first;
 }
 
 void Scheduler::schedule(Destinations::iterator destination) {
   const auto& [to, retry] = *destination;
-  const auto at = retry->next_timeout();
+  const auto at = retry.next_timeout();
   if (at && at != ready_.deadline(to) && !over_budget_.deadline(to)) ready_.set(to, *at);
 }
 
@@ -158,7 +162,7 @@ std::vector<Attempt> Scheduler::poll_burst(Instant now) {
 }
 
 std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator destination) {
-  RetryState& retry = *destination->second;
+  RetryState& retry = destination->second;
   // A result may have closed the window or started a backoff since this was scheduled.
   if (const auto at = retry.next_timeout(); !at || *at > now) {
     schedule(destination);
@@ -175,15 +179,19 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
   bool is_over_budget = false;
   storage_.scan(destination->first, range.after, time, [&](Entry entry) {
     if (entry.sequence > range.last) return false;
-    if (settled_.contains(entry.sequence) || in_flight_.contains(entry.sequence)) return true;
+    if (is_finished(entry.sequence) || in_flight_.contains(entry.sequence)) return true;
     is_over_budget = in_flight_bytes_ >= kInFlightBytesBudget && entry.cost() > kSmallMessageBytes;
     if (is_over_budget) return false;
-    Age timeout = std::chrono::ceil<Age>(retry.attempt_timeout());
-    if (options_.reports_expiry) timeout = std::min(timeout, entry.expires - time);
-    in_flight_.emplace(entry.sequence, InFlight{destination, entry.cost()});
+    if (failed_.contains(entry.sequence)) entry.deliveries = failed_.at(entry.sequence).deliveries;
+    const Age timeout =
+        options_.reports_expiry ? std::min(entry.expires - time, kExpiryWaitMax) : kExpiryWaitMax;
+    in_flight_.emplace(entry.sequence, InFlight{destination, entry.cost(), entry.deliveries});
     in_flight_bytes_ += entry.cost();
     sent.emplace(entry.sequence, entry.cost());
-    burst.push_back({std::move(entry), timeout});
+    const bool is_tracked = retry.should_track(entry.sequence, burst.size());
+    Attempt attempt{std::move(entry), timeout, retry.stall_timeout(), is_tracked};
+    if (retry.is_ordered() && !burst.empty()) attempt.after = burst.back().label = ++last_label_;
+    burst.push_back(std::move(attempt));
     return burst.size() < range.messages && in_flight_bytes_ < bytes_max;
   });
 
@@ -198,18 +206,44 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
   return burst;
 }
 
-void Scheduler::handle_result(Instant now, Sequence sequence, const std::optional<Error>& error) {
+void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResult& result) {
   const auto attempt = in_flight_.extract(sequence);
   GINNEL_ASSERT(!attempt.empty());
-  const auto [destination, cost] = attempt.mapped();
+  const auto [destination, cost, earlier_deliveries] = attempt.mapped();
+  const std::uint32_t deliveries = earlier_deliveries + 1;
+  RetryState& retry = destination->second;
   in_flight_bytes_ -= cost;
-  if (error) {
-    last_error_ = error;
-  } else {
+  if (!result.error) {
     settle(now, sequence, cost);
+    retry.handle_finished(now, sequence);
+  } else if (!result.was_delivered) {
+    retry.handle_undelivered(now, sequence, *result.error, rng_);
+  } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
+    failed_[sequence] = {deliveries,
+                         std::string(code_name(result.error->code)) + ": " + result.error->text};
+    retry.handle_finished(now, sequence);
+  } else {
+    failed_[sequence] = {deliveries};
+    retry.handle_failed(now, sequence, *result.error, deliveries);
   }
-  destination->second->handle_result(now, sequence, error, rng_);
+  if (retry.last_error()) last_error_ = retry.last_error();
+  if (!write_at_ && !failed_.empty()) write_at_ = now + kRemovalDelay;
   schedule(destination);
+}
+
+// A retried message regains its position and its TTL.
+Result<std::size_t, Error> Scheduler::release_dead_letters(Instant now, std::string_view id,
+                                                           DeadLetterAction action) {
+  const auto released = storage_.release_dead_letters(id, action);
+  if (!released) return Fail(released.error());
+  if (action == DeadLetterAction::kRemove) return released->size();
+  for (const Entry& entry : *released) {
+    const auto destination = find_or_add(entry.to);
+    destination->second.retry(entry.sequence, now);
+    schedule(destination);
+    repeat_reports_at_ = {};
+  }
+  return released->size();
 }
 
 // --- Expiry
@@ -231,7 +265,7 @@ std::vector<Expiry> Scheduler::poll_expired(Instant now) {
       return false;
     }
     reported_ = {entry.expires, entry.sequence};
-    if (settled_.contains(entry.sequence)) return true;
+    if (is_finished(entry.sequence)) return true;
     bytes += entry.cost();
     reporting_.emplace(entry.sequence, entry.cost());
     Error error = expiry_error(entry.to);
@@ -243,7 +277,7 @@ std::vector<Expiry> Scheduler::poll_expired(Instant now) {
 
 Error Scheduler::expiry_error(const Destination& to) const {
   const auto it = destinations_.find(to);
-  if (it != destinations_.end() && it->second->last_error()) return *it->second->last_error();
+  if (it != destinations_.end() && it->second.last_error()) return *it->second.last_error();
   return {Errc::kTimeout, to.peer + " did not acknowledge the message within its TTL", ""};
 }
 

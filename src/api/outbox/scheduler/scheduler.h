@@ -1,12 +1,11 @@
-// The state machine of an outbox: admission, retries and expiry (docs/design/messaging.md).
+// The state machine of an outbox: admission, retries, dead letters and expiry
+// (docs/design/messaging.md).
 //
 // A message is *settled* once it was acknowledged or its expiry was reported, and only settled
 // messages are removed. Payloads stay in the Storage until they are due.
 //
 // Sans-I/O apart from calls to that interface. Not thread-safe.
 #pragma once
-#include <memory>
-
 #include "api/outbox/scheduler/retry_state.h"
 #include "base/timers.h"
 
@@ -21,7 +20,8 @@ inline constexpr std::size_t kBurstBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kInFlightMessagesBudget = 2 * kBurstMessagesMax;
 inline constexpr std::size_t kInFlightBytesBudget = std::size_t{32} << 20;
 inline constexpr std::size_t kSmallMessageBytes = 4096;
-// Settled messages that could not be removed yet. At the limit, sending and reporting pause.
+// Settled messages and failures that could not be written yet. At the limit, sending and reporting
+// pause.
 inline constexpr std::size_t kSettledMax = std::size_t{1} << 18;
 // How long a removal waits to share a commit.
 inline constexpr Nanoseconds kRemovalDelay = 10ms;
@@ -29,12 +29,22 @@ inline constexpr Nanoseconds kRemovalDelay = 10ms;
 inline constexpr Nanoseconds kRepeatDelay = 5s;
 
 struct Submission {
-  Entry entry;  // the scheduler sets `id` and `expires`
+  Entry entry;  // the scheduler sets `expires`, and `id` if it is empty
   std::optional<Nanoseconds> ttl = {};
 };
 struct Attempt {
   Entry entry;
-  Nanoseconds timeout;
+  Nanoseconds timeout;  // the rest of its TTL
+  Nanoseconds stall_timeout;
+  // See wire::Durable.
+  bool is_tracked = false;
+  std::uint64_t label = 0;
+  std::uint64_t after = 0;
+};
+struct AttemptResult {
+  std::optional<Error> error = {};
+  bool was_delivered = false;  // a handler had the message, despite the error
+  bool is_rejected = false;    // by the handler, permanently
 };
 struct Expiry {
   Entry entry;
@@ -47,6 +57,7 @@ class Scheduler {
   struct Options {
     std::uint64_t bytes_max = 0;
     bool reports_expiry = false;  // if not, TTLs are ignored
+    std::uint32_t deliveries_max = UINT32_MAX;
   };
 
   Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng);
@@ -56,8 +67,11 @@ class Scheduler {
   std::vector<SendResult> commit(Instant now, Wall wall, std::vector<Submission> submissions);
   void handle_timeout(Instant now, Wall wall);
   // Each Attempt and each Expiry needs exactly one of these calls.
-  void handle_result(Instant now, Sequence sequence, const std::optional<Error>& error);
+  void handle_result(Instant now, Sequence sequence, const AttemptResult& result);
   void handle_report(Instant now, Sequence sequence, bool was_handled);
+  // Returns the number of dead letters with this id.
+  Result<std::size_t, Error> release_dead_letters(Instant now, std::string_view id,
+                                                  DeadLetterAction action);
 
   // Returns messages to send in order to one destination. Call it until it returns none.
   std::vector<Attempt> poll_burst(Instant now);
@@ -68,10 +82,11 @@ class Scheduler {
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
-  using Destinations = std::map<Destination, std::unique_ptr<RetryState>>;
+  using Destinations = std::map<Destination, RetryState>;
   struct InFlight {
     Destinations::iterator destination;
     std::size_t cost = 0;
+    std::uint32_t deliveries = 0;
   };
 
   Age age(Instant now) const;
@@ -80,11 +95,14 @@ class Scheduler {
   Result<void, Error> write(Instant now, std::span<const Entry> added);
   void remove_in_parts();
   void settle(Instant now, Sequence sequence, std::size_t cost);
+  bool is_finished(Sequence sequence) const;
   Destinations::iterator find_or_add(const Destination& to);
   void schedule(Destinations::iterator destination);
   std::vector<Attempt> start_burst(Instant now, Destinations::iterator destination);
   Error expiry_error(const Destination& to) const;
-  bool is_paused() const { return settled_.size() >= kSettledMax || storage_.failure(); }
+  bool is_paused() const {
+    return settled_.size() + failed_.size() >= kSettledMax || storage_.failure();
+  }
 
   Storage& storage_;
   const Options options_;
@@ -98,6 +116,7 @@ class Scheduler {
   DeadlineQueue<Destination> over_budget_;  // by the start of their wait; not in ready_
   std::map<Sequence, InFlight> in_flight_;
   std::size_t in_flight_bytes_ = 0;
+  std::uint64_t last_label_ = rng_.below(UINT64_MAX / 2);  // other outboxes may share the node
 
   Costs reporting_;
   ExpiryKey reported_{};  // entries up to this one have been passed to the handler
@@ -105,7 +124,8 @@ class Scheduler {
   Age repeat_reports_at_ = kNever;
 
   Costs settled_;
-  std::optional<Instant> remove_at_;
+  FailedDeliveries failed_;  // not yet written
+  std::optional<Instant> write_at_;
   std::optional<Error> last_error_;
 };
 

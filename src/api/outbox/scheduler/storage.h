@@ -31,6 +31,8 @@ struct Entry {
   ByteVector data;
   std::string id = {};
   Age expires = kNever;
+  std::uint32_t deliveries = 0;  // that have failed
+  std::string reason = {};       // why it is a dead letter
 
   std::size_t cost() const {
     return data.size() + to.peer.size() + to.channel.size() + kEntryOverheadBytes;
@@ -44,8 +46,9 @@ struct ClockReading {
 };
 
 struct Usage {
-  std::size_t messages = 0;
-  std::uint64_t bytes = 0;  // the sum of Entry::cost()
+  std::size_t messages = 0;  // without the dead letters
+  std::size_t dead_letters = 0;
+  std::uint64_t bytes = 0;  // the sum of Entry::cost(), for both
   std::optional<Sequence> oldest;
 };
 
@@ -55,6 +58,14 @@ struct Recovered {
   Sequence newest = 0;
   std::optional<ClockReading> clock;
 };
+
+// The new state of an entry after a failed delivery.
+struct FailedDelivery {
+  std::uint32_t deliveries = 0;
+  std::string reason = {};  // if set, the entry becomes a dead letter
+};
+using FailedDeliveries = std::map<Sequence, FailedDelivery>;
+enum class DeadLetterAction : std::uint8_t { kRetry, kRemove };
 
 using Costs = std::map<Sequence, std::size_t>;
 using ExpiryKey = std::pair<Age, Sequence>;
@@ -69,10 +80,16 @@ class Storage {
   // Durably applies all changes or none. Ignores the removal of an absent entry.
   virtual Result<void, Error> commit(std::span<const Entry> added, const Costs& removed,
                                      const ClockReading& clock) = 0;
+  virtual Result<void, Error> record_failures(const FailedDeliveries& failed) = 0;
+  // Applies `action` to the dead letters with this id, and returns them without their payloads.
+  virtual Result<std::vector<Entry>, Error> release_dead_letters(std::string_view id,
+                                                                 DeadLetterAction action) = 0;
   // Visits the entries for `to` that have not expired at `age`, in order.
   virtual void scan(const Destination& to, Sequence after, Age age, const Visitor& visit) = 0;
   // Visits the entries that have a TTL, in order of expiry.
   virtual void scan_by_expiry(ExpiryKey after, const Visitor& visit) = 0;
+  // Visits the dead letters, in order. The other scans skip them.
+  virtual void scan_dead_letters(const Visitor& visit) = 0;
 
   virtual const Recovered& recovered() const = 0;
   virtual const Usage& usage() const = 0;
