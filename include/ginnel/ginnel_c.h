@@ -347,6 +347,7 @@ typedef struct ginnel_message {
   const void* data;      /**< Payload. */
   size_t data_size;      /**< Size of `data` in bytes. */
   const char* id;        /**< The same in every redelivery of a durable message; otherwise empty. */
+  uint32_t delivery_count; /**< Deliveries of a durable message to a handler, including this one. */
 } ginnel_message;
 /** Handler for ginnel_on_message(). */
 typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
@@ -355,6 +356,11 @@ typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
 GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
                                                      ginnel_message_fn handler, void* user,
                                                      ginnel_error* error);
+/** Like ginnel_on_message, but only looks: an observer is never chosen by `@any`, and never
+ * acknowledges a durable message. See Node::observe() in node.h. */
+GINNEL_EXPORT ginnel_subscription* ginnel_observe(ginnel_node* node, const char* channel,
+                                                  ginnel_message_fn handler, void* user,
+                                                  ginnel_error* error);
 
 /** A message that is still being processed. Free it with ginnel_delivery_free(). It may be used
  * by any one thread at a time, and may outlive the node. */
@@ -365,6 +371,8 @@ typedef struct ginnel_delivery ginnel_delivery;
 GINNEL_EXPORT ginnel_delivery* ginnel_defer(const ginnel_message* message);
 /** Acknowledges a deferred message. */
 GINNEL_EXPORT void ginnel_delivery_complete(ginnel_delivery* delivery);
+/** Refuses a deferred message permanently, which makes a durable one a dead letter. */
+GINNEL_EXPORT void ginnel_delivery_reject(ginnel_delivery* delivery);
 /** Returns a deferred message unprocessed. To leave it for the next subscriber, unsubscribe first
  * and decline that sender's later messages too. Otherwise its sender gets an error. */
 GINNEL_EXPORT void ginnel_delivery_decline(ginnel_delivery* delivery);
@@ -380,15 +388,16 @@ GINNEL_EXPORT void ginnel_delivery_free(ginnel_delivery* delivery);
 typedef struct ginnel_inbox ginnel_inbox;
 /** Consecutive messages of one sender and channel. An acknowledged message has its own batch. */
 typedef struct ginnel_batch {
-  size_t size;           /**< Size of this struct. */
-  const char* from;      /**< The sender's Id. */
-  const char* from_name; /**< May be empty. */
-  const void* data;      /**< The concatenated payloads. */
-  size_t data_size;      /**< Size of `data` in bytes. */
-  const uint32_t* ends;  /**< The offset in `data` at which each payload ends. */
-  size_t count;          /**< Number of messages; at least 1. */
-  const char* channel;   /**< Channel name. */
-  const char* id;        /**< See ginnel_message.id. */
+  size_t size;             /**< Size of this struct. */
+  const char* from;        /**< The sender's Id. */
+  const char* from_name;   /**< May be empty. */
+  const void* data;        /**< The concatenated payloads. */
+  size_t data_size;        /**< Size of `data` in bytes. */
+  const uint32_t* ends;    /**< The offset in `data` at which each payload ends. */
+  size_t count;            /**< Number of messages; at least 1. */
+  const char* channel;     /**< Channel name. */
+  const char* id;          /**< See ginnel_message.id. */
+  uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
 } ginnel_batch;
 /** Signals the first arrival, and then the first one after each take that returned NULL.
  * Return nonzero to be called again after other pending callbacks. */
@@ -397,11 +406,17 @@ typedef int (*ginnel_inbox_fn)(void* user);
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel,
                                               ginnel_inbox_fn ready, void* user,
                                               ginnel_error* error);
+/** Like ginnel_inbox_open, for an observer; see ginnel_observe(). */
+GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open_observer(ginnel_node* node, const char* channel,
+                                                       ginnel_inbox_fn ready, void* user,
+                                                       ginnel_error* error);
 /** Returns a batch that is valid until the next call, or NULL if there is none or the previous one
- * has not been settled. Never blocks. */
+ * has not been settled. Never waits for a message or the network. */
 GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
 /** For ginnel_inbox_settle: the last seen message was interrupted, so its outcome is unknown. */
 #define GINNEL_INBOX_ABORTED 2
+/** For ginnel_inbox_settle: like ginnel_delivery_reject. */
+#define GINNEL_INBOX_REJECTED 3
 /** Confirms the first `seen` messages of the current batch to their sender, and puts the others
  * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
  * few milliseconds, so that other senders get their turn. */
@@ -744,6 +759,18 @@ typedef void (*ginnel_expired_fn)(void* user, ginnel_expired* expired);
 /** Frees a report and deletes its message. If `failed` is nonzero, it is reported again instead. */
 GINNEL_EXPORT void ginnel_expired_free(ginnel_expired* expired, int failed);
 
+/** A message that was rejected, or has reached `max_deliveries`. */
+typedef struct ginnel_dead_letter {
+  size_t size;             /**< Size of this struct. */
+  const char* id;          /**< As returned by ginnel_outbox_send(). */
+  const char* peer;        /**< As given by the sender. */
+  const char* channel;     /**< Channel name. */
+  const void* data;        /**< Payload. */
+  size_t data_size;        /**< Size of `data` in bytes. */
+  uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
+  const char* reason;      /**< How the last delivery ended. */
+} ginnel_dead_letter;
+
 /** Options for ginnel_outbox_open(). */
 typedef struct ginnel_outbox_options {
   size_t size;                  /**< Size of this struct. */
@@ -751,24 +778,32 @@ typedef struct ginnel_outbox_options {
   uint64_t max_bytes;           /**< The capacity. Default: 256 MiB. */
   ginnel_expired_fn on_expired; /**< Required for messages with a TTL. */
   void* user;                   /**< Passed to `on_expired`. */
+  uint32_t max_deliveries;      /**< Before a message becomes a dead letter. Default: 20. */
 } ginnel_outbox_options;
 /** Initializer for a ginnel_outbox_options that selects all defaults. */
-#define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL}
+#define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL, 0}
 /** Opens or creates an outbox, and resumes the delivery of its messages. `options` may be NULL. */
 GINNEL_EXPORT ginnel_outbox* ginnel_outbox_open(ginnel_node* node,
                                                 const ginnel_outbox_options* options,
                                                 ginnel_error* error);
 /** The result's `text` is the message's id, once it has been synced to disk. `peer` may be `@any`.
- * `ttl_ms` is positive or GINNEL_NO_TTL. Fails with GINNEL_E_LIMIT if the outbox is full, and with
- * GINNEL_E_FILE if the disk is full or has failed. Pending calls share a commit. Blocks only while
- * 16 MiB of messages wait for the disk. */
+ * `ttl_ms` is positive or GINNEL_NO_TTL. `id` is up to 64 bytes, or NULL for a random one. Fails
+ * with GINNEL_E_LIMIT if the outbox is full, and with GINNEL_E_FILE if the disk is full or has
+ * failed. Pending calls share a commit. Blocks only while 16 MiB of messages wait for the disk. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer,
                                                 const char* channel, const void* data, size_t size,
-                                                int64_t ttl_ms);
-/** Waits until each message sent so far has been acknowledged or reported as expired. After
- * GINNEL_E_TIMEOUT, the messages stay stored. */
+                                                int64_t ttl_ms, const char* id);
+/** Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
+ * After GINNEL_E_TIMEOUT, the messages stay stored. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);
-/** Returns the number of stored messages. */
+/** The result's `items` are the oldest dead letters, up to `limit`, as ginnel_dead_letter. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit);
+/** Sends the dead letters with this id again. The result has their `count`. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id);
+/** Deletes the dead letters with this id. The result has their `count`. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox,
+                                                              const char* id);
+/** Returns the number of stored messages, without the dead letters. */
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
 /** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
  * delivery. Other threads may still use the handle, and get GINNEL_E_CLOSED. */
@@ -788,7 +823,8 @@ GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
  * @endcode
  * @{ */
 
-/** The result of a future, valid until that is freed. Fields of other calls are zero. */
+/** The result of a future, valid until that is freed. Fields of other calls are zero, except
+ * for `fd`. */
 typedef struct ginnel_result {
   size_t size;                 /**< Size of this struct. */
   const ginnel_error* error;   /**< NULL on success. */
@@ -802,6 +838,7 @@ typedef struct ginnel_result {
   uint64_t revision;           /**< Of the key-value store. */
   const void* const* items;    /**< A list. Each call names the type of its items. */
   size_t item_count;           /**< Number of entries in `items`. */
+  size_t count;                /**< The dead letters that were retried or removed. */
 } ginnel_result;
 /** Receives the result of a future. */
 typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);
@@ -814,8 +851,7 @@ GINNEL_EXPORT void ginnel_future_then(ginnel_future* future, ginnel_result_fn do
 GINNEL_EXPORT void ginnel_future_cancel(ginnel_future* future);
 /** Frees a future. A pending call continues. */
 GINNEL_EXPORT void ginnel_future_free(ginnel_future* future);
-/** Waits for a future, frees it along with any stream, socket or lock, and returns its error code.
- */
+/** Waits for a future, frees it with any stream, socket or lock, and returns its error code. */
 GINNEL_EXPORT int ginnel_await(ginnel_future* future, ginnel_error* error);
 
 /** @} */

@@ -34,7 +34,7 @@ from ._lock import Lock
 from ._memberlist import Delegate, GossipMember, Memberlist
 from ._message import Message, Request
 from ._node import Node, token_from_env, version
-from ._outbox import Expired, Outbox
+from ._outbox import DeadLetter, Expired, Outbox
 from ._metadata import Metadata, Value
 from ._query import QueryResult
 from ._socket import Identity, ListeningSocket, SocketPath
@@ -46,6 +46,6 @@ __version__ = version()
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
-           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember",
-           "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin", "Future", "start",
-           "check_policy", "token_from_env", "version"]
+           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter", "Memberlist", "Delegate",
+           "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin", "Future",
+           "start", "check_policy", "token_from_env", "version"]

@@ -32,7 +32,8 @@ class Failed(c.Structure):
 
 class Message(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p),
-                ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p)]
+                ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p),
+                ("delivery_count", c.c_uint32)]
 
 
 class Undelivered(c.Structure):
@@ -43,6 +44,11 @@ class Undelivered(c.Structure):
 class Expired(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
                 ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
+
+
+class DeadLetter(c.Structure):
+    _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
+                ("data", P), ("data_size", S), ("delivery_count", c.c_uint32), ("reason", c.c_char_p)]
 
 
 class Peer(c.Structure):
@@ -106,13 +112,15 @@ class Master(c.Structure):
 
 class Batch(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
-                ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p)]
+                ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p),
+                ("delivery_count", c.c_uint32)]
 
 
 class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
                 ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("fd", c.c_int), ("lock", P),
-                ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S)]
+                ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S),
+                ("count", S)]
 
 
 class Identity(c.Structure):
@@ -171,7 +179,8 @@ HOOKS: dict[str, Any] = {
 
 
 class OutboxOptions(c.Structure):
-    _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P)]
+    _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P),
+                ("max_deliveries", c.c_uint32)]
 
 
 class Delegate(c.Structure):
@@ -205,8 +214,10 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_max_datagram": (S, [P, T]),
     "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64]),
     "ginnel_on_message": (P, [P, T, MessageFn, P, E]),
+    "ginnel_observe": (P, [P, T, MessageFn, P, E]),
     "ginnel_defer": (P, [c.POINTER(Message)]),
     "ginnel_delivery_complete": (None, [P]),
+    "ginnel_delivery_reject": (None, [P]),
     "ginnel_delivery_decline": (None, [P]),
     "ginnel_delivery_abort": (None, [P]),
     "ginnel_delivery_free": (None, [P]),
@@ -303,6 +314,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_subscribers": (P, [P, T]),
     "ginnel_responders": (P, [P, T]),
     "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
+    "ginnel_inbox_open_observer": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
     "ginnel_inbox_settle": (None, [P, S, c.c_int]),
     "ginnel_inbox_defer": (P, [P]),
@@ -319,7 +331,10 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_await": (c.c_int, [P, E]),
     "ginnel_future_free": (None, [P]),
     "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions), E]),
-    "ginnel_outbox_send": (P, [P, T, T, T, S, I64]),
+    "ginnel_outbox_send": (P, [P, T, T, T, S, I64, T]),
+    "ginnel_outbox_dead_letters": (P, [P, S]),
+    "ginnel_outbox_retry_dead_letter": (P, [P, T]),
+    "ginnel_outbox_remove_dead_letter": (P, [P, T]),
     "ginnel_outbox_flush": (P, [P, I64]),
     "ginnel_outbox_pending": (S, [P]),
     "ginnel_outbox_close": (None, [P]),

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from . import _native
 from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, create_handle, decode,
                     milliseconds, reject_async, retired_callbacks, to_bytes)
-from ._future import Future, blocking, to_none, to_text
+from ._future import Future, blocking, to_list, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
 
@@ -25,6 +25,28 @@ class Expired(NamedTuple):
     channel: str
     data: bytes
     error: GinnelError
+
+
+class DeadLetter(NamedTuple):
+    """A durable message that was rejected or has reached `max_deliveries`. It stays stored, and does not expire.
+
+    - `id`, `peer`, `channel`, `data`: as in `Expired`.
+    - `delivery_count`: how often a handler had it.
+    - `reason`: how the last delivery ended.
+    """
+
+    id: str
+    peer: str
+    channel: str
+    data: bytes
+    delivery_count: int
+    reason: str
+
+
+def _to_dead_letter(view: Any) -> DeadLetter:
+    item = view[0]
+    return DeadLetter(decode(item.id), decode(item.peer), decode(item.channel), copy_data(item), item.delivery_count,
+                      decode(item.reason))
 
 
 class ExpiryReport:
@@ -67,31 +89,52 @@ class Outbox:
     _handle: int | None = None  # freed last, since other threads may be inside a call
 
     def __init__(self, node: NodeHandle, path: StrPath | None, max_bytes: int | None,
-                 report: Handler[ExpiryReport] | None) -> None:
+                 report: Handler[ExpiryReport] | None, max_deliveries: int | None) -> None:
         if max_bytes is not None and not 0 < max_bytes < 1 << 64:
             raise ValueError("max_bytes must be positive")
+        if max_deliveries is not None and not 0 < max_deliveries < 1 << 32:
+            raise ValueError("max_deliveries must be positive")
         self._node = node
         self._callback = c_callback(_native.ExpiredFn, report, ExpiryReport) if report else _native.ExpiredFn(0)
-        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback)
+        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback,
+                                        None, max_deliveries or 0)
         self._handle = create_handle(lib.ginnel_outbox_open, node._checked_handle(), options)
         node._outboxes.add(self)
 
     @blocking
-    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> Future[str]:
+    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *,
+             id: str | None = None) -> Future[str]:
         """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
 
-        `peer` may be `"@any"` for one subscriber. Delivery is attempted for `ttl` seconds (None: no limit), which
-        requires an `on_expired` handler. Concurrent calls share a commit.
+        `peer` may be `"@any"` for one consumer. Delivery is attempted for `ttl` seconds (None: no limit), which
+        requires an `on_expired` handler. Concurrent calls share a commit. The id is random, unless `id` gives one of
+        up to 64 bytes, by which the receiver can also recognize a message that was stored twice.
 
         Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
         """
         raw = to_bytes(data)
         return Future(lib.ginnel_outbox_send(self._handle, c_string(peer), c_string(channel), raw, len(raw),
-                                             milliseconds(ttl)), to_text)
+                                             milliseconds(ttl), c_string(id)), to_text)
+
+    @blocking
+    def dead_letters(self, limit: int = 100) -> Future[list[DeadLetter]]:
+        """Returns the oldest dead letters, up to `limit`."""
+        return Future(lib.ginnel_outbox_dead_letters(self._handle, limit),
+                      to_list(c.POINTER(_native.DeadLetter), _to_dead_letter))
+
+    @blocking
+    def retry_dead_letter(self, id: str) -> Future[int]:
+        """Sends the dead letters with this id again, with a new count of deliveries. Returns how many there were."""
+        return Future(lib.ginnel_outbox_retry_dead_letter(self._handle, c_string(id)), lambda result: result.count)
+
+    @blocking
+    def remove_dead_letter(self, id: str) -> Future[int]:
+        """Deletes the dead letters with this id. Returns how many there were."""
+        return Future(lib.ginnel_outbox_remove_dead_letter(self._handle, c_string(id)), lambda result: result.count)
 
     @blocking
     def flush(self, timeout: float | None = None) -> Future[None]:
-        """Waits until each message sent so far has been acknowledged or reported as expired.
+        """Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
 
         Fails with `Code.TIMEOUT`, whose text has the latest delivery failure. The messages then stay stored.
         """
@@ -99,7 +142,7 @@ class Outbox:
 
     @property
     def pending(self) -> int:
-        """The number of stored messages."""
+        """The number of stored messages, without the dead letters."""
         return lib.ginnel_outbox_pending(self._handle)
 
     def close(self) -> None:

@@ -189,11 +189,13 @@ class Node:
         return self._node.forward(peer, port, timeout)
 
     async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
-                          on_expired: Handler[_outbox.Expired] | None = None) -> Outbox:
+                          on_expired: Handler[_outbox.Expired] | None = None,
+                          max_deliveries: int | None = None) -> Outbox:
         """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
         runner = _ExpiryRunner()
         add = threadsafe(runner.add) if on_expired else None
-        raw = await self._workers.run(lambda: _outbox.Outbox(self._node, path, max_bytes, add), _outbox.Outbox.close)
+        raw = await self._workers.run(lambda: _outbox.Outbox(self._node, path, max_bytes, add, max_deliveries),
+                                      _outbox.Outbox.close)
         if on_expired:
             self._expiry_runners.add(runner)
             runner.start(on_expired)
@@ -219,6 +221,10 @@ class Node:
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
+    def observed(self, channel: str) -> Receiver[Message]:
+        """Like `messages()`, but only looks; see `ginnel.Node.observe()`."""
+        return MessageReceiver(self._receivers, self._node, channel, observe=True)
+
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
         return RequestReceiver(self._receivers, self._node, channel)
@@ -238,6 +244,12 @@ class Node:
             concurrent._spawn(concurrent.run(handler, asyncio.Semaphore(concurrency)))
             return concurrent
         receiver = MessageReceiver(self._receivers, self._node, channel)
+        receiver._spawn(receiver.run(handler))
+        return receiver
+
+    def observe(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
+        """Like `on_message()`, but only looks; see `ginnel.Node.observe()`."""
+        receiver = MessageReceiver(self._receivers, self._node, channel, observe=True)
         receiver._spawn(receiver.run(handler))
         return receiver
 
@@ -521,7 +533,7 @@ class _ExpiryRunner:
 
 
 class Outbox:
-    """A persistent queue of outgoing messages, with `send` and `flush` as in `ginnel.Outbox`.
+    """A persistent queue of outgoing messages, with awaitable versions of the methods of `ginnel.Outbox`.
 
     A canceled `send` still stores its message. If concurrent calls hold over 16 MiB, a further one blocks the event loop
     for one commit. Leaving an `async with` block closes the outbox.
@@ -529,13 +541,16 @@ class Outbox:
 
     send = awaitable(_outbox.Outbox.send)
     flush = awaitable(_outbox.Outbox.flush)
+    dead_letters = awaitable(_outbox.Outbox.dead_letters)
+    retry_dead_letter = awaitable(_outbox.Outbox.retry_dead_letter)
+    remove_dead_letter = awaitable(_outbox.Outbox.remove_dead_letter)
 
     def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner, workers: Workers) -> None:
         self._raw, self._runner, self._workers = raw, runner, workers
 
     @property
     def pending(self) -> int:
-        """The number of stored messages."""
+        """The number of stored messages, without the dead letters."""
         return self._raw.pending
 
     async def close(self) -> None:

@@ -30,6 +30,7 @@ class ExpiredView : public ginnel_expired {
 OutboxOptions to_outbox_options(const ginnel_outbox_options& options) {
   OutboxOptions out{.path = text_or_empty(options.path)};
   if (options.max_bytes != 0) out.max_bytes = options.max_bytes;
+  if (options.max_deliveries != 0) out.max_deliveries = options.max_deliveries;
   if (options.on_expired) {
     out.on_expired = [handler = options.on_expired, user = options.user](const Expired& expired) {
       handler(user, new ExpiredView(expired));
@@ -44,6 +45,16 @@ Outbox::Ttl to_ttl(std::int64_t milliseconds) {
   if (milliseconds < 0) return std::nullopt;
   return std::chrono::milliseconds(std::min(milliseconds, kMax));
 }
+
+void present_dead_letters(ResultView& view, const std::vector<DeadLetter>& letters) {
+  for (const DeadLetter& letter : letters) {
+    view.add(ginnel_dead_letter{sizeof(ginnel_dead_letter), letter.id.c_str(), letter.peer.c_str(),
+                                letter.channel.c_str(), letter.data.data(), letter.data.size(),
+                                letter.delivery_count, letter.reason.c_str()});
+  }
+}
+
+void present_count(ResultView& view, std::size_t count) { view.count = count; }
 
 }  // namespace
 }  // namespace ginnel::c
@@ -68,15 +79,33 @@ ginnel_outbox* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options
 }
 
 ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                                  const void* data, size_t size, int64_t ttl_ms) {
+                                  const void* data, size_t size, int64_t ttl_ms, const char* id) {
   return start_future(
       outbox && peer && channel,
-      [&] { return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms)); },
+      [&] {
+        return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms),
+                                   text_or_empty(id));
+      },
       present_text);
 }
 
 ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms) {
   return start_future(outbox, [&] { return outbox->outbox.flush(to_timeout(timeout_ms)); });
+}
+
+ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit) {
+  return start_future(
+      outbox, [&] { return outbox->outbox.dead_letters(limit); }, present_dead_letters);
+}
+
+ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id) {
+  return start_future(
+      outbox && id, [&] { return outbox->outbox.retry_dead_letter(id); }, present_count);
+}
+
+ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox, const char* id) {
+  return start_future(
+      outbox && id, [&] { return outbox->outbox.remove_dead_letter(id); }, present_count);
 }
 
 size_t ginnel_outbox_pending(const ginnel_outbox* outbox) {

@@ -30,7 +30,19 @@ class OutboxWorker final : public Backend::Dependent,
   void start(std::unique_ptr<outbox::Storage> storage, Rng rng);
 
   void submit(std::string_view peer, std::string_view channel, ConstBytes data, Outbox::Ttl ttl,
-              Done done);
+              std::string_view id, Done done);
+  // Runs `work` on the worker thread, unless canceled first. `done` is like Done.
+  template <class T>
+  void call(auto work, ResultCallback<T> done, const CancelToken& token) {
+    const Task task = [=](outbox::Scheduler& scheduler,
+                          outbox::Storage& storage) -> Executor::Task {
+      if (!token->commit()) return [] {};
+      return [done, result = Result<T, Error>(work(scheduler, storage))]() mutable {
+        done(std::move(result));
+      };
+    };
+    if (!post(task)) done(Fail(outbox_closed_error()));
+  }
   void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
   std::size_t pending() const { return pending_; }
   void close() override;
@@ -38,20 +50,24 @@ class OutboxWorker final : public Backend::Dependent,
 
  private:
   using Sequence = outbox::Sequence;
+  // Returns what to call once its effects have been published.
+  using Task = std::function<Executor::Task(outbox::Scheduler&, outbox::Storage&)>;
   struct Report;
   // Both are bounded by what the scheduler has handed out.
   struct Feedback {
-    std::vector<std::pair<Sequence, std::optional<Error>>> results;
+    std::vector<std::pair<Sequence, outbox::AttemptResult>> results;
     std::vector<std::pair<Sequence, bool>> reports;
   };
   struct Input {
     Feedback feedback;
     std::vector<outbox::Submission> submissions;
     std::vector<Done> callbacks;
+    std::vector<Task> tasks = {};
     Sequence next_sequence = 0;  // follows the submissions
     bool is_last = false;
   };
 
+  bool post(Task task);
   // kTimeout while a message before `end` is stored.
   Result<void, Error> flush_result(Sequence end);
 
@@ -63,7 +79,7 @@ class OutboxWorker final : public Backend::Dependent,
                Sequence next_sequence);
   // --- I/O thread
   void transmit(std::vector<outbox::Attempt>& burst);
-  void add_result(Sequence sequence, std::optional<Error> error);
+  void add_result(Sequence sequence, outbox::AttemptResult result);
   // --- Handler thread
   void report(const outbox::Expiry& expiry);
 
@@ -80,7 +96,9 @@ class OutboxWorker final : public Backend::Dependent,
   std::condition_variable has_input_, has_space_;
   std::deque<std::pair<outbox::Submission, Done>> queue_;
   std::size_t queued_bytes_ = 0;
+  std::vector<Task> tasks_;
   Feedback feedback_;
+  std::size_t dead_letters_ = 0;
   Sequence next_sequence_ = 0;
   Sequence oldest_ = 0;  // all earlier messages have left the outbox
   std::optional<Error> last_error_;
