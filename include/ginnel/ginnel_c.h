@@ -46,7 +46,7 @@ extern "C" {
 #endif
 
 /** Incremented on every incompatible ABI change. */
-#define GINNEL_ABI_VERSION 2
+#define GINNEL_ABI_VERSION 3
 
 /** A node. Free it with ginnel_close(). */
 typedef struct ginnel_node ginnel_node;

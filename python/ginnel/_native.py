@@ -366,7 +366,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_key_ring": (c.c_int, [P, DataFn, P, E]),
     "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
 }
-ABI_VERSION = 2
+ABI_VERSION = 3
 SOCKET_PATH_SIZE = 108
 
 
@@ -374,7 +374,7 @@ def _find_library() -> str:
     override = os.environ.get("GINNEL_LIBRARY")
     if override:
         return override
-    name = "libginnel.dll" if os.name == "nt" else "libginnel.so.2"
+    name = "libginnel.dll" if os.name == "nt" else "libginnel.so.3"
     bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
     return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or name
 

@@ -119,7 +119,7 @@ bob$ systemctl disable --now probe nftables && systemctl start ginnel && ginnel 
 bob$ ginnel config set routes.kill_switch false && ginnel config reload && {PING_INTERNET}
 """
 LIBRARIES = f"""
-bob$ {APT} install ./libginnel2_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
+bob$ {APT} install ./libginnel3_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
 bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --build b
 bob$ ginnel sub chat -n 2   # until ^C
 carol chat hello
@@ -128,7 +128,7 @@ bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec python3 my.py   #
 bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec b/my_program    # until ^C
 """
 REMOVE = f"""
-bob$ kill $(cat pids); {APT} purge libginnel2 && {APT} remove ginnel
+bob$ kill $(cat pids); {APT} purge libginnel3 && {APT} remove ginnel
 bob$ {NO_DAEMON} && {HOST_STATE} | diff before -
 bob$ ! {FIND_LEFTOVERS} | grep -e ^/usr -e ^/run/ginnel
 """
