@@ -19,10 +19,9 @@
 /// the difference, because Node::whois() then fails. A connection is also reset after an hour
 /// without data once one direction has ended.
 ///
-/// Node::close() refuses new connections, delivers what was written to the sockets, and lets
-/// accepted connections finish. It ends those that remain within the linger time, so a server
-/// should close its idle ones first. Node::flush() does not cover sockets. A forked child may use
-/// the sockets, but not the node.
+/// Node::close() refuses new connections and delivers what was written to the sockets. It waits for
+/// both sides to end each accepted connection, even an idle one, but no longer than the linger
+/// time. Node::flush() does not cover the sockets. A forked child may use them, but not the node.
 #pragma once
 #include <ginnel/export.h>
 #include <ginnel/id.h>
