@@ -109,7 +109,7 @@ void ApiRouter::nodes(const RoutedRequest& call) {
     if (!selected) return Fail(selected.error());
     return doc::encode(*selected);
   };
-  daemon_.admin().list(page, admin::respond_to(call.responder));
+  daemon_.admin().list(list_nodes, admin::respond_to(call.responder));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
