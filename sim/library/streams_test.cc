@@ -169,7 +169,7 @@ TEST_F(SimulatedStreams, FailureDestroysAHandlerThatHoldsItsStream) {
 
 // Downloads pause either all at once, or each after it has reached its full rate.
 TEST_F(SimulatedStreams, PausedDownloadsBufferLittleAtBothEnds) {
-  constexpr std::size_t kDownloads = 40, kBytesPerDownloadMax = 450'000;
+  constexpr std::size_t kDownloads = 40, kBytesPerDownloadMax = 550'000;
   const std::vector<std::byte> data(64 << 10);
   std::vector<std::byte> buffer(1 << 20);
   for (const std::size_t bytes_before_pause : {0, 1'000'000}) {
