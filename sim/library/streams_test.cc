@@ -203,6 +203,48 @@ TEST_F(SimulatedStreams, PausedDownloadsBufferLittleAtBothEnds) {
   }
 }
 
+// Returns the virtual time that `active` parallel streams need for 12 MB, after others have paused.
+std::chrono::nanoseconds transfer_time(double loss, int paused, int active) {
+  sim::Network net;
+  Node& sender = net["a"];
+  std::vector<Stream> writers, readers;
+  const auto acceptor = net["b"].on_stream("x", [&](Stream stream) { readers.push_back(stream); });
+  net.link("a", "b", {.loss = loss, .rtt = 150ms, .bits_per_second = 50'000'000});
+  net.link("a", "hub", {.rtt = 300ms});
+  const auto open = [&](int count) {
+    while (count-- > 0) writers.push_back(sender.open_stream("b", "x", 20s).get().value());
+  };
+  std::vector<std::byte> buffer(64 << 10);
+  std::size_t received = 0;
+  const auto transfer = [&] {
+    for (Stream& writer : writers) {
+      while (writer.write(buffer)) {
+      }
+    }
+    for (Stream& reader : std::span(readers).subspan(static_cast<std::size_t>(paused))) {
+      while (const auto size = reader.read(buffer)) received += *size;
+    }
+    return received >= 12'000'000;
+  };
+  open(paused);
+  net.run_for(1s);
+  net.run_until(transfer, 15s);
+  open(active);
+  const auto start = net.now();
+  net.run_until(transfer, 60s);
+  return net.now() - start;
+}
+
+TEST(SimulatedLongPath, OtherStreamsDoNotSlowAnActiveOne) {
+  for (const double loss : {0.0, 0.02}) {
+    const auto alone = transfer_time(loss, 0, 1);
+    for (const auto& [paused, active] : {std::pair{1, 1}, {4, 1}, {0, 8}, {4, 8}}) {
+      EXPECT_LT(transfer_time(loss, paused, active).count(), alone.count() * 3 / 2)
+          << "loss " << loss << ", " << paused << " paused, " << active << " active";
+    }
+  }
+}
+
 class SimulatedAnyStream : public ::testing::Test {
  protected:
   void listen(const std::string& name) {

@@ -7,16 +7,10 @@ namespace {
 
 // A duplicate this far behind is not a deliberate copy of a small message.
 constexpr int kStaleDuplicateSegments = 16;
-// Under pressure, a byte stream earns one byte of window for this many that it has carried.
-constexpr std::uint64_t kBytesPerWindowByte = 8;
 // Smaller messages wait in their segments, where they need less memory than in separate buffers.
 constexpr std::size_t kDecodeAheadBytesMin = 1024;
 
 std::size_t segment_cost(std::size_t bytes) { return bytes + kQueueEntryOverheadBytes; }
-
-bool is_under_pressure(const PeerBudget& budget, std::size_t own_bytes) {
-  return budget.node().window_bytes() > own_bytes + kByteStreamPressureBytes;
-}
 
 }  // namespace
 
@@ -193,7 +187,8 @@ void KcpReceiveStream<Decoder>::update_throttle() {
   if (!is_ready()) {
     is_throttled_ = false;
   } else if (backlog_bytes() >= kStreamBacklogBytes) {
-    is_throttled_ |= is_under_pressure(budget_, stored_cost_ + ready_bytes_);
+    is_throttled_ |=
+        budget_.node().window_bytes() > stored_cost_ + ready_bytes_ + kByteStreamPressureBytes;
   }
 }
 
@@ -204,9 +199,9 @@ std::uint16_t KcpReceiveStream<Decoder>::window() const {
   std::size_t limit = buffer_limit();
   if (is_throttled_) {
     limit = std::min(limit, kStreamBacklogBytes);
-  } else if (is_byte_stream_ && is_under_pressure(budget_, stored_cost_ + ready_bytes_)) {
-    const std::uint64_t earned = next_ * segment_bytes_max_ / kBytesPerWindowByte;
-    limit = static_cast<std::size_t>(std::min<std::uint64_t>(limit, kStreamBacklogBytes + earned));
+  } else if (is_byte_stream_ && backlog_bytes() >= kStreamBacklogBytes) {
+    // The larger window of a lossy path would let one paused reader use up the peer's quota.
+    limit = std::min(limit, kChannelWindowMax);
   }
   const std::size_t free_bytes = limit - std::min(limit, backlog_bytes());
   return static_cast<std::uint16_t>(free_bytes / segment_cost(segment_bytes_max_));

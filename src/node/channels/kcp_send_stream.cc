@@ -31,10 +31,12 @@ bool KcpSendStream::is_under_pressure() const {
 
 std::size_t KcpSendStream::window() const {
   const std::size_t base = std::max<std::size_t>(path_window_, kChannelWindowBytes);
-  if (!is_under_pressure()) return base;
+  const bool under_pressure = is_under_pressure();
+  if (!under_pressure && !key_.is_stream()) return base;
+  // Only data in flight needs the path's window. A paused byte stream would fill it with the rest.
   const auto unsent = static_cast<std::size_t>(write_offset_ - unsent_.offset);
   const std::size_t sent = outstanding_ - std::min(outstanding_, unsent);
-  return std::min(base, sent + kStreamBacklogBytes);
+  return std::min(base, sent + (under_pressure ? kStreamBacklogBytes : kChannelWindowBytes));
 }
 
 std::size_t KcpSendStream::guaranteed_bytes() const {
@@ -220,9 +222,11 @@ bool KcpSendStream::take_progress() {
 }
 
 bool KcpSendStream::take_writable() {
-  // Wait until half of the minimum window is free, to avoid waking the writer for every segment.
   if (!blocked_ || !can_accept(*blocked_)) return false;
-  if (outstanding_ > window() - std::min(window(), kChannelWindowBytes) / 2) return false;
+  // Wait until half of the buffer is free, to avoid waking the writer for every segment. Under
+  // pressure, only the unsent bytes can ever be free.
+  const std::size_t buffer = is_under_pressure() ? kStreamBacklogBytes : kChannelWindowBytes;
+  if (outstanding_ + buffer / 2 > window()) return false;
   if (*blocked_ > budget_available()) {
     budget_.mark_exhausted();
     return false;
