@@ -6,6 +6,8 @@ namespace ginnel::bridge {
 namespace {
 
 constexpr int kLivenessChecksPerTimeout = 8;
+// Like TCP's FIN-WAIT-2 timeout: the far end gets this long to close in turn and avoid a reset.
+constexpr Nanoseconds kClosedTimeout = 5s;
 
 }  // namespace
 
@@ -59,6 +61,7 @@ Connection::IoResult SocketConnection::write(ConstBytes bytes) {
 }
 
 void SocketConnection::shutdown_write() {
+  is_write_shut_down_ = true;
   socket_.shutdown_write();
   socket_.reset_on_close(false);
 }
@@ -81,6 +84,7 @@ void SocketConnection::handle_ready(io::Ready ready) {
   if (has_hung_up) {  // it would be reported forever
     loop_.unwatch(socket_.fd());
     is_watched_ = false;
+    loop_.set(liveness_check_, io::now() + kClosedTimeout);
   }
   wake();
 }
@@ -89,6 +93,11 @@ void SocketConnection::handle_ready(io::Ready ready) {
 // Deviation: TCP_USER_TIMEOUT would also abort a live client that keeps its window closed.
 void SocketConnection::check_liveness() {
   if (error_ != 0) return;
+  // A closed Unix socket hangs up without an error, but must not pass for a half-closed one.
+  if (!is_watched_ && !is_write_shut_down_) {
+    error_ = EPIPE;
+    return wake();
+  }
   if (socket_.unanswered_for() < dead_peer_timeout_)
     return loop_.set(liveness_check_, io::now() + dead_peer_timeout_ / kLivenessChecksPerTimeout);
   error_ = ETIMEDOUT;

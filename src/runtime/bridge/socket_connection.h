@@ -29,7 +29,7 @@ class SocketConnection final : public Connection {
   bool is_connecting() const override { return is_connecting_; }
   int error() const override { return error_; }
   bool has_input() const override { return io::wait_readable(socket_.fd(), 0ns); }
-  /// EPIPE means that the other end had finished sending before the reset.
+  /// EPIPE means that the other end had finished sending before it closed.
   bool has_complete_input() const override { return error_ == EPIPE; }
   std::size_t unacknowledged() const override { return socket_.unacknowledged(); }
 
@@ -45,6 +45,7 @@ class SocketConnection final : public Connection {
   io::Interest interest_;
   bool is_watched_ = false;
   bool is_connecting_ = false;
+  bool is_write_shut_down_ = false;
   int error_ = 0;
 };
 
