@@ -7,10 +7,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 
-#include "io/entropy.h"
 #include "io/host.h"
 #include "io/linux/local_socket.h"
 #include "io/sockets/native.h"
@@ -19,30 +19,40 @@
 namespace ginnel::io {
 namespace {
 
-constexpr std::string_view kSocketDirectoryPrefix = "ginnel-socket-";
-// Leaves space in a sockaddr_un for the directory and a name of 20 digits.
-constexpr std::size_t kSocketParentBytesMax = 50;
+// Leaves space in a sockaddr_un for two directories and a name of 20 digits.
+constexpr std::size_t kTemporaryDirectoryBytesMax = 50;
 
-std::string socket_parent_directory() {
+// Skips a directory in which other users could rename this user's files, as after `su`.
+std::string temporary_directory() {
   for (const char* variable : {"XDG_RUNTIME_DIR", "TMPDIR"}) {
     const char* const value = environment(variable);
-    if (!value || value[0] != '/' || std::strlen(value) > kSocketParentBytesMax) continue;
-    if (::access(value, W_OK | X_OK) == 0) return value;
+    if (!value || value[0] != '/' || std::strlen(value) > kTemporaryDirectoryBytesMax) continue;
+    struct stat info{};
+    if (::stat(value, &info) != 0 || ::access(value, W_OK | X_OK) != 0) continue;
+    const bool is_shared = (info.st_mode & (S_IWGRP | S_IWOTH)) && !(info.st_mode & S_ISVTX);
+    if (!is_shared && (info.st_uid == 0 || info.st_uid == ::geteuid())) return value;
   }
   return "/tmp";
 }
 
-// Fails unless the directory is this user's, is not in use and has not just been removed.
-Fd lock_socket_directory(const std::string& path) {
-  Fd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-  struct stat opened{}, named{};
-  if (!fd || ::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) return {};
-  if (::fstat(fd.get(), &opened) != 0 || ::lstat(path.c_str(), &named) != 0) return {};
-  if (opened.st_uid != ::geteuid() || opened.st_ino != named.st_ino) return {};
-  return fd;
+// It is never removed. Clients reconnect to old paths, which another user could then create.
+Result<std::string, Error> make_socket_parent() {
+  std::string path = temporary_directory() + "/ginnel-sockets-" + std::to_string(::geteuid());
+  struct stat info{};
+  if ((::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) || ::lstat(path.c_str(), &info) != 0)
+    return Fail(system_error(errno, Errc::kFile, "create " + path));
+  if (S_ISDIR(info.st_mode) && info.st_uid == ::geteuid() && (info.st_mode & 077) == 0) return path;
+  return Fail(Error{Errc::kPermission, path + " is not a private directory of this user",
+                    "remove it, or set XDG_RUNTIME_DIR to another directory"});
 }
 
-// Needs no new descriptor, and does not follow a path that another user might have replaced.
+// Fails if the directory is in use or has just been removed.
+Fd lock_socket_directory(const std::string& path) {
+  Fd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+  if (!fd || ::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) return {};
+  return ::access(path.c_str(), F_OK) == 0 ? std::move(fd) : Fd();
+}
+
 void remove_socket_directory(const std::string& path, const Fd& lock) {
   ::unlinkat(lock.get(), "socket", 0);
   ::rmdir(path.c_str());
@@ -51,7 +61,6 @@ void remove_socket_directory(const std::string& path, const Fd& lock) {
 void remove_abandoned_sockets(const std::string& parent) {
   std::error_code error;
   for (std::filesystem::directory_iterator it(parent, error), end; it != end; it.increment(error)) {
-    if (!it->path().filename().native().starts_with(kSocketDirectoryPrefix)) continue;
     if (const Fd lock = lock_socket_directory(it->path()))
       remove_socket_directory(it->path(), lock);
   }
@@ -69,22 +78,19 @@ bool call_with_path(auto& function, const Fd& fd, const std::string& path) {
 Result<PrivateSocket, Error> PrivateSocket::create() {
   // Another process may take a new directory for an abandoned one before it is locked.
   constexpr int kAttempts = 4;
-  const std::string parent = socket_parent_directory();
-  remove_abandoned_sockets(parent);
-  const auto seed = entropy();
-  if (!seed) return Fail(seed.error());
-  Rng rng(*seed);
+  const auto parent = make_socket_parent();
+  if (!parent) return Fail(parent.error());
+  remove_abandoned_sockets(*parent);
   int error = 0;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    std::string path =
-        parent + "/" + std::string(kSocketDirectoryPrefix) + std::to_string(rng.u64());
-    const bool is_created = ::mkdir(path.c_str(), 0700) == 0;
+    std::string path = *parent + "/XXXXXX";
+    const bool is_created = ::mkdtemp(path.data()) != nullptr;
     if (Fd lock = is_created ? lock_socket_directory(path) : Fd())
       return PrivateSocket(std::move(path), std::move(lock));
     error = errno;
     if (is_created) ::rmdir(path.c_str());
   }
-  return Fail(system_error(error, Errc::kFile, "create a private directory in " + parent));
+  return Fail(system_error(error, Errc::kFile, "create a private directory in " + *parent));
 }
 
 PrivateSocket::~PrivateSocket() {
@@ -99,6 +105,10 @@ Fd PrivateSocket::listen() const {
 
 Fd PrivateSocket::connect(const std::string& name) const {
   Fd fd = open_socket(AF_UNIX, SOCK_STREAM);
+  if (fd && is_near_descriptor_limit(fd.get())) {
+    errno = EMFILE;
+    return {};
+  }
   if (!fd || !call_with_path(::bind, fd, directory_ + "/" + name)) return {};
   ::unlinkat(lock_.get(), name.c_str(), 0);  // the socket keeps its address
   if (!call_with_path(::connect, fd, path())) return {};

@@ -1,7 +1,7 @@
 // A Unix stream socket in a directory that only this user can enter. Not thread-safe.
 //
-// The directory is in $XDG_RUNTIME_DIR, $TMPDIR or /tmp, and has a random name. It is locked while
-// in use, so the next process can remove those of a crashed one.
+// The directory has a random name, below ginnel-sockets-UID in $XDG_RUNTIME_DIR, $TMPDIR or /tmp.
+// It is locked while in use, so the next process can remove those of a crashed one.
 #pragma once
 #include <ginnel/error.h>
 
@@ -24,7 +24,8 @@ class PrivateSocket {
 
   // These return a non-blocking socket, or set errno.
   Fd listen() const;
-  // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full.
+  // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full,
+  // and with EMFILE before the process runs out of descriptors for its other work.
   Fd connect(const std::string& name) const;
 
  private:
