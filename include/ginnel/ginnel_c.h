@@ -601,7 +601,7 @@ typedef struct ginnel_identity {
 /** Receives the result of ginnel_whois. */
 typedef void (*ginnel_identity_fn)(void* user, const ginnel_identity* identity);
 /** Synchronously reports the peer behind a socket that was accepted from ginnel_listen. Fails with
- * GINNEL_E_UNKNOWN_PEER if the connection is not from a peer, or has ended. */
+ * GINNEL_E_UNKNOWN_PEER if the connection is not from a peer, or was truncated. */
 GINNEL_EXPORT int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
                                ginnel_error* error);
 /** Like ginnel_whois, given the socket's remote address: a path, optionally after "unix:". The

@@ -385,16 +385,16 @@ class GINNEL_EXPORT Node {
                    std::function<void(Result<Stream, Error>)> done);
 
   /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h). The
-  /// port is not one of this host. If it has several listeners on this node, the earliest serves
-  /// it.
+  /// port is not one of this host. If several programs on one daemon listen on it, the earliest
+  /// serves it.
   ///
-  /// Errors: kUsage (port 0, or on Windows), kFile (no private directory or descriptor), kLimit,
-  /// kClosed.
+  /// Errors: kUsage (port 0, or on Windows), kPortBusy (an earlier subscription is not canceled),
+  /// kFile or kPermission (no private directory or descriptor), kLimit, kClosed.
   Result<ListeningSocket, Error> listen(std::uint16_t port);
   /// Returns the identity of the peer behind a socket that was accepted from listen(). Changes of
   /// its name, tags or owner take effect with the next data that it sends.
   ///
-  /// Errors: kUnknownPeer (the connection is not from a peer, or has ended), kClosed.
+  /// Errors: kUnknownPeer (the connection is not from a peer, or was truncated), kClosed.
   Result<PeerIdentity, Error> whois(int accepted_socket);
   /// Like whois(int), given the socket's remote address: a path, optionally after "unix:". The
   /// server must listen on no other Unix socket, whose clients could choose that address.

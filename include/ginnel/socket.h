@@ -16,11 +16,12 @@
 ///
 /// A truncated connection ends with ECONNRESET on a socket from Node::dial(). The others are Unix
 /// sockets, which cannot be reset: they reach the end of file, and writes fail. A server can tell
-/// the difference, because Node::whois() then fails. A connection is also reset after an hour
-/// without data once one direction has ended.
+/// the difference, because Node::whois() then fails, but a client of Node::forward() cannot. A
+/// connection is also reset after an hour without data once one direction has ended.
 ///
 /// Node::close() delivers what was written to the sockets, and then ends their connections.
-/// Node::flush() does not cover them. A forked child may use the sockets, but not the node.
+/// It does not wake a thread in accept(); shutdown() of the listening socket does.
+/// Node::flush() does not cover the sockets. A forked child may use the sockets, but not the node.
 #pragma once
 #include <ginnel/export.h>
 #include <ginnel/id.h>

@@ -376,6 +376,7 @@ class Node(NodeHandle):
         """Returns a listening Unix socket that accepts the peers' connections to `port`. Linux only.
 
         Such a socket cannot be reset, so a truncated connection just ends. `whois()` then fails.
+        Closing the node does not wake a thread in `accept()`; the socket's `shutdown()` does.
         """
         return _socket.listen(self, port)
 
@@ -386,7 +387,7 @@ class Node(NodeHandle):
     def whois(self, connection: Connection) -> Identity:
         """Returns the `Identity` of the peer behind an accepted socket, given that or its remote address.
 
-        Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or has ended. Pass an address only if
+        Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or was truncated. Pass an address only if
         the server listens on no other Unix socket, whose clients could choose it.
         """
         return _socket.whois(self, connection)

@@ -56,6 +56,10 @@ class ListeningSocket(socket.socket):
             self._port.cancel()
         super().close()
 
+    def __del__(self) -> None:
+        if lib is not None and self.fileno() >= 0:  # a detached descriptor keeps the port
+            self.close()
+
 
 def listen_path(node: NodeHandle, port: int, fd: c.c_int | None = None) -> SocketPath:
     path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)

@@ -1,13 +1,16 @@
 """Ordinary sockets over a node: identities, endings and resources, and existing servers and clients."""
 import asyncio
 import contextlib
+import gc
 import os
 import resource
+import select
 import socket
 import stat
 import struct
 import subprocess
 import sys
+import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -125,6 +128,50 @@ def test_truncation_is_not_an_end(nodes):
             assert error_of(server.whois, accepted).startswith("E_UNKNOWN_PEER")
 
 
+def connect_unix(path):
+    out = socket.socket(socket.AF_UNIX)
+    out.connect(path)
+    return out
+
+
+def test_a_complete_upload_keeps_its_identity(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener, client.forward(server.name, PORT) as forwarded:
+        with connect_unix(forwarded.path) as sender:
+            sender.sendall(b"all")
+        with listener.accept()[0] as accepted:
+            assert read_all(accepted) == (b"all", "end")
+            wait_for("the connection has ended", lambda: has_hung_up(accepted))
+            assert server.whois(accepted).name == client.name
+
+
+def has_hung_up(connection):
+    poller = select.poll()
+    poller.register(connection, 0)
+    return bool(poller.poll(0))
+
+
+def test_closed_clients_of_a_silent_server_release_their_streams(nodes):
+    server, client = nodes
+    with server.listen(PORT) as silent, server.listen(81), client.forward(server.name, PORT) as forwarded, \
+            contextlib.ExitStack() as stack:
+        for _ in range(256):
+            with connect_unix(forwarded.path):
+                stack.enter_context(silent.accept()[0])
+        client.dial(server.name, 81, TIMEOUT).close()
+
+
+def test_a_port_has_one_listener(nodes):
+    server, client = nodes
+    with server.listen(PORT):
+        assert error_of(server.listen, PORT).startswith("E_PORT_BUSY")
+    server.listen(PORT)
+    gc.collect()
+    with server.listen(PORT) as listener:
+        for end in connect(client, server.name, listener):
+            end.close()
+
+
 def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, shared_hub):
     (server, client), (dialed, accepted) = nodes, connection
     client.change_tags({"claimed": "yes"})
@@ -158,18 +205,37 @@ def test_whois_fails_closed(nodes):
             assert error_of(server.whois, other).startswith("E_UNKNOWN_PEER"), other
         assert error_of(client.whois, accepted).startswith("E_UNKNOWN_PEER"), "another node's connection"
 
+        dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         dialed.close()
-        accepted.close()
+        read_all(accepted)
         later = [stack.enter_context(end) for end in connect(client, server.name, listener)]
         assert later[1].getpeername() != address
-
-        def is_forgotten():
-            with contextlib.suppress(Exception):
-                return not server.whois(address)
-            return True
-
-        wait_for("the address of an ended connection is unknown", is_forgotten)
+        assert error_of(server.whois, address).startswith("E_UNKNOWN_PEER")
     assert not os.path.exists(directory)
+
+
+@pytest.fixture
+def shared_tmp(monkeypatch):
+    """Makes nodes use a new directory that is like /tmp."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as path:
+        os.chmod(path, 0o1777)
+        monkeypatch.setenv("XDG_RUNTIME_DIR", path)
+        yield path
+
+
+def test_no_other_user_can_take_over_a_path(nodes, shared_tmp):
+    server, client = nodes
+    with client.forward(server.name, PORT) as forwarded:
+        top = os.path.join(shared_tmp, os.path.relpath(forwarded.path, shared_tmp).split("/")[0])
+    assert stat.S_IMODE(os.stat(top).st_mode) == 0o700, "it outlives the socket"
+    os.chmod(top, 0o777)
+    assert error_of(client.forward, server.name, PORT).startswith("E_PERMISSION")
+    os.rmdir(top)
+    os.symlink(tempfile.mkdtemp(dir=shared_tmp), top)
+    assert error_of(client.forward, server.name, PORT).startswith("E_PERMISSION")
+    os.chmod(shared_tmp, 0o777)  # others could rename its entries
+    with client.forward(server.name, PORT) as forwarded:
+        assert not forwarded.path.startswith(shared_tmp)
 
 
 def test_dial_says_why_it_failed(nodes):
@@ -183,11 +249,12 @@ def test_dial_says_why_it_failed(nodes):
 
 def test_any_skips_a_listener_whose_server_is_down(nodes, api, bob):
     server, client = nodes
-    with api.Node.attach(bob.dir) as other, other.listen_path(82), server.listen(82) as listener:
-        wait_for("the server is known", lambda: can_dial(client, 82))
-        for _ in range(4):
-            client.dial("@any", 82, TIMEOUT).close()
-            listener.accept()[0].close()
+    with api.Node.attach(bob.dir) as other, other.listen_path(82):
+        wait_for("the dead listener is known", lambda: error_of(client.dial, "@any", 82).startswith("E_REFUSED"))
+        with server.listen(82):
+            wait_for("the server is known", lambda: can_dial(client, 82))
+            for _ in range(4):
+                client.dial("@any", 82, TIMEOUT).close()
 
 
 def can_dial(client, port):
@@ -233,6 +300,19 @@ def test_running_out_of_descriptors_fails_only_new_calls(nodes, connection):
         assert "connection limit" in errors[0] and "Too many open files" in errors[1] and received == b"x"
         for end in connect(client, server.name, listener):
             end.close()
+
+
+def test_peers_cannot_use_up_the_descriptors(nodes):
+    server, client = nodes
+    with server.listen(PORT), contextlib.ExitStack() as stack:
+        limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limit)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (max(map(int, os.listdir("/proc/self/fd"))) + 100, limit[1]))
+        with pytest.raises(Exception, match="connection limit"):
+            while True:
+                stack.enter_context(client.dial(server.name, PORT, TIMEOUT))
+        for _ in range(20):
+            stack.enter_context(socket.socket())
 
 
 def test_close_delivers_what_was_written(nodes, join):
@@ -284,6 +364,22 @@ def test_external_loop(nodes, join):
             assert read_all(accepted) == (b"hello", "end")
 
 
+@pytest.mark.parametrize("is_canceled", [False, True])
+def test_connections_in_the_backlog_of_a_forward_are_delivered(nodes, join, is_canceled):
+    server, _ = nodes
+    polled = join(f"backlog-{is_canceled:d}-{server.name}", external=True)
+    with server.listen(PORT) as listener:
+        listener.settimeout(TIMEOUT)
+        forwarded = polled.forward(server.name, PORT, TIMEOUT)
+        with connect_unix(forwarded.path) as sender:
+            sender.sendall(b"hello")
+        if is_canceled:
+            forwarded.cancel()
+        assert polled.close(TIMEOUT) == 0
+        with listener.accept()[0] as accepted:
+            assert read_all(accepted) == (b"hello", "end")
+
+
 def test_asyncio_streams(api, alice, bob):
     async def main():
         async with await api.aio.Node.attach(bob.dir) as server, await api.aio.Node.attach(alice.dir) as client:
@@ -323,9 +419,10 @@ async def aiohttp_server(node):
     app.router.add_get("/", hello)
     runner = web.AppRunner(app)
     await runner.setup()
-    await web.SockSite(runner, node.listen(PORT)).start()
+    site = web.SockSite(runner, node.listen(PORT))
+    await site.start()
     try:
-        yield
+        yield site
     finally:
         await runner.cleanup()
 
@@ -395,11 +492,13 @@ def test_http_clients_survive_a_rolling_restart_and_an_address_change(behind_nat
             texts = (await first.get("http://web/")).text, await (await second.get("http://web/")).text()
         return {text.removesuffix(" greets client") for text in texts}
 
+    listeners = {}
+
     async def serve(name, site):
         stack = contextlib.AsyncExitStack()
         node = await asyncio.to_thread(start, name, site)
         stack.push_async_callback(asyncio.to_thread, node.close)
-        await stack.enter_async_context(aiohttp_server(node))
+        listeners[name] = await stack.enter_async_context(aiohttp_server(node))
         while name not in await greeters():
             await asyncio.sleep(0.05)
         return stack
@@ -408,8 +507,8 @@ def test_http_clients_survive_a_rolling_restart_and_an_address_change(behind_nat
         sites = {"web1": 1, "web2": 2}
         servers = {name: await serve(name, site) for name, site in sites.items()}
         for name, site in sites.items():
+            await listeners[name].stop()
             stopping = asyncio.create_task(servers[name].aclose())
-            await asyncio.sleep(0)  # closes the listening socket
             while not stopping.done():
                 assert await greeters() == sites.keys() - {name}
             await stopping

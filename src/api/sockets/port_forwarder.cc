@@ -42,7 +42,6 @@ void PortForwarder::accept() {
       report_saturated(std::to_string(kConnectionsMax) + " connections are open");
       return set_accepting(false);
     }
-    if (pending_.size() >= kPendingMax) return set_accepting(false);
     auto client = listener_->accept();
     if (!client && client.error() == io::TcpListener::AcceptError::kExhausted) {
       report_saturated("out of file descriptors (ulimit -n)");
@@ -72,7 +71,7 @@ void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
 }
 
 bool PortForwarder::is_flushed() const {
-  return pending_.empty() &&
+  return pending_.empty() && !has_backlog() &&
          std::ranges::all_of(bridges_, [](const auto& entry) { return entry.second.is_flushed(); });
 }
 

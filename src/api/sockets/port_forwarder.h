@@ -11,8 +11,6 @@ class PortForwarder {
  public:
   // Further connections wait in the listen backlog.
   static constexpr std::size_t kConnectionsMax = 256;
-  // Concurrent stream opens. Stays below the node's limit of 64 calls per client.
-  static constexpr std::size_t kPendingMax = 48;
   struct Options {
     PeerPort to;
     std::function<Nanoseconds()> timeout;  // for each dial
@@ -29,7 +27,8 @@ class PortForwarder {
   void listen(std::shared_ptr<io::TcpListener> listener);
   // Releases the listener. Open connections continue.
   void stop_listening();
-  bool is_empty() const { return pending_.empty() && bridges_.empty(); }
+  bool has_backlog() const { return listener_ && io::wait_readable(listener_->fd(), 0ns); }
+  bool is_empty() const { return pending_.empty() && bridges_.empty() && !has_backlog(); }
   // See StreamBridge::is_flushed().
   bool is_flushed() const;
 

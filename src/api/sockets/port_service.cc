@@ -91,10 +91,16 @@ void PortService::advance(std::uint64_t id) {
   }
   send_status(*stream, ConnectStatus::kConnected);
   bridges_.try_emplace(id, loop_, std::move(server), std::move(stream),
-                       [this, id, peer](const std::optional<Error>&) {
-                         quota_.remove(peer);
-                         bridges_.erase(id);
-                       });
+                       [this, id](const std::optional<Error>&) { remove_bridge(id); });
+}
+
+// A server may ask who sent a complete upload after the sender has left.
+void PortService::remove_bridge(std::uint64_t id) {
+  const StreamConnection& stream = bridges_.at(id).stream();
+  if (stream.has_read_all()) ended_.emplace_back(id, stream.identity());
+  if (ended_.size() > options_.identities_kept) ended_.pop_front();
+  quota_.remove(stream.peer());
+  bridges_.erase(id);
 }
 
 // The server can accept a connection before this thread has seen it complete.
@@ -102,6 +108,9 @@ std::optional<PeerIdentity> PortService::identity(std::uint64_t id) const {
   if (const auto it = pending_.find(id); it != pending_.end()) return it->second.stream->identity();
   if (const auto it = bridges_.find(id); it != bridges_.end())
     return it->second.stream().identity();
+  for (const auto& [ended_id, peer] : ended_) {
+    if (ended_id == id) return peer;
+  }
   return std::nullopt;
 }
 

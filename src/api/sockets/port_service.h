@@ -1,6 +1,7 @@
 // Connects each incoming stream to a local server: `ginnel serve` and Node::listen(). Event loop
 // thread only.
 #pragma once
+#include <deque>
 #include <map>
 
 #include "api/sockets/connect_status.h"
@@ -22,6 +23,7 @@ class PortService {
     std::string target;                         // names the server in `reason`
     std::function<bool(const Id&)> is_allowed;  // null allows all peers
     std::function<void(const Id&, const std::string& reason)> on_rejected;  // rate-limited
+    std::size_t identities_kept = 0;                                        // of ended connections
   };
 
   // `loop` must outlive the service.
@@ -30,7 +32,7 @@ class PortService {
   PortService(const PortService&) = delete;
 
   void accept(Stream stream);
-  // Returns nullopt unless the connection is open.
+  // Returns nullopt unless the connection is open, or has recently ended with complete data.
   std::optional<PeerIdentity> identity(std::uint64_t id) const;
   bool is_empty() const { return pending_.empty() && bridges_.empty(); }
   // See StreamBridge::is_flushed().
@@ -46,6 +48,7 @@ class PortService {
 
   int connect(std::uint64_t id, PendingConnection& pending);
   void advance(std::uint64_t id);
+  void remove_bridge(std::uint64_t id);
   void reject(std::unique_ptr<StreamConnection> stream, ConnectStatus status,
               const std::string& reason);
 
@@ -56,6 +59,7 @@ class PortService {
   PerPeerQuota<Id> quota_{{.total = SIZE_MAX, .per_owner = kConnectionsPerPeerMax}};
   std::map<std::uint64_t, PendingConnection> pending_;
   std::map<std::uint64_t, StreamBridge> bridges_;
+  std::deque<std::pair<std::uint64_t, PeerIdentity>> ended_;  // oldest first
 };
 
 }  // namespace ginnel::api

@@ -26,14 +26,16 @@ class SocketTable final : public Backend::Dependent {
   struct Entry {
     std::string directory;
     std::optional<io::PrivateSocket> socket;  // until canceled
+    std::optional<std::uint16_t> port{};      // of a listen()
     Subscription streams{};
     std::optional<PortService> service{};
     std::optional<PortForwarder> forwarder{};
 
     void cancel() {
       streams.cancel();
-      if (forwarder) forwarder->stop_listening();
       socket.reset();
+      // Clients in the backlog have connected, and may have written and left.
+      if (forwarder && !forwarder->has_backlog()) forwarder->stop_listening();
     }
   };
   struct NewEntry {
@@ -117,9 +119,15 @@ SocketPath SocketTable::path_of(const std::shared_ptr<Entry>& entry) const {
 }
 
 Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
+  constexpr std::size_t kIdentitiesKept = 1024;
+  if (std::ranges::any_of(entries_, [&](auto& e) { return e->socket && e->port == port; })) {
+    return Fail(Error{Errc::kPortBusy, "this node already listens on port " + std::to_string(port),
+                      "cancel the subscription of the earlier listener"});
+  }
   auto added = add_entry();
   if (!added) return Fail(added.error());
   Entry& entry = *added->entry;
+  entry.port = port;
   const auto connect = [&entry](std::uint64_t id) -> std::optional<io::TcpStream> {
     if (!entry.socket) {
       errno = ECONNREFUSED;
@@ -131,7 +139,8 @@ Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
   const auto on_rejected = [this, port](const Id& peer, const std::string& reason) {
     executor_->warn("port " + std::to_string(port) + ": rejected " + peer.text() + ": " + reason);
   };
-  entry.service.emplace(loop_, PortService::Options{connect, "the server", nullptr, on_rejected});
+  entry.service.emplace(
+      loop_, PortService::Options{connect, "the server", nullptr, on_rejected, kIdentitiesKept});
   entry.streams = client_.listen_on_io_thread(
       forward_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
   if (const auto status = entry.streams.status(); !status) {
@@ -237,7 +246,11 @@ void SocketTable::drain(Nanoseconds timeout) {
 void SocketTable::close() {
   executor_->call([this] {
     is_closed_ = true;
-    for (const auto& entry : entries_) entry->cancel();
+    for (const auto& entry : entries_) {
+      if (entry->forwarder && !entry->forwarder->is_flushed())
+        executor_->warn("the node closed before forwarded connections had sent their data");
+      entry->cancel();
+    }
     entries_.clear();
     bridges_.clear();
     loopback_.reset();
@@ -277,7 +290,7 @@ Result<PeerIdentity, Error> whois(Backend& backend, std::string_view address) {
   if (!SocketTable::with(backend, [&](SocketTable& table) { found = table.identity(address); }))
     return Fail(node_closed_error());
   if (found) return *std::move(found);
-  return Fail(Error{Errc::kUnknownPeer, "the connection is not from a peer, or has ended", ""});
+  return Fail(Error{Errc::kUnknownPeer, "the connection is not from a peer, or was truncated", ""});
 }
 
 Result<PeerIdentity, Error> whois(Backend& backend, int socket) {

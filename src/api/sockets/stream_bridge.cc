@@ -28,7 +28,9 @@ StreamConnection::StreamConnection(io::EventLoop& loop, Stream stream)
 StreamConnection::~StreamConnection() { handle_.table->set_waker(*handle_.state, nullptr); }
 
 bridge::Connection::IoResult StreamConnection::read(Bytes out) {
-  return to_io_result(stream_.read(out));
+  const IoResult result = to_io_result(stream_.read(out));
+  has_read_all_ |= result.status == Status::kEof;
+  return result;
 }
 
 bridge::Connection::IoResult StreamConnection::write(ConstBytes bytes) {

@@ -22,6 +22,8 @@ class StreamConnection final : public bridge::Connection {
   bool has_complete_input() const override { return status().has_fin; }
   std::size_t unacknowledged() const override { return stream_.unacknowledged(); }
 
+  // Whether read() has reported an orderly end.
+  bool has_read_all() const { return has_read_all_; }
   Id peer() const { return stream_.peer(); }
   PeerIdentity identity() const { return handle_.table->identity(*handle_.state); }
   StreamTable::Status status() const { return handle_.table->status(*handle_.state); }
@@ -29,6 +31,7 @@ class StreamConnection final : public bridge::Connection {
  private:
   Stream stream_;
   const StreamHandle& handle_ = *stream_.impl_;
+  bool has_read_all_ = false;
   // Whether a wakeup is in the loop's queue. That task holds a weak pointer.
   const std::shared_ptr<std::atomic<bool>> is_woken_ = std::make_shared<std::atomic<bool>>();
 };
