@@ -169,7 +169,8 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
     return std::nullopt;
   if (session.is_backing_off()) return std::nullopt;
-  records_.pump(now, session);
+  // A lost hub would not acknowledge them, and the transport would probe it until the keys expire.
+  if (session.has_key_pair || !session.is_to_hub()) records_.pump(now, session);
   hub_.pump_directory(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
