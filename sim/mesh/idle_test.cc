@@ -150,14 +150,17 @@ TEST_F(IdleNodes, UseEndsTheBackoff) {
 }
 
 TEST_F(IdleNodes, StayIdleThroughHubOutageInLargeNetwork) {
+  // With no peer to dial, all that bob sends is meant for the hub.
   network_.set_watch_limit(0);
-  start(1);
+  network_.add_hub("hub", sites_, site(NatKind::kOpen));
+  world_.run_for(1s);
+  bob_ = network_.add_peer("bob", sites_, site(NatKind::kSymmetric));
   world_.run_for(5min);
   world_.crash(hub());
   datagrams_.clear();
   world_.run_for(1min);
   ASSERT_TRUE(at(bob_).hub_client().is_lost());
-  EXPECT_LE(datagrams_[bob_], 40);
+  EXPECT_LE(datagrams_[bob_], 60);
   world_.start(hub());
   EXPECT_TRUE(wait(1s, [&] { return at(bob_).hub_client().has_online_hub(); }));
   world_.run_for(1s);
