@@ -22,7 +22,8 @@ Nanoseconds open_timeout(const Node& node, const std::string& peer) {
 
 void report_failure(std::ostream& log, const api::PeerPort& to, Error error) {
   if (error.code == Errc::kNotServed)
-    error.hint = "on " + to.peer + ": ginnel serve " + std::to_string(to.port);
+    error.hint = "on " + (to.peer == kAnyResponder ? "a server" : to.peer) + ": ginnel serve " +
+                 std::to_string(to.port);
   // For a TCP client, these are timeouts.
   if (error.code == Errc::kUnknownPeer || error.code == Errc::kUnreachable)
     error.code = Errc::kTimeout;
