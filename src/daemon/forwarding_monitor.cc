@@ -98,10 +98,11 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
                               const std::string& table) {
   const std::vector<AdvertisedRoute>& routes = firewall.advertised;
   blocked_.clear();
+  lan_problems_.clear();
   std::erase_if(states_, [&](const auto& entry) {
     return std::ranges::count(routes, entry.first, &AdvertisedRoute::range) == 0;
   });
-  if (routes.empty()) return;
+  if (routes.empty() && !firewall.scope.uses_exit && firewall.routed_lans.empty()) return;
   const auto netlink = io::Netlink::open();
   if (!netlink) return;
   if (std::exchange(table_, table) != table) counters_.clear();
@@ -120,6 +121,30 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
   for (std::size_t i = 0; i < routes.size(); ++i) {
     if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i]))
       blocked_.emplace(routes[i].range, *std::move(error));
+  }
+  check_lans(firewall);
+}
+
+void ForwardingMonitor::check_lans(const Firewall& firewall) {
+  // Once any connection has passed, the firewall denies the others by design.
+  const std::string to_exit = kLanToExitCounter;
+  if (counters_[to_exit + "_after"] == 0 && counters_[to_exit + "_before"] >= kDropChecksMin) {
+    lan_problems_.push_back(
+        {Errc::kDenied, "the host firewall keeps the hosts behind this one from the exit node",
+         "allow forwarding from the LAN to " + tun_.name() + ", as it is allowed to the uplink"});
+  }
+  const Instant now = io::now();
+  if (has_increased(kUnmasqueradedCounter)) unmasqueraded_until_ = now + kTrafficEvidenceLifetime;
+  // A new route may be the remedy.
+  if (std::exchange(routed_lans_, firewall.routed_lans) != routed_lans_) unmasqueraded_until_ = now;
+  if (now >= unmasqueraded_until_) return;
+  for (const Address& own : firewall.host.addresses) {
+    if (!is_covered(Prefix::host(own), routed_lans_)) continue;
+    lan_problems_.push_back(
+        {Errc::kUnreachable,
+         "a member cannot answer on " + own.text() + " through a router that does not masquerade",
+         "use this node's overlay address, or run on the routers: ginnel route add " + own.text() +
+             (own.is_v4() ? "/32" : "/128")});
   }
 }
 

@@ -25,6 +25,8 @@ class ForwardingMonitor {
   void check(const Firewall& firewall, const NetworkView& network, const std::string& table);
   // The advertised ranges that do not work, as of the last check.
   const std::map<Prefix, Error>& blocked() const { return blocked_; }
+  // What goes wrong between the tunnel and this host's LANs, as of the last check.
+  const std::vector<Error>& lan_problems() const { return lan_problems_; }
 
  private:
   // The checks that saw one kind of traffic dropped, since any of it last passed.
@@ -52,6 +54,7 @@ class ForwardingMonitor {
   bool is_disconnected(const NetworkView& network, const Prefix& range);
   Probe send_probe(io::Netlink& netlink, const Firewall& firewall, const Prefix& range) const;
   std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe);
+  void check_lans(const Firewall& firewall);
   bool has_increased(const std::string& counter);
   // Returns nullopt if there was no such traffic since the previous check.
   std::optional<bool> passes(const std::string& traffic);
@@ -62,6 +65,9 @@ class ForwardingMonitor {
   std::map<std::string, std::uint64_t> counters_, previous_;
   std::map<Prefix, RouteState> states_;
   std::map<Prefix, Error> blocked_;
+  std::vector<Error> lan_problems_;
+  Ranges routed_lans_;  // at the previous check
+  Instant unmasqueraded_until_;
 };
 
 }  // namespace ginnel::daemon

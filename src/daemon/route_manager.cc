@@ -297,6 +297,13 @@ Firewall RouteManager::desired_firewall() const {
   std::ranges::stable_sort(out.advertised, std::greater(),
                            [](const auto& r) { return r.range.length; });
   for (const Prefix& client : node.wg_clients().served_addresses()) out.wg_clients.insert(client);
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    const auto is_inside = [&](const Address& own) {
+      return covers(entry.range, Prefix::host(own));
+    };
+    if (!is_exit(entry.range) && std::ranges::any_of(out.host.addresses, is_inside))
+      out.routed_lans.insert(entry.range);
+  }
   const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
   for (const std::string& text : exit.addresses) {
     const auto address = Address::parse(text);
@@ -456,6 +463,7 @@ std::vector<Error> RouteManager::forwarding_problems(
   }
   for (const auto& [range, error] : blocked()) out.push_back(error);
   for (const auto& [range, error] : broken_routes) out.push_back(error);
+  std::ranges::copy(monitor_.lan_problems(), std::back_inserter(out));
   return out;
 }
 

@@ -14,6 +14,7 @@ REQUIRED_PROGRAMS = {
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
     "serf": ["serf"],
+    "site-behind-a-router": ["curl", "iptables"],
     "ssh-and-a-database": ["ssh", "dropbear", "redis-cli"],
     "wireguard-clients": ["wg", "wireguard-go"],
 }

@@ -120,6 +120,8 @@ class TableWriter {
   void reply_marks();
   void recovery();
   void exit_dns();
+  void share_exit();
+  void count_unmasqueraded();
   std::string finish() const { return text_.empty() ? "" : declarations_ + text_ + "}\n"; }
 
  private:
@@ -584,6 +586,42 @@ void TableWriter::exit_dns() {
   }
 }
 
+// The exit node accepts only this node's addresses, and the host's own NAT rules usually name its
+// uplink. Only the internet is shared, since other destinations would take the hosts for this node.
+void TableWriter::share_exit() {
+  if (host_.downlinks.empty()) return;
+  const auto for_internet = [&](const std::string& action) {
+    rule("iif != {} accept", set_of(host_.downlinks));
+    rule("oif != {} accept", tun_);
+    to(scope_.subnets, "accept");
+    for (const Prefix& all : {kAllIpv4, kAllIpv6}) rule("{} {}", to_route(all), action);
+  };
+  chain("lan_source", "nat", "postrouting", kSnat);
+  for_internet("masquerade");
+  rule("ct status dnat {} {} masquerade", kToPort, kOverlayDnsPort);  // see exit_dns()
+  for (const auto& [side, priority] : {std::pair("_before", kFirst), std::pair("_after", kLast)}) {
+    chain(std::string("count_lan") + side, "filter", "forward", priority);
+    for_internet("ct state new " + counter(std::string(kLanToExitCounter) + side));
+  }
+  // A LAN with public addresses is otherwise routed into the tunnel.
+  chain("lan_replies", "filter", "prerouting", kAfterDnat);
+  to(host_.public_lans,
+     fmt::format("iif {} ct direction reply ct status snat {}", tun_, bypass_tunnel()));
+}
+
+// Replies to these sources would enter the tunnel from an address that the peer rejects.
+void TableWriter::count_unmasqueraded() {
+  chain("from_router");
+  from(firewall_.routed_lans, "accept");
+  from(host_.subnet_exceptions, "accept");
+  match_overlay_lans("iif", "saddr", "accept");
+  for (const Ranges& remote : {scope_.overlay, scope_.subnets})
+    from(remote, counter(kUnmasqueradedCounter));
+  chain("routed_lans", "filter", "prerouting", kBeforeConntrack - 1);
+  to(firewall_.routed_lans,
+     "iif != lo iifname != \"ginnel*\" fib daddr type local goto from_router");
+}
+
 }  // namespace
 
 std::string Firewall::main_table() const {
@@ -601,7 +639,11 @@ std::string Firewall::main_table() const {
     table.reply_marks();
     table.recovery();
   }
-  if (scope.uses_exit) table.exit_dns();
+  if (scope.uses_exit) {
+    table.exit_dns();
+    table.share_exit();
+  }
+  if (!routed_lans.empty()) table.count_unmasqueraded();
   return table.finish();
 }
 

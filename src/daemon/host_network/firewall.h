@@ -17,6 +17,12 @@ inline constexpr const char* kExitLeakCounter = "drop_exit_leak";
 // Holds EarlierPorts::udp_clients, if there are any.
 inline constexpr const char* kUdpClientsSet = "udp_clients";
 
+// Count new connections from the hosts behind this one to the exit node, with the suffixes _before
+// and _after.
+inline constexpr const char* kLanToExitCounter = "lan_to_exit";
+// Counts packets that a subnet router has forwarded to this host without masquerading.
+inline constexpr const char* kUnmasqueradedCounter = "unmasqueraded";
+
 // The interfaces from which the host forwards only because this node enabled it.
 struct GuardedInterfaces {
   std::set<io::InterfaceIndex> ipv4, ipv6;
@@ -44,6 +50,7 @@ struct Firewall {
   Ranges wg_clients;                    // their port 53 maps to the DNS forwarder
   std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
+  Ranges routed_lans;                   // other nodes' routes that cover an address of this host
   RecoveryTraffic recovery;
   EarlierPorts earlier_ports;
 

@@ -45,8 +45,14 @@ class LayoutBuilder {
     for (const io::Route& route : network.routes) {
       if (route.index != scope.device && route.is_unicast()) add_route(route);
     }
+    // Addresses add to the uplinks, for example a LAN's delegated IPv6 prefix.
+    const std::set<io::InterfaceIndex> gateways = out_.uplinks;
     for (const io::InterfaceAddress& own : network.addresses) {
-      if (own.index != scope.device && is_routable(Prefix::host(own.address))) add_address(own);
+      if (own.index == scope.device || !is_routable(Prefix::host(own.address))) continue;
+      add_address(own);
+      const io::Interface& link = links_[own.index];
+      if (is_trusted(link) || !(is_multipath_ || link.tunnel || gateways.contains(own.index)))
+        out_.downlinks.insert(own.index);
     }
     for (const io::Interface& link : network.interfaces) {
       if (is_trusted(link)) out_.trusted.insert(link.index);
