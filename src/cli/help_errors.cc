@@ -219,6 +219,10 @@ constexpr std::array kChecks = {
                    "The kernel does not handle packets as the routes require: a firewall drops "
                    "forwarded packets, another program's routing rule takes precedence, or "
                    "nftables is unavailable. `ginnel status` shows the cause and how to fix it."},
+    CheckParagraph{"E_NO_ROUTER",
+                   "A subnet route or exit node that a node accepts, or that the policy assigns to "
+                   "it, has no router: all are offline, revoked or no longer advertise it. Hubs "
+                   "report this for their peers. See `ginnel route ls` on the affected node."},
     CheckParagraph{"E_UDP_BUFFERS",
                    "The system limit on socket receive buffers is low, so packet bursts may be "
                    "dropped. `ginnel doctor --fix` raises net.core.rmem_max and wmem_max until "
@@ -245,7 +249,7 @@ constexpr std::array kChecks = {
         "The hubs elect a Master, which coordinates work that must run only once. With two hubs, "
         "the second cannot distinguish a failed Master from a partition, so it does not take over. "
         "Run `ginnel hub promote PEER` to give an always-on peer a tiebreaking vote; then either "
-        "hub can fail. Ignore this if you do not use the Master."},
+        "hub can fail."},
     CheckParagraph{
         "E_HUB_KEYS",
         "`ginnel init` leaves the root key and an admin key on the first hub, which needs neither. "

@@ -39,6 +39,19 @@ std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
                           : network.assigned_routes());
 }
 
+bool is_advertised(const node::Node& node, const AcceptRule& rule) {
+  return std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
+    return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
+  });
+}
+
+std::string revoked_name(const node::Node& node, const std::string& selector) {
+  const auto id = Id::parse(selector);
+  if (!id || node.resolve(selector)) return "";  // a replaced node lives on in its successor
+  const records::RecordPtr revocation = node.authority().current<records::Revocation>(*id);
+  return revocation ? revocation->as<records::Revocation>().name : "";
+}
+
 bool uses_exit(const runtime::Engine& engine) { return has_exit_rule(accept_rules(engine)); }
 
 void remember_assigned_exit(const runtime::Engine& engine) {

@@ -8,6 +8,10 @@ namespace ginnel::daemon {
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
                                      const std::vector<AcceptRule>& assigned);
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine);
+// Whether a router that the rule selects advertises a route within its range.
+bool is_advertised(const node::Node& node, const AcceptRule& rule);
+// The name that a node had, if `selector` is the Id of a revoked one. Otherwise empty.
+std::string revoked_name(const node::Node& node, const std::string& selector);
 bool uses_exit(const runtime::Engine& engine);
 inline bool uses_kill_switch(const runtime::Engine& engine) {
   return engine.config().routes.kill_switch && uses_exit(engine);

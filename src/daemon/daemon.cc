@@ -360,7 +360,7 @@ void Daemon::sample_traffic() {
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
-  route_coverage_.check(engine_, now - started_, !is_userspace());
+  route_coverage_.check(engine_, now - started_);
   if (now >= next_health_report_) {
     sample_drops();
     if (has_dns_server()) overlay_dns_.check_split_resolvers();
@@ -563,7 +563,7 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
     out.broken_routes = routes_->broken();
     out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
   }
-  std::ranges::copy(route_coverage_.problems(), std::back_inserter(out.route_problems));
+  out.missing_routers = route_coverage_.problems();
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "daemon/route_manager.h"
+#include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -21,37 +22,58 @@ bool needs_router(const runtime::Engine& engine, const Prefix& range) {
          !engine.node().routes().find_conflict(range);
 }
 
-std::vector<Error> unserved_assignments(const runtime::Engine& engine, bool has_tun) {
+// Accepting a revoked router's successor is the operator's decision: the rule has the router's Id
+// so that a reassigned name cannot capture the traffic.
+Error unadvertised_error(const runtime::Engine& engine, const AcceptRule& rule) {
+  const std::string range = RouteScope{rule.range}.text();
+  if (std::ranges::count(engine.config().routes.accept, rule) == 0) {
+    return {Errc::kUnreachable,
+            "the policy assigns " + range + ", but none of its routers advertises it",
+            "compare `ginnel route ls` with `ginnel policy show`, and check the routers"};
+  }
+  const std::string name = revoked_name(engine.node(), rule.via);
+  return {Errc::kUnreachable,
+          "this node accepts " + range + ", but " +
+              (name.empty() ? "none of its routers advertises it"
+                            : "its router " + name + " was revoked"),
+          "ginnel route accept " + range + " --via " + (name.empty() ? "ROUTER" : name) +
+              ", or ginnel route rm " + range};
+}
+
+std::vector<Error> unserved_routes(const runtime::Engine& engine) {
   const node::Node& node = engine.node();
-  std::map<Prefix, bool> is_advertised, is_online;
-  for (const AcceptRule& rule : accept_rules(engine)) {
-    if (!rule.range || std::ranges::count(engine.config().routes.accept, rule) > 0) continue;
-    bool is_matched = false;
-    for (const node::RouteEntry& entry : node.routes().entries()) {
-      if (!rule.applies_to(entry.range)) continue;
-      if (node.routes().selects(rule, entry.router)) is_matched = true;
-      if (entry.is_accepted)
-        is_online[entry.range] |= !is_router_down(node, lookup_peer(node, entry.router));
-    }
-    if (rule.is_for_exit() && has_tun) continue;  // RouteManager reports a missing exit node
-    if (rule.applies_to(*rule.range)) is_advertised[*rule.range] |= is_matched;
+  std::map<Prefix, bool> is_online;
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (entry.is_accepted && needs_router(engine, entry.range))
+      is_online[entry.range] |= !is_router_down(node, lookup_peer(node, entry.router));
+  }
+  // A range is served if the router of any of its rules advertises it.
+  const std::vector<AcceptRule> rules = accept_rules(engine);
+  std::set<std::optional<Prefix>> done;
+  for (const AcceptRule& rule : rules) {
+    if (is_advertised(node, rule)) done.insert(rule.range);
   }
   std::vector<Error> out;
-  const auto report = [&](const std::map<Prefix, bool>& ranges, const char* reason) {
-    for (const auto& [range, is_served] : ranges) {
-      if (is_served || !needs_router(engine, range)) continue;
-      out.push_back({Errc::kUnreachable, "the policy assigns " + range.text() + ", but " + reason,
-                     "compare `ginnel route ls` with `ginnel policy show`, and check the routers"});
-    }
-  };
-  report(is_advertised, "none of its routers advertises it");
-  report(is_online, "all of its routers are offline");
+  for (const AcceptRule& rule : rules) {
+    // A rule for any subnet promises no particular route.
+    const bool is_needed = rule.range
+                               ? rule.applies_to(*rule.range) && needs_router(engine, *rule.range)
+                               : !revoked_name(node, rule.via).empty();
+    if (is_needed && done.insert(rule.range).second)
+      out.push_back(unadvertised_error(engine, rule));
+  }
+  for (const auto& [range, is_served] : is_online) {
+    if (is_served) continue;
+    out.push_back({Errc::kUnreachable,
+                   range.text() + " is unreachable, because all of its routers are offline",
+                   "check the routers that `ginnel route ls` lists"});
+  }
   return out;
 }
 
 }  // namespace
 
-void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime, bool has_tun) {
+void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime) {
   const config::Config::Routes& routes = engine.config().routes;
   const bool has_exit = uses_exit(engine);
   const store::StateStore& state = engine.startup_state().store;
@@ -67,7 +89,7 @@ void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime, boo
     (void)state.put(kHadExitState, bytes_of(value));  // best effort
   }
   std::vector<Error> found;
-  if (uptime >= kRouteSettleTime) found = unserved_assignments(engine, has_tun);
+  if (uptime >= kRouteSettleTime) found = unserved_routes(engine);
   if (expects_exit && !has_exit) {
     found.push_back({Errc::kUnreachable,
                      "routes.kill_switch is set, but no exit node is selected, so internet "
@@ -77,7 +99,7 @@ void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime, boo
   }
   for (const Error& problem : found) {
     if (std::ranges::count(problems_, problem.text, &Error::text) == 0)
-      spdlog::warn("{} [{}]", problem.text, code_name(problem.code));
+      spdlog::warn("{} [{}]", problem.text, kNoRouterCode);
   }
   problems_ = std::move(found);
 }

@@ -8,7 +8,7 @@ namespace ginnel::daemon {
 class RouteCoverage {
  public:
   // Call periodically. Logs each problem when it appears.
-  void check(const runtime::Engine& engine, Nanoseconds uptime, bool has_tun);
+  void check(const runtime::Engine& engine, Nanoseconds uptime);
   const std::vector<Error>& problems() const { return problems_; }
 
  private:

@@ -1,6 +1,7 @@
 """Master election, failover and `hub recover`, observed through `ginnel master` and `ginnel map`."""
 import json
 import os
+import shutil
 import signal
 import subprocess
 import urllib.request
@@ -60,6 +61,7 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub.run("config", "set", "http.listen", web_ui)
     hub.run("config", "set", "http.public", "true")
     hub.up()
+    hub.call("lock", "--no-wait", "job", "--", "true")
     assert wait_until(lambda: "restored" in outage(hub))
     assert hub.call("status", "--check").returncode != 0
     checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
@@ -78,6 +80,23 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub.up()
     hub.run("hub", "recover", "--yes")
     assert wait_until(lambda: master(hub))["fence"] > recovered["fence"], "the backup predates the first recovery"
+
+
+def test_unused_master_and_store_are_no_problem(ginnel, workdir):
+    hub, backup = start_hub(ginnel, workdir), os.path.join(workdir, "backup")
+    second = add_hub(hub, "hub-b")
+    assert wait_until(lambda: (hub.status()["master"] or {}).get("lacks_witness"))
+    assert wait_until(lambda: all(node.call("status", "--check").returncode == 0 for node in (hub, second)))
+    hub.run("hub", "backup", backup)
+    hub.stop()
+    shutil.rmtree(hub.dir)
+    hub.run("hub", "restore", backup)
+    hub.up()
+    assert wait_until(lambda: hub.status()["kv"].get("problem"))
+    second.call("ping", "@master", "-c", "1")
+    assert wait_until(lambda: outage(second))
+    assert wait_until(lambda: hub.call("status", "--check").returncode == 0)
+    assert wait_until(lambda: second.call("kv", "ls", "--timeout", "1") and hub.health("E_UNAVAILABLE"))
 
 
 def test_hub_without_election_state_needs_its_slot(ginnel, workdir):
@@ -134,6 +153,8 @@ def test_election_failover_and_recovery(ginnel, workdir):
     hubs.pop(after["name"]).stop(signal.SIGKILL)
     (last,) = hubs.values()
     assert wait_until(lambda: last.call("master").returncode == 9), "one hub of three has no quorum"
+    assert not outage(last) and not outage(peer), "nothing has used the Master"
+    peer.call("ping", "@master", "-c", "1")
     for node in (last, peer):
         assert wait_until(lambda node=node: "cannot reach a majority" in outage(node))
     assert last.call("hub", "recover").returncode == 2, "`hub recover` requires --yes"

@@ -48,6 +48,8 @@ class Scenario:
     def two_hubs(self):
         hub1, hub2 = self.hubs[:2]
         self.expect_voters({"hub-1"}, [hub1, hub2], "two hubs: only the first votes")
+        assert "E_WITNESS" not in str(hub1.status()["health"]), "nothing has used the Master"
+        hub1.run("lock", "job", "--", "true")
         checks = hub1.json("doctor", check=False)["checks"]
         assert any(c["code"] == "E_WITNESS" and c["severity"] == "warning" for c in checks), "doctor advises a witness"
         hub2.cut([hub1])

@@ -207,6 +207,7 @@ def test_failed_switch_to_etcd_is_an_error_on_every_node(network):
 
     network.restart(network.hubs, {"hub.etcd": '["http://127.0.0.1:1"]'})
     wait_for("the peer reconnects", lambda: "hubs 2/2" in network.peer.cli("status"))
+    network.peer.cli("lock", "--no-wait", "probe", "--", "true", check=False)
     for node in network.hubs + [network.peer]:
         wait_for(f"{node.name} reports the outage", lambda node=node: has_error(node))
         assert not view(node)

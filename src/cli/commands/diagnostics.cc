@@ -46,7 +46,6 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   out.tun = status->self.mtu > 0;
   out.needs_resolver = status->needs_resolver;
   out.reached_at = status->self.reached_at;
-  out.lacks_witness = status->master && status->master->lacks_witness;
   if (!status->self.listen.empty()) out.listen = status->self.listen.front();
   for (const doc::Hub& hub : status->hubs) {
     if (hub.state == PeerState::kOnline && !hub.via.empty()) out.hub_relay = hub.via;
@@ -55,6 +54,7 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
     if (uplink.selected) out.selected_uplink = uplink.name;
   }
   for (const doc::Problem& entry : status->health) {
+    if (entry.code == "E_WITNESS") out.lacks_witness = true;
     if (entry.code == "E_HOST_CHANGED") out.host_changes.push_back(entry.text);
     const std::string_view code = intern_code(entry.code);
     if (code.empty()) continue;

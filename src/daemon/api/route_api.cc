@@ -157,16 +157,13 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
     if (route.note.empty()) route.note = "assigned by the policy";
   }
   for (const AcceptRule& rule : accept_rules(daemon_.engine())) {
-    const bool is_matched =
-        std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
-          return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
-        });
-    if (is_matched) continue;
+    if (is_advertised(node, rule)) continue;
     const auto id = node.resolve(rule.via);
-    const std::string name = id ? lookup_peer(node, *id).name : "";
+    const std::string name = id ? lookup_peer(node, *id).name : revoked_name(node, rule.via);
     const bool is_tag = rule.via.find('=') != std::string::npos;
     const char* note =
         id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name";
+    if (!id && !name.empty()) note = "revoked; accept the route again from its successor";
     if (node.pins().holder_of_name(rule.via) && !node.holder_of(rule.via))
       note = "its name is not approved; see `ginnel policy show`";
     out.push_back(

@@ -29,6 +29,15 @@ const HealthReports::Problems* HealthReports::problems_of(const Id& node) const 
   return config_.hub && report != received_.end() ? &report->second.problems : nullptr;
 }
 
+std::vector<Id> HealthReports::reporters_of(std::string_view code) const {
+  std::vector<Id> out;
+  for (const auto& [id, report] : received_) {
+    if (std::ranges::count(report.problems, code, &wire::HealthProblem::code) > 0)
+      out.push_back(id);
+  }
+  return out;
+}
+
 bool HealthReports::is_blocked(const Id& router, const Prefix& range) const {
   const auto report = received_.find(router);
   if (report == received_.end() || !report->second.blocked_routes.contains(range)) return false;

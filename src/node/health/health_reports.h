@@ -19,6 +19,8 @@ class HealthReports : Component {
   void set_blocked_routes(std::set<Prefix> ranges);
   // The last report of this node or, on a hub, of any node. Null if there is none.
   const Problems* problems_of(const Id& node) const;
+  // The nodes whose last report has a problem with this code. They may be offline by now.
+  std::vector<Id> reporters_of(std::string_view code) const;
   // False without a connection to the router, because its last report may be obsolete.
   bool is_blocked(const Id& router, const Prefix& range) const;
 

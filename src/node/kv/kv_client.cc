@@ -25,6 +25,7 @@ std::string channel_for(const kv::Operation& operation) {
 
 void KvClient::start(Instant now, std::uint64_t call, KvCall options) {
   Pending& pending = pending_[call] = {std::move(options), call};
+  is_used_ = true;
   if (own_.uses_shared_secret())
     return fail(pending, {Errc::kSharedSecret, "a shared-secret network has no key-value store",
                           "use metadata instead"});

@@ -41,6 +41,8 @@ class KvClient : Component {
   // kUnavailable if there is none.
   Result<std::vector<Id>, Error> find_hubs(
       const std::optional<kv::StoreAddress>& chosen = {}) const;
+  // Whether any operation was started since the node started.
+  bool is_used() const { return is_used_; }
 
   void handle_result(Instant now, const RequestCompleted& result);
   void handle_hub_offline(Instant now, const Id& hub);
@@ -89,6 +91,7 @@ class KvClient : Component {
   DeadlineQueue<std::uint64_t> timers_;
   std::map<Id, Instant> last_failure_;  // by hub
   kv::Revision last_seen_ = 0;
+  bool is_used_ = false;
 };
 
 }  // namespace ginnel::node

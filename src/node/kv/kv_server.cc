@@ -148,6 +148,7 @@ void KvServer::handle_request(Instant now, const IncomingRecord& record) {
   auto request =
       out_.parsed(bytes <= kv::kMessageBytesMax ? kv::parse_request(record.data) : std::nullopt);
   if (!request) return receiver_.reject(record, MessageReceiver::Code::kDenied);
+  is_used_ = true;
   if (const auto rejection = check(now, record.flow.peer, *request))
     return reply(now, record.flow, record.id, *rejection);
   if (std::holds_alternative<kv::Changes>(request->operation))

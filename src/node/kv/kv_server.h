@@ -26,6 +26,8 @@ class KvServer : Component {
   const std::optional<kv::StoreAddress>& served() const { return served_; }
   // Why it cannot serve that store, or could not apply the latest write.
   std::optional<Error> problem() const;
+  // Whether any request has arrived since the node started.
+  bool is_used() const { return is_used_; }
 
   // --- Driver
   // Checks the backend periodically, even while nobody uses it.
@@ -95,6 +97,7 @@ class KvServer : Component {
   std::size_t running_bytes_ = 0;
   std::size_t reply_bytes_ = 0;
   std::uint64_t last_ticket_ = 0;
+  bool is_used_ = false;
   bool is_probing_ = false;
   bool is_monitoring_ = false;
   std::optional<Instant> next_tick_;

@@ -54,8 +54,12 @@ class ElectionManager : Component {
     if (is_revoked_) return false;
     return raft_ ? raft_->is_master(now) : is_external_master(now);
   }
-  // The Master as of the last MasterChanged. Errors: kNoQuorum, kSharedSecret.
+  // Resolves `@master` as of the last MasterChanged, which counts as use. Errors: kNoQuorum,
+  // kSharedSecret.
   Result<Id, Error> current_master() const;
+  // Whether a lock or `@master` has needed the Master here since the node started.
+  bool is_used() const { return is_used_; }
+  void record_use() { is_used_ = true; }
   // Returns the term if this hub is Master.
   std::optional<raft::Term> master_term(Instant now) const;
   // Obtains a fresh range of fencing tokens. Returns false unless Master.
@@ -184,6 +188,7 @@ class ElectionManager : Component {
   Instant next_rejection_warning_;
   raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
   bool is_revoked_ = false;       // as reported by a hub
+  mutable bool is_used_ = false;
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged
   raft::Members reported_members_;

@@ -48,6 +48,7 @@ void LockService::acquire(Instant now, std::uint64_t call, LockOptions request) 
                   {Errc::kSharedSecret,
                    "locks require a Master, which a shared-secret network does not have", ""}});
   }
+  election_manager_.record_use();
   refresh_master(now);
   client_.acquire(now, call, std::move(request));
   pump(now);
@@ -191,6 +192,7 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
   if (!table_ || !authorize(now, from, request)) return;
   update_leadership(now);
   if (const auto* acquire_request = std::get_if<wire::LockAcquire>(&request.body)) {
+    election_manager_.record_use();
     const bool must_check = table_->needs_proof(now, from, *acquire_request);
     if (must_check && session && !admission_->consume_signature_budget(now, *session)) return;
     table_->handle_acquire(now, from, *acquire_request,

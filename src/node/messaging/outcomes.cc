@@ -191,12 +191,11 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
 }
 
 void MessageSender::handle_master_change() {
-  const auto master = names_->resolve(kMasterAlias);
-  if (!master) return;  // the same hub may be reelected
   for (const Id& peer : table_.peers()) {
-    if (peer == *master) continue;
     for (Record* record : table_.of_peer(peer)) {
       if (record->peer_text != kMasterAlias) continue;
+      // While there is no Master, the same hub may be reelected.
+      if (names_->resolve(kMasterAlias).value_or(peer) == peer) continue;
       if (record->state == State::kQueued) {
         reroute(*record);
       } else if (record->is_call()) {

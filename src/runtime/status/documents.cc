@@ -69,6 +69,8 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
     if (problem.code != Errc::kRevoked || !is_rejected) warn(code_name(problem.code), problem);
   }
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
+  for (const Error& problem : info.missing_routers)
+    out.push_back({kNoRouterCode, "error", problem.text, problem.hint});
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
   if (info.names_error) warn("E_NAMES", *info.names_error);
   for (const Error& problem : info.full_disks) warn("E_DISK", problem);

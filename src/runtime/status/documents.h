@@ -14,6 +14,8 @@
 
 namespace ginnel {
 
+inline constexpr const char* kNoRouterCode = "E_NO_ROUTER";
+
 struct DaemonInfo {
   std::string version;
   double uptime_seconds = 0;
@@ -28,6 +30,7 @@ struct DaemonInfo {
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;
   std::vector<Error> route_problems;  // includes WireGuard client problems
+  std::vector<Error> missing_routers;
   std::vector<Error> forwarding_problems;
   std::map<Prefix, Error> broken_routes;  // also listed in forwarding_problems
   std::vector<Error> full_disks;          // on other hubs

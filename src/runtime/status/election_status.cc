@@ -5,6 +5,7 @@
 #include "base/hub_errors.h"
 #include "io/clock.h"
 #include "proto/raft/voters.h"
+#include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel {
@@ -42,8 +43,10 @@ void add_hub_roles(const node::Node& node, doc::HubRoles& document) {
 void add_election_status(const node::Node& node, doc::Status& status) {
   add_hub_roles(node, status);
   const auto outage = node.election_manager().diagnose(io::now());
+  const bool is_used = node.election_manager().is_used() || node.election_manager().is_etcd_hub() ||
+                       !peers_reporting(node, code_name(Errc::kNoQuorum)).empty();
   // A peer that reaches no hub already reports why.
-  if (outage && (node.is_hub() || status.has_online_hub())) {
+  if (outage && is_used && (node.is_hub() || status.has_online_hub())) {
     status.health.push_back({.code = std::string(code_name(Errc::kNoQuorum)),
                              .severity = "error",
                              .text = "no Master: " + outage->text,
@@ -53,7 +56,7 @@ void add_election_status(const node::Node& node, doc::Status& status) {
   const auto master = node.election_manager().master(io::now());
   if (!master) return;
   const bool lacks_witness = raft::provisional_leader(master->members).has_value();
-  if (lacks_witness && node.is_hub()) {
+  if (lacks_witness && is_used && node.is_hub()) {
     const Error warning = make_no_witness_error();
     status.health.push_back({"E_WITNESS", "warning", warning.text, warning.hint});
   }

@@ -17,6 +17,12 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info) {
   node.health().set_problems(std::move(problems));
 }
 
+std::vector<Id> peers_reporting(const node::Node& node, std::string_view code) {
+  std::vector<Id> out = node.health().reporters_of(code);
+  std::erase_if(out, [&](const Id& id) { return id.is_hub() || !node.hub().is_registered(id); });
+  return out;
+}
+
 std::optional<std::vector<doc::ReportedProblem>> reported_health(
     const std::optional<wire::NodeSighting>& seen) {
   if (!seen || !seen->problems) return std::nullopt;

@@ -29,12 +29,15 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
   if (!problem) return;
   status.kv->problem = problem->text;
   status.kv->hint = problem->hint;
+  const bool is_used = service.client().is_used() || node.election_manager().is_etcd_hub() ||
+                       (service.server() && service.server()->is_used());
   // An unreachable hub is reported by itself.
-  if (!node.is_hub() ||
-      (store.hub != node.self().id && store.hub && node.authority().is_hub(*store.hub)))
-    return;
+  const bool is_on_other_hub =
+      store.hub ? store.hub != node.self().id && node.authority().is_hub(*store.hub)
+                : !node.is_hub();
+  if (!is_used || is_on_other_hub) return;
   status.health.push_back(
-      {std::string(code_name(problem->code)), "warning", problem->text, problem->hint});
+      {std::string(code_name(problem->code)), "error", problem->text, problem->hint});
 }
 
 }  // namespace ginnel

@@ -6,7 +6,7 @@
 
 namespace ginnel {
 
-// Adds `kv` to a status document and, on a hub, any problem to its `health`.
+// Adds `kv` to a status document and, where the store is used, any problem to its `health`.
 void add_kv_status(const node::Node& node, doc::Status& status);
 
 }  // namespace ginnel

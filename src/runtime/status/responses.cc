@@ -5,6 +5,7 @@
 #include "runtime/config/ports.h"
 #include "runtime/status/disk_tag.h"
 #include "runtime/status/election_status.h"
+#include "runtime/status/health.h"
 #include "runtime/status/kv_status.h"
 
 namespace ginnel {
@@ -166,6 +167,12 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   const auto [confirmed, problem] = node.hub().reachability();
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem) out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, problem->hint});
+  if (const auto peers = peers_reporting(node, kNoRouterCode); !peers.empty()) {
+    out.health.push_back({kNoRouterCode, "error",
+                          "a route has no router on " + std::to_string(peers.size()) +
+                              (peers.size() == 1 ? " peer" : " peers"),
+                          "ginnel nodes --search E_NO_ROUTER"});
+  }
   add_election_status(node, out);
   add_kv_status(node, out);
   return out;
