@@ -24,13 +24,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach any hub"
           description: "Only its existing direct paths work. Run `ginnel doctor` on that node."
-      - alert: GinnelNoMaster
-        expr: ginnel_master_present == 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} has no Master"
-          description: "Locks cannot be acquired. Run `ginnel hubs` to see which voters are down."
       - alert: GinnelPathLossy
         expr: ginnel_peer_loss_ratio > 0.05
         for: 10m
@@ -64,16 +57,30 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Automatic renewal has not succeeded. Run `ginnel doctor` on that node and on the hubs."
       - alert: GinnelUnhealthy
-        expr: ginnel_health_problems{severity="error"} > 0 or ginnel_health_problems{code=~"E_FORWARDING|E_NAMES"} > 0
-        for: 2m
+        expr: ginnel_health_problems{severity="error"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.code }}"
+          description: "Run `ginnel status` on that node for a suggested fix."
+      - alert: GinnelDegraded
+        expr: ginnel_health_problems{severity="warning"} > 0
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
           description: "Run `ginnel status` on that node for a suggested fix."
-      # Hubs export every node's problems, so this covers the nodes that are not scraped.
+      # Hubs export every node's problems, so these cover the nodes that are not scraped.
       - alert: GinnelNodeUnhealthy
-        expr: ginnel_node_problems{severity="error"} > 0 or ginnel_node_problems{code=~"E_FORWARDING|E_NAMES"} > 0
-        for: 2m
+        expr: ginnel_node_problems{severity="error"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} reports {{ $labels.code }}"
+          description: "Run `ginnel nodes` on a hub for details, and `ginnel status` on that node for a suggested fix."
+      - alert: GinnelNodeDegraded
+        expr: ginnel_node_problems{severity="warning"} > 0
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} reports {{ $labels.code }}"

@@ -16,7 +16,7 @@ from support import SOURCE_DIR, TESTS_DIR
 from support.daemon import add_hub, join, start_hub
 from support.polling import wait_until
 
-pytestmark = [pytest.mark.root, pytest.mark.soak, pytest.mark.requires("ip", "prometheus", "promtool")]
+pytestmark = pytest.mark.requires("promtool")
 
 MONITORING = SOURCE_DIR / "packaging/monitoring"
 PROMETHEUS_ADDRESS = "127.0.0.1:9090"
@@ -84,7 +84,8 @@ def check_alerts(nodes):
     kill_and_expect("hub-a", hub_down, "GinnelHubDown fires for each other node")
     assert wait_until(lambda: firing() == hub_down | {("GinnelNodeDown", "hub-a", None)}), \
         "the only other alert is GinnelNodeDown for the hub"
-    kill_and_expect("hub-b", {("GinnelNoMaster", "hub-c", None)}, "GinnelNoMaster fires")
+    nodes["alice"].call("lock", "--no-wait", "job", "--", "true")
+    kill_and_expect("hub-b", {("GinnelUnhealthy", "hub-c", None)}, "the missing Master is reported")
     kill_and_expect("hub-c", {("GinnelNoHub", "alice", None)}, "GinnelNoHub fires")
     for name in ("hub-a", "hub-b", "hub-c"):
         nodes[name].up()
@@ -97,6 +98,9 @@ def test_alert_rules():
              TESTS_DIR / "integration/alerts_test.yml")
 
 
+@pytest.mark.root
+@pytest.mark.soak
+@pytest.mark.requires("ip", "prometheus")
 def test_scraping_and_alerting(ginnel, workdir, private_network):
     first = start_hub(ginnel, workdir)
     nodes = {"hub-a": first} | {name: add_hub(first, name) for name in ("hub-b", "hub-c")}
