@@ -1,8 +1,7 @@
 # The daemon's units share one list of sandboxing directives.
 file(READ hardening.conf GINNEL_UNIT_HARDENING)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hardening.conf)
-foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-kill-switch@.service
-             ginnel-nft@.service)
+foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-kill-switch@.service)
   configure_file(${unit}.in ${unit} @ONLY)
   # The path of the program is known only at install time, because of `cmake --install --prefix`.
   string(CONFIGURE [[
@@ -15,7 +14,7 @@ foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-ki
   ]] code @ONLY)
   install(CODE "${code}" COMPONENT program)
 endforeach()
-install(FILES ginnel-hosts.socket ginnel-hosts@.service ginnel-nft.socket
+install(FILES ginnel-hosts.socket ginnel-hosts@.service
         DESTINATION lib/systemd/system COMPONENT program)
 install(FILES ginnel.sysusers DESTINATION lib/sysusers.d RENAME ginnel.conf COMPONENT program)
 install(FILES 60-ginnel.rules DESTINATION ${CMAKE_INSTALL_DATADIR}/polkit-1/rules.d COMPONENT program)

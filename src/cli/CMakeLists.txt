@@ -30,7 +30,7 @@ ginnel_module(cli COLD
     lock_guard.cc lock_holder.cc message_writer.cc no_daemon.cc other_networks.cc paging.cc parse.cc progress.cc
     qr_code.cc render.cc render_host.cc
     render_nodes.cc reply_jobs.cc
-    run.cc standard_streams.cc table.cc tag_args.cc tar.cc
+    run.cc service.cc standard_streams.cc table.cc tag_args.cc tar.cc
     admin_call.cc commands/admin_keys.cc
     commands/policy.cc commands/admin.cc commands/backup.cc commands/cluster.cc
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc

@@ -102,6 +102,9 @@ constexpr std::array kKeyDescriptions = {
         "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
         "also never send traffic for the overlay or an accepted subnet to a subnet "
         "that DHCP assigned."},
+    KeyDescription{"routes.udp_servers",
+                   "UDP ports, such as \"51820\" or \"60000-61000\", whose replies the kill switch "
+                   "lets bypass the exit node."},
     KeyDescription{"routes.local",
                    "Addresses and subnets that bypass accepted routes, the exit node and the kill "
                    "switch, also for DNS, on any network. Does not apply to the overlay."},

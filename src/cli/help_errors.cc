@@ -188,10 +188,9 @@ constexpr std::array kChecks = {
         "cannot enroll nodes, and commands fail if the control socket could not be created."},
     CheckParagraph{"E_HOST_CHANGED",
                    "Another program changed host settings that the node manages: the TUN device's "
-                   "addresses, routes or MTU, or names in /etc/hosts or systemd-resolved. The node "
-                   "restores them and reports it in `ginnel events`. After repeated changes, it "
-                   "retries only every ten minutes, except that it always restores routing rules "
-                   "and firewall tables."},
+                   "addresses or MTU, routes, firewall tables, or names in /etc/hosts or "
+                   "systemd-resolved. The node restores them and reports it in `ginnel events`. "
+                   "The check fails while it cannot."},
     CheckParagraph{
         "E_NAMES",
         "Programs on this host cannot resolve the network's names. The node looks up its own name "

@@ -18,7 +18,7 @@ ginnel_module(daemon COLD
     gossip_agent/metrics.cc log/log.cc
     drop_log.cc forwarding_monitor.cc forwarding_plane.cc
     api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
-    tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
+    tun/tun_link.cc tun/tun_repair.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_admin ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
@@ -53,7 +53,7 @@ ginnel_module(daemon_host COLD
   DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
-    host_network/device_drift_test.cc host_network/reconciler_test.cc
+    host_network/device_drift_test.cc
     host_network/time_servers_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)

@@ -13,6 +13,7 @@
 #include "daemon/node_web_ui.h"
 #include "daemon/proxy_names.h"
 #include "daemon/proxy_streams.h"
+#include "daemon/tun/tun_repair.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
@@ -39,6 +40,8 @@ constexpr const char* kNoTunValue = "no";
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
+// Lets another program finish editing /etc/hosts or restarting systemd-resolved.
+constexpr Nanoseconds kNamesRepairDelay = 200ms;
 
 // Returns true if the host may have traffic that would leak or stop with userspace networking.
 bool relies_on_tun(const runtime::Engine& engine) {
@@ -118,6 +121,7 @@ Result<void, Error> Daemon::open() {
   if (auto done = control_->open(); !done) return done;
   open_routes();
   if (auto done = activate_tun(); !done) return done;
+  start_reconciler();
   names_changed();
   ports_.emplace(*gateway_, socket_path_);
   update_gateway();
@@ -226,7 +230,8 @@ Result<void, Error> Daemon::open_tun() {
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
   if (uses_kill_switch(engine_)) {
-    if (!block_internet(store().directory(), config(), engine_.startup_state().get_environment))
+    if (!block_internet(store().directory(), config(), engine_.startup_state().get_environment,
+                        {.is_running = true}))
       return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
@@ -275,8 +280,6 @@ Result<void, Error> Daemon::activate_tun() {
         failure->hint + "; to run unprotected: ginnel config set tun.require_firewall false"});
   }
   if (auto done = tun_->activate(); !done) return done;
-  tun_reconciler_.emplace(loop(), *tun_,
-                          [this](const DriftNotice& notice) { report_drift(notice); });
   routes_->update();
   if (config().dns.names) open_names();
   return {};
@@ -304,14 +307,13 @@ void Daemon::open_names() {
     // After a failure, the next run checks the names again.
     (void)store().put(kShortNamesRecord, records::encode(rows));
   };
-  names_ = std::make_unique<NamePublisher>(
-      loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
+  names_ = std::make_unique<NamePublisher>(loop(), options,
+                                           [this] { request_repair(kNamesRepairDelay); });
   names_changed();
 }
 
 void Daemon::open_routes() {
   remember_assigned_exit(engine_);
-  HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
                               uses_kill_switch(engine_) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
@@ -320,12 +322,10 @@ void Daemon::open_routes() {
     emit(NodeEvents::plain("route", text, event_time()));
   };
   routes_ = std::make_unique<RouteManager>(
-      engine_, *tun_,
-      RouteManager::Callbacks{std::bind_front(&Daemon::report_drift, this), report_route});
+      engine_, *tun_, RouteManager::Callbacks{[this] { request_repair(0s); }, report_route});
 }
 
 void Daemon::on_tun_deleted() {
-  tun_reconciler_.reset();
   routes_.reset();
   node().routes().set_policy(io::now(), {});
   names_.reset();
@@ -471,7 +471,7 @@ void Daemon::watch_host() {
     if (const auto event = events_.update_addresses(addresses, event_time())) emit(*event);
   });
   engine_.on_network([this](const runtime::HostNetwork& network) {
-    if (tun_reconciler_) tun_reconciler_->reconcile(network);
+    request_repair(0s);
     if (routes_) routes_->set_network(network);
     if (overlay_dns_.is_needed() != (overlay_dns_.server() != nullptr)) names_changed();
   });
@@ -484,11 +484,36 @@ void Daemon::watch_host() {
   });
 }
 
-// Reports that another program changed host configuration that the node manages.
-void Daemon::report_drift(const DriftNotice& notice) {
-  spdlog::warn("{} [{}]", notice.text, kHostChanged);
-  emit(NodeEvents::plain(notice.gave_up ? "host_gave_up" : "host_changed", notice.text,
-                         event_time()));
+// The firewall comes first, because it protects the device's addresses.
+void Daemon::start_reconciler() {
+  if (!tun_ && !tun_error_) return;  // tun.enable = "no" leaves the host alone
+  std::vector<Reconciler::Step> steps{
+      {"the firewall and routes",
+       [this] { return routes_ ? routes_->repair() : repair_kill_switch(); }},
+      {"the TUN device",
+       [this] { return routes_ ? repair_device(*tun_, routes_->network()) : Repair(); }},
+      {"peer names", [this] { return names_ ? names_->repair() : Repair(); }}};
+  reconciler_.emplace(loop(), std::move(steps), [this](const std::string& text) {
+    spdlog::warn("{} [{}]", text, kHostChanged);
+    emit(NodeEvents::plain("host_changed", text, event_time()));
+  });
+}
+
+void Daemon::request_repair(Nanoseconds delay) {
+  if (reconciler_) reconciler_->schedule(delay);
+}
+
+bool Daemon::has_kill_switch() const {
+  return routes_ ? routes_->has_kill_switch()
+                 : NftTable(kill_switch_table_name(store().directory())).has_rules();
+}
+
+// Without a TUN device, the kill switch is all that the daemon maintains on the host.
+Repair Daemon::repair_kill_switch() {
+  if (!uses_kill_switch(engine_) || has_kill_switch()) return {};
+  const auto done = block_internet(store().directory(), config(),
+                                   engine_.startup_state().get_environment, {.is_running = true});
+  return {"the kill switch is missing", done ? std::nullopt : std::optional(done.error())};
 }
 
 void Daemon::leave() {
@@ -566,10 +591,11 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   std::ranges::copy(route_coverage_.problems(), std::back_inserter(out.route_problems));
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
-  for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
-                                     names_ ? names_->problem() : std::string()}) {
-    if (!problem.empty())
-      out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
+  if (reconciler_) {
+    for (const Reconciler::Step& step : reconciler_->steps()) {
+      if (!step.problem.empty())
+        out.warnings.push_back({node::Notice::Level::kError, kHostChanged, step.problem});
+    }
   }
   if (web_ui_) web_ui_->describe(out);
   const config::Config& config = engine_.config();

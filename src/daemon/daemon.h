@@ -17,7 +17,6 @@
 #include "daemon/route_coverage.h"
 #include "daemon/route_manager.h"
 #include "daemon/tun/tun_link.h"
-#include "daemon/tun/tun_reconciler.h"
 #include "io/linux/signals.h"
 #include "runtime/admin/admin_api.h"
 #include "runtime/api_server/line_ring.h"
@@ -73,6 +72,8 @@ class Daemon {
   gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
+  // Asks the kernel whether the kill switch's rules are in place.
+  bool has_kill_switch() const;
   const NodeWebUi& web_ui() const { return *web_ui_; }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
   // Null if names are not published on this host.
@@ -120,7 +121,9 @@ class Daemon {
   void emit_master_event();
   void watch_host();
   void log_start() const;
-  void report_drift(const DriftNotice& notice);
+  void start_reconciler();
+  void request_repair(Nanoseconds delay);
+  Repair repair_kill_switch();
   void open_names();
   bool has_dns_server() const { return overlay_dns_.server() || (names_ && names_->server()); }
   void open_routes();
@@ -151,8 +154,8 @@ class Daemon {
   io::Alarm memory_alarm_;
   EtcdBackend etcd_{engine_};
   std::optional<Error> tun_error_;
-  std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
-  std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
+  std::optional<Reconciler> reconciler_;
+  std::unique_ptr<RouteManager> routes_;  // set while a TUN device is up
   node::LookupWaiter lookups_;
   OverlayDns overlay_dns_{engine_, routes_, lookups_, [this] {
                             if (names_) names_->resume();

@@ -1,11 +1,9 @@
 #include "daemon/forwarding_monitor.h"
 
-#include "base/reader.h"
 #include "base/writer.h"
 #include "daemon/host_network/firewall_fix.h"
 #include "dataplane/checksum.h"
 #include "io/clock.h"
-#include "proto/acl/rule.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -49,36 +47,7 @@ ByteVector forwarding_probe(const Address& source, const Address& destination) {
   return out;
 }
 
-acl::Flow flow_of_key(ConstBytes key, std::size_t address_bytes) {
-  constexpr std::uint8_t kIcmpV6 = 58;
-  Reader reader(key);
-  acl::Flow out;
-  out.source = Address::from_wire(reader.take(address_bytes));
-  out.destination = Address::from_wire(reader.take(address_bytes));
-  out.protocol = Reader(reader.take(4)).u8();
-  if (out.protocol == kIcmpV6) out.protocol = acl::kIcmp;
-  out.destination_port = reader.u16be();
-  return out;
-}
-
 }  // namespace
-
-std::vector<acl::Flow> flows_dropped_by_host(const std::string& table) {
-  constexpr std::size_t kFlowsMax = 32;  // a port scan yields many more
-  std::vector<acl::Flow> out;
-  for (const std::string set : {"flows4", "flows6", "datagrams4", "datagrams6"}) {
-    const bool v4 = set.ends_with('4');
-    std::set<ByteVector> keys = read_set(table, set + "_before");
-    // A dump can skip entries while the set changes, so a second one must agree.
-    for (int i = 0; i < 2 && !keys.empty(); ++i) {
-      for (const ByteVector& passed : read_set(table, set + "_after")) keys.erase(passed);
-    }
-    for (const ByteVector& key : keys) {
-      if (out.size() < kFlowsMax) out.push_back(flow_of_key(key, v4 ? 4 : 16));
-    }
-  }
-  return out;
-}
 
 // Tries the first host address in the upper half of the range, then in ever smaller parts.
 std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded) {
@@ -95,7 +64,7 @@ std::optional<Address> sample_address(const Prefix& range, const Ranges& exclude
 }
 
 void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& network,
-                              const std::string& table) {
+                              const NftTable& table) {
   const std::vector<AdvertisedRoute>& routes = firewall.advertised;
   blocked_.clear();
   std::erase_if(states_, [&](const auto& entry) {
@@ -104,7 +73,7 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
   if (routes.empty()) return;
   const auto netlink = io::Netlink::open();
   if (!netlink) return;
-  if (std::exchange(table_, table) != table) counters_.clear();
+  if (std::exchange(table_version_, table.version()) != table.version()) counters_.clear();
   std::vector<Probe> probes;
   for (const AdvertisedRoute& route : routes) {
     if (is_disconnected(network, route.range)) {
@@ -116,7 +85,8 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
                          ? Probe::kSkipped
                          : send_probe(**netlink, firewall, route.range));
   }
-  previous_ = std::exchange(counters_, read_counters(table));
+  previous_ = std::exchange(counters_, table.counters());
+  if (table.is_damaged()) return;  // its counters prove nothing, and it is about to be repaired
   for (std::size_t i = 0; i < routes.size(); ++i) {
     if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i]))
       blocked_.emplace(routes[i].range, *std::move(error));

@@ -4,25 +4,21 @@
 #pragma once
 #include "base/instant.h"
 #include "daemon/host_network/firewall.h"
+#include "daemon/host_network/nftables.h"
 #include "io/linux/netlink.h"
 #include "io/linux/tun.h"
-#include "proto/acl/flow.h"
 
 namespace ginnel::daemon {
 
 // Returns an address in `range` that is not in `excluded`, if one of a few candidates qualifies.
 std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded);
 
-// Returns some of the flows between the tunnel and this host that the host's own firewall dropped
-// in the last three seconds. `table` must contain Firewall::main_table().
-std::vector<acl::Flow> flows_dropped_by_host(const std::string& table);
-
 class ForwardingMonitor {
  public:
   explicit ForwardingMonitor(const io::Tun& tun) : tun_(tun) {}
 
   // `table` must currently contain firewall.main_table().
-  void check(const Firewall& firewall, const NetworkView& network, const std::string& table);
+  void check(const Firewall& firewall, const NetworkView& network, const NftTable& table);
   // The advertised ranges that do not work, as of the last check.
   const std::map<Prefix, Error>& blocked() const { return blocked_; }
 
@@ -58,7 +54,7 @@ class ForwardingMonitor {
   std::optional<bool> connections_pass(const std::string& number);
 
   const io::Tun& tun_;
-  std::string table_;
+  std::uint64_t table_version_ = 0;
   std::map<std::string, std::uint64_t> counters_, previous_;
   std::map<Prefix, RouteState> states_;
   std::map<Prefix, Error> blocked_;

@@ -15,7 +15,8 @@ bool wants_kill_switch(const std::filesystem::path& state_directory, const confi
                        bool is_valid) {
   if (config.tun.enable == config::TunEnable::kNo) return false;
   if (config.routes.kill_switch && will_use_exit(config, state_directory)) return true;
-  return !is_valid && HostJournal::had_kill_switch(state_directory);
+  std::error_code ignored;
+  return !is_valid && exists(state_directory / kKillSwitchFile, ignored);
 }
 
 std::vector<runtime::HubSource> startup_hubs(const config::Config& config,
@@ -39,6 +40,7 @@ Result<void, Error> block_internet(const std::filesystem::path& state_directory,
   Firewall exceptions;
   exceptions.scope.local = {config.routes.local.begin(), config.routes.local.end()};
   exceptions.scope.trusted_interfaces = config.tun.trusted_interfaces;
+  exceptions.udp_servers = config.routes.udp_servers;
   RecoveryTraffic& recovery = exceptions.recovery;
   const auto proxy = tcp_transport::DialPlanner(config.network.proxy, get_environment).proxy();
   recovery.names =
@@ -49,7 +51,7 @@ Result<void, Error> block_internet(const std::filesystem::path& state_directory,
   if (recovery.needs_time) recovery.names.merge(read_time_servers());
   return engage_kill_switch(state_directory,
                             {network->interfaces, network->addresses, network->routes},
-                            std::move(exceptions));
+                            std::move(exceptions), join.options || join.is_running);
 }
 
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,

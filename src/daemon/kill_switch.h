@@ -11,10 +11,11 @@ namespace ginnel::daemon {
 inline constexpr const char* kKillSwitchNote =
     "; the kill switch blocks internet access until `ginnel down --unblock`";
 
-// An attempt to enroll, which needs further exceptions.
+// An attempt to enroll, or to run without a TUN device, which needs further exceptions.
 struct JoinProgress {
   const runtime::JoinOptions* options = nullptr;  // null if the node is not enrolling
   std::optional<Errc> failure{};                  // unset before the attempt
+  bool is_running = false;
 };
 
 // The caller must hold the directory's lock. Errors: kInternal, kPermission.

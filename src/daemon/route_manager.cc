@@ -1,8 +1,5 @@
 #include "daemon/route_manager.h"
 
-#include <spdlog/fmt/fmt.h>
-#include <spdlog/fmt/ranges.h>
-
 #include "base/host_port.h"
 #include "base/internet.h"
 #include "daemon/recovery_traffic.h"
@@ -12,10 +9,6 @@
 
 namespace ginnel::daemon {
 namespace {
-
-// How often to check that the kernel still has our rules and forwards our routes.
-constexpr Nanoseconds kRouteCheckInterval = 2s;
-constexpr Nanoseconds kDriftReportInterval = 600s;
 
 std::optional<Error> error_with_context(const std::optional<Error>& error,
                                         const std::string& context) {
@@ -168,15 +161,8 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
       tun_(tun),
       callbacks_(std::move(callbacks)),
       host_(engine.startup_state().store.directory(), engine.node().self().addresses.back(),
-            tun.guard_table()),
-      monitor_(tun.device()),
-      alarm_(engine.loop().add_alarm([this] {
-        if (shares_overlay()) {
-          update();
-        } else {
-          reconcile();
-        }
-      })) {
+            tun.device().name(), tun.is_persistent()),
+      monitor_(tun.device()) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
@@ -193,7 +179,7 @@ void RouteManager::update() {
 }
 
 void RouteManager::members_changed() {
-  if (shares_overlay()) engine_.loop().set(alarm_, io::now());
+  if (shares_overlay()) callbacks_.request_repair();
 }
 
 void RouteManager::reconcile() {
@@ -207,29 +193,26 @@ void RouteManager::reconcile() {
   report_side_effects();
   if (router_failure().has_value() != had_failed) update_policy();
   if (tun_.is_active() && !router_failure())
-    monitor_.check(firewall_, network_view(), host_.main_table_name());
+    monitor_.check(firewall_, network_view(), host_.main_table());
   Ranges blocked_ranges;
   for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
   engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
-  report_drift(outcome_.drift);
-  report_host_denials();
-  engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
+  if (!outcome_.drift.empty()) drift_ = outcome_.drift;
 }
 
-// These are no health problem, because the operator may well intend them.
-void RouteManager::report_host_denials() {
-  for (const acl::Flow& flow : flows_dropped_by_host(host_.main_table_name())) {
-    const bool is_out = firewall_.own.contains(Prefix::host(flow.source)) ||
-                        std::ranges::count(firewall_.host.addresses, flow.source) > 0;
-    engine_.node().access().report_host_denial(
-        io::now(), is_out ? acl::Direction::kOut : acl::Direction::kIn, flow);
+Repair RouteManager::repair() {
+  if (shares_overlay()) {
+    update();
+  } else {
+    reconcile();
   }
+  return {std::exchange(drift_, ""), outcome_.firewall ? outcome_.firewall : outcome_.routes};
 }
 
 void RouteManager::set_dns_addresses(std::set<Address> addresses) {
   if (addresses == dns_addresses_) return;
   dns_addresses_ = std::move(addresses);
-  if (serves_guests()) engine_.loop().set(alarm_, io::now());
+  if (serves_guests()) callbacks_.request_repair();
 }
 
 // Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
@@ -290,6 +273,8 @@ Firewall RouteManager::desired_firewall() const {
   Firewall out;
   out.scope = tunnel_scope();
   out.host = HostLayout::analyze(network_view(), out.scope);
+  out.host.names[out.scope.device] = device();
+  out.udp_servers = engine_.config().routes.udp_servers;
   out.scope.members = contested_members(engine_, out.host);
   for (const Address& own : tun_.reachable(node.self().addresses))
     out.own.insert(Prefix::host(own));
@@ -346,14 +331,6 @@ std::vector<Error> RouteManager::side_effects() const {
                    range.text() + " is routed into the tunnel instead of " + interface,
                    "to reach it directly, add it to routes.local"});
   }
-  if (const auto& ports = firewall_.earlier_ports.udp_clients; !ports.empty()) {
-    out.push_back(
-        {Errc::kAddressInUse,
-         fmt::format("the kill switch confines these UDP ports to the tunnel and the LAN: {}",
-                     fmt::join(ports, ", ")),
-         "if one belongs to a server, add it to net.ipv4.ip_local_reserved_ports and restart the "
-         "daemon"});
-  }
   for (const std::string& interface : host_.loosened_interfaces()) {
     out.push_back(
         {Errc::kAddressInUse,
@@ -386,15 +363,6 @@ std::optional<RouteManager::Origin> RouteManager::origin_of(const Address& addre
   if (!firewall_.host.trusted.contains(link->index)) return Origin::kElsewhere;
   return io::matches_interface(firewall_.scope.trusted_interfaces, name) ? Origin::kListedGuest
                                                                          : Origin::kUnlistedGuest;
-}
-
-// Unlike the settings that Reconciler manages, these are restored however often they are removed.
-void RouteManager::report_drift(const std::string& drift) {
-  if (drift.empty() || io::now() < next_drift_report_) return;
-  next_drift_report_ = io::now() + kDriftReportInterval;
-  const std::optional<Error>& failure = outcome_.firewall ? outcome_.firewall : outcome_.routes;
-  callbacks_.on_drift({false, "the overlay routes: " + drift +
-                                  (failure ? "; cannot restore: " + failure->text : "; restored")});
 }
 
 std::optional<Error> RouteManager::router_failure() const {
@@ -462,7 +430,6 @@ std::vector<Error> RouteManager::forwarding_problems(
 std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
   std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
-  if (outcome_.flush_protection) out.push_back(*outcome_.flush_protection);
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(overlay_overlap_error(address, firewall_.host));

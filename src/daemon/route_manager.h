@@ -18,18 +18,21 @@ namespace ginnel::daemon {
 class RouteManager {
  public:
   struct Callbacks {
-    std::function<void(const DriftNotice&)> on_drift;
+    std::function<void()> request_repair;
     std::function<void(const std::string&)> on_route_change;  // a new router or side effect
   };
 
   RouteManager(runtime::Engine& engine, const TunLink& tun, Callbacks callbacks);
-  ~RouteManager() { engine_.loop().remove(alarm_); }
 
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
   // Call when a peer changes. Changes in one loop iteration are coalesced.
   void members_changed();
+  // The Reconciler's step for the firewall, forwarding and routes.
+  Repair repair();
+  const runtime::HostNetwork& network() const { return network_; }
+  bool has_kill_switch() const { return host_.has_kill_switch(); }
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
   NftCounters firewall_drops() const { return host_.drops(); }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
@@ -77,22 +80,19 @@ class RouteManager {
   void reconcile();
   void report_router_changes();
   void report_side_effects();
-  void report_host_denials();
-  void report_drift(const std::string& drift);
 
   runtime::Engine& engine_;
   const TunLink& tun_;
   Callbacks callbacks_;
   HostConfigurator host_;
   ForwardingMonitor monitor_;
-  io::Alarm alarm_;
   runtime::HostNetwork network_;
   Firewall firewall_;
   TimeServerCache time_servers_;
   std::set<Address> dns_addresses_;
   std::set<Address> foreign_resolvers_;  // those on which another program has port 53
   HostConfigurator::Outcome outcome_;
-  Instant next_drift_report_;
+  std::string drift_;                       // found since the last repair()
   std::map<Prefix, Id> reported_routers_;   // as of the last event
   std::set<std::string> reported_effects_;  // likewise
 };

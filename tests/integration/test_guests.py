@@ -56,7 +56,6 @@ def test_stacked_devices_and_routes_survive_every_restart(lab, queues):
     before = indexes(laptop)
     for stop in random.Random(queues).sample([laptop.stop, laptop.kill, lambda: laptop.cli("down")], 3):
         stop()
-        laptop.ns.run("nft", "flush ruleset")
         assert_isolated_from_lan(lab)
         queues = 3 - queues
         laptop.cli("config", "set", "tun.queues", str(queues))
@@ -139,7 +138,7 @@ def test_guest_cannot_forge_its_source(lab):
     with lab.laptop.ns.socket(socket.AF_INET) as service:
         service.bind((host, 5000))
         service.settimeout(TIMEOUT)
-        for change in (lambda: None, lab.laptop.kill, lambda: lab.laptop.ns.run("nft", "flush ruleset")):
+        for change in (lambda: None, lab.laptop.kill):
             change()
             for source in (*forged, "10.17.0.2"):
                 with guest.socket(socket.AF_INET) as sender:

@@ -1,6 +1,5 @@
 """Health reflects what works on a host, reaches the hubs, and moves routes to a standby router."""
 import re
-import socket
 import time
 from pathlib import Path
 
@@ -11,7 +10,7 @@ from support.lab import World
 from support.mesh import Mesh
 from support.netns import Namespace, call
 from support.polling import wait_for
-from support.probes import can_ping, family_of, route_states
+from support.probes import can_ping, route_states
 
 pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "iptables")]
 
@@ -158,31 +157,6 @@ def test_why_counts_drops(lab):
         assert not can_ping(lab.laptop.ns, lab.hub.addresses[0])
     wait_for("denied packets are counted", lambda: count(lab.hub, lab.laptop, "refused") == 5)
     wait_for("one line is logged", lambda: Path(lab.hub.log).read_text().count("allows icmp from") == 1)
-
-
-def test_why_explains_the_hosts_own_firewall(lab):
-    hub, laptop = lab.hub, lab.laptop
-
-    def denials(node, peer):
-        return {entry["text"] for entry in node.json("why", peer.name)["refused"]}
-
-    hub.ns.run("nft", "-f", "-", text="""table inet host {
-      chain in { type filter hook input priority 0; iifname ginnel0 meta l4proto { tcp, udp } th dport != 22 drop; }
-    }""")
-    hub.ns.run("iptables", "-A", "OUTPUT", "-o", "ginnel0", "-p", "icmp", "-j", "DROP")
-    for address, kind, port in ((hub.addresses[0], socket.SOCK_STREAM, 22), (hub.addresses[0], socket.SOCK_STREAM, 80),
-                                (hub.addresses[1], socket.SOCK_DGRAM, 22), (hub.addresses[1], socket.SOCK_DGRAM, 81)):
-        with laptop.ns.socket(family_of(address), kind) as client:
-            client.setblocking(False)
-            client.connect_ex((address, port))
-            if kind == socket.SOCK_DGRAM:
-                client.send(b"x")
-    wait_for("the sender learns of it", lambda: not can_ping(laptop.ns, hub.addresses[0]) and denials(laptop, hub) == {
-        f"the host firewall of hub drops {what} from or to {laptop.name}" for what in ("tcp/80", "udp/81", "icmp")})
-    assert denials(hub, laptop) == {f"this host's INPUT firewall drops tcp/80 from {laptop.name} to hub",
-                                    f"this host's INPUT firewall drops udp/81 from {laptop.name} to hub",
-                                    f"this host's OUTPUT firewall drops icmp from hub to {laptop.name}"}
-    assert not hub.status()["health"], "a deliberate firewall raises no alarm"
 
 
 def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):

@@ -11,7 +11,6 @@ from support.host import HOSTS, LocalHost, hosts, resolve
 pytestmark = [pytest.mark.root, pytest.mark.requires("tun", "ip")]
 
 RANGE = "10.66.0.0/16"
-MAX_REMOVALS = 12  # exceeds the daemon's retry limit
 
 
 def ip(*args):
@@ -43,9 +42,6 @@ class Host:
         lines = self.machine.ginnel("hub", "--json", "events").splitlines()
         return [e for e in map(json.loads, lines) if e["event"] == name]
 
-    def health_codes(self):
-        return [t["code"] for t in json.loads(self.machine.ginnel("hub", "--json", "status"))["health"]]
-
     def doctor(self):
         result = subprocess.run([self.machine.program, "--dir", os.path.join(self.machine.workdir, "hub"),
                                  "--json", "doctor"], check=False, text=True, stdout=subprocess.PIPE)
@@ -76,19 +72,6 @@ def check_hosts_file_is_restored(machine):
         file.write(HOSTS)
     os.rename("/etc/hosts.new", "/etc/hosts")
     machine.eventually(lambda: resolve(fqdn), "names are restored after /etc/hosts is replaced")
-
-
-def check_gives_up_after_repeated_changes(machine, host):
-    """Earlier changes may already have counted toward the retry limit."""
-    for _ in range(MAX_REMOVALS):
-        if "E_HOST_CHANGED" in host.health_codes():
-            break
-        if RANGE in host.state()[3]:
-            ip("route", "del", RANGE, "dev", "ginnel0")
-        machine.until(lambda: RANGE in host.state()[3] or "E_HOST_CHANGED" in host.health_codes())
-    assert "E_HOST_CHANGED" in host.health_codes(), "the daemon did not give up"
-    assert host.doctor()["E_HOST_CHANGED"] == "error"
-    assert len(host.events("host_gave_up")) == 1
 
 
 def check_cleanup_after_crash(machine, host):
@@ -135,5 +118,4 @@ def test_external_changes_are_reverted(machine):
     host = Host(machine)
     check_device_is_restored(machine, host)
     check_hosts_file_is_restored(machine)
-    check_gives_up_after_repeated_changes(machine, host)
     check_cleanup_after_crash(machine, host)

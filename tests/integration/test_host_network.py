@@ -3,11 +3,9 @@ import contextlib
 import json
 import re
 import select
+import shlex
 import shutil
 import socket
-import socketserver
-import subprocess
-import threading
 from pathlib import Path
 
 import pytest
@@ -16,7 +14,7 @@ from support.host_lab import (CAFE, CONTAINER, EVERYTHING, EXIT_ANSWER, FORWARDI
                               Lab, assert_reaches, configure, in_mounts_of)
 from support.isolation import mount_namespace
 from support.mesh import NodeFailed
-from support.netns import call, terminate_processes
+from support.netns import call
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
 from support.resolved import Resolved
@@ -212,7 +210,6 @@ def test_status_and_why(lab):
 
 def test_overlay_addresses_are_invalid_on_the_lan(lab):
     lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 2})
-    lab.laptop.ns.run("nft", "flush ruleset")
     for own, member, lan, attacker in zip(lab.laptop.addresses, lab.hub.addresses, LAPTOP, CAFE):
         lab.cafe.ip([f"route add {own} via {lan}", f"address add {member} dev lo nodad"])
         assert_reaches(lab.cafe, lan)
@@ -244,27 +241,15 @@ def test_a_neighbor_cannot_pose_as_a_container(lab):
             assert service.recv(100).decode() == container.name
 
 
-@pytest.mark.parametrize("has_nft", [True, False])
-def test_limited_nftables(lab, has_nft):
-    """An ordinary table replaces one that cannot be owned. Running without a firewall needs an opt-out."""
-    real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
-    fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real if has_nft else "false"} "$@"\n')
-    fake.chmod(0o755)
+def test_running_without_a_firewall_needs_an_opt_out(lab):
     lab.hub.stop()
     with mount_namespace():
-        call("mount", "--bind", str(fake), "/usr/sbin/nft")
-        if not has_nft:
-            with pytest.raises(NodeFailed, match="exited"):
-                lab.hub.up()
-            lab.hub.cli("config", "set", "tun.require_firewall", "false")
+        call("mount", "--bind", "/bin/false", "/usr/sbin/nft")
+        with pytest.raises(NodeFailed, match="exited"):
+            lab.hub.up()
+        lab.hub.cli("config", "set", "tun.require_firewall", "false")
         lab.hub.up()
-    if not has_nft:
-        assert "not protected from the LAN" in problems(lab.hub)[0]["text"]
-        return
-    lab.hub.ns.run("nft", "flush ruleset")
-    wait_for("the table is restored", lambda: "from_tunnel" in lab.hub.ns.run("nft", "list ruleset"))
-    lab.hub.stop()
-    assert not lab.hub.ns.run("nft", "list ruleset")
+    assert "not protected from the LAN" in str(problems(lab.hub))
 
 
 def test_missing_nft_does_not_take_the_device_away(lab):
@@ -392,14 +377,14 @@ def test_restart_without_a_hub_does_not_leak(lab):
 
 def test_removed_rules_never_leak(lab):
     lab.route(*OFFICE, *EVERYTHING)
-    for _ in range(7):  # more than Reconciler::kAttemptsMax
-        lab.laptop.ns.run("nft", "flush ruleset")
+    for _ in range(3):
         delete_rules(lab.laptop.ns)
         assert not lab.leaks(*WEB, *PRINTER)
         lab.laptop.cli("config", "reload")
         assert "ginnel0" in lab.laptop.ns.run("ip", "route", "get", WEB[0])
     lab.laptop.kill()
-    wait_for("without a kill switch, a crash restores direct access", lambda: lab.leaks(*WEB) == WEB)
+    lab.laptop.cli("down", "--device", "keep")  # as the systemd unit does after a crash
+    wait_for("without a kill switch, direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
 def test_kill_switch(lab):
@@ -407,18 +392,20 @@ def test_kill_switch(lab):
     laptop.cli("config", "set", "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
     laptop.kill()
-    lab.assert_blocked_after_flush()
+    lab.assert_blocked()
     laptop.cli("down", check=False)  # as the systemd unit does before each start
-    lab.assert_blocked_after_flush()
-    terminate_processes([laptop.ns])
+    lab.assert_blocked()
+    laptop.ns.run("nft", "flush ruleset")
     assert not lab.leaks(WEB[0]), "the route suffices for IPv4"
+    laptop.ns.run("nft", "-f", f"{laptop.dir}/state/kill-switch.nft")
+    lab.assert_blocked()
     assert_reaches(laptop.ns, *CAFE)
     laptop.up()
     assert_reaches(laptop.ns, *WEB)
     laptop.stop()
     delete_rules(laptop.ns)
     assert not lab.leaks(*WEB), "the firewall suffices"
-    lab.assert_blocked_after_flush()
+    lab.assert_blocked()
     assert doctor_severity(laptop) == "warning"
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
@@ -426,61 +413,22 @@ def test_kill_switch(lab):
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
 
-def test_failed_holder_keeps_the_previous_one(lab):
-    real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
-    fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real} "$@"\n')
-    fake.chmod(0o755)
-    lab.laptop.cli("config", "set", "routes.kill_switch", "true")
-    lab.route(*EVERYTHING)
-    lab.laptop.stop()
-    with mount_namespace():
-        call("mount", "--bind", str(fake), "/usr/sbin/nft")
-        with pytest.raises(NodeFailed, match="exited"):
-            lab.laptop.up()
-    lab.assert_blocked_after_flush()
-
-
-def test_missing_flush_protection_is_reported(lab):
-    def reports(what):
-        return any(f"would remove {what}" in problem["text"] for problem in laptop.status()["health"])
-
+def test_kill_switch_that_fails_to_load_is_reported(lab):
     laptop = lab.laptop
-    laptop.environment["NFT_HOLDER_SOCKET"] = str(lab.dir / "missing.sock")
-    laptop.stop()
-    laptop.up()
-    wait_for("the address guard is reported", lambda: reports("Ginnel's firewall rules"))
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
-    wait_for("the kill switch is reported", lambda: reports("the kill switch"))
-    assert_reaches(laptop.ns, *WEB)
-    del laptop.environment["NFT_HOLDER_SOCKET"]
-    laptop.stop()
-    laptop.up()
-    assert not reports("")
-
-
-def test_service_holds_the_tables(lab):
-    laptop, holders = lab.laptop, []
-
-    def start_holder(connection, *_):  # as ginnel-nft.socket does
-        holders.append(laptop.start("up", "--hold-table", stdout=subprocess.DEVNULL, stderr=connection))
-        connection.close()
-        lab.stack.enter_context(holders[-1])
-        lab.stack.callback(holders[-1].kill)
-
-    path = laptop.environment["NFT_HOLDER_SOCKET"] = str(lab.dir / "nft.sock")
-    server = lab.stack.enter_context(socketserver.UnixStreamServer(path, start_holder))
-    threading.Thread(target=server.serve_forever).start()
-    lab.stack.callback(server.shutdown)
-    laptop.stop()
-    laptop.cli("config", "set", "routes.kill_switch", "true")
-    laptop.up()
-    lab.route(*EVERYTHING)
-    laptop.stop()
-    lab.assert_blocked_after_flush()
-    assert any(holder.poll() is None for holder in holders)
+    assert laptop.status()["exit"]["kill_switch"]
+    in_mounts_of(laptop.process, "mount --bind /bin/false /usr/sbin/nft")
+    laptop.ns.run("nft", "flush ruleset")
+    assert not laptop.status()["exit"]["kill_switch"]
+    wait_for("the failure is reported", lambda: "nft failed" in str(laptop.status()["health"]))
     laptop.cli("down", "--unblock")
-    wait_for("the holders exit", lambda: all(holder.poll() is not None for holder in holders))
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
+    command = shlex.join(laptop.command("up", "--block-only"))
+    output = call("unshare", "-m", "sh", "-c", f"mount --bind /bin/false /usr/sbin/nft && ! {command} 2>&1")
+    assert "nft failed" in output
+    assert not lab.leaks(WEB[0]), "the route does not depend on nft"
+    assert_reaches(laptop.ns, CAFE[0])
 
 
 def test_kill_switch_keeps_only_incoming_connections(lab):
@@ -514,7 +462,7 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
     assert all(carries(server, client) for client, server in incoming)
 
 
-def test_kill_switch_stops_earlier_udp_flows(lab):
+def test_kill_switch_lets_only_listed_udp_ports_reply(lab):
     def open_flow(local_address, remote_address, port=0, connect=False):
         local, remote = (lab.stack.enter_context(ns.socket(family_of(local_address), socket.SOCK_DGRAM))
                          for ns in (lab.laptop.ns, lab.web))
@@ -533,21 +481,20 @@ def test_kill_switch_stops_earlier_udp_flows(lab):
         return bool(select.select([remote], [], [], timeout)[0])
 
     lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
-    lab.laptop.ns.sysctl({"net/ipv4/ip_local_reserved_ports": "51820,60000-60010"})
+    lab.laptop.cli("config", "set", "routes.udp_servers", "1194,60000-60010")
     outgoing = [open_flow(*addresses, port, connect) for addresses in zip(LAPTOP, WEB)
-                for port, connect in ((0, False), (0, True), (4500, True))]
+                for port, connect in ((0, False), (0, True), (4500, False))]
     for local, remote in outgoing:
         local.sendto(b"x", remote.getsockname())
         remote.connect(remote.recvfrom(1)[1])
-    incoming = [open_flow(LAPTOP[1], WEB[1], port) for port in (1194, 51820, 60001)]
+    incoming = [open_flow(LAPTOP[1], WEB[1], port) for port in (1194, 60001)]
     configure(lab.laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
-    incoming.append(open_flow(LAPTOP[1], WEB[1]))
+    incoming.append(open_flow(LAPTOP[1], WEB[1], 60010))
     for local, remote in incoming:
         remote.connect(local.getsockname())
     assert not any(is_answered(*flow, 0.1) for flow in outgoing)
     assert all(is_answered(*flow, TIMEOUT) for flow in incoming)
-    wait_for("the ports are logged", lambda: "and the LAN: 4500, " in lab.laptop.cli("log"))
     for step in (lab.laptop.kill, lab.laptop.up):
         step()
         assert not any(is_answered(*flow, 0.1) for flow in outgoing)
@@ -576,6 +523,9 @@ def test_kill_switch_without_a_tun_device(lab):
         laptop.up()
     assert not lab.leaks(*WEB)
     assert_reaches(laptop.ns, *CAFE)
+    laptop.ns.run("nft", "flush ruleset")
+    wait_for("the kill switch is repaired", lambda: laptop.status()["exit"]["kill_switch"])
+    lab.assert_blocked()
     laptop.stop()
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
@@ -586,7 +536,6 @@ def test_kill_switch_after_a_failed_start(lab):
     config, key, journal = (Path(laptop.dir, name) for name in ("ginnel.toml", "state/identity.key", "state/host-changes"))
 
     def reboot():
-        terminate_processes([laptop.ns])
         laptop.ns.run("nft", "flush ruleset")
         delete_rules(laptop.ns)
         journal.write_text("earlier-" + journal.read_text())
@@ -606,8 +555,6 @@ def test_kill_switch_after_a_failed_start(lab):
     assert not leaks_after_failed_start(key, "corrupt")
     reboot()
     assert not leaks_after_failed_start(config, "[syntax error")
-    terminate_processes([laptop.ns])
-    assert not lab.leaks(*WEB), "the table outlasts the process that holds its copy"
     laptop.ns.run("nft", "flush ruleset")
     with laptop.ns.socket(socket.AF_INET) as occupant:
         occupant.bind(("0.0.0.0", 7800))

@@ -147,7 +147,7 @@ def test_kill_switch_covers_boot(lab):
     laptop.ns.ip(["link set eth0 up", f"address add {LAPTOP[0]}/24 dev eth0", f"address add {LAPTOP[1]}/64 dev eth0 nodad",
                   *(f"route add default via {gateway}" for gateway in CAFE)])
     assert_reaches(lab.cafe, *LAPTOP)
-    lab.assert_blocked_after_flush()
+    lab.assert_blocked()
     for server in (CAFE[0], link_local):
         assert_resolves(lab, HUB_NAME, server)
         assert_dns_is_blocked(lab, server)

@@ -129,6 +129,20 @@ def test_service_runs_as_its_own_user(machine):
     assert wait_until(lambda: not machine.run(foreign_files)), "root preserves the ownership"
 
 
+def test_up_and_down_drive_the_unit(machine):
+    machine.init()
+    machine.run("""mkdir -p /run/systemd/system; cat > /run/bin/systemctl <<'END'; chmod +x /run/bin/systemctl
+#!/bin/sh
+[ $1 = show ] && exec printf 'LoadState=loaded\\nInvocationID=1234\\n'
+echo "$@" >> /run/calls
+END""")
+    machine.run("ginnel up; ginnel down; INVOCATION_ID=1234 ginnel down")
+    for directory in ("/var/lib/ginnel-nodes/lab", "/var/lib/elsewhere"):
+        machine.run(f"export GINNEL_DIR={directory}; ginnel init --hub --public 127.0.0.1:7700; ginnel up; ginnel down")
+    assert machine.run("cat /run/calls").splitlines() == [
+        "start ginnel.service", "stop ginnel.service", "start ginnel@lab.service", "stop ginnel@lab.service"]
+
+
 def test_file_capability_extends_to_nft(machine):
     machine.environment.append("GINNEL_DIR=/var/lib/ginnel")
     machine.init()

@@ -27,7 +27,7 @@ def units(ginnel, build_dir):
     texts = {}
     for name in UNITS:
         text = (build_dir / "packaging/systemd" / name).read_text()
-        assert text.count(installed + " ") == 3, f"{name} does not start {installed}"
+        assert text.count(installed + " ") == 4, f"{name} does not start {installed}"
         texts[name] = text.replace(installed + " ", ginnel + " ")
     return texts
 
@@ -61,6 +61,7 @@ def test_kill_switch_precedes_the_network(ginnel, build_dir, unit_file):
     dump = run("systemd-analyze", "verify", "--man=no", unit_file, path, env={**os.environ, "SYSTEMD_LOG_LEVEL": "debug"})
     for dependency in (f"Wants: {path.name}", f"After: {path.name}", "Before: network-pre.target"):
         assert dependency in dump.stdout
+    assert "TimeoutStartSec=infinity" in text
 
 
 def unit_command(units, key, node):

@@ -95,9 +95,8 @@ class Lab:
             return self.cafe.run("nft", "list table inet leaks") != before
         return tuple(filter(leaks_to, addresses))
 
-    def assert_blocked_after_flush(self):
+    def assert_blocked(self):
         """No kind of socket gets past the laptop's kill switch."""
-        self.laptop.ns.run("nft", "flush ruleset")
         assert not self.leaks(*WEB) and not self.leaks(*WEB, device="eth0")
         for address, source in zip(WEB, LAPTOP):
             assert not self.leaks(address, source=source)

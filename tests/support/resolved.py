@@ -47,7 +47,11 @@ class Resolved:
         self.bus = self._spawn(ns.command("sh", "-ec", HOST_SETUP, "sh", str(index), server, BUS_CONFIG),
                                stdout=subprocess.PIPE)
         assert self.bus.stdout.readline(), "the bus did not start"
-        self._spawn(self.command("env", f"LD_LIBRARY_PATH={libraries}", str(programs[0])))
+        self.program = self.command("env", f"LD_LIBRARY_PATH={libraries}", str(programs[0]))
+        self.start()
+
+    def start(self):
+        self.process = self._spawn(self.program)
         wait_for("resolved starts", lambda: self.run(
             "busctl", "get-property", "org.freedesktop.resolve1", "/org/freedesktop/resolve1",
             "org.freedesktop.resolve1.Manager", "Domains", check=False))

@@ -10,9 +10,9 @@
 #include "cli/input.h"
 #include "cli/render.h"
 #include "cli/render_nodes.h"
+#include "cli/service.h"
 #include "cli/tag_args.h"
 #include "crypto/keys.h"
-#include "daemon/host_network/nftables.h"
 #include "daemon/kill_switch.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
@@ -403,12 +403,14 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
 }
 
 // Returns false if the node was already running.
-Result<bool, Error> start_daemon(const daemon::DaemonOptions& options) {
+Result<bool, Error> start_daemon(const Context& context, const daemon::DaemonOptions& options) {
+  const auto unit = options.ephemeral ? std::nullopt : managing_unit(context, options.paths);
   // Another daemon holds the lock without serving the socket while it starts or stops.
   constexpr auto kTransitionTimeout = 10s;
   return retry_while(Errc::kAlreadyRunning, kTransitionTimeout, [&]() -> Result<bool, Error> {
     if (connect_to_own_node(options.paths)) return false;
-    if (auto started = run_in_background(options); !started) return Fail(started.error());
+    const auto started = unit ? control_unit("start", *unit) : run_in_background(options);
+    if (!started) return Fail(started.error());
     return true;
   });
 }
@@ -424,7 +426,6 @@ Outcome apply_kill_switch(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_up(Context& context, const Arguments& arguments) {
-  if (arguments.has("--hold-table")) return Fail(daemon::exec_table_holder());
   if (arguments.has("--block-only")) return apply_kill_switch(context, arguments);
   daemon::DaemonOptions options{state_paths(context, arguments),
                                 [&] { print_changed(context, arguments, true); }};
@@ -435,7 +436,7 @@ Outcome run_up(Context& context, const Arguments& arguments) {
     if (!done) return Fail(done.error());
     return 0;
   }
-  const auto started = start_daemon(options);
+  const auto started = start_daemon(context, options);
   if (!started) return Fail(started.error());
   wait_until_usable(context, arguments);
   print_running(context, arguments, *started);
@@ -574,16 +575,15 @@ std::vector<Command> setup_commands() {
                    .flags = {{.name = "--foreground",
                               .description = "run in the foreground and log to stderr"},
                              {.name = "--block-only",
-                              .description = "only apply routes.kill_switch, as during boot"},
-                             {.name = "--hold-table",
-                              .description = "for internal use by ginnel-nft.socket"}}},
+                              .description = "only apply routes.kill_switch, as during boot"}}},
                   token,
                   {.title = "Identity", .flags = {name, no_tun}},
                   hub},
        .exits = {1, 4, 6, 7},
        .run = run_up,
        .notes = "Succeeds if the node is already running, except with --foreground. The token is "
-                "redeemed only if the node has no identity or its certificate has expired."},
+                "redeemed only if the node has no identity or its certificate has expired. "
+                "If a systemd unit is installed for this node, root starts the unit."},
   };
   for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
   for (Command& command : shutdown_commands()) out.push_back(std::move(command));

@@ -7,6 +7,7 @@
 
 #include "cli/daemon.h"
 #include "cli/run.h"
+#include "cli/service.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/tun/persistent_device.h"
@@ -77,6 +78,10 @@ Result<bool, Error> stop_and_clean_up(Context& context, const Arguments& argumen
   const auto paths = state_paths(context, arguments);
   return retry_while(Errc::kAlreadyRunning, kShutdownTimeout, [&]() -> Result<bool, Error> {
     const auto stopped = stop_daemon(context, arguments, target);
+    // systemd may be about to restart a daemon that has failed.
+    if (const auto unit = managing_unit(context, paths)) {
+      if (auto done = control_unit("stop", *unit); !done) return Fail(done.error());
+    }
     if (stopped) return true;
     if (stopped.error().code != Errc::kNotRunning) return Fail(stopped.error());
     if (auto unlocked = check_unlocked(paths); !unlocked) return Fail(unlocked.error());
@@ -127,7 +132,7 @@ Outcome run_down(Context& context, const Arguments& arguments) {
   const auto state = state_paths(context, arguments).state;
   const bool is_blocking = daemon::HostJournal::is_blocking(state);
   const bool unblock = is_blocking && arguments.has("--unblock");
-  if (unblock) {
+  if (unblock || (stopped && arguments.has("--unblock"))) {
     if (auto lifted = lift_kill_switch(state); !lifted) return lifted;
   } else if (is_blocking && !arguments.json) {
     context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";

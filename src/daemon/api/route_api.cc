@@ -179,7 +179,7 @@ std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& br
   if (!uses_exit(daemon_.engine())) return std::nullopt;
   const RouteManager* manager = daemon_.routes();
   doc::Exit out{.state = manager || daemon_.is_userspace() ? "waiting" : "failed",
-                .kill_switch = daemon_.config().routes.kill_switch};
+                .kill_switch = daemon_.has_kill_switch()};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
   if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
     out.via = lookup_peer(daemon_.node(), route->router).name;

@@ -17,7 +17,7 @@ struct DaemonView {
   bool tun = false;
   std::string listen;          // "udp://[::]:7700"
   bool lacks_witness = false;  // two hubs and no tiebreaker
-  // Host settings that the daemon has stopped restoring (E_HOST_CHANGED).
+  // Host settings that the daemon cannot restore (E_HOST_CHANGED).
   std::vector<std::string> host_changes{};
   std::vector<Check> problems{};  // from its health report
   std::string selected_uplink{};

@@ -11,13 +11,10 @@
 namespace ginnel::daemon {
 namespace {
 
-// Delay before reacting to a change, so that another program can finish editing /etc/hosts or
-// restarting systemd-resolved.
-constexpr Nanoseconds kDebounceDelay = 200ms;
-// How long to wait for systemd-resolved to come back.
-constexpr Nanoseconds kRestartGrace = 5s;
-// Periodic fallback in case the D-Bus connection has failed.
-constexpr Nanoseconds kReconcileInterval = 60s;
+// A check covers all names, so it is rare unless a notification or a failed lookup calls for it.
+constexpr Nanoseconds kCheckInterval = 60s;
+// Each call to a hung systemd-resolved blocks the event loop.
+constexpr Nanoseconds kResolvedRetryInterval = 5s;
 // Each write of /etc/hosts covers all names.
 constexpr TokenBucket kPublishLimit{16, 2s};
 // The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
@@ -36,11 +33,10 @@ void warn_on_error(const Result<void, Error>& done) {
 }  // namespace
 
 NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& options,
-                             Notify notify)
+                             std::function<void()> request_repair)
     : loop_(loop),
       options_(options),
-      notify_(std::move(notify)),
-      reconciler_("peer names"),
+      request_repair_(std::move(request_repair)),
       table_(options.network, {}),
       short_names_(
           loop,
@@ -49,34 +45,47 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
             schedule_publish();
           },
           std::bind_front(query_resolver, table_.search_domain()), options.remembered),
-      probe_(loop,
-             [this] {
-               if (!resolved_was_down_) schedule_reconcile();
-             }),
+      probe_(loop, [this] { suspect_drift(); }),
       settings_probe_(loop, [] {}) {
   probe_.set_names({{options.name + "." + table_.domain(), options.addresses}});
-  alarm_ = loop_.add_alarm([this] { reconcile(); });
   publish_alarm_ = loop_.add_alarm([this] {
     kPublishLimit.try_consume(io::now(), publish_bucket_);
     publish();
   });
-  open_resolved();
-  if (!resolved_) open_hosts();
-  loop_.set(alarm_, io::now() + kReconcileInterval);
+  choose_backend();
+  next_check_ = io::now() + kCheckInterval;
 }
 
 NamePublisher::~NamePublisher() {
-  if (resolved_) loop_.unwatch(resolved_->fd());
-  if (hosts_watch_) loop_.unwatch(hosts_watch_->fd());
-  loop_.remove(alarm_);
+  close_resolved();
+  close_hosts();
   loop_.remove(publish_alarm_);
 }
 
-void NamePublisher::open_resolved() {
-  if (options_.addresses.empty()) return;
+// Returns true if the backend has changed.
+bool NamePublisher::choose_backend() {
+  if (hosts_ && io::now() < next_resolved_attempt_) return false;
   auto resolved = connect_split_dns(read_system_file("/etc/resolv.conf"),
                                     read_system_file("/etc/nsswitch.conf"));
-  if (!resolved) return;
+  if (resolved && resolved_ && resolved_->is_running()) return false;
+  if (resolved_) spdlog::warn("names: systemd-resolved is no longer available");
+  close_resolved();
+  if (resolved && !options_.addresses.empty()) {
+    const auto done = open_resolved(std::move(resolved));
+    if (done) {
+      close_hosts();
+      return true;
+    }
+    if (!hosts_) warn(done.error());
+    const bool is_denied = done.error().code == Errc::kPermission;
+    next_resolved_attempt_ = io::now() + (is_denied ? kCheckInterval : kResolvedRetryInterval);
+  }
+  if (hosts_) return false;
+  open_hosts();
+  return true;
+}
+
+Result<void, Error> NamePublisher::open_resolved(std::unique_ptr<SplitDns> resolved) {
   // The port is ephemeral, because other programs may bind port 53 on all addresses.
   const Address own = options_.addresses.front();
   auto server =
@@ -87,13 +96,27 @@ void NamePublisher::open_resolved() {
                               .host_resolvers = [] { return read_resolv_conf(kUplinkResolvConf); },
                               .on_no_response = options_.on_no_response,
                               .prepare = std::bind_front(&NamePublisher::prepare, this)});
-  if (!server) return warn(server.error());
-  if (const auto done = set_link(*resolved, **server); !done) return warn(done.error());
+  if (!server) return Fail(server.error());
+  if (const auto done = set_link(*resolved, **server); !done) return done;
   resolved_ = std::move(resolved);
   server_ = *std::move(server);
   (void)loop_.watch(resolved_->fd(), {.read = true}, [this](io::Ready) {
-    if (resolved_->take_changes()) schedule_reconcile();
+    if (resolved_->take_changes()) suspect_drift();
   });
+  return {};
+}
+
+void NamePublisher::close_resolved() {
+  if (resolved_) loop_.unwatch(resolved_->fd());
+  resolved_.reset();
+  server_.reset();
+}
+
+void NamePublisher::close_hosts() {
+  if (hosts_watch_) loop_.unwatch(hosts_watch_->fd());
+  hosts_watch_.reset();
+  hosts_.reset();
+  write_error_.reset();
 }
 
 Result<void, Error> NamePublisher::set_link(SplitDns& resolved, const DnsServer& server) const {
@@ -109,7 +132,7 @@ void NamePublisher::open_hosts() {
   if (!watch) return warn(watch.error());
   hosts_watch_ = *std::move(watch);
   (void)loop_.watch(hosts_watch_->fd(), {.read = true}, [this](io::Ready) {
-    if (hosts_watch_->poll_changed()) schedule_reconcile();
+    if (hosts_watch_->poll_changed()) suspect_drift();
   });
 }
 
@@ -120,7 +143,7 @@ void NamePublisher::set(NameTable::Sources sources) {
   const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
   if (resolved_ && table_.routing_domains() != before.routing_domains()) {
     warn_on_error(set_link(*resolved_, *server_));
-    schedule_reconcile();
+    suspect_drift();
   }
   publish();
 }
@@ -133,7 +156,7 @@ bool NamePublisher::is_published(std::string_view name) {
   publish();  // applies what is scheduled, and starts the checks for it
   if (hosts_ && short_names_.is_pending(name)) return false;
   if (name.empty()) return true;
-  const bool is_written = !hosts_ || (written_ && write_error_.empty());
+  const bool is_written = !hosts_ || (written_ && !write_error_);
   return table_.names().contains(name) && is_written && is_intact();
 }
 
@@ -183,8 +206,11 @@ void NamePublisher::write_hosts(const std::set<std::string>& short_names) {
     for (const Address& address : addresses)
       (table_.is_primary_name(name, address) ? primary : others).emplace_back(name, address.text());
   }
-  handle_write_result(hosts_->write(hosts_lines(options_.network, std::move(primary), short_names) +
-                                    hosts_lines(options_.network, std::move(others), short_names)));
+  const auto done = hosts_->write(hosts_lines(options_.network, std::move(primary), short_names) +
+                                  hosts_lines(options_.network, std::move(others), short_names));
+  // `ginnel doctor` reports a file that was never writable.
+  written_ = written_ || done;
+  write_error_ = done || !written_ ? std::nullopt : std::optional(done.error());
 }
 
 std::optional<Error> NamePublisher::conflict_error() const {
@@ -217,8 +243,8 @@ std::optional<Error> NamePublisher::resolution_error() const {
   } else if (!hosts_) {
     hint =
         "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
-        "loopback traffic, or restart the node";
-  } else if (!written_ || !problem().empty()) {
+        "loopback traffic";
+  } else if (!written_ || write_error_) {
     hint = "make /etc/hosts writable for the daemon, or set dns.names = \"off\"";
   }
   return Error{Errc::kUnreachable, failure, hint};
@@ -230,59 +256,37 @@ std::optional<Error> NamePublisher::split_domain_error() const {
   for (const auto& [domain, resolvers] : split_domains_) {
     if (!servers.empty() && std::ranges::count(resolvers, servers.front()) > 0) continue;
     return Error{Errc::kUnreachable, domain + ": " + kNoSplitDnsInHosts,
-                 "install systemd-resolved, and restart the node"};
+                 "install systemd-resolved"};
   }
   return std::nullopt;
 }
 
-// Warns about a failed write only if an earlier write succeeded; `ginnel doctor` reports a file
-// that was never writable.
-void NamePublisher::handle_write_result(const Result<void, Error>& done) {
-  const std::string before = std::exchange(write_error_, "");
-  written_ = written_ || done;
-  if (done || !written_) return;
-  write_error_ = done.error().text;
-  loop_.set_if_earlier(alarm_, io::now() + Reconciler::kRetryInterval);
-  if (write_error_ != before) warn(done.error());
-}
-
-void NamePublisher::schedule_reconcile() {
-  if (std::exchange(reconcile_pending_, true)) return;
+void NamePublisher::suspect_drift() {
+  next_check_ = {};
   if (hosts_) hosts_->request_access();
-  loop_.set(alarm_, io::now() + kDebounceDelay);
+  request_repair_();
 }
 
 bool NamePublisher::is_intact() { return hosts_ ? hosts_->is_intact() : resolved_->is_set(); }
 
-Result<void, Error> NamePublisher::restore() {
-  return hosts_ ? hosts_->rewrite() : resolved_->reapply();
-}
-
-void NamePublisher::reconcile() {
-  reconcile_pending_ = false;
-  const bool is_down = resolved_ && !resolved_->is_running();
-  if (is_down && !std::exchange(resolved_was_down_, true))
-    return loop_.set(alarm_, io::now() + kRestartGrace);
-  resolved_was_down_ = false;
-  if (is_down) {
-    spdlog::warn("names: systemd-resolved has stopped; falling back to {}", kHostsPath);
-    loop_.unwatch(resolved_->fd());
-    resolved_.reset();
-    server_.reset();
-    open_hosts();
+Repair NamePublisher::repair() {
+  // A blocking call may have consumed the signal that would have made fd() readable.
+  const bool is_due =
+      (resolved_ && resolved_->take_changes()) || write_error_ || io::now() >= next_check_;
+  const bool has_switched = (is_due || hosts_) && choose_backend();
+  if (!is_due && !has_switched) return {};
+  Repair out;
+  if (!is_intact()) {
+    out.drift =
+        hosts_ ? "another program overwrote /etc/hosts" : "systemd-resolved lost its link settings";
+    if (auto done = hosts_ ? hosts_->rewrite() : resolved_->reapply(); !done)
+      out.failure = done.error();
   }
-  const Instant now = io::now();
-  const char* drift =
-      hosts_ ? "another program overwrote /etc/hosts" : "systemd-resolved lost its link settings";
-  if (is_intact()) {
-    reconciler_.handle_intact(now);
-  } else if (reconciler_.handle_drift(now, drift)) {
-    reconciler_.handle_restore(now, restore());
-  }
-  while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
-  loop_.set(alarm_, earlier(now + kReconcileInterval, reconciler_.next_timeout()));
-  publish();                             // other hosts entries may have changed
-  if (hosts_) hosts_->request_access();  // for the next attempt
+  publish();  // other hosts entries may have changed
+  if (write_error_ && !out.failure) out = {"/etc/hosts is out of date", write_error_};
+  if (out.failure && hosts_) hosts_->request_access();
+  if (!out.failure) next_check_ = io::now() + kCheckInterval;
+  return out;
 }
 
 }  // namespace ginnel::daemon

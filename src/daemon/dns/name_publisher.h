@@ -1,8 +1,7 @@
 // Makes the network's names resolvable on this host while a TUN device is up (`dns.names`). Uses
 // split DNS through systemd-resolved where possible, and /etc/hosts otherwise.
 //
-// Restores its settings if another program removes them, and reverts them on destruction. Event
-// loop thread only.
+// Reverts its settings on destruction. Event loop thread only.
 #pragma once
 #include <functional>
 #include <optional>
@@ -38,12 +37,14 @@ struct NamePublisherOptions {
 
 class NamePublisher {
  public:
-  using Notify = std::function<void(const DriftNotice&)>;
-
-  NamePublisher(io::EventLoop& loop, const NamePublisherOptions& options, Notify notify);
+  // `request_repair` is called when another program may have changed the settings.
+  NamePublisher(io::EventLoop& loop, const NamePublisherOptions& options,
+                std::function<void()> request_repair);
   ~NamePublisher();
   NamePublisher(const NamePublisher&) = delete;
 
+  // The Reconciler's step: chooses the backend, and restores its settings.
+  Repair repair();
   void set(NameTable::Sources sources);
   void set_member(const std::string& name, std::optional<NameTable::Member> member);
   void resume() {
@@ -62,30 +63,25 @@ class NamePublisher {
   std::optional<Error> split_domain_error() const;
   // Null when using /etc/hosts.
   const DnsServer* server() const { return server_.get(); }
-  // Describes a persistent failure to publish names. Empty if healthy.
-  const std::string& problem() const {
-    return reconciler_.problem().empty() ? write_error_ : reconciler_.problem();
-  }
 
  private:
-  void open_resolved();
+  bool choose_backend();
+  Result<void, Error> open_resolved(std::unique_ptr<SplitDns> resolved);
+  void close_resolved();
   void open_hosts();
+  void close_hosts();
   Result<void, Error> set_link(SplitDns& resolved, const DnsServer& server) const;
   void publish();
   void schedule_publish();
   bool prepare(const std::string& name);
   ShortNames::NameSet select_short_names();
   void write_hosts(const std::set<std::string>& short_names);
-  void handle_write_result(const Result<void, Error>& done);
-  void schedule_reconcile();
-  void reconcile();
+  void suspect_drift();
   bool is_intact();
-  Result<void, Error> restore();
 
   io::EventLoop& loop_;
   NamePublisherOptions options_;
-  Notify notify_;
-  Reconciler reconciler_;
+  std::function<void()> request_repair_;
   NameTable table_;
   ShortNames short_names_;
   ResolverProbe probe_;  // for this node's name
@@ -93,13 +89,12 @@ class NamePublisher {
   decltype(wire::DnsSettings::split) split_domains_;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_
   std::unique_ptr<SplitDns> resolved_;  // null when using /etc/hosts
-  bool resolved_was_down_ = false;      // at the last check
+  Instant next_resolved_attempt_;
   std::optional<HostsFile> hosts_;
   std::unique_ptr<io::FileWatch> hosts_watch_;  // null if the file cannot be watched
   bool written_ = false;                        // at least one write succeeded
-  std::string write_error_;
-  io::Alarm alarm_;
-  bool reconcile_pending_ = false;
+  std::optional<Error> write_error_;            // likewise, but the last one failed
+  Instant next_check_;
   io::Alarm publish_alarm_;
   Instant publish_bucket_;
 };

@@ -132,7 +132,8 @@ Resolved::~Resolved() {
 Result<void, Error> Resolved::set_link(const LinkDnsConfig& names) {
   names_ = names;
   needs_revert_ = true;
-  Result<void, Error> done = set_servers(names);
+  Result<void, Error> done = disable_tls(names.link);
+  if (done) done = set_servers(names);
   if (done) done = set_domains(names);
   if (done) done = set_default_route(names.link);
   if (!done) revert();
@@ -193,6 +194,13 @@ Result<void, Error> Resolved::set_domains(const LinkDnsConfig& names) {
 Result<void, Error> Resolved::set_default_route(std::uint32_t link) {
   return Message(bus_, "SetLinkDefaultRoute")
       .then([&](auto* m) { return sd_bus_message_append(m, "ib", static_cast<int>(link), 0); })
+      .call();
+}
+
+// A link inherits DNSOverTLS=yes, but our server is local and does not offer TLS.
+Result<void, Error> Resolved::disable_tls(std::uint32_t link) {
+  return Message(bus_, "SetLinkDNSOverTLS")
+      .then([&](auto* m) { return sd_bus_message_append(m, "is", static_cast<int>(link), "no"); })
       .call();
 }
 

@@ -39,6 +39,7 @@ class Resolved final : public SplitDns {
   Result<void, Error> set_servers(const LinkDnsConfig& names);
   Result<void, Error> set_domains(const LinkDnsConfig& names);
   Result<void, Error> set_default_route(std::uint32_t link);
+  Result<void, Error> disable_tls(std::uint32_t link);
   void revert();
 
   sd_bus* bus_;

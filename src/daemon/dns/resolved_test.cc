@@ -149,11 +149,11 @@ TEST(Resolved, ConfiguresAndRevertsLink) {
     Resolved resolved(fake.client());
     ASSERT_TRUE(resolved.set_link(kNames));
   }
-  EXPECT_EQ(fake.calls(),
-            (std::vector<std::string>{"SetLinkDNSEx ia(iayqs) 7 2 0a420002:5300",
-                                      "SetLinkDomains ia(sb) 7 home.ginnel.internal routed "
-                                      "bare.home.ginnel.internal searched",
-                                      "SetLinkDefaultRoute ib 7", "RevertLink i 7"}));
+  EXPECT_EQ(fake.calls(), (std::vector<std::string>{
+                              "SetLinkDNSOverTLS is 7", "SetLinkDNSEx ia(iayqs) 7 2 0a420002:5300",
+                              "SetLinkDomains ia(sb) 7 home.ginnel.internal routed "
+                              "bare.home.ginnel.internal searched",
+                              "SetLinkDefaultRoute ib 7", "RevertLink i 7"}));
 }
 
 TEST(Resolved, DetectsRestartAndReapplies) {
@@ -170,7 +170,7 @@ TEST(Resolved, DetectsRestartAndReapplies) {
     ASSERT_TRUE(resolved.reapply());
     EXPECT_TRUE(resolved.is_set());
   }
-  EXPECT_EQ(fake.calls().size(), 10u);
+  EXPECT_EQ(fake.calls().size(), 13u);
 }
 
 TEST(Resolved, AccessDeniedRevertsLink) {
@@ -183,7 +183,7 @@ TEST(Resolved, AccessDeniedRevertsLink) {
     EXPECT_EQ(done.error().text, "systemd-resolved, SetLinkDomains: not you");
   }
   EXPECT_EQ(fake.calls().back(), "RevertLink i 7");
-  EXPECT_EQ(fake.calls().size(), 3u);
+  EXPECT_EQ(fake.calls().size(), 4u);
 }
 
 TEST(Resolved, DetectsUseFromHostConfig) {

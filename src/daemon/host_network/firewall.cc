@@ -56,13 +56,6 @@ std::string set_of(const Ranges& ranges, bool is_v4) {
   return last ? out + " }" : out;
 }
 
-std::string set_of(const std::set<io::InterfaceIndex>& interfaces) {
-  std::string out;
-  for (const auto index : interfaces)
-    out += (out.empty() ? "{ " : ", ") + std::to_string(index.value());
-  return out + " }";
-}
-
 std::string set_outside() { return fmt::format("ct mark set ct mark | {}", kOutsideBit); }
 
 // Matches a destination in an advertised range. A default route covers only public addresses, which
@@ -99,14 +92,14 @@ std::string query_for(const std::string& name) {
   return out;
 }
 
-// Interfaces are matched by index, which is faster than by name and needs no quoting.
+// Interfaces are matched by name: nft rejects a saved ruleset with the index of a missing one.
 class TableWriter {
  public:
   explicit TableWriter(const Firewall& firewall)
       : firewall_(firewall),
         scope_(firewall.scope),
         host_(firewall.host),
-        tun_(scope_.device.value()) {}
+        tun_(name_of(scope_.device)) {}
 
   void ingress();
   enum class Lifetime : std::uint8_t { kDaemon, kPersistent };
@@ -116,7 +109,6 @@ class TableWriter {
   void router();
   void forwarding_guard();
   void counters();
-  void local_flows();
   void reply_marks();
   void recovery();
   void exit_dns();
@@ -126,7 +118,6 @@ class TableWriter {
   void from_tunnel();
   void check_reverse_path();
   void track_allowed_flows(int priority);
-  void record_flows(const std::string& side);
   void from_guest();
   void egress_with_exit(Lifetime lifetime);
   void only_accepted_tcp();
@@ -135,6 +126,18 @@ class TableWriter {
   void count(const std::string& side, int priority);
   void redirect_dns(const char* egress_interface);
 
+  // nft has no escapes for these characters, so an interface with such a name matches no rule.
+  std::string name_of(io::InterfaceIndex index) const {
+    const auto found = host_.names.find(index);
+    const bool is_valid =
+        found != host_.names.end() && found->second.find_first_of("\"*\\") == std::string::npos;
+    return '"' + (is_valid ? found->second : "/") + '"';
+  }
+  std::string names_of(const std::set<io::InterfaceIndex>& interfaces) const {
+    std::set<std::string> names;
+    for (const auto index : interfaces) names.insert(name_of(index));
+    return fmt::format("{{ {} }}", fmt::join(names, ", "));
+  }
   void chain(const std::string& name) {
     text_ += (text_.empty() ? "chain " : "}\nchain ") + name + " {\n";
   }
@@ -159,7 +162,7 @@ class TableWriter {
   // Matches the hosts of the LANs that overlap the overlay, but no member's address.
   void match_overlay_lans(const char* interface, const char* field, const char* verdict) {
     for (const auto& [range, own] : host_.overlay_lans) {
-      rule("{0} {1} ip {2} {3} ip {2} != {4} {5}", interface, own.index.value(), field,
+      rule("{0} {1} ip {2} {3} ip {2} != {4} {5}", interface, name_of(own.index), field,
            range.text(), set_of(scope_.members, true), verdict);
     }
   }
@@ -173,7 +176,7 @@ class TableWriter {
   const Firewall& firewall_;
   const TunnelScope& scope_;
   const HostLayout& host_;
-  std::uint32_t tun_;
+  std::string tun_;
   std::string declarations_, text_;
 };
 
@@ -214,14 +217,14 @@ void TableWriter::ingress() {
   from_guest();
   chain("to_tunnel");
   if (!host_.trusted.empty())
-    match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "goto from_guest");
+    match("iifname " + names_of(host_.trusted), "daddr", firewall_.own, "goto from_guest");
   to(firewall_.own, drop("lan_to_overlay"));
-  rule("fib daddr oif != {} accept", tun_);
+  rule("fib daddr oifname != {} accept", tun_);
   check_reverse_path();
 
   chain("inbound", "filter", "prerouting", kBeforeConntrack);
-  rule("iif {} goto from_tunnel", tun_);
-  match_overlay_lans("iif", "saddr", "goto to_tunnel");
+  rule("iifname {} goto from_tunnel", tun_);
+  match_overlay_lans("iifname", "saddr", "goto to_tunnel");
   // A host may run several nodes of one network.
   from(scope_.overlay, "iif != lo iifname != \"ginnel*\" " + drop("spoofed_source"));
   if (scope_.uses_exit) return rule("iif != lo goto to_tunnel");
@@ -233,17 +236,17 @@ void TableWriter::ingress() {
 void TableWriter::egress(Lifetime lifetime) {
   if (lifetime == Lifetime::kPersistent) only_accepted_tcp();
   chain("to_overlay");
-  match_overlay_lans("oif", "daddr", "return");
+  match_overlay_lans("oifname", "daddr", "return");
   rule("{}", drop("overlay_leak"));
 
   chain("outbound", "filter", "postrouting", kFilter);
-  rule("oif {} accept", tun_);
+  rule("oifname {} accept", tun_);
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
   if (scope_.subnets.empty() && !scope_.uses_exit) return;
   if (lifetime == Lifetime::kPersistent && scope_.uses_exit) {
-    // reply_marks() also marks a routed guest's TCP, which must pass stop_earlier_flows().
+    // reply_marks() also marks a routed guest's replies, which must pass stop_earlier_flows().
     for (const char* others :
-         {"meta l4proto != tcp", "ct status snat,dnat", "fib saddr type local"})
+         {"meta l4proto != { tcp, udp }", "ct status snat,dnat", "fib saddr type local"})
       rule("{} {} accept", is_underlay_packet(), others);
   } else {
     rule("{} accept", is_underlay_packet());
@@ -251,10 +254,10 @@ void TableWriter::egress(Lifetime lifetime) {
   rule("oif lo accept");
   rule("icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept");
   rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} accept");  // DHCP
-  if (!firewall_.advertised.empty()) rule("iif {} accept", tun_);
+  if (!firewall_.advertised.empty()) rule("iifname {} accept", tun_);
   to(scope_.local, "accept");
   if (scope_.uses_exit) block_dns(lifetime);
-  match_overlay_lans("oif", "daddr", "accept");
+  match_overlay_lans("oifname", "daddr", "accept");
   to(host_.subnet_exceptions, "accept");
   to(scope_.subnets, drop("subnet_leak"));
   if (lifetime == Lifetime::kPersistent && firewall_.recovery.needs_time) {
@@ -270,20 +273,20 @@ void TableWriter::block_dns(Lifetime lifetime) {
     // A node whose certificate has expired must find its hub to enroll again.
     for (const std::string& name : firewall_.recovery.names) rule("{} accept", query_for(name));
     // Nothing updates this table when an uplink appears.
-    rule("{} {}", host_.internal.empty() ? "" : "oif != " + set_of(host_.internal), block);
+    rule("{} {}", host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal), block);
   } else if (!host_.uplinks.empty()) {
-    rule("oif {} {}", set_of(host_.uplinks), block);
+    rule("oifname {} {}", names_of(host_.uplinks), block);
   }
 }
 
-// Stops outgoing connections that predate the kill switch; see EarlierPorts.
+// Stops outgoing connections that predate the kill switch; see Firewall::tcp_servers.
 void TableWriter::only_accepted_tcp() {
   chain("accepted_tcp");
   rule("ct direction reply tcp flags & (syn | ack) == syn | ack ct mark set ct mark | {}",
        kAcceptedBit);
   rule("ct mark & {} != 0 accept", kAcceptedBit);
   rule("ct direction reply tcp flags & rst == rst accept");
-  if (const auto& ports = firewall_.earlier_ports.tcp_servers; !ports.empty())
+  if (const auto& ports = firewall_.tcp_servers; !ports.empty())
     rule("tcp flags & (syn | ack) == ack tcp sport {{ {} }} fib saddr type local accept",
          fmt::join(ports, ", "));
   rule("{}", drop("exit_leak"));
@@ -293,11 +296,9 @@ void TableWriter::only_accepted_tcp() {
 void TableWriter::stop_earlier_flows() {
   rule("ct direction reply ct status snat,dnat accept");
   rule("meta l4proto tcp goto accepted_tcp");
-  const auto& ports = firewall_.earlier_ports.udp_clients;
-  if (ports.empty()) return;
-  declarations_ += fmt::format("set {} {{ type inet_service; elements = {{ {} }}; }}\n",
-                               kUdpClientsSet, fmt::join(ports, ", "));
-  rule("udp sport @{} fib saddr type local {}", kUdpClientsSet, drop("exit_leak"));
+  for (const auto& [first, last] : firewall_.udp_servers)
+    rule("udp sport >= {} udp sport <= {} ct direction reply accept", first, last);
+  rule("meta l4proto udp {}", drop("exit_leak"));
 }
 
 void TableWriter::egress_with_exit(Lifetime lifetime) {
@@ -319,15 +320,15 @@ void TableWriter::address_guard() {
   from_guest();
   chain("to_own");
   if (!host_.trusted.empty()) {
-    rule("iif != {} {}", set_of(host_.trusted), drop("lan_to_overlay"));
-    match_overlay_lans("iif", "saddr", "goto from_guest");
+    rule("iifname != {} {}", names_of(host_.trusted), drop("lan_to_overlay"));
+    match_overlay_lans("iifname", "saddr", "goto from_guest");
     from(scope_.overlay, drop("spoofed_source"));
     rule("goto from_guest");
   } else {
     rule("{}", drop("lan_to_overlay"));
   }
   chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
-  match(fmt::format("iif != {}", tun_), "daddr", firewall_.own,
+  match(fmt::format("iifname != {}", tun_), "daddr", firewall_.own,
         "iif != lo iifname != \"ginnel*\" goto to_own");
 
   // Without a carrier, open connections and stacked tunnels would follow the default route.
@@ -336,9 +337,9 @@ void TableWriter::address_guard() {
   allowed.insert(scope_.device);
   chain("from_own");
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" " + drop("overlay_leak"));
-  rule("oif != {} {}", set_of(allowed), drop("overlay_leak"));
+  rule("oifname != {} {}", names_of(allowed), drop("overlay_leak"));
   chain("outbound", "filter", "postrouting", kLast);
-  match(fmt::format("oif != {}", tun_), "saddr", firewall_.own, "goto from_own");
+  match(fmt::format("oifname != {}", tun_), "saddr", firewall_.own, "goto from_own");
 }
 
 // Rewrites the port statelessly, so that a hub does not have to track the packets that it relays.
@@ -355,36 +356,36 @@ void TableWriter::dns_port() {
         }
       };
       if (!clients.empty()) add(fmt::format("{} {} {}addr {}", tun_, ip, client_side, clients));
-      if (firewall_.guest_resolvers.contains(own)) add(set_of(host_.trusted));
+      if (firewall_.guest_resolvers.contains(own)) add(names_of(host_.trusted));
     }
   };
   std::set<io::InterfaceIndex> served = host_.trusted;
   if (!firewall_.wg_clients.empty()) served.insert(scope_.device);
   chain("dns_queries", "filter", "prerouting", kBeforeConntrack + 1);
-  rule("iif != {} accept", set_of(served));
-  rewrite("iif", 'd', 's', kDnsPort, kOverlayDnsPort);
+  rule("iifname != {} accept", names_of(served));
+  rewrite("iifname", 'd', 's', kDnsPort, kOverlayDnsPort);
   chain("dns_responses", "filter", "postrouting", kLast);
-  rule("oif != {} accept", set_of(served));
-  rewrite("oif", 's', 'd', kOverlayDnsPort, kDnsPort);
+  rule("oifname != {} accept", names_of(served));
+  rewrite("oifname", 's', 'd', kOverlayDnsPort, kDnsPort);
 }
 
 void TableWriter::router() {
   chain("transit", "filter", "forward", kFirst - 1);
-  for (const char* side : {"iif", "oif"})
+  for (const char* side : {"iifname", "oifname"})
     rule("{} {} tcp flags syn tcp option maxseg size set rt mtu", side, tun_);
   rule("ct status dnat accept");
   // Otherwise a member could reach another router using this node's address.
-  rule("iif {0} oif {0} {1}", tun_, drop("hairpin"));
+  rule("iifname {0} oifname {0} {1}", tun_, drop("hairpin"));
 
   chain("source_nat", "nat", "postrouting", kSnat);
-  rule("iif != {} accept", tun_);
+  rule("iifname != {} accept", tun_);
   match("ct original", "daddr", firewall_.own, "accept");
   for (const AdvertisedRoute& route : firewall_.advertised)
     rule("ct original {} {}", to_route(route.range), route.masquerade ? "masquerade" : "accept");
 
   // The users of an exit node accept any source address from it.
   chain("sources", "filter", "postrouting", kLast);
-  rule("oif != {} accept", tun_);
+  rule("oifname != {} accept", tun_);
   rule("ct direction reply accept");
   rule("ct status snat accept");
   from(scope_.advertised, "accept");
@@ -402,9 +403,9 @@ void TableWriter::forwarding_guard() {
   rule("oifname \"ginnel*\" accept");
   // With br_netfilter, packets between the ports of one bridge also pass through this chain.
   for (const auto index : ipv4)
-    rule("meta nfproto ipv4 iif {0} oif != {0} {1}", index.value(), drop("not_forwarded"));
+    rule("meta nfproto ipv4 iifname {0} oifname != {0} {1}", name_of(index), drop("not_forwarded"));
   for (const auto index : ipv6)
-    rule("meta nfproto ipv6 iif {0} oif != {0} {1}", index.value(), drop("not_forwarded"));
+    rule("meta nfproto ipv6 iifname {0} oifname != {0} {1}", name_of(index), drop("not_forwarded"));
 }
 
 // Remembers new connections after the host's firewall, and recognizes similar ones before it.
@@ -415,8 +416,8 @@ void TableWriter::track_allowed_flows(int priority) {
       const std::string set = fmt::format("allowed_{}_{}", ip, has_port ? "ports" : "hosts");
       const std::string key =
           fmt::format("{0} saddr . {0} daddr . meta l4proto{1}", ip, has_port ? " . th dport" : "");
-      const std::string is_new = fmt::format("iif {} ct state new meta l4proto {}{{ tcp, udp }}",
-                                             tun_, has_port ? "" : "!= ");
+      const std::string is_new = fmt::format(
+          "iifname {} ct state new meta l4proto {}{{ tcp, udp }}", tun_, has_port ? "" : "!= ");
       if (priority != kLast) {
         rule("{} {} @{} jump repeats", is_new, key, set);
         continue;
@@ -446,18 +447,18 @@ void TableWriter::count(const std::string& side, int priority) {
   chain("count" + side, "filter", "forward", priority);
   // Any reply that passes shows that replies work. An ICMP error may come from elsewhere.
   const std::string replies =
-      fmt::format("oif {} ct direction reply ct state established goto replies{}", tun_, side);
+      fmt::format("oifname {} ct direction reply ct state established goto replies{}", tun_, side);
   if (priority == kLast) rule("{}", replies);
   rule("ct status assured accept");  // only the first packets of a connection are of interest
-  rule("iif {0} udp sport {1} udp dport {1} {2}", tun_, kProbePort,
+  rule("iifname {0} udp sport {1} udp dport {1} {2}", tun_, kProbePort,
        priority == kLast ? "goto probe" : "accept");
   track_allowed_flows(priority);
-  rule("iif {} ct state new goto route{}", tun_, side);
+  rule("iifname {} ct state new goto route{}", tun_, side);
   if (priority != kLast) rule("{}", replies);
   if (std::ranges::none_of(firewall_.advertised, is_exit, &AdvertisedRoute::range)) return;
   chain("count_dns" + side, "filter", "input", priority);
   for (const char* version : {"4", "6"}) {
-    rule("iif {} meta nfproto ipv{} udp dport {} {}", tun_, version, kOverlayDnsPort,
+    rule("iifname {} meta nfproto ipv{} udp dport {} {}", tun_, version, kOverlayDnsPort,
          counter("dns" + (version + side)));
   }
 }
@@ -467,62 +468,17 @@ void TableWriter::counters() {
   count("_after", kLast);
 }
 
-// Of TCP, only handshakes are recorded, and a SYN-ACK without its ephemeral port. The later set is
-// larger, keeps its entries longer and takes only known flows, so it has every flow that passed.
-void TableWriter::record_flows(const std::string& side) {
-  const bool is_after = side == "_after";
-  chain("flows" + side);
-  rule("tcp flags & syn == 0 accept");
-  for (const bool v4 : {true, false}) {
-    // The replies of a busy UDP server can fill a set, which must not hide other protocols.
-    const char* udp = v4 ? "datagrams4" : "datagrams6";
-    const char* others = v4 ? "flows4" : "flows6";
-    for (const char* set : {udp, others}) {
-      declarations_ += fmt::format(
-          "set {0}{1} {{ type {2} . {2} . inet_proto . inet_service; flags dynamic,timeout; {3}; "
-          "}}\n",
-          set, side, v4 ? "ipv4_addr" : "ipv6_addr",
-          is_after ? "timeout 4s; size 8192" : "timeout 3s; size 1024");
-    }
-    const auto record = [&](const char* set, const char* packets, const char* port) {
-      const std::string key =
-          fmt::format("{0} saddr . {0} daddr . meta l4proto . {1}", v4 ? "ip" : "ip6", port);
-      const std::string is_known = is_after ? fmt::format("{} @{}_before", key, set) : "";
-      rule("{} {} update @{}{} {{ {} }} accept", packets, is_known, set, side, key);
-    };
-    record(udp, "meta l4proto udp", "th dport");
-    record(others, "tcp flags & ack == 0", "th dport");
-    record(others, "tcp flags & ack != 0", "th dport & 0");
-    record(others, "meta l4proto != { tcp, udp }", "th dport & 0");
-  }
-}
-
-// NAT must not come between the two sides, because it would change a flow's key.
-void TableWriter::local_flows() {
-  const auto add = [&](const std::string& side, int input_priority, int output_priority) {
-    record_flows(side);
-    chain("input" + side, "filter", "input", input_priority);
-    rule("iif {} goto flows{}", tun_, side);
-    if (!host_.trusted.empty())
-      match("iif " + set_of(host_.trusted), "daddr", firewall_.own, "goto flows" + side);
-    chain("output" + side, "filter", "output", output_priority);
-    rule("oif {} goto flows{}", tun_, side);
-  };
-  add("_before", kFirst, kAfterDnat + 1);
-  add("_after", kSnat - 1, kLast);
-}
-
 // Replies leave the way their connection arrived, even if they come from a container.
 void TableWriter::reply_marks() {
   chain("inbound_marks", "filter", "prerouting", kAfterDnat);
-  rule("iif {} accept", tun_);
+  rule("iifname {} accept", tun_);
   rule("ct direction reply ct mark & {} != 0 {}", kOutsideBit, bypass_tunnel());
   if (!scope_.uses_exit) return;
   rule("ct direction original {}", set_outside());
   // Strict reverse path filtering must find the route that the reply will take.
   for (const auto uplink : host_.uplinks)
-    rule("iif {} ct status dnat fib daddr oif != {{ {}, {} }} {}", uplink.value(), tun_,
-         uplink.value(), bypass_tunnel());
+    rule("iifname {} ct status dnat fib daddr oifname != {{ {}, {} }} {}", name_of(uplink), tun_,
+         name_of(uplink), bypass_tunnel());
 }
 
 void TableWriter::recovery() {
@@ -537,13 +493,13 @@ void TableWriter::recovery() {
   chain("recovery", "route", "output", kAfterMangle);
   rule("oif lo accept");
   to(traffic.stranded, "goto recovery_marks");
-  match(fmt::format("oif {}", tun_), "daddr", scope_.subnets, "accept");
+  match(fmt::format("oifname {}", tun_), "daddr", scope_.subnets, "accept");
   if (scope_.uses_exit) rule("goto recovery_marks");
 
   // The source address was selected for the tunnel.
   chain("recovery_source", "nat", "postrouting", kSnat);
-  from(firewall_.own, fmt::format("oif != {} ct mark & {} != 0 {} masquerade", tun_, kOutsideBit,
-                                  is_underlay_packet()));
+  from(firewall_.own, fmt::format("oifname != {} ct mark & {} != 0 {} masquerade", tun_,
+                                  kOutsideBit, is_underlay_packet()));
 }
 
 // Queries for public servers that are routed into the tunnel need no redirection.
@@ -559,7 +515,7 @@ void TableWriter::redirect_dns(const char* egress_interface) {
   rule("fib daddr type local accept");
   to(scope_.local, "accept");
   for (const auto uplink : host_.uplinks)
-    redirect(fmt::format("{} {}", egress_interface, uplink.value()));
+    redirect(fmt::format("{} {}", egress_interface, name_of(uplink)));
   // These are throw routes; see check_reverse_path().
   if (const std::string set = set_of(host_.uplink_subnets, false); !set.empty())
     redirect("ip6 daddr " + set, false);
@@ -571,15 +527,15 @@ void TableWriter::redirect_dns(const char* egress_interface) {
 
 void TableWriter::exit_dns() {
   chain("host_dns", "nat", "output", kAfterDnat);
-  redirect_dns("oif");
+  redirect_dns("oifname");
   chain("container_dns", "nat", "prerouting", kAfterDnat);
-  rule("iif {} accept", tun_);
-  redirect_dns("fib daddr oif");
+  rule("iifname {} accept", tun_);
+  redirect_dns("fib daddr oifname");
 
   // The source address was selected for the route that the query would have taken.
   chain("dns_source", "nat", "postrouting", kSnat);
   for (const Prefix& own : firewall_.own) {
-    rule("oif {} {} {} fib saddr type local snat {} to {}", tun_, kToPort, kOverlayDnsPort,
+    rule("oifname {} {} {} fib saddr type local snat {} to {}", tun_, kToPort, kOverlayDnsPort,
          ip_keyword(own.address), own.address.text());
   }
 }
@@ -590,7 +546,6 @@ std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
   table.egress(TableWriter::Lifetime::kDaemon);
-  table.local_flows();
   if (!wg_clients.empty() || !guest_resolvers.empty()) table.dns_port();
   if (!advertised.empty()) {
     table.router();

@@ -12,10 +12,6 @@ inline constexpr std::uint16_t kProbePort = 9;
 
 // Exists in a kill switch table that lets NTP through.
 inline constexpr const char* kTimeCounter = "time_requests";
-// Exists in one that blocks the internet.
-inline constexpr const char* kExitLeakCounter = "drop_exit_leak";
-// Holds EarlierPorts::udp_clients, if there are any.
-inline constexpr const char* kUdpClientsSet = "udp_clients";
 
 // The interfaces from which the host forwards only because this node enabled it.
 struct GuardedInterfaces {
@@ -29,12 +25,6 @@ struct RecoveryTraffic {
   Ranges stranded;              // the accepted subnets whose servers may be contacted directly
 };
 
-// The ports in use when the kill switch was turned on. Connection tracking takes the direction of
-// an earlier flow from whichever packet it sees first, so only its port shows that it is outgoing.
-struct EarlierPorts {
-  std::set<std::uint16_t> tcp_servers, udp_clients;
-};
-
 struct Firewall {
   TunnelScope scope;
   HostLayout host;
@@ -45,16 +35,17 @@ struct Firewall {
   std::vector<Address> exit_resolvers;  // the overlay addresses of the exit node in use
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   RecoveryTraffic recovery;
-  EarlierPorts earlier_ports;
+  // Connection tracking takes the direction of a flow that predates the kill switch from whichever
+  // packet it sees first, so only the port shows that it is incoming.
+  std::set<std::uint16_t> tcp_servers;  // those that listened when the kill switch was turned on
+  std::vector<std::pair<std::uint16_t, std::uint16_t>> udp_servers;  // routes.udp_servers
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
   // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
   // The counter probeN counts the probes that passed, and repeatsN the new connections with the
   // addresses, protocol and destination port of one that passed. In all tables, drop_REASON counts
-  // dropped packets. The sets flows4_before, flows4_after and their IPv6 counterparts hold the
-  // recent flows between the tunnel and the host itself, as source . destination . protocol . port.
-  // UDP flows are in datagrams4_before and so on.
+  // dropped packets.
   std::string main_table() const;
   // Blocks the forwarding that the host did not already allow. Empty if there is none.
   std::string forwarding_table() const;

@@ -37,7 +37,7 @@ bool file_has_line(const char* path, std::string_view wanted) {
 std::vector<NftChain> foreign_filters(NftHook hook, bool is_v4) {
   std::vector<NftChain> out = chains_at(hook);
   std::erase_if(out, [&](const NftChain& entry) {
-    return entry.family == (is_v4 ? "ip6" : "ip") || entry.table.starts_with("ginnel_") ||
+    return entry.family == (is_v4 ? "ip6" : "ip") || entry.table.starts_with("ginnel") ||
            entry.table == "mangle" || entry.table == "nat" || entry.table == "security";
   });
   return out;

@@ -12,22 +12,23 @@ namespace ginnel::daemon {
 class HostConfigurator {
  public:
   struct Outcome {
-    std::optional<Error> firewall, forwarding, routes, flush_protection;
+    std::optional<Error> firewall, forwarding, routes;
     std::string drift;  // describes what had to be restored, if anything
   };
 
   // `overlay_ipv6` identifies the node among those on this host, also across restarts.
-  // `guard_table` is empty unless the device is persistent.
+  // Only a persistent device needs a guard table.
   HostConfigurator(const std::filesystem::path& state_directory, const Address& overlay_ipv6,
-                   std::string guard_table);
+                   const std::string& device, bool is_persistent);
+  ~HostConfigurator() { (void)main_.load(""); }
 
   // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded` and
-  // `firewall.earlier_ports`.
+  // `firewall.tcp_servers`.
   Outcome apply(Instant now, Firewall& firewall, std::span<const io::Interface> interfaces,
                 HostRoutes::Options options);
-  std::string main_table_name() const {
-    return main_.was_loaded() ? main_.name() : fallback_.name();
-  }
+  const NftTable& main_table() const { return main_; }
+  // Asks the kernel whether the kill switch's rules are in place.
+  bool has_kill_switch() const { return kill_switch_.has_rules() && !kill_switch_.is_damaged(); }
   // The packets that the tables have dropped, by reason.
   NftCounters drops() const;
   // The interfaces whose strict rp_filter is currently overridden.
@@ -41,31 +42,28 @@ class HostConfigurator {
   };
 
   Result<void, Error> load_main_table(Instant now, const std::string& body);
-  std::optional<Error> flush_protection_failure() const;
   void use_marks_for_reverse_paths(const HostLayout& host,
                                    std::span<const io::Interface> interfaces);
   void loosen_reverse_paths(const HostLayout& host);
 
+  std::filesystem::path directory_;
   HostJournal journal_;
   HostRouter router_{journal_};
   HostRoutes routes_{journal_.routing_table()};
-  OwnedTable main_{journal_.main_table()};
-  // Replaces main_ where tables cannot be owned.
-  PersistentTable fallback_{journal_.main_table(), PersistentTable::Copy::kNone};
-  PersistentTable forwarding_{journal_.forwarding_table()};
-  PersistentTable kill_switch_{journal_.kill_switch_table()};
-  PersistentTable guard_;
+  NftTable main_, forwarding_, kill_switch_, guard_;
+  bool needs_guard_;
   std::set<std::string> loosened_;
-  std::optional<EarlierPorts> earlier_ports_;  // set while the kill switch blocks the internet
-  bool uses_fallback_ = false;
+  std::optional<std::set<std::uint16_t>> tcp_servers_;  // set while the kill switch is on
   std::optional<Failure> failure_;
 };
 
 // Blocks internet traffic as if the node had stopped with the kill switch on. The caller must hold
-// the directory's lock, and have no HostConfigurator. `firewall` holds the exceptions. Errors: as
-// PersistentTable.
+// the directory's lock, and have no HostConfigurator. `firewall` holds the exceptions. The
+// unreachable route has none for DNS and NTP, so a node that must connect omits it. Errors: as
+// NftTable and io::Netlink.
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const NetworkView& network, Firewall firewall);
+                                       const NetworkView& network, Firewall firewall,
+                                       bool must_connect);
 // Whether the kill switch of a stopped node lets NTP through.
 bool kill_switch_allows_time(const std::filesystem::path& state_directory);
 

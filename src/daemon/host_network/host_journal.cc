@@ -1,5 +1,7 @@
 #include "daemon/host_network/host_journal.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <fstream>
 
@@ -37,11 +39,13 @@ struct Leftovers {
   std::vector<std::pair<std::string, int>> sysctls;
 };
 
-std::optional<Leftovers> read_journal(const std::filesystem::path& state_directory) {
+std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
   std::ifstream file(state_directory / kJournalName);
   Leftovers out;
   file >> out.host >> out.process >> out.routing_table >> out.has_kill_switch;
   if (!file || !io::is_overlay_table(out.routing_table)) return std::nullopt;
+  if (out.host != boot_and_netns_id()) return std::nullopt;
+  if (out.process != kNoProcess && io::is_process_running(out.process)) return std::nullopt;
   std::string key;
   for (int value = 0; file >> key >> value;) {
     if (is_forwarding_setting(key)) out.sysctls.emplace_back(key, value);
@@ -49,14 +53,46 @@ std::optional<Leftovers> read_journal(const std::filesystem::path& state_directo
   return out;
 }
 
-std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
-  auto out = read_journal(state_directory);
-  if (!out || out->host != boot_and_netns_id()) return std::nullopt;
-  if (out->process != kNoProcess && io::is_process_running(out->process)) return std::nullopt;
-  return out;
+// Containers that share the host's network may use the same path for different directories.
+std::string table_prefix(const std::filesystem::path& state_directory) {
+  struct stat status{};
+  (void)::stat(state_directory.c_str(), &status);
+  return "ginnel_" + std::to_string(status.st_ino);
+}
+
+// A main table needs a daemon on its device, and a guard table needs the device.
+void remove_orphaned_tables() {
+  const std::vector<std::string> tables = nft_table_names();
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return;
+  const auto links = (*netlink)->interfaces();
+  if (!links) return;
+  for (const std::string& table : tables) {
+    const std::string device = table.substr(0, table.find('_'));
+    if (!device.starts_with("ginnel")) continue;
+    const auto link = std::ranges::find(*links, device, &io::Interface::name);
+    const bool exists = link != links->end();
+    if ((table == main_table_name(device) && !(exists && link->lower_up)) ||
+        (table == guard_table_name(device) && !exists))
+      (void)NftTable(table).load("");
+  }
+}
+
+bool remove_kill_switch_rules(const std::filesystem::path& state_directory) {
+  std::error_code ignored;
+  std::filesystem::remove(state_directory / kKillSwitchFile, ignored);
+  return NftTable(kill_switch_table_name(state_directory)).load("").has_value();
 }
 
 }  // namespace
+
+std::string forwarding_table_name(const std::filesystem::path& state_directory) {
+  return table_prefix(state_directory) + "_forwarding";
+}
+
+std::string kill_switch_table_name(const std::filesystem::path& state_directory) {
+  return table_prefix(state_directory) + "_kill_switch";
+}
 
 std::optional<int> read_net_sysctl(const std::string& key) {
   int value = 0;
@@ -78,21 +114,25 @@ HostJournal::HostJournal(const std::filesystem::path& state_directory, std::uint
 HostJournal::~HostJournal() {
   if (!is_active_) return;
   restore_sysctls();
-  (void)PersistentTable(forwarding_table()).load("");
-  (void)PersistentTable(main_table()).load("");
+  (void)NftTable(forwarding_table_name(file_.parent_path())).load("");
   if (has_kill_switch_) {
     save(kNoProcess);
     return;
   }
   // An empty plan removes all routes and rules. On failure, the journal stays for another attempt.
-  if (!PersistentTable(kill_switch_table()).load("") || !HostRoutes(routing_table_).apply()) return;
+  if (!remove_kill_switch_rules(file_.parent_path()) || !HostRoutes(routing_table_).apply()) return;
   std::error_code ignored;
   std::filesystem::remove(file_, ignored);
 }
 
 bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action) {
+  remove_orphaned_tables();
   const auto leftovers = read_leftovers(state_directory);
-  if (!leftovers) return false;
+  if (!leftovers) {
+    (void)NftTable(forwarding_table_name(state_directory)).load("");
+    if (action == KillSwitch::kLift) remove_kill_switch_rules(state_directory);
+    return false;
+  }
   HostJournal stale(state_directory, leftovers->routing_table);
   stale.is_active_ = true;
   stale.has_kill_switch_ = leftovers->has_kill_switch && action == KillSwitch::kKeep;
@@ -102,19 +142,8 @@ bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory, K
 
 bool HostJournal::is_blocking(const std::filesystem::path& state_directory) {
   const auto leftovers = read_leftovers(state_directory);
-  return leftovers && leftovers->has_kill_switch;
-}
-
-bool HostJournal::had_kill_switch(const std::filesystem::path& state_directory) {
-  const auto journal = read_journal(state_directory);
-  return journal && journal->has_kill_switch;
-}
-
-void HostJournal::discard_if_obsolete(const std::filesystem::path& state_directory) {
-  const auto journal = read_journal(state_directory);
-  std::error_code ignored;
-  if (journal && journal->host != boot_and_netns_id())
-    std::filesystem::remove(state_directory / kJournalName, ignored);
+  return (leftovers && leftovers->has_kill_switch) ||
+         NftTable(kill_switch_table_name(state_directory)).has_rules();
 }
 
 void HostJournal::set_kill_switch(bool is_on) {

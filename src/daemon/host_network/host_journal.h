@@ -21,6 +21,14 @@ inline constexpr int kOwnIpv6Forwarding = 2;
 
 enum class KillSwitch : std::uint8_t { kKeep, kLift };
 
+// Table names survive a reboot and a change of identity, so that a node recognizes saved copies.
+inline std::string main_table_name(const std::string& device) { return device + "_main"; }
+inline std::string guard_table_name(const std::string& device) { return device + "_guard"; }
+std::string forwarding_table_name(const std::filesystem::path& state_directory);
+std::string kill_switch_table_name(const std::filesystem::path& state_directory);
+// The kill switch as input for `nft -f`. It exists until the kill switch is lifted.
+inline constexpr const char* kKillSwitchFile = "kill-switch.nft";
+
 class HostJournal {
  public:
   HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table);
@@ -28,20 +36,13 @@ class HostJournal {
   ~HostJournal();
   HostJournal(const HostJournal&) = delete;
 
-  // Reverts the changes of a killed node. Returns false if there were none, or if a kill switch
-  // remains.
+  // Reverts the changes of a killed node, and deletes stale tables, such as those from a saved
+  // ruleset. Returns false if the journal had no changes, or if a kill switch remains.
   static bool undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action);
   // Returns true if the kill switch of a stopped node is blocking traffic.
   static bool is_blocking(const std::filesystem::path& state_directory);
-  // Returns true if a kill switch was never lifted, even though a reboot may have removed it.
-  static bool had_kill_switch(const std::filesystem::path& state_directory);
-  // Deletes a journal from an earlier boot. The node must not be running.
-  static void discard_if_obsolete(const std::filesystem::path& state_directory);
 
   std::uint32_t routing_table() const { return routing_table_; }
-  std::string main_table() const { return "ginnel_" + std::to_string(routing_table_); }
-  std::string forwarding_table() const { return main_table() + "_forwarding"; }
-  std::string kill_switch_table() const { return main_table() + "_kill_switch"; }
   void set_kill_switch(bool is_on);
   // Call before creating a rule or a persistent table.
   void begin();

@@ -49,6 +49,7 @@ class LayoutBuilder {
       if (own.index != scope.device && is_routable(Prefix::host(own.address))) add_address(own);
     }
     for (const io::Interface& link : network.interfaces) {
+      out_.names[link.index] = link.name;
       if (is_trusted(link)) out_.trusted.insert(link.index);
       if (is_trusted(link) || link.tunnel || link.loopback) out_.internal.insert(link.index);
     }

@@ -52,6 +52,7 @@ struct HostLayout {
   Ranges trusted_ranges;                  // their subnets, and TunnelScope::local
   std::set<io::InterfaceIndex> internal;  // configured, and not an uplink
   std::set<Address> addresses;
+  std::map<io::InterfaceIndex, std::string> names;
   std::set<io::InterfaceIndex> uplinks;  // as opposed to container bridges and other VPNs
   bool contests_overlay = false;         // another route could capture overlay addresses
   bool has_full_tunnel = false;          // another VPN has a default route in its own table

@@ -1,5 +1,6 @@
 #include "daemon/host_network/host_routes.h"
 
+#include "base/internet.h"
 #include "base/route_rule.h"
 #include "io/linux/tun.h"
 
@@ -55,6 +56,14 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
   if (options.kill_switch) add(table_ + 1, {kAllIpv4}, io::RouteType::kUnreachable);
 }
 
+void HostRoutes::plan_block(const HostLayout& host) {
+  routes_ = {{table_, kAllIpv4, io::RouteType::kUnreachable}};
+  for (const Prefix& range : kNonPublicIpv4) routes_.insert({table_, range, io::RouteType::kThrow});
+  for (const Prefix& range : host.exit_exceptions) {
+    if (range.address.is_v4()) routes_.insert({table_, range, io::RouteType::kThrow});
+  }
+}
+
 io::Route HostRoutes::to_route(const Entry& entry) const {
   return {.target = entry.target,
           .index = entry.source.is_unspecified() ? device_ : entry.lan,
@@ -70,6 +79,11 @@ io::Route HostRoutes::to_route(const Entry& entry) const {
 std::set<io::RoutingRule> HostRoutes::desired_rules(std::uint32_t first_priority) const {
   using Mark = io::RoutingRule::Mark;
   const std::uint32_t bypass = overrides_full_tunnel_ ? first_priority + 1 : kLatePriority;
+  // See plan_block(). Unlike a reply, a new connection has no source address yet.
+  if (routes_.contains({table_, kAllIpv4, io::RouteType::kUnreachable})) {
+    return {{bypass, true, io::kMainTable, Mark::kUnderlay, {}, table_},
+            {bypass + 1, true, table_, Mark::kAny, kAllIpv4.address, table_}};
+  }
   std::set<io::RoutingRule> out;
   for (const Entry& entry : routes_) {
     if (entry.type != io::RouteType::kUnicast) continue;

@@ -24,6 +24,9 @@ class HostRoutes {
 
   // Sets the desired state, for apply() to install.
   void plan(const TunnelScope& scope, const HostLayout& host, Options options);
+  // Plans an unreachable route for new IPv4 connections to the internet. It needs neither a device
+  // nor the host's addresses, and so works before the network is up.
+  void plan_block(const HostLayout& host);
   bool is_empty() const { return routes_.empty(); }
   // Makes the kernel match the plan. Returns a description of something that another program
   // removed since the previous call, or an empty string. Errors: as io::Netlink.

@@ -2,67 +2,55 @@
 
 #include <utility>
 
+#include "io/clock.h"
+
 namespace ginnel::daemon {
+namespace {
 
-void Reconciler::expire_attempts(Instant now) {
-  while (!attempts_.empty() && now - attempts_.front() >= kWindow) attempts_.pop_front();
+constexpr Nanoseconds kPassInterval = 2s;
+// Bounds the cost of a conflict with a program that keeps undoing a setting.
+constexpr Nanoseconds kPassGapMin = 200ms;
+constexpr Nanoseconds kRepairReportInterval = 600s;
+
+}  // namespace
+
+Reconciler::Reconciler(io::EventLoop& loop, std::vector<Step> steps, Notify notify)
+    : loop_(loop), steps_(std::move(steps)), notify_(std::move(notify)) {
+  alarm_ = loop_.add_alarm([this] {
+    last_pass_ = io::now();
+    loop_.set(alarm_, last_pass_ + kPassInterval);
+    for (Step& step : steps_) run(step);
+  });
+  loop_.set(alarm_, io::now() + kPassInterval);
+  if (ruleset_.fd() < 0) return;
+  (void)loop_.watch(ruleset_.fd(), {.read = true}, [this](io::Ready) {
+    ruleset_.drain();
+    schedule();
+  });
 }
 
-bool Reconciler::handle_drift(Instant now, const std::string& drift) {
-  if (backoff_until_ && now < *backoff_until_) return false;
-  if (!failure_.empty() && now < retry_at_) return false;
-  expire_attempts(now);
-  if (attempts_.size() >= kAttemptsMax) {
-    give_up(now, drift);
-    return false;
+Reconciler::~Reconciler() {
+  if (ruleset_.fd() >= 0) loop_.unwatch(ruleset_.fd());
+  loop_.remove(alarm_);
+}
+
+void Reconciler::schedule(Nanoseconds delay) {
+  loop_.set_if_earlier(alarm_, std::max(io::now() + delay, last_pass_ + kPassGapMin));
+}
+
+void Reconciler::run(Step& step) {
+  const Repair repair = step.run();
+  const std::string before = std::exchange(step.problem, "");
+  const std::string text = step.resource + ": " + repair.drift;
+  if (repair.drift.empty()) {
+    if (!before.empty()) notify_(step.resource + ": restored");
+  } else if (repair.failure) {
+    step.problem = text + "; cannot restore: " + repair.failure->text;
+    if (step.problem != before) notify_(step.problem);
+  } else if (!before.empty() || io::now() >= step.next_report) {
+    step.next_report = io::now() + kRepairReportInterval;
+    notify_(text + "; restored");
   }
-  drift_ = resource_ + ": " + drift;
-  return true;
-}
-
-void Reconciler::handle_restore(Instant now, const Result<void, Error>& result) {
-  const std::string failure_before = std::exchange(failure_, "");
-  if (!result) {
-    failure_ = drift_ + "; cannot restore: " + result.error().text;
-    retry_at_ = now + kRetryInterval;
-    if (failure_ != failure_before) notices_.push_back({false, failure_});
-    return;
-  }
-  if (!failure_before.empty() || (attempts_.empty() && problem_.empty()))
-    notices_.push_back({false, drift_ + "; restored"});
-  attempts_.push_back(now);
-  // Allow only a single attempt after a backoff.
-  if (std::exchange(backoff_until_, std::nullopt)) attempts_.assign(kAttemptsMax, now);
-}
-
-void Reconciler::give_up(Instant now, const std::string& drift) {
-  backoff_until_ = now + kBackoff;
-  if (problem_.empty()) {
-    notices_.push_back({true, resource_ + ": " + drift + " repeatedly; no longer restoring it"});
-  }
-  problem_ = resource_ + ": " + drift + "; another program keeps undoing this setting";
-}
-
-void Reconciler::handle_intact(Instant now) {
-  if (!std::exchange(failure_, "").empty()) notices_.push_back({false, drift_ + "; restored"});
-  expire_attempts(now);
-  // The other program may strike again, so clear the problem only after kWindow without drift.
-  if (problem_.empty() || !attempts_.empty()) return;
-  problem_.clear();
-  backoff_until_.reset();
-}
-
-std::optional<Instant> Reconciler::next_timeout() const {
-  if (!failure_.empty()) return retry_at_;
-  if (backoff_until_ || problem_.empty() || attempts_.empty()) return backoff_until_;
-  return attempts_.back() + kWindow;  // when the problem would clear
-}
-
-std::optional<DriftNotice> Reconciler::poll_notice() {
-  if (notices_.empty()) return std::nullopt;
-  DriftNotice out = std::move(notices_.front());
-  notices_.pop_front();
-  return out;
 }
 
 }  // namespace ginnel::daemon

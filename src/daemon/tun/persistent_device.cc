@@ -108,7 +108,7 @@ Result<void, Error> PersistentDevice::release(DeviceRemoval removal) const {
   }
   const auto done = removal == DeviceRemoval::kNever ? remove_addresses(netlink, link->index)
                                                      : netlink.remove_link(link->index);
-  return done ? PersistentTable(guard_table(link->name)).load("") : done;
+  return done ? NftTable(guard_table_name(link->name)).load("") : done;
 }
 
 }  // namespace ginnel::daemon

@@ -16,8 +16,6 @@ class PersistentDevice {
 
   // Returns true for the device of any node that is not running.
   static bool is_detached(const io::Interface& link);
-  // The nftables table that protects the device's addresses for as long as it has any.
-  static std::string guard_table(const std::string& device) { return device + "_guard"; }
 
   // Returns null if this node has left no device that it can use.
   std::unique_ptr<io::Tun> reattach(std::size_t queues) const;

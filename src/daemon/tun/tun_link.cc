@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "daemon/host_network/host_journal.h"
 #include "daemon/host_network/nftables.h"
 #include "io/linux/netlink.h"
 
@@ -125,7 +126,7 @@ TunLink::~TunLink() {
   if (!tun_ || !options_.persistence) return;
   const auto netlink = io::Netlink::open();
   const bool was_deleted = netlink && !(*netlink)->tun_users(tun_->index()).owner;
-  if (was_deleted) (void)PersistentTable(guard_table()).load("");
+  if (was_deleted) (void)NftTable(guard_table_name(tun_->name())).load("");
   tun_.reset();
   (void)options_.persistence->release(DeviceRemoval::kNever);
 }
@@ -164,10 +165,6 @@ Result<void, Error> TunLink::remove_stale_addresses(io::Netlink& netlink) const 
     if (auto done = netlink.remove_address(own); !done) return done;
   }
   return {};
-}
-
-std::string TunLink::guard_table() const {
-  return options_.persistence ? PersistentDevice::guard_table(tun_->name()) : "";
 }
 
 Result<void, Error> TunLink::activate() {

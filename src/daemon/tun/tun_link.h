@@ -38,8 +38,8 @@ class TunLink {
   Result<void, Error> activate();
   bool is_active() const { return is_active_; }
 
-  // Empty unless the device outlives this object.
-  std::string guard_table() const;
+  // Whether the device outlives this object.
+  bool is_persistent() const { return options_.persistence.has_value(); }
   const io::Tun& device() const { return *tun_; }
   // The desired configuration. IPv6 settings apply only if the host has IPv6.
   io::TunSetup setup() const;

@@ -61,14 +61,6 @@ void die_with_parent(pid_t parent) {
   if (::getppid() != parent) ::_exit(1);  // the parent died before prctl() took effect
 }
 
-// Returns in a grandchild, which init adopts.
-void detach_from_parent() {
-  if (::fork() != 0) ::_exit(0);
-  ::setsid();
-  ::signal(SIGPIPE, SIG_IGN);
-  if (::chdir("/") != 0) ::_exit(1);
-}
-
 void await_close(ChildPipe& pipe) {
   pipe.writer.close();
   char byte = 0;
@@ -123,11 +115,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     // The parent may have other threads, so this branch must not allocate or lock.
     if (child.has_group_) ::setpgid(0, 0);
     ::signal(SIGPIPE, SIG_DFL);
-    if (options.mode == Mode::kDetached) {
-      detach_from_parent();
-    } else {
-      die_with_parent(parent);
-    }
+    die_with_parent(parent);
     if (barrier.reader) await_close(barrier);
     if (has_pipes) {
       redirect_stream(STDIN_FILENO, input.reader);
@@ -136,7 +124,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     if (errors.writer) redirect_stream(STDERR_FILENO, errors.writer);
     if (options.input) redirect_stream(STDIN_FILENO, *options.input);
     if (options.output) redirect_stream(STDOUT_FILENO, *options.output);
-    if (options.mode == Mode::kCapture || options.mode == Mode::kDetached) {
+    if (options.mode == Mode::kCapture) {
       redirect_stream(STDERR_FILENO, output.writer);
       // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.
       ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
@@ -227,29 +215,6 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
     if (readable.revents == 0 && exited.revents != 0) break;
     if (readable.revents != 0) output += read_from(reader);
     if (output.size() > output_bytes_max) return std::nullopt;
-  }
-  return output;
-}
-
-std::optional<std::string> ChildProcess::exchange(std::string_view input,
-                                                  std::string_view terminator, int timeout_ms) {
-  ::fcntl(input_.get(), F_SETFL, O_NONBLOCK);
-  std::string output;
-  std::array<char, 4096> buffer;
-  while (output.find(terminator) == output.npos) {
-    std::array<pollfd, 2> fds = {
-        {{input.empty() ? -1 : input_.get(), POLLOUT, 0}, {output_.get(), POLLIN, 0}}};
-    if (retry_on_eintr([&] { return ::poll(fds.data(), fds.size(), timeout_ms); }) <= 0)
-      return std::nullopt;
-    const bool is_readable = fds[1].revents != 0;
-    const ssize_t size = is_readable ? ::read(output_.get(), buffer.data(), buffer.size())
-                                     : ::write(input_.get(), input.data(), input.size());
-    if (size <= 0) return std::nullopt;
-    if (is_readable) {
-      output.append(buffer.data(), static_cast<std::size_t>(size));
-    } else {
-      input.remove_prefix(static_cast<std::size_t>(size));
-    }
   }
   return output;
 }

@@ -44,9 +44,6 @@ class ChildProcess {
     kFilter,
     /// Like kFilter, with stderr merged into stdout.
     kCapture,
-    /// Like kCapture, but the program outlives the caller, in a session of its own, and ignores
-    /// SIGPIPE. pid() is that of an intermediate process, which exits at once and needs wait().
-    kDetached,
   };
   struct Options {
     Mode mode = Mode::kSupervised;
@@ -76,10 +73,6 @@ class ChildProcess {
   /// nullopt if the output exceeds the limit. A caller that passes input must ignore SIGPIPE.
   std::optional<std::string> communicate(std::string_view input = {},
                                          std::size_t output_bytes_max = SIZE_MAX);
-  /// Like communicate(), but leaves the pipes open and returns once the output contains
-  /// `terminator`. Returns nullopt if the child exits first or is silent for `timeout_ms`.
-  std::optional<std::string> exchange(std::string_view input, std::string_view terminator,
-                                      int timeout_ms);
   /// Must not be called after wait().
   void signal(int number) const;
   /// Blocks until the child exits, without reaping it, so that pid() cannot be reused yet.

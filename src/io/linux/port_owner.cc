@@ -106,26 +106,6 @@ std::optional<pid_t> parse_pid(const std::string& name) {
   return pid;
 }
 
-struct PortRange {
-  std::uint16_t first = 0, last = 0;
-
-  bool contains(std::uint16_t port) const { return first <= port && port <= last; }
-};
-
-// Parses "FIRST LAST" or "FIRST-LAST,PORT,...". These settings apply to IPv6 as well.
-std::vector<PortRange> read_port_ranges(const std::string& sysctl) {
-  std::vector<PortRange> out;
-  std::ifstream in("/proc/sys/net/ipv4/" + sysctl);
-  for (std::string item; std::getline(in, item, ',');) {
-    std::istringstream fields(item);
-    PortRange range;
-    if (!(fields >> range.first)) continue;
-    if (!(fields.ignore() >> range.last)) range.last = range.first;
-    out.push_back(range);
-  }
-  return out;
-}
-
 }  // namespace
 
 std::string PortOwner::text() const { return program + " (pid " + std::to_string(pid) + ")"; }
@@ -140,22 +120,6 @@ std::set<std::uint16_t> exposed_tcp_ports() {
   for (const SocketEntry& entry : read_socket_tables(Transport::kTcp)) {
     if (entry.state == kListenState && !entry.local.address.is_loopback())
       out.insert(entry.local.port);
-  }
-  return out;
-}
-
-std::set<std::uint16_t> udp_client_ports() {
-  constexpr std::string_view kConnectedState = "01";
-  const auto ephemeral = read_port_ranges("ip_local_port_range");
-  const auto reserved = read_port_ranges("ip_local_reserved_ports");
-  std::set<std::uint16_t> out;
-  for (const SocketEntry& entry : read_socket_tables(Transport::kUdp)) {
-    const auto has_port = [&](const PortRange& range) { return range.contains(entry.local.port); };
-    const auto is_entry = [&](const fs::path& fd) { return refers_to_socket(fd, {entry.inode}); };
-    if (entry.local.address.is_loopback() || std::ranges::any_of(reserved, has_port)) continue;
-    const bool is_client =
-        entry.state == kConnectedState || std::ranges::any_of(ephemeral, has_port);
-    if (is_client && !find_entry("/proc/self/fd", is_entry)) out.insert(entry.local.port);
   }
   return out;
 }

@@ -28,8 +28,5 @@ std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local);
 bool is_port_bound(Transport transport, const Endpoint& local);
 // The ports of all TCP listeners, except those on loopback addresses.
 std::set<std::uint16_t> exposed_tcp_ports();
-// The ports of other processes' UDP sockets that are connected or have an ephemeral port, except
-// those on loopback addresses or in net.ipv4.ip_local_reserved_ports.
-std::set<std::uint16_t> udp_client_ports();
 
 }  // namespace ginnel::io

@@ -92,6 +92,7 @@ struct Config {
     std::vector<AcceptRule> accept;
     std::vector<RouteScope> refuse;
     bool kill_switch = false;
+    std::vector<std::pair<std::uint16_t, std::uint16_t>> udp_servers;  // first and last port
     std::vector<Prefix> local;
   } routes;
   struct Ports {

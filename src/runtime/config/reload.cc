@@ -28,6 +28,8 @@ constexpr std::array kReloadableKeys = {
                   [](Config& c, const Config& f) { c.routes.refuse = f.routes.refuse; }},
     ReloadableKey{"routes.kill_switch",
                   [](Config& c, const Config& f) { c.routes.kill_switch = f.routes.kill_switch; }},
+    ReloadableKey{"routes.udp_servers",
+                  [](Config& c, const Config& f) { c.routes.udp_servers = f.routes.udp_servers; }},
     ReloadableKey{"routes.local",
                   [](Config& c, const Config& f) { c.routes.local = f.routes.local; }},
     ReloadableKey{

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <vector>
 
 #include "proto/wireguard/key_pair.h"
@@ -84,6 +85,20 @@ AssignError set_require_firewall(Config& c, const Value& v) {
 }
 AssignError set_kill_switch(Config& c, const Value& v) {
   c.routes.kill_switch = v.boolean;
+  return std::nullopt;
+}
+AssignError set_udp_servers(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    std::uint16_t first = 0;
+    const char* const end = item.text.data() + item.text.size();
+    auto parsed = std::from_chars(item.text.data(), end, first);
+    std::uint16_t last = first;
+    if (parsed.ptr != end && *parsed.ptr == '-')
+      parsed = std::from_chars(parsed.ptr + 1, end, last);
+    if (parsed.ec != std::errc() || parsed.ptr != end || first == 0 || last < first)
+      return "must contain ports or ranges, such as \"51820\" or \"60000-61000\"";
+    c.routes.udp_servers.emplace_back(first, last);
+  }
   return std::nullopt;
 }
 AssignError set_local_ranges(Config& c, const Value& v) {
@@ -384,6 +399,7 @@ constexpr std::array kKeys = {
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
     Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
     Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
+    Key{"routes.udp_servers", KeyType::kStringList, "[]", set_udp_servers},
     Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
     Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
     Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},

@@ -1,9 +1,8 @@
-#include "daemon/tun/tun_reconciler.h"
+#include "daemon/tun/tun_repair.h"
 
 #include <algorithm>
 
 #include "daemon/host_network/device_drift.h"
-#include "io/clock.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -32,43 +31,29 @@ DeviceDrift tun_drift(const TunLink& tun, const runtime::HostNetwork& network) {
   return find_drift(desired_setup(tun), {network.interfaces, network.addresses, network.routes});
 }
 
-}  // namespace
-
-TunReconciler::TunReconciler(io::EventLoop& loop, const TunLink& tun, Notify notify)
-    : loop_(loop),
-      tun_(tun),
-      notify_(std::move(notify)),
-      reconciler_("the TUN device " + tun.device().name()) {
-  alarm_ = loop_.add_alarm([this] {
-    if (const auto network = runtime::read_host_network()) reconcile(*network);
-  });
-}
-
-void TunReconciler::reconcile(const runtime::HostNetwork& network) {
-  const Instant now = io::now();
-  const DeviceDrift drift = tun_drift(tun_, network);
-  if (!drift.any()) {
-    reconciler_.handle_intact(now);
-  } else if (reconciler_.handle_drift(now, drift.text)) {
-    reconciler_.handle_restore(now, restore());
-  }
-  while (const auto notice = reconciler_.poll_notice()) notify_(*notice);
-  loop_.set(alarm_, reconciler_.next_timeout());
-}
-
 // Adding an address also adds its route, so re-read the routes before adding the missing ones.
-Result<void, Error> TunReconciler::restore() const {
+Result<void, Error> restore_device(const TunLink& tun) {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  if (auto done = tun_.device().configure(**netlink, tun_.setup()); !done) return done;
+  if (auto done = tun.device().configure(**netlink, tun.setup()); !done) return done;
   const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
-  for (const Prefix& route : tun_drift(tun_, *network).routes) {
+  for (const Prefix& route : tun_drift(tun, *network).routes) {
     const auto added = (*netlink)->add_route(
-        {.target = route, .index = tun_.device().index(), .initial_cwnd = io::kTunInitialCwnd});
+        {.target = route, .index = tun.device().index(), .initial_cwnd = io::kTunInitialCwnd});
     if (!added) return added;
   }
   return {};
+}
+
+}  // namespace
+
+Repair repair_device(const TunLink& tun, const runtime::HostNetwork& cached) {
+  if (!tun_drift(tun, cached).any()) return {};
+  Repair out{tun_drift(tun, runtime::read_host_network().value_or(cached)).text};
+  if (out.drift.empty()) return out;
+  if (const auto done = restore_device(tun); !done) out.failure = done.error();
+  return out;
 }
 
 }  // namespace ginnel::daemon
