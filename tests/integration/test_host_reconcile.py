@@ -4,6 +4,7 @@ A stopped daemon leaves nothing but the kill switch.
 """
 import random
 import re
+import shutil
 import signal
 
 import pytest
@@ -122,3 +123,16 @@ def test_saved_rulesets_load_without_the_device(lab):
         assert not [name for name in tables(node) if name.endswith("_kill_switch")]
         assert "docker0" not in node.ns.run("nft", "list ruleset")
     assert_reaches(lab.laptop.ns, *PRINTER, *WEB)
+
+
+def test_ephemeral_router_leaves_no_tables(lab):
+    """Its state directory, after which the tables are named, does not exist when it starts."""
+    laptop = lab.laptop
+    laptop.cli("route", "add", "192.168.10.0/24")
+    laptop.cli("down")
+    shutil.rmtree(f"{laptop.dir}/state")
+    laptop.environment["GINNEL_TOKEN"] = lab.hub.cli("invite", "--ephemeral", "--name", "visitor").strip()
+    laptop.up()
+    wait_for("it forwards", lambda: any(name.endswith("_forwarding") for name in tables(laptop)))
+    laptop.stop()
+    assert not tables(laptop)

@@ -53,6 +53,12 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   routes_.plan(firewall.scope, firewall.host, options);
   if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
   journal_.set_kill_switch(options.kill_switch);
+  // An ephemeral node may have had no directory until the journal created it.
+  if (const std::string name = forwarding_table_name(directory_);
+      name != forwarding_.name() && !forwarding_.has_rules() && !kill_switch_.has_rules()) {
+    forwarding_ = NftTable(name);
+    kill_switch_ = NftTable(kill_switch_table_name(directory_));
+  }
 
   const auto main_table = load_main_table(now, firewall.main_table());
   // The main table blocks new flows, so none can start after this snapshot.
