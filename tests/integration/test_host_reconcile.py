@@ -79,8 +79,11 @@ def test_random_disturbances_are_repaired(lab):
         laptop.cli("config", "reload")
         host.process.send_signal(signal.SIGCONT)
 
+    # test_host_changes.py covers the main table. See docs/design/host-network.md for the local one.
     commands = ["nft flush ruleset", "nft flush chain inet ginnel0_main outbound",
-                "nft add table inet ginnel0_main '{ flags dormant; }'", "ip route flush dev ginnel0 table all",
+                "nft add table inet ginnel0_main '{ flags dormant; }'",
+                "for v in -4 -6; do ip $v route show table all dev ginnel0 | grep 'table 77' |"
+                "  while read -r route; do ip $v route del $route dev ginnel0; done; done",
                 "ip rule del priority 5200", "ip address flush ginnel0", "ip link set ginnel0 down"]
     disturbances = [lambda: load(laptop, stale), lambda: load(laptop, "flush ruleset\n" + stale),
                     restart_resolved_with_tls, interrupt_resolved, pause_resolved,
