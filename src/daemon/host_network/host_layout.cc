@@ -55,6 +55,7 @@ class LayoutBuilder {
         out_.downlinks.insert(own.index);
     }
     for (const io::Interface& link : network.interfaces) {
+      out_.names[link.index] = link.name;
       if (is_trusted(link)) out_.trusted.insert(link.index);
       if (is_trusted(link) || link.tunnel || link.loopback) out_.internal.insert(link.index);
     }

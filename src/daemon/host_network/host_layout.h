@@ -52,6 +52,7 @@ struct HostLayout {
   Ranges trusted_ranges;                  // their subnets, and TunnelScope::local
   std::set<io::InterfaceIndex> internal;  // configured, and not an uplink
   std::set<Address> addresses;
+  std::map<io::InterfaceIndex, std::string> names;
   std::set<io::InterfaceIndex> uplinks;    // as opposed to container bridges and other VPNs
   std::set<io::InterfaceIndex> downlinks;  // configured, and not the way to the internet
   bool contests_overlay = false;           // another route could capture overlay addresses
