@@ -230,23 +230,6 @@ void AclEnforcer::report(Instant now, const Denial& denial) {
   if (is_in) notify(from.id, {*set, service});
 }
 
-void AclEnforcer::report_host_denial(Instant now, acl::Direction direction, const acl::Flow& flow) {
-  const auto from = find_principal(flow.source.text());
-  const auto to = find_principal(flow.destination.text());
-  if (!from || !to) return;
-  acl::Service service = acl::Service::ip(flow.protocol, flow.destination_port);
-  const bool has_ports = flow.protocol == acl::kTcp || flow.protocol == acl::kUdp;
-  if (has_ports && flow.destination_port == 0) service.last_port = UINT16_MAX;
-  const bool is_in = direction == acl::Direction::kIn;
-  const acl::Principal& peer = is_in ? *from : *to;
-  const std::string text = std::string("this host's ") + (is_in ? "INPUT" : "OUTPUT") +
-                           " firewall drops " + service.text() + " from " + from->text() + " to " +
-                           to->text();
-  // The peer has no business knowing which ports this host's programs were kept from.
-  if (log_denial(now, peer.text(), text) && (is_in || flow.destination_port == 0))
-    notify(peer.id, {acl::RuleSource::kHostFirewall, service});
-}
-
 void AclEnforcer::notify(const Id& peer, const acl::Denied& denied) {
   Session* session = find(peer);
   if (!session || !session->hello.was_ever_accepted()) return;
@@ -264,12 +247,6 @@ void AclEnforcer::handle_denied(Instant now, const Session& session, ConstBytes 
   const auto denied = out_.parsed(acl::parse_denied(body));
   if (!denied) return;
   const std::string peer = principal_of(*session.id).text();
-  if (denied->set == acl::RuleSource::kHostFirewall) {
-    log_denial(now, peer,
-               "the host firewall of " + peer + " drops " + printable(denied->service.text()) +
-                   " from or to " + self_.name);
-    return;
-  }
   const char* where =
       denied->set == acl::RuleSource::kLocal ? "in its ginnel.toml" : "in the network ACL";
   log_denial(now, peer,

@@ -36,9 +36,6 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // kUnknownPeer.
   Result<acl::Principal, Error> find_principal(std::string_view text) const;
   const DenialLog& denials() const { return log_; }
-  // Logs that the host's own firewall has dropped a packet of `flow`, and notifies the peer. A
-  // destination port of 0 stands for any.
-  void report_host_denial(Instant now, acl::Direction direction, const acl::Flow& flow);
 
   // --- Enforcement
 

@@ -9,8 +9,7 @@ Result<Denied, wire::Drop> parse_denied(ConstBytes body) {
   const auto set = static_cast<RuleSource>(r.u8());
   const std::string_view text = as_string_view(wire::read_text8(r));
   const auto service = Service::parse(text);
-  if (!service || service->text() != text || set < RuleSource::kNetwork ||
-      set > RuleSource::kHostFirewall)
+  if (!service || service->text() != text || set < RuleSource::kNetwork || set > RuleSource::kLocal)
     return wire::parse_error(r);
   return wire::finish(r, Denied{set, *service});
 }

@@ -7,7 +7,6 @@ namespace ginnel::acl {
 enum class RuleSource : std::uint8_t {
   kNetwork = 1,
   kLocal = 2,
-  kHostFirewall = 3,  // only in a DENIED message
 };
 
 // Returns the 1-based index of the first matching rule.
