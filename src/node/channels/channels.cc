@@ -64,7 +64,7 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
 
 Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {
   if (key.is_stream()) return byte_stream_pool_;
-  return key.kind == KcpStreamKind::kReplies ? reply_pool_ : channel_pool_;
+  return key.uses_reserve() ? reply_pool_ : channel_pool_;
 }
 
 bool Channels::close_idle_channel(Pool& pool) {

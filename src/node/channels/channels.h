@@ -32,11 +32,11 @@
 namespace ginnel::node {
 
 // KCP streams for channels, per direction. A further channel replaces an idle one, or waits for
-// one. Replies have as many again, so that stalled channels cannot block them.
+// one. Replies and `kv` have as many again, so that stalled channels cannot block them.
 inline constexpr std::size_t kChannelsMax = 64;
 // Byte streams between two nodes, opened by either side, in addition to kChannelsMax.
 inline constexpr std::size_t kStreamsMax = 256;
-// Further incoming KCP streams are not acknowledged until another one ends. Replies have
+// Further incoming KCP streams are not acknowledged until another one ends. Replies and `kv` have
 // kChannelsMax more.
 inline constexpr std::size_t kIncomingMax = kChannelsMax + kStreamsMax;
 // Cancellations remembered for messages not yet at the head of their channel. Beyond this the
@@ -47,7 +47,7 @@ inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
 // Extra control window for cancellations and resets, so that a large table transfer cannot displace
 // them.
 inline constexpr std::size_t kAckReserveBytes = std::size_t{256} << 10;
-// Window of the lease stream. Fits two requests for each lock that a node may hold.
+// Window of the lease stream. The lock service holds back retries long before it is full.
 inline constexpr std::size_t kLeaseWindowBytes = std::size_t{128} << 10;
 
 // Sending pauses while this many segments await their outcome. The congestion window is no bound,
@@ -105,7 +105,7 @@ class Channels {
     congestion::SendPermit permit{.allows_bulk = true, .allows_urgent = true};
     std::size_t frame_bytes = kSmallFrameBytes;  // frame size for bulk streams
     bool is_probe = false;                       // repeat the latest data if there is nothing new
-    bool is_control_only = false;                // application data must wait
+    bool is_control_only = false;                // application data must wait, except `kv`
     // Set by poll_frame().
     bool needs_number = false;  // the caller must number it and report its outcome
     bool has_more = false;      // data is still waiting
@@ -196,8 +196,8 @@ class Channels {
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 
-  // When a message on `channel` that is still incomplete last advanced, in either direction. The
-  // empty name stands for the control stream. Timeouts of transfers are measured from this.
+  // When data on `channel` last advanced while more was outstanding, in either direction. The empty
+  // name stands for the control stream. Timeouts of transfers are measured from this.
   Instant last_progress(std::string_view channel) const;
 
   // Converts a kcp::to_timestamp() of the peer's clock, within 24 days of its latest data segment,

@@ -12,8 +12,14 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   const std::uint32_t number = segment.conv.value();
   if (wire::is_control_stream(number)) {
     ControlReceiveStream& kcp_stream = control(number).in;
+    // Otherwise the lease stream would be a second large buffer outside the budget.
+    if (number == wire::kLeaseKcpStream &&
+        kcp_stream.decoder().message_size() > wire::kControlHeaderBytes + kBaseKcpPacketBytes)
+      return Fail(Drop::kRejected);
+    const kcp::Sn una = kcp_stream.una();
     if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
-    if (kcp_stream.has_partial_message()) control(number).progressed_at = now;
+    if (kcp_stream.has_partial_message() && kcp_stream.una() != una)
+      control(number).progressed_at = now;
     while (kcp_stream.is_ready()) {
       auto message = kcp_stream.take();
       events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
@@ -32,9 +38,10 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   Incoming& kcp_stream = *found->second;
   if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
   const bool was_ready = kcp_stream.is_ready();
+  const kcp::Sn una = kcp_stream.una();
   if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
   if (kcp_stream.has_partial_message()) {
-    kcp_stream.progressed_at = now;
+    if (kcp_stream.una() != una) kcp_stream.progressed_at = now;
     if (!stall_check_at_) stall_check_at_ = now + kStallTimeout;
   }
   if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
@@ -45,15 +52,19 @@ Instant Channels::to_local(std::uint32_t peer_ms) const {
   return peer_time_at_ + std::chrono::milliseconds(kcp::Timestamp(peer_ms) - peer_time_);
 }
 
-// Whether a new stream may start with this segment. The kind is the first byte of a stream.
+// Whether a new stream may start with this segment.
 bool Channels::has_room_for(const kcp::Segment& first) const {
   if (in_.size() < kIncomingMax) return true;
   if (in_.size() >= kIncomingMax + kChannelsMax) return false;
-  if (first.sn == kcp::Sn(0) &&
-      KcpStreamKind{Reader(first.payload).u8()} == KcpStreamKind::kReplies)
-    return true;
+  if (first.sn == kcp::Sn(0)) {
+    wire::KcpStreamReader reader;
+    reader.feed(
+        first.payload.first(std::min(first.payload.size(), wire::KcpStreamOpen::kBytesMax)));
+    const auto open = reader.take_open();
+    if (open && KcpStreamKey{open->kind, open->channel}.uses_reserve()) return true;
+  }
   const auto is_other = [](const auto& entry) {
-    return !entry.second->key || entry.second->key->kind != KcpStreamKind::kReplies;
+    return !entry.second->key || !entry.second->key->uses_reserve();
   };
   return std::ranges::count_if(in_, is_other) < std::ptrdiff_t{kIncomingMax};
 }
@@ -85,7 +96,7 @@ bool Channels::should_discard(const Incoming& kcp_stream) {
 void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open) {
   kcp_stream.key = KcpStreamKey{open.kind, open.channel, open.stream};
   cached_incoming_ = 0;
-  if (open.kind == KcpStreamKind::kReplies) {
+  if (kcp_stream.key->uses_reserve()) {
     kcp_stream.use_reply_reserve();
     kcp_stream.pull();
   }

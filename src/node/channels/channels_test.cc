@@ -844,5 +844,50 @@ TEST_F(ChannelsTest, OnlyAnIncompleteMessageMakesProgress) {
   }
 }
 
+TEST_F(ChannelsTest, ProbesAndDuplicatesAreNoProgress) {
+  run(1s);
+  ASSERT_TRUE(send("large", filled(kMebibyte, 1)));
+  ASSERT_TRUE(a_->channels->send_control(ControlType::kLinks, filled(20'000, 1)));
+  const auto is_arriving = [&](std::string_view channel) {
+    return b_->channels->last_progress(channel) != Instant{};
+  };
+  const auto expect_no_progress = [&](std::uint32_t number, std::string_view channel) {
+    const Instant before = b_->channels->last_progress(channel);
+    for (const kcp::Cmd cmd : {kcp::Cmd::kWask, kcp::Cmd::kPush}) {
+      std::array<std::byte, 64> body{};
+      Writer w(body);
+      w.u16le(7).u16le(9);
+      kcp::write_header(w, {.conv = kcp::Conv(number), .cmd = cmd}, 0);
+      ASSERT_TRUE(b_->channels->handle_kcp(now_ + 1s, FrameType::kKcp, w.written()));
+      EXPECT_EQ(b_->channels->last_progress(channel), before);
+    }
+  };
+  ASSERT_TRUE(run(1s, [&] { return is_arriving({}); }));
+  expect_no_progress(wire::kControlKcpStream, {});
+  ASSERT_TRUE(run(1s, [&] { return is_arriving("large"); }));
+  expect_no_progress(1, "large");
+}
+
+TEST_F(ChannelsTest, StalledApplicationDoesNotBlockTheKeyValueStore) {
+  // Exhausts the streams, and the quotas at both ends.
+  for (std::size_t i = 0; i < kStreamsMax; ++i) {
+    const KcpStreamKey key{KcpStreamKind::kStream, "bytes", i + 1};
+    ASSERT_TRUE(a_->channels->send(key, 0, bytes_of("x")));
+  }
+  const auto fill = [&] {
+    ASSERT_TRUE(send("large", filled(16 * kMebibyte, 1)));
+    for (std::size_t i = 1; i < kChannelsMax; ++i)
+      ASSERT_TRUE(send("channel" + std::to_string(i), filled(2000, 1)));
+  };
+  fill();
+  ASSERT_TRUE(run(60s, [&] { return a_->channels->outstanding() == 0; }));
+  fill();
+  ASSERT_FALSE(send("one more", bytes_of("x")));
+
+  const KcpStreamKey kv{KcpStreamKind::kRequests, std::string(wire::kKvChannel)};
+  ASSERT_TRUE(a_->channels->send(kv, 1, filled(256 << 10, 2)));
+  EXPECT_TRUE(run(10s, [&] { return b_->channels->has_message(kv); }));
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -45,7 +45,6 @@ std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& pa
     if (!control || (control->out.is_bulk() && !packet.permit.allows_bulk)) continue;
     if (auto segment = control->out.poll_segment(now, kBaseKcpPacketBytes, out)) return segment;
   }
-  if (packet.is_control_only) return std::nullopt;
   const bool bulk_first = (frames_sent_ + 1) % kBulkFrameInterval == 0;
   if (auto segment = poll_streams(now, packet, out, bulk_first)) return segment;
   return poll_streams(now, packet, out, !bulk_first);
@@ -65,6 +64,7 @@ std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& pa
     if (next == out_.end()) next = out_.begin();
     KcpSendStream& kcp_stream = *next->second;
     if (kcp_stream.is_bulk() != bulk) continue;
+    if (packet.is_control_only && !kcp_stream.key().is_kv()) continue;
     kcp_stream.set_bdp(packet.permit.bdp_bytes, packet.permit.is_lossy);
     if (auto segment = kcp_stream.poll_segment(now, packet_bytes, out)) {
       last_served = next->first;

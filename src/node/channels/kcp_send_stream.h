@@ -38,6 +38,12 @@ struct KcpStreamKey {
     return (kind == KcpStreamKind::kRequests || kind == KcpStreamKind::kReplies) &&
            channel == wire::kKvPageChannel;
   }
+  bool is_kv() const {
+    return is_background() || (channel == wire::kKvChannel && (kind == KcpStreamKind::kRequests ||
+                                                               kind == KcpStreamKind::kReplies));
+  }
+  // A stalled application may be waiting for such traffic, so it has streams and quota of its own.
+  bool uses_reserve() const { return kind == KcpStreamKind::kReplies || is_kv(); }
   friend auto operator<=>(const KcpStreamKey&, const KcpStreamKey&) = default;
 };
 
@@ -120,9 +126,7 @@ class KcpSendStream {
   bool is_under_pressure() const;
   std::size_t window() const;  // the limit of outstanding_
   std::size_t guaranteed_bytes() const;
-  std::size_t extra_quota() const {
-    return key_.kind == KcpStreamKind::kReplies ? kReplyReserveBytes : 0;
-  }
+  std::size_t extra_quota() const { return key_.uses_reserve() ? kReplyReserveBytes : 0; }
   std::size_t budget_available() const;  // for one more message
   bool charge(std::size_t cost);
   bool is_preamble(const QueuedMessage& message) const { return message.header_bytes == 0; }

@@ -314,7 +314,13 @@ void MessageSender::resume(Instant now, const Id& peer) {
                     "send fewer or smaller requests"});
     } else if (const auto sent = transmit(now, record);
                !sent && sent.error() == Channels::SendError::kTooManyStreams) {
-      if (records->replies == 0) return;  // only replies have KCP streams of their own
+      // Only replies and the key-value store have KCP streams of their own.
+      const auto has_requests = [&](std::string_view channel) {
+        return table_.find_flow(peer, {KcpStreamKind::kRequests, std::string(channel)}) != nullptr;
+      };
+      if (records->replies == 0 && !has_requests(wire::kKvChannel) &&
+          !has_requests(wire::kKvPageChannel))
+        return;
     }
   }
 }
