@@ -61,8 +61,9 @@ Result<std::vector<Id>, Error> KvClient::find_hubs(
   std::vector<Id> out;
   for (const auto& [hub, membership] : authority_.hubs()) {
     const Session* session = find(hub);
-    const bool is_connected =
-        session && session->is_ready() && (!session->is_to_hub() || session->is_to_online_hub());
+    const bool is_connected = session && session->is_ready() &&
+                              !session->messages.is_peer_stopping &&
+                              (!session->is_to_hub() || session->is_to_online_hub());
     if (store.is_served_by(hub) && (hub == self_.id || is_connected)) out.push_back(hub);
   }
   if (out.empty())
@@ -169,8 +170,8 @@ void KvClient::handle_hub_offline(Instant now, const Id& hub) {
 void KvClient::handle_timeout(Instant now) {
   while (const auto call = timers_.take_expired(now)) {
     Pending& pending = pending_.at(*call);
-    extend_deadline(pending);
     if (pending.request != 0) {
+      extend_deadline(pending);
       await_reply(now, pending);
     } else {
       send(now, pending);

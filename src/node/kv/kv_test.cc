@@ -207,6 +207,35 @@ TEST_F(SharedKv, AHubTakesABoundedNumberOfRequestsAndRejectsNone) {
   for (const Call& call : history_) ASSERT_TRUE(call.result && *call.result);
 }
 
+TEST_F(SharedKv, RejectedCallsDoNotExtendEachOthersDeadlines) {
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
+  const kv::StoreAddress unknown{.generation = 77};
+  for (int i = 0; i < 20; ++i)
+    begin("alice", {.operation = kv::Changes{"db/"}, .store = unknown, .hub = id_of("hub")});
+  begin("alice",
+        {.operation = kv::Scan{"db/"}, .timeout = 2s, .store = unknown, .hub = id_of("hub")});
+  run_for(10s);
+  for (const Call& call : history_) {
+    ASSERT_TRUE(call.result && !*call.result);
+    EXPECT_EQ(call.result->error().code, Errc::kUnavailable);
+  }
+}
+
+TEST_F(SharedKv, WorksThroughAHubWhoseRelayIsOff) {
+  for (const char* hub : kHubs) at(hub).change_settings({.relay_rate = relay::kSignalingOnly});
+  cut("alice", "hub-b");
+  run_for(40s);
+  const Session* session = at("alice").sessions().find(id_of("hub-b"));
+  ASSERT_TRUE(session && at("alice").sessions().is_signaling_only(*session));
+  for (const kv::Operation& operation :
+       {kv::Operation(kv::Write{"a", ByteVector(10'000)}), {kv::Scan{""}}}) {
+    const Call& call =
+        begin("alice", {.operation = operation, .timeout = 5s, .hub = id_of("hub-b")});
+    run_for(5s);
+    EXPECT_TRUE(call.result && *call.result);
+  }
+}
+
 TEST_F(SharedKv, ApplicationsDoNotSeeItsRequests) {
   at("hub").receiver().subscribe("*", KcpStreamKind::kRequests);
   begin("alice", {.operation = kv::Changes{""}, .timeout = 2s, .hub = id_of("hub")});
