@@ -254,6 +254,7 @@ class Swim {
     Endpoint peer;
     StreamReader reader;
     std::variant<Inbound, PushPull, StreamPing, ReconnectPing, NameConflictCheck, UserSend> purpose;
+    Instant opened_at;
   };
   struct MergeOrigin {
     Endpoint peer;

@@ -15,7 +15,7 @@ std::optional<StreamId> Swim::open_stream(Instant now, const Endpoint& to, Const
   const StreamId id(++last_stream_id_);
   ByteVector bytes;
   framer_.seal_stream(message, Framer::Side::kDialer, encryption, rng_, bytes);
-  streams_.emplace(id, Stream{to, StreamReader(Framer::Side::kDialer), std::move(purpose)});
+  streams_.emplace(id, Stream{to, StreamReader(Framer::Side::kDialer), std::move(purpose), now});
   stream_deadlines_.set(id, now + config_.tcp_timeout);
   events_.push_back(StreamOpen{id, to});
   events_.push_back(StreamWrite{id, std::move(bytes)});
@@ -43,7 +43,7 @@ std::optional<StreamId> Swim::accept_stream(Instant now, const Endpoint& from) {
     return std::nullopt;
   }
   const StreamId id(++last_stream_id_);
-  streams_.emplace(id, Stream{from, StreamReader(Framer::Side::kListener), Inbound{}});
+  streams_.emplace(id, Stream{from, StreamReader(Framer::Side::kListener), Inbound{}, now});
   stream_deadlines_.set(id, now + config_.tcp_timeout);
   ++inbound_;
   return id;
@@ -243,7 +243,9 @@ void Swim::handle_stream_timeout(Instant now, StreamId id) {
   const bool is_transfer = std::holds_alternative<Inbound>(stream.purpose) ||
                            std::holds_alternative<PushPull>(stream.purpose) ||
                            std::holds_alternative<UserSend>(stream.purpose);
-  if (is_transfer && topology_ != nullptr) {
+  // Progress is measured per member, who could otherwise hold all of its streams by trickling data.
+  constexpr Nanoseconds kTransferTimeMax = 5min;
+  if (is_transfer && topology_ != nullptr && now - stream.opened_at < kTransferTimeMax) {
     const Instant deadline = topology_->last_progress(stream.peer) + config_.tcp_timeout;
     if (now < deadline) return stream_deadlines_.set(id, deadline);
   }

@@ -33,7 +33,7 @@ class Topology {
   // Whether the member is known to be running. Replaces failure detection in a Star.
   virtual bool is_online(std::string_view) const { return true; }
   // When stream data to or from an authenticated member last advanced. The timeouts of its streams
-  // start again from then. Those of anyone else are absolute, as in memberlist.
+  // start again from then, within a limit. Those of anyone else are absolute, as in memberlist.
   virtual Instant last_progress(const Endpoint&) const { return {}; }
 };
 

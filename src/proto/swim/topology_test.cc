@@ -55,6 +55,28 @@ class TopologyTest : public ::testing::Test {
 };
 
 // Gossip must not create new connections between nodes.
+TEST(TopologyProgress, ExtendsAStreamOnlyWithinALimit) {
+  struct Trickling final : Topology {
+    bool is_reachable(std::string_view) const override { return true; }
+    bool admits(std::string_view, const Endpoint&) const override { return true; }
+    Instant last_progress(const Endpoint&) const override { return now; }
+    Instant now;
+  } topology;
+  Cluster c;
+  c.start(1);
+  c[0].set_topology(&topology);
+  const StreamId stream = *c[0].accept_stream(c.now(), Cluster::endpoint_of(9));
+  const auto is_open_after = [&](int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      topology.now = c.now();
+      c.run(1s);
+    }
+    return c[0].is_open(stream);
+  };
+  EXPECT_TRUE(is_open_after(240));
+  EXPECT_FALSE(is_open_after(120));
+}
+
 TEST_F(TopologyTest, RingConvergesUsingOnlyNeighbors) {
   watching_ = true;
   cluster_.run(60s);

@@ -216,9 +216,6 @@ void Metadata::handle(Instant now, const Endpoint& from, const Branches& message
 // Entries with equal timestamps but different content are sent both ways, and Store::apply() breaks
 // the tie.
 void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
-  // A repeated request, made before the response to the first one had arrived.
-  const auto response = responses_.find(message.from);
-  if (response != responses_.end() && swim_.is_open(response->second)) return;
   std::map<std::uint64_t, const Leaf*> remote;
   for (const Leaf& leaf : message.entries) {
     if (message.branches[Store::branch_of(leaf.key_hash)]) remote[leaf.key_hash] = &leaf;
@@ -239,10 +236,14 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
   for (const auto& [key, leaf] : remote) {
     if (!store_.clock().is_ahead(now, leaf->time)) want.keys.push_back(key);
   }
-  if (newer_local.empty()) send(now, message.from, encode_in_sync(now));
-  const Batch batch = is_synced() ? Batch::kCompletesSync : Batch::kPartial;
-  if (const auto stream = send_entries(now, message.from, newer_local, batch))
-    responses_[std::string(message.from)] = *stream;
+  // A request that is repeated before the response to the first one has arrived gets no second one.
+  const auto response = responses_.find(message.from);
+  if (response == responses_.end() || !swim_.is_open(response->second)) {
+    if (newer_local.empty()) send(now, message.from, encode_in_sync(now));
+    const Batch batch = is_synced() ? Batch::kCompletesSync : Batch::kPartial;
+    if (const auto stream = send_entries(now, message.from, newer_local, batch))
+      responses_[std::string(message.from)] = *stream;
+  }
   if (!want.keys.empty()) send(now, message.from, encode(want));
 }
 
