@@ -199,7 +199,9 @@ void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard:
   ack.observed = local_endpoints_.predict_public(observed_endpoint(session, from));
   ack.ack_delay_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
   (void)sessions_.push_frame(session, ack);
-  records_.handle_digest(*session.id, heartbeat->records_digest);
+  // Heartbeats overtake the control stream, on which the missing record may still be arriving.
+  if (now - sessions_.last_progress(*session.id) >= config_.hub_heartbeat)
+    records_.handle_digest(*session.id, heartbeat->records_digest);
 }
 
 void Registrar::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,

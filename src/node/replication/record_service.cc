@@ -216,8 +216,8 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
   const bool had_request = replicator_.has_request(peer);
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
     undelivered_.erase(hash);
-  // A hub asks for a sync whenever its link restarts, which is when receipts can have been lost.
-  // Sending the records again elicits new ones.
+  // A hub asks for a sync if the digests keep differing, and whenever its link restarts, which is
+  // when receipts can have been lost. Sending the records again elicits new ones.
   if (peer.is_hub() && !had_request && replicator_.has_request(peer)) {
     for (const records::Hash& hash : undelivered_) replicator_.transfer(peer, hash);
   }
@@ -243,7 +243,10 @@ void RecordService::handle_digest(const Id& peer, const records::SetDigest& remo
   if (remote == digest()) return void(mismatches_.erase(peer));
   auto& [last, count] = mismatches_[peer];
   if (std::exchange(last, remote) != remote) count = 0;
-  if (count < kMismatchesBeforeSync && ++count == kMismatchesBeforeSync) replicator_.sync(peer);
+  // The reason why a record was rejected, such as a full quota, may pass.
+  constexpr int kMismatchesBetweenSyncs = 300;
+  count = (count + 1) % kMismatchesBetweenSyncs;
+  if (count == kMismatchesBeforeSync) replicator_.sync(peer);
 }
 
 // A session that only carries gossip would otherwise count as used. It catches up once it is.
