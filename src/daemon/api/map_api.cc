@@ -22,6 +22,7 @@ void MapApi::query(const local_api::Responder& responder) {
   const auto queried_hub = daemon_.node().link_map().request();
   if (!queried_hub) return responder.fail(queried_hub.error());
   queried_hub_ = *queried_hub;
+  queried_at_ = io::now();
   waiting_.push_back(responder);
   daemon_.loop().set(alarm_, io::now() + kMapQueryTimeout);
 }
@@ -36,7 +37,10 @@ void MapApi::handle(const node::Event& event) {
 }
 
 void MapApi::on_timeout() {
-  const Instant deadline = daemon_.node().sessions().last_progress(queried_hub_) + kMapQueryTimeout;
+  // Unrelated control messages count as progress too, so it extends the timeout only this long.
+  constexpr Nanoseconds kMapTransferMax = 1min;
+  const Instant progress = daemon_.node().sessions().last_progress(queried_hub_);
+  const Instant deadline = std::min(progress, queried_at_ + kMapTransferMax) + kMapQueryTimeout;
   if (io::now() < deadline) return daemon_.loop().set(alarm_, deadline);
   const std::string hub = lookup_peer(daemon_.node(), queried_hub_).name;
   const Error error{Errc::kTimeout, "hub " + hub + " did not respond to the link map query",

@@ -31,6 +31,7 @@ class MapApi {
 
   Daemon& daemon_;
   Id queried_hub_;
+  Instant queried_at_;
   std::vector<local_api::Responder> waiting_;
   io::Alarm alarm_;
 };

@@ -13,8 +13,8 @@ using directory::kProfile;
 
 // How long a hub may take to deliver a part before the others are asked. Progress does not extend
 // this, or a malicious hub could withhold a part indefinitely. The second term allows for a link of
-// about 128 kbit/s.
-constexpr Nanoseconds kFetchTimeout = 3s, kFetchTimeoutPerEntry = 80ms;
+// about 128 kbit/s. The sum is capped because the hub controls the number of entries.
+constexpr Nanoseconds kFetchTimeout = 3s, kFetchTimeoutPerEntry = 80ms, kFetchTimeoutMax = 2min;
 constexpr Nanoseconds kClockConflictRetry = 5s;
 
 // Returns the part's value if the entry includes it.
@@ -181,7 +181,9 @@ void DirectoryClient::complete_listings(Instant now, const Id& id, bool asks_all
   }
   if (incomplete.size() > 1 && !asks_all_hubs && !fetch_deadlines_.deadline(id)) {
     const auto backlog = std::ssize(views_.at(incomplete.front()).incomplete);
-    fetch_deadlines_.set(id, now + kFetchTimeout + kFetchTimeoutPerEntry * backlog);
+    fetch_deadlines_.set(
+        id, now + std::min<Nanoseconds>(kFetchTimeout + kFetchTimeoutPerEntry * backlog,
+                                        kFetchTimeoutMax));
   }
 }
 

@@ -52,6 +52,7 @@ class LockService : Component {
     Instant deadline;
     Instant retry_at;
     bool is_sent = false;
+    Instant started_at{};
   };
 
   bool is_busy() const { return !client_.empty() || !pending_lists_.empty(); }
