@@ -15,8 +15,8 @@ constexpr std::size_t kFramesMax = 1168;
 static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRelayOverheadMax));
 // A packet with a single KCP frame may be larger if the path MTU is known.
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
-// The rest of the node gets a turn after this many packets, which is one UDP GSO send.
-constexpr std::size_t kBurstPacketsMax = 64;
+// The rest of the node gets a turn after this many packets, which fit one UDP GSO send.
+constexpr std::size_t kBurstPacketsMax = 44;
 
 // If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
 // A port search would likewise keep itself running, as would reports of lost hole punching probes.
@@ -216,7 +216,8 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
 // Other sessions take turns packet by packet, and relays and link repair account for each packet.
 bool PacketBuilder::can_burst(const Session& session) const {
   return sessions_.ready().size() == 1 && !session.is_relayed() && session.link() &&
-         !session.is_managed() && session.frames.empty() && session.packets.empty();
+         !session.is_managed() && session.frames.empty() && session.packets.empty() &&
+         session.outgoing_fragments.empty();
 }
 
 std::optional<Transmit> PacketBuilder::poll_burst(Instant now, Bytes slot) {
