@@ -11,7 +11,7 @@ namespace {
 constexpr int kEtcdRequestsPerTtl = 4;
 // Networks with the same name can share a cluster, because the prefix includes part of the key.
 constexpr std::size_t kEtcdPrefixDigits = 16;
-// Shorter than the time after which a client of the key-value store tries another hub.
+// When this expires the operation fails, which makes its client try another hub.
 constexpr Nanoseconds kStoreRequestTimeout = 2s;
 constexpr Nanoseconds kSnapshotRequestTimeout = 10s;
 
