@@ -62,7 +62,7 @@ Result<std::vector<Id>, Error> KvClient::find_hubs(
   for (const auto& [hub, membership] : authority_.hubs()) {
     const Session* session = find(hub);
     const bool is_connected = session && session->is_ready() &&
-                              !session->messages.is_peer_stopping &&
+                              session->messages.peer_accepts_requests() &&
                               (!session->is_to_hub() || session->is_to_online_hub());
     if (store.is_served_by(hub) && (hub == self_.id || is_connected)) out.push_back(hub);
   }

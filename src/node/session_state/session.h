@@ -44,6 +44,7 @@ struct SessionMessages {
   bool awaits_peer = false;                  // records or streams depend on the peer
   bool is_peer_stopping = false;             // it has sent GOAWAY
 
+  bool peer_accepts_requests() const { return !is_peer_stopping; }
   bool has_unacknowledged() const { return channels && channels->outstanding_messages() > 0; }
   bool is_peer_silent() const {
     return has_unacknowledged() && peer_timeout.elapsed() >= PeerTimeout::kTickInterval;
