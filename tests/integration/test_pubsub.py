@@ -80,7 +80,7 @@ def test_pub_fails_without_a_subscriber(alice):
 
 
 def test_pub_reports_messages_beyond_the_subscribers_count(alice, bob, start):
-    sub = start(bob, "sub", "few", "-n", "3")
+    sub = start(bob, "sub", "few", "--consume", "-n", "3")
     wait_for("the subscriber is known", lambda: alice.call("pub", "few", "1").returncode == 0)
     code, _, err = alice.capture("pub", "few", "-", data=b"2\n3\n4\n")
     assert code == 6 and "E_NO_SUBSCRIBER" in err
