@@ -92,7 +92,9 @@ class Model final : private Storage {
   }
   void release(const std::string& id, DeadLetterAction action) {
     EXPECT_EQ(scheduler_->release_dead_letters(now, id, action).value(), 1u);
-    if (action == DeadLetterAction::kRetry) records.at(id).is_dead = false;
+    if (action != DeadLetterAction::kRetry) return;
+    records.at(id).is_dead = false;
+    records.at(id).deadline = now + 24h * 365 * 200;
   }
 
   void run(Nanoseconds duration) {
@@ -421,7 +423,7 @@ TEST(OutboxModel, CountOfDeliveriesSurvivesRestarts) {
   EXPECT_TRUE(poison.is_dead);
 }
 
-TEST(OutboxModel, DeadLetterExpiresOnlyAfterARetry) {
+TEST(OutboxModel, DeadLetterIsSentAgainEvenAfterItsTtl) {
   Model model;
   const std::string id = model.send("a", 1, 1min).value();
   model.records.at(id).effect = Effect::kReject;
@@ -429,9 +431,12 @@ TEST(OutboxModel, DeadLetterExpiresOnlyAfterARetry) {
   model.disconnect("nobody");
   model.run(1h);
   EXPECT_EQ(model.records.at(id).reported, 0);
+  model.records.at(id).effect = Effect::kNone;
   model.release(id, DeadLetterAction::kRetry);
+  model.restart();
   model.run(1s);
-  EXPECT_EQ(model.records.at(id).reported, 1);
+  EXPECT_EQ(model.records.at(id).handled, 1);
+  EXPECT_EQ(model.records.at(id).reported, 0);
   EXPECT_EQ(model.usage().bytes, 0u);
 }
 

@@ -187,22 +187,25 @@ Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& faile
 Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::string_view id,
                                                                       DeadLetterAction action) {
   std::vector<Entry> released;
+  std::map<Sequence, std::int64_t> retried;  // with their new checksums
   Usage usage = usage_;
   db_.query("SELECT * FROM dead_letters WHERE id = ?", {bytes_of(id)});
-  visit_rows([&](const Entry& entry) {
+  visit_rows([&](Entry entry) {
     --usage.dead_letters;
-    if (action == DeadLetterAction::kRetry) ++usage.messages;
+    entry.expires = kNever;  // or a late retry would discard it unsent
+    if (action == DeadLetterAction::kRetry) retried.emplace(entry.sequence, checksum(entry));
     if (action == DeadLetterAction::kRemove) usage.bytes -= entry.cost();
     released.push_back({entry.sequence, entry.to, {}});
     return true;
   });
   if (failure_) return Fail(*failure_);
   db_.execute("BEGIN IMMEDIATE");
-  if (action == DeadLetterAction::kRetry) {
+  for (const auto& [sequence, sum] : retried) {
     db_.execute(
-        "INSERT INTO messages SELECT sequence, peer, channel, id, expires, checksum, 0, x'', data "
-        "FROM dead_letters WHERE id = ?",
-        {bytes_of(id)});
+        "INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', data "
+        "FROM dead_letters WHERE sequence = ?",
+        {kNever.count(), sum, sequence});
+    ++usage.messages;
   }
   db_.execute("DELETE FROM dead_letters WHERE id = ?", {bytes_of(id)});
   if (const auto finished = finish_transaction(usage); !finished) return Fail(finished.error());

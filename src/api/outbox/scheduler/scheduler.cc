@@ -231,7 +231,7 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
   schedule(destination);
 }
 
-// A retried message regains its position and its TTL.
+// A retried message regains its position.
 Result<std::size_t, Error> Scheduler::release_dead_letters(Instant now, std::string_view id,
                                                            DeadLetterAction action) {
   const auto released = storage_.release_dead_letters(id, action);
@@ -241,7 +241,6 @@ Result<std::size_t, Error> Scheduler::release_dead_letters(Instant now, std::str
     const auto destination = find_or_add(entry.to);
     destination->second.retry(entry.sequence, now);
     schedule(destination);
-    repeat_reports_at_ = {};
   }
   return released->size();
 }
