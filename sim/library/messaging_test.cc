@@ -311,6 +311,13 @@ TEST_F(SimulatedMessaging, FailingResponderIsEjectedForLongerEachTime) {
   }
 }
 
+TEST_F(SimulatedMessaging, FailingResponderIsEjectedBesideOthersOfItsNode) {
+  const auto failing = b_.on_request("work", [](const Request& r) { r.fail().value(); });
+  const auto healthy = serve(b_);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 1; }));
+  EXPECT_EQ(ask_any(40).count("E_REPLY_FAILED"), 5u);
+}
+
 TEST_F(SimulatedMessaging, ApplicationErrorsEjectNoResponder) {
   const auto at_c = net_["c"].on_request("work", [](const Request& r) { r.fail(404, "").value(); });
   const auto at_b = serve(b_);
@@ -396,6 +403,49 @@ TEST_F(SimulatedObserver, StuckOneDelaysNoConsumer) {
     ASSERT_TRUE(a_.flush(10s).get());
   }
   EXPECT_TRUE(consumed_ == sent);
+}
+
+TEST_F(SimulatedObserver, ConfirmedCallOutlivesItsDeadlineAndItsSender) {
+  const auto observer = observe();
+  EXPECT_TRUE(a_.send_acked({"b"}, "job.a", {}, 1s).get().empty());
+  a_.close().value();
+  net_.run_for(20s);
+  const auto consumer = consume(b_);
+  net_.run_for(1s);
+  EXPECT_EQ(consumed_.size(), 1u);
+}
+
+TEST_F(SimulatedObserver, StuckOneMissesCopiesInsteadOfBlockingAnything) {
+  const std::vector<std::byte> large(8'000'000);
+  const auto stuck = b_.open_inbox(Inbox::Kind::kObserved, "job.*", [] { return false; }).value();
+  auto consumer = b_.on_message("job.*", [](const Message&) {});
+  for (int i = 0; i < 14; ++i)
+    ASSERT_TRUE(b_.send_acked({"b"}, "job." + std::to_string(i), large, 5s).get().empty()) << i;
+
+  // These go to a full window.
+  ASSERT_TRUE(net_.run_until([&] { return b_.subscribers("job.0").value().size() == 1; }));
+  auto call = b_.send_acked({"@any"}, "job.0", {}, 5s);
+  consumer.cancel();
+  for (const Failed& failed : call.get()) EXPECT_EQ(failed.error.code, Errc::kNoSubscriber);
+  b_.publish("job.0", "news").value();
+  EXPECT_TRUE(b_.flush(1s).get());
+
+  ASSERT_TRUE(stuck->take());
+  stuck->settle(1, Inbox::Outcome::kCompleted);
+  net_.run_for(1s);
+  EXPECT_GT(stuck->missed(), 0u);
+}
+
+TEST_F(SimulatedObserver, DeferringInboxCopiesOneMessageAtATime) {
+  const auto inbox = b_.open_inbox(Inbox::Kind::kMessages, "job.a", [] { return false; }).value();
+  for (int i = 0; i < 100; ++i) a_.send("b", "job.a", "x").value();
+  net_.run_for(1s);
+  for (int i = 0; i < 100; ++i) {
+    const auto batch = inbox->take().value();
+    EXPECT_TRUE(i == 0 || batch.ends.size() == 1);
+    inbox->defer().complete();
+  }
+  EXPECT_TRUE(a_.flush(1s).get());
 }
 
 TEST_F(SimulatedObserver, DoesNotChangeTheOutcome) {

@@ -72,7 +72,8 @@ constexpr std::array kParagraphs = {
               "Nothing was sent. Run `ginnel why PEER` to see each attempt."},
     Paragraph{Errc::kNoSubscriber,
               "The peer is reachable, but no program there subscribes to this channel. Start one, "
-              "such as `ginnel sub CHANNEL`, or increase --timeout to wait for it. From `pub`: no "
+              "such as `ginnel sub CHANNEL --consume`, or increase --timeout to wait for it. From "
+              "`pub`: no "
               "node subscribes to the channel, or one has just stopped."},
     Paragraph{Errc::kTimeout,
               "The operation timed out and may or may not have taken effect. A late message is "

@@ -88,7 +88,8 @@ bool Broker::apply(Instant now, Session& session, const Send& send) {
                           ++next_id_, send.peer, send.channel, send.batch};
   if (send.kind == Send::Kind::kReply) {
     // Replies cannot be rejected, so they have headroom that only a misbehaving client exhausts.
-    const auto request = distributor_.take_request(now, session.id, send.delivery);
+    const auto request =
+        distributor_.take_request(now, session.id, send.delivery, wire::parse_reply(*send.batch));
     if (!request || !reserve(cost, 2 * kUnsettledBytesMax)) return false;
     outgoing = node::Outgoing::reply(*request, send.batch, outgoing.call);
   } else if (!reserve(cost, kUnsettledBytesMax)) {

@@ -18,9 +18,16 @@ node::Flow observer_window(node::Flow flow) {
   return flow;
 }
 
-// A publication does not wait for a consumer, so an observer settles it as a consumer would.
-bool is_lent_to_observers(const node::IncomingRecord& record, const node::Flow& window) {
-  return window.key.stream == kObserverFlow && !record.is_transient;
+// Identifies a subscriber and a channel to the OutlierDetector.
+node::Flow outlier_key(std::uint64_t serial, const node::Flow& flow) {
+  return {{}, {flow.key.kind, flow.key.channel, serial}};
+}
+
+Outcome outcome_of(const wire::Reply& reply) {
+  using Code = wire::ReplyCode;
+  if (reply.code == Code::kOk) return Outcome::kHandled;
+  if (reply.code != Code::kFailed) return Outcome::kDeclined;
+  return reply.application_code == 0 && reply.data.empty() ? Outcome::kFailed : Outcome::kRejected;
 }
 
 std::size_t delivery_cost(const node::IncomingRecord& record) {
@@ -48,7 +55,7 @@ bool Distributor::subscribe(Instant now, ClientId client, const Subscribe& comma
   if (subscribers.size() == kSubscriptionsMax || node::is_reserved_channel(pattern.channel))
     return false;
   subscribers[command.subscription] = {client, command.subscription, pattern,
-                                       command.topic.is_observer};
+                                       command.topic.is_observer, ++last_serial_};
   subscribers_[pattern].push_back(&subscribers[command.subscription]);
   if (command.topic.is_observer) {
     core_.receiver().add_observer(pattern.channel);
@@ -64,7 +71,7 @@ void Distributor::recall_from_observers(Instant now) {
   for (const auto& [id, client] : clients_) {
     for (const auto& [number, delivery] : client.deliveries) {
       OpenRecord& open = *delivery.open;
-      if (!open.needs_ack || !is_lent_to_observers(open.record, open.window)) continue;
+      if (!open.needs_ack || !open.is_lent) continue;
       if (!core_.subscriptions().has_consumer(open.record.flow.key)) continue;
       open.needs_ack = false;
       core_.receiver().set_aside(now, open.record);
@@ -86,7 +93,7 @@ void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscr
     core_.receiver().unsubscribe(now, pattern.channel, pattern.kind);
   }
   if (pattern.kind == KcpStreamKind::kRequests || entry.mapped().open_deliveries == 0) return;
-  for (const auto& [flow, bytes] : state.windows.owners()) {
+  for (const auto& [flow, bytes] : state.windows(entry.mapped().is_observer).owners()) {
     if (flow.key.kind != pattern.kind) continue;
     const Subscribers left = subscribers_of({flow.key.kind, flow.key.channel});
     if ((flow.key.stream == kObserverFlow ? left.observers : left.consumers).empty())
@@ -147,17 +154,38 @@ void Distributor::retract_denied(const node::AccessReduced& change) {
 
 bool Distributor::has_capacity(const Subscriber& subscriber, const node::Flow& flow,
                                std::size_t window) const {
-  const auto& windows = clients_.at(subscriber.client).windows;
-  return fits_window({windows.usage(flow), windows.total_usage()}, window, 1);
+  const Client& client = clients_.at(subscriber.client);
+  // Observers have a separate total, of half the size.
+  if (subscriber.is_observer)
+    return fits_window({client.observed.usage(flow), 2 * client.observed.total_usage()}, window, 1);
+  return fits_window({client.consumed.usage(flow), client.consumed.total_usage()}, window, 1);
 }
 
-// Chooses the least busy responder. Equals take turns.
-Distributor::Subscriber* Distributor::choose_responder(const std::vector<Subscriber*>& responders,
+// Chooses the least busy responder that is not ejected. Equals take turns.
+Distributor::Subscriber* Distributor::choose_responder(Instant now,
+                                                       const std::vector<Subscriber*>& responders,
                                                        const node::Flow& flow) const {
   return *std::ranges::min_element(responders, {}, [&](const Subscriber* responder) {
-    return std::tuple(!has_capacity(*responder, flow, kCallWindowBytes), responder->open_deliveries,
-                      responder->last_delivery);
+    return std::tuple(!has_capacity(*responder, flow, kCallWindowBytes),
+                      outliers_.is_ejected(now, outlier_key(responder->serial, flow)),
+                      responder->open_deliveries, responder->last_delivery);
   });
+}
+
+// Applies the rules of MessageSender::fail_listener() to the programs of this node.
+void Distributor::count_outcome(Instant now, const Subscriber& responder,
+                                const node::IncomingRecord& record, Outcome outcome) {
+  if (responder.is_observer || (!record.is_request() && !record.is_to_any())) return;
+  const node::Flow key = outlier_key(responder.serial, record.flow);
+  if (outcome == Outcome::kHandled || outcome == Outcome::kRejected)
+    return outliers_.handle_answer(now, key);
+  const auto is_alternative = [&](const Subscriber* other) {
+    return other != &responder && !outliers_.is_ejected(now, outlier_key(other->serial, key));
+  };
+  if (outcome == Outcome::kFailed && record.durable.deliveries == 0 &&
+      outliers_.handle_failure(now, key, Errc::kReplyFailed) &&
+      std::ranges::any_of(subscribers_of(record.flow.key).consumers, is_alternative))
+    outliers_.eject(now, key);
 }
 
 void Distributor::resume(Instant now, const node::Flow& flow) {
@@ -173,7 +201,11 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
   const bool is_draining = state != flows_.end() && state->second.is_draining;
   if (state != flows_.end()) state->second.is_blocked = false;
   if (readers.empty()) return;
-  while (!is_draining && std::ranges::any_of(readers, is_ready)) {
+  // Observers may miss copies, so only the messages that are lent to them apply backpressure.
+  const auto has_backpressure = [&] {
+    return has_consumer || (flows_.contains(window) && flows_.at(window).lent_records > 0);
+  };
+  while (!is_draining && (std::ranges::any_of(readers, is_ready) || !has_backpressure())) {
     auto record = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
     if (!record) return;
     distribute(now, *std::move(record), subscribers);
@@ -184,8 +216,11 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
 void Distributor::distribute(Instant now, node::IncomingRecord record,
                              const Subscribers& subscribers) {
   const auto& [consumers, observers] = subscribers;
-  if (consumers.empty() && !core_.receiver().needs_consumer(record))
-    return deliver(now, {record, observer_window(record.flow)}, observers);
+  const bool is_published = record.is_transient && !record.is_call();
+  if (consumers.empty() && !is_published && !core_.receiver().needs_consumer(record)) {
+    return deliver(now, {.record = record, .window = observer_window(record.flow), .is_lent = true},
+                   observers);
+  }
   if (!observers.empty() && record.observed != record.kAll) {
     OpenRecord copy{.record = record, .window = observer_window(record.flow), .needs_ack = false};
     // An observer is subject to neither the order nor the count of deliveries.
@@ -193,11 +228,12 @@ void Distributor::distribute(Instant now, node::IncomingRecord record,
     deliver(now, std::move(copy), observers);
     record.observed = record.kAll;
   }
+  if (consumers.empty() && is_published) return core_.receiver().acknowledge(record);
   if (consumers.empty()) return core_.receiver().set_aside(now, std::move(record));
   if (record.observed != record.kAll) record.observed = 0;
   if (!record.is_request() && !record.is_to_any())
     return deliver(now, {std::move(record)}, consumers);
-  Subscriber* const chosen = choose_responder(consumers, record.flow);
+  Subscriber* const chosen = choose_responder(now, consumers, record.flow);
   deliver(now, {std::move(record)}, {chosen});
 }
 
@@ -229,9 +265,11 @@ void Distributor::deliver(Instant now, OpenRecord next,
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
     return true;
   });
+  if (recipients.empty() && open->is_lent) core_.receiver().set_aside(now, record);
   if (recipients.empty()) return;
   open->is_incomplete = recipients.size() < subscribers.size();
   ++flows_[window].open_records;
+  if (open->is_lent) ++flows_[window].lent_records;
   // One subscriber's acknowledgment must not let the message expire for another.
   const bool may_expire = record.is_call() && open->needs_ack && recipients.size() == 1;
   for (Subscriber* subscriber : recipients) {
@@ -239,8 +277,9 @@ void Distributor::deliver(Instant now, OpenRecord next,
     subscriber->last_delivery = ++last_delivery_;
     ++subscriber->open_deliveries;
     open->pending.push_back(subscriber->client);
-    client.deliveries.emplace(last_delivery_, OpenDelivery{open, subscriber->id});
-    client.windows.add(window, delivery_cost(record));
+    client.deliveries.emplace(last_delivery_,
+                              OpenDelivery{open, subscriber->id, subscriber->is_observer});
+    client.windows(subscriber->is_observer).add(window, delivery_cost(record));
     notify_(subscriber->client,
             Deliver{.delivery = last_delivery_,
                     .subscription = subscriber->id,
@@ -258,13 +297,14 @@ void Distributor::deliver(Instant now, OpenRecord next,
 // --- Settlement
 
 std::optional<node::IncomingRecord> Distributor::take_request(Instant now, ClientId client,
-                                                              std::uint64_t delivery) {
+                                                              std::uint64_t delivery,
+                                                              const wire::Reply& reply) {
   const auto& deliveries = clients_[client].deliveries;
   const auto it = deliveries.find(delivery);
   if (it == deliveries.end() || !it->second.open->record.is_request()) return std::nullopt;
   const auto open = it->second.open;
   open->needs_ack = false;
-  settle(now, client, {delivery});
+  settle(now, client, {delivery, outcome_of(reply)});
   return std::move(open->record);
 }
 
@@ -283,10 +323,13 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   if (entry.empty()) return false;
   OpenRecord& open = *entry.mapped().open;
   const node::Flow& flow = open.window;
-  const bool was_full = state.windows.total_usage() >= kProgramBytesMax;
-  state.windows.remove(flow, delivery_cost(open.record));
+  const bool was_full = state.consumed.total_usage() >= kProgramBytesMax;
+  state.windows(entry.mapped().is_to_observer).remove(flow, delivery_cost(open.record));
   const auto subscriber = state.subscribers.find(entry.mapped().subscription);
-  if (subscriber != state.subscribers.end()) --subscriber->second.open_deliveries;
+  if (subscriber != state.subscribers.end()) {
+    --subscriber->second.open_deliveries;
+    count_outcome(now, subscriber->second, open.record, command.outcome);
+  }
   for (const std::uint64_t id : std::exchange(state.with_missed, {}))
     notify_(client, Missed{id, std::exchange(state.subscribers.at(id).missed, 0)});
 
@@ -305,6 +348,7 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
 
   FlowState& flow_state = flows_.at(flow);
   const bool is_blocked = flow_state.is_blocked;
+  if (open.pending.empty() && open.is_lent) --flow_state.lent_records;
   if (open.pending.empty() && --flow_state.open_records == 0) flows_.erase(flow);
   if (was_full) {
     core_.receiver().schedule_review();  // other flows are waiting too
@@ -321,6 +365,7 @@ void Distributor::finish_observed(Instant now, const OpenRecord& open) {
   if (open.result.outcome == Outcome::kHandled) {
     receiver.acknowledge(record);
     record.is_confirmed = true;
+    if (record.is_call()) record.deadline = now + kTimeoutMax;  // its sender no longer waits
   }
   if (open.is_denied) return receiver.reject(record, wire::MessageNack::Code::kDenied);
   if (open.result.outcome == Outcome::kDeclined && flows_.at(open.window).is_draining) {
@@ -335,7 +380,7 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
   using Code = wire::MessageNack::Code;
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;
-  if (is_lent_to_observers(open.record, open.window)) return finish_observed(now, open);
+  if (open.is_lent) return finish_observed(now, open);
   if (outcome == Outcome::kHandled) return receiver.acknowledge(open.record);
   if (outcome == Outcome::kFailed) return receiver.reject(open.record, Code::kHandlerFailed);
   if (outcome == Outcome::kRejected) return receiver.reject(open.record, Code::kRejected);

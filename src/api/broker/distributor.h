@@ -4,11 +4,13 @@
 //
 // The fastest consumer sets the rate. While none has window space for a flow, its records stay in
 // their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
-// no consumer is expected do they confirm a record, and the node still holds it for one.
+// no consumer is expected is an ordinary message *lent* to them: they confirm it, and the node
+// still holds it for a consumer.
 #pragma once
 #include <functional>
 
 #include "api/broker/protocol.h"
+#include "node/messaging/outlier_detector.h"
 #include "node/node.h"
 
 namespace ginnel::broker {
@@ -30,7 +32,8 @@ class Distributor {
   void unsubscribe(Instant now, ClientId client, std::uint64_t subscription);
   // Ends the delivery of a request. The caller must send the reply.
   std::optional<node::IncomingRecord> take_request(Instant now, ClientId client,
-                                                   std::uint64_t delivery);
+                                                   std::uint64_t delivery,
+                                                   const wire::Reply& reply);
   // Tells the senders that the outcome of the client's deliveries is unknown.
   void disconnect(Instant now, ClientId client);
   void handle(Instant now, const node::Event& event);
@@ -41,6 +44,7 @@ class Distributor {
     std::uint64_t id = 0;
     node::KcpStreamKey pattern;
     bool is_observer = false;
+    std::uint64_t serial = 0;  // unique among all clients
     std::size_t open_deliveries = 0;
     std::uint64_t last_delivery = 0;
     std::uint64_t missed = 0;  // not yet reported
@@ -54,21 +58,29 @@ class Distributor {
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_ack = true;
+    bool is_lent = false;
     bool is_denied = false;
     bool is_incomplete = false;  // some subscription has not handled it
   };
   struct OpenDelivery {
     std::shared_ptr<OpenRecord> open;
     std::uint64_t subscription = 0;
+    bool is_to_observer = false;
   };
   struct Client {
     std::map<std::uint64_t, Subscriber> subscribers;
     std::map<std::uint64_t, OpenDelivery> deliveries;
-    PerPeerQuota<node::Flow> windows{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+    PerPeerQuota<node::Flow> consumed{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+    PerPeerQuota<node::Flow> observed{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
     std::set<std::uint64_t> with_missed;
+
+    PerPeerQuota<node::Flow>& windows(bool is_observer) {
+      return is_observer ? observed : consumed;
+    }
   };
   struct FlowState {
     std::size_t open_records = 0;
+    std::size_t lent_records = 0;
     bool is_blocked = false;  // more records may be waiting
     // Set when the last consumer or observer leaves with records open. The flow then pauses until
     // they are settled, so that the next subscriber gets the unhandled ones first.
@@ -77,8 +89,10 @@ class Distributor {
 
   Subscribers subscribers_of(const node::KcpStreamKey& key) const;
   bool has_capacity(const Subscriber& subscriber, const node::Flow& flow, std::size_t window) const;
-  Subscriber* choose_responder(const std::vector<Subscriber*>& responders,
+  Subscriber* choose_responder(Instant now, const std::vector<Subscriber*>& responders,
                                const node::Flow& flow) const;
+  void count_outcome(Instant now, const Subscriber& responder, const node::IncomingRecord& record,
+                     Settle::Outcome outcome);
   void resume(Instant now, const node::Flow& flow);
   void distribute(Instant now, node::IncomingRecord record, const Subscribers& subscribers);
   void recall_from_observers(Instant now);
@@ -93,7 +107,9 @@ class Distributor {
   std::map<ClientId, Client> clients_;
   node::PatternMap<std::vector<Subscriber*>> subscribers_;
   std::map<node::Flow, FlowState> flows_;  // those with open records
+  node::OutlierDetector outliers_;
   std::uint64_t last_delivery_ = 0;
+  std::uint64_t last_serial_ = 0;
 };
 
 }  // namespace ginnel::broker

@@ -18,7 +18,7 @@ Nanoseconds hold_time(Instant now, const IncomingRecord& record, Nanoseconds ret
   constexpr Nanoseconds kRejectionLeadMax = 500ms;
   constexpr Nanoseconds kDurableHoldTimePerByte = 60us;  // about 128 kbit/s
   if (record.is_transient) return 0ns;
-  if (!record.is_call()) return retain;
+  if (!record.is_call() || record.is_confirmed) return retain;
   const Nanoseconds remaining = std::max(*record.deadline - now, 0ns);
   const Nanoseconds time = remaining - std::min(remaining / 4, kRejectionLeadMax);
   if (!record.durable) return time;
@@ -235,7 +235,7 @@ void MessageReceiver::review(Instant now) {
 void MessageReceiver::handle_peer_gone(const Id& peer) {
   for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;) {
     const auto& [key, held] = *it++;
-    if (held.record.is_call()) (void)release(key);
+    if (held.record.is_call() && !held.record.is_confirmed) (void)release(key);
   }
 }
 

@@ -23,7 +23,7 @@ Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
             "on that node, run: ginnel reply " + key.channel};
   }
   return {Errc::kNoSubscriber, "no program on " + peer + " is subscribed to channel " + key.channel,
-          "on that node, run: ginnel sub " + key.channel};
+          "on that node, run: ginnel sub " + key.channel + " --consume"};
 }
 
 std::string MessageSender::destination_name(const Record& record) const {
@@ -46,7 +46,9 @@ void MessageSender::fail_listener(Instant now, Record& record, const Error& reas
   const auto is_alternative = [&](const ChannelDirectory::Listener& node) {
     return node.id != flow.peer && !outliers_.is_ejected(now, {node.id, flow.key});
   };
-  if (record.is_to_any() && outliers_.handle_failure(now, flow, reason.code) &&
+  // A durable message that has failed before is more likely at fault than its listener.
+  if (record.is_to_any() && record.durable.deliveries == 0 &&
+      outliers_.handle_failure(now, flow, reason.code) &&
       std::ranges::any_of(subscriptions_.consumers(flow.key), is_alternative))
     outliers_.eject(now, flow);
   fail(record, reason);
@@ -334,7 +336,7 @@ Error MessageSender::timeout_error(const Record& record) const {
   }
   if (record.kind == Kind::kRequest) return {Errc::kTimeout, name + " did not reply in time", ""};
   return {Errc::kTimeout, "no program on " + name + " consumed the message in time",
-          "on that node, run: ginnel sub " + record.channel};
+          "on that node, run: ginnel sub " + record.channel + " --consume"};
 }
 
 // --- Reports
