@@ -592,6 +592,27 @@ TEST_F(ClientTest, SubscriptionBeyondTheLimitReportsIt) {
   EXPECT_TRUE(add().status());
 }
 
+TEST_F(ClientTest, OneSenderCannotEvictTheLabelsOfAnother) {
+  const auto queue = std::make_shared<ReceiveQueue>(executor_, client_.outgoing());
+  const auto inbox = queue->open_inbox({.channel = "jobs"}, [] { return false; }).value();
+  const auto is_handled = [&](const Id& from, std::uint64_t label, std::uint64_t after) {
+    queue->handle(broker::Deliver{.subscription = 1,
+                                  .from = from,
+                                  .is_call = true,
+                                  .deadline = executor_->time + 1h,
+                                  .durable = {"id", 0, label, after},
+                                  .buffer = broker::make_payload({})});
+    const bool is_taken = inbox->take().has_value();
+    inbox->settle(1, Inbox::Outcome::kCompleted);
+    return is_taken;
+  };
+  const Id hostile(Role::kPeer, {1});
+  ASSERT_TRUE(is_handled(Id(), 1, 0));
+  for (std::uint64_t label = 1; label <= 5000; ++label) ASSERT_TRUE(is_handled(hostile, label, 0));
+  EXPECT_TRUE(is_handled(Id(), 0, 1));
+  EXPECT_FALSE(is_handled(hostile, 0, 1));
+}
+
 class MetadataTest : public ApiTest {
  protected:
   void SetUp() override { create_node(swim::Config::lan()); }

@@ -269,6 +269,20 @@ TEST_F(CAbiLifetime, CallbackOfAFutureRunsOnceAfterCancellationOrClosing) {
   EXPECT_EQ(codes, (std::vector<int>{GINNEL_E_CANCELLED, GINNEL_E_CLOSED, GINNEL_E_USAGE}));
 }
 
+TEST_F(CAbiLifetime, ResultOfAFutureGoesOnlyToItsFirstCallback) {
+  std::vector<int> codes;
+  const auto record = [](void* user, const ginnel_result* result) {
+    static_cast<std::vector<int>*>(user)->push_back(result->error->code);
+  };
+  ginnel_future* const future =
+      ginnel_send_request(node_, "hub", "unserved", "", 0, -1, GINNEL_WAIT_FOR_RESPONDER);
+  ginnel_future_then(future, record, &codes);
+  ginnel_future_then(future, record, &codes);
+  EXPECT_EQ(ginnel_await(future, nullptr), GINNEL_E_USAGE);
+  ginnel_close(std::exchange(node_, nullptr));
+  EXPECT_EQ(codes, (std::vector<int>{GINNEL_E_USAGE, GINNEL_E_CLOSED}));
+}
+
 TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
   free_in_next_callback<ginnel_node, ginnel_close>(node_);
   EXPECT_EQ(ginnel_shutdown(node_, 60'000, nullptr, nullptr), GINNEL_OK);

@@ -37,21 +37,24 @@ extern "C" {
 
 const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {
   using std::chrono::nanoseconds;
-  if (!future) return &kInvalidCall;
+  if (!future || !future->then) return &kInvalidCall;
   const auto pinned = future->pin();
   // In slices, to notice if a callback of an external loop frees the future.
   for (nanoseconds left = to_timeout(timeout_ms); !future->result; left -= kWaitSlice) {
     const bool is_ready = future->wait_for(std::min<nanoseconds>(left, kWaitSlice));
     if (future->is_released() || (!is_ready && left <= kWaitSlice)) return nullptr;
-    if (is_ready) future->get();
+    if (!future->then) return &kInvalidCall;
+    if (is_ready && !future->result) future->get();
   }
   return &*future->result;
 }
 
 void ginnel_future_then(ginnel_future* future, ginnel_result_fn done, void* user) {
   if (!done) return;
-  if (!future || future->result) return done(user, ginnel_future_wait(future, 0));
-  future->pin()->then([pinned = future->pin(), done, user] { done(user, &*pinned->result); });
+  if (!future || !future->then || future->result) return done(user, ginnel_future_wait(future, 0));
+  // Clearing `then` reserves the result for this callback.
+  const auto then = std::exchange(future->then, nullptr);
+  then([pinned = future->pin(), done, user] { done(user, &*pinned->result); });
 }
 
 void ginnel_future_cancel(ginnel_future* future) {

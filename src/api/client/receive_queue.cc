@@ -6,6 +6,8 @@ namespace {
 // An inbox batch ends at either limit, which bounds the cost of copying what is put back.
 constexpr std::size_t kInboxBatchBytes = 64 << 10;
 constexpr std::size_t kInboxBatchMessages = 512;
+// A sender may keep this many labels even if others have used up kLabelsMax.
+constexpr std::ptrdiff_t kGuaranteedLabels = 64;
 
 wire::Reply to_reply(const std::optional<Error>& error, ConstBytes data) {
   if (!error) return {wire::ReplyCode::kOk, data};
@@ -306,7 +308,11 @@ void ReceiveQueue::Subscriber::finish_messages(Instant now, Incoming& incoming) 
   if (!delivery.durable || incoming.has_next()) return;
   labels.erase({delivery.from, delivery.durable.after});
   if (delivery.durable.label == 0 || incoming.has_failed()) return;
-  if (labels.size() == kLabelsMax) labels.erase(labels.begin());
+  if (labels.size() >= kLabelsMax) {
+    const auto oldest = labels.lower_bound({delivery.from, 0});
+    const auto end = labels.upper_bound({delivery.from, UINT64_MAX});
+    if (std::ranges::next(oldest, kGuaranteedLabels, end) != end) labels.erase(oldest);
+  }
   labels.emplace(delivery.from, delivery.durable.label);
 }
 
@@ -434,6 +440,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
 
   Delivery defer() override {
     if (queue_->executor_->is_forked() || taken_.empty()) return {};
+    has_deferred_ = true;
     Delivery first(taken_.front(), taken_.front()->next_index());
     settle(1, Outcome::kCompleted);
     return first;
@@ -465,7 +472,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
     };
     const auto fits = [&](ConstBytes rest) {
       return batch.ends.empty() ||
-             (batch.ends.size() < kInboxBatchMessages &&
+             (!has_deferred_ && batch.ends.size() < kInboxBatchMessages &&
               batch.data.size() + wire::first_message(rest).size() <= kInboxBatchBytes);
     };
     if (first.is_call) {
@@ -490,6 +497,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
   const std::shared_ptr<Subscriber> subscriber_;
   Subscription subscription_;
   std::atomic<bool> is_canceled_{false};
+  std::atomic<bool> has_deferred_{false};  // its reader would put back all but one message
   // The current batch, guarded by the queue's mutex.
   std::vector<std::shared_ptr<Incoming>> taken_;
   std::size_t taken_messages_ = 0;

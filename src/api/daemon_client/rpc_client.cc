@@ -24,6 +24,7 @@ void RpcClient::start(const local_api::HttpRequest& request, Nanoseconds timeout
   });
   events_.set(alarm, io::now() + timeout);
   calls_.emplace(id, Call{local_api::format_request(request), std::move(done), alarm});
+  is_idle_ = false;
   connect_waiting();
 }
 
@@ -76,6 +77,7 @@ void RpcClient::finish(std::uint64_t id, Result<std::string, Error> result) {
   // Deferred, so that canceling many calls does not connect each of them in turn.
   events_.set(connect_alarm_, io::now());
   entry.mapped().done(std::move(result));
+  is_idle_ = calls_.empty();
 }
 
 }  // namespace ginnel::api

@@ -31,6 +31,8 @@ class RpcClient {
   // `done` receives the response body. Errors: the daemon's, kNotRunning, kPermission, kTimeout.
   void start(const local_api::HttpRequest& request, Nanoseconds timeout,
              ResultCallback<std::string> done, const CancelToken& token);
+  // Any thread may call this. It stays false if a call's `done` starts the next one.
+  bool is_idle() const { return is_idle_; }
 
  private:
   struct Call {
@@ -54,6 +56,7 @@ class RpcClient {
   std::uint64_t last_id_ = 0;
   std::uint64_t last_connected_ = 0;  // later calls are waiting
   std::size_t connections_ = 0;
+  std::atomic<bool> is_idle_{true};
   const std::shared_ptr<int> alive_ = std::make_shared<int>();  // a cancellation may come later
   const io::Alarm connect_alarm_ = events_.add_alarm([this] { connect_waiting(); });
 };
