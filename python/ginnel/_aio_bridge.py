@@ -182,6 +182,7 @@ class Receiver(Generic[T]):
         self._in_with_block = False
         self._dropped = 0
         self._tasks: set[asyncio.Task[None]] = set()
+        self._reader: asyncio.Task[Any] | None = None
 
     @property
     def missed(self) -> int:
@@ -211,8 +212,12 @@ class Receiver(Generic[T]):
 
     def _end_iteration(self) -> None:
         """An unread subscription would block its senders."""
+        self._reader = None
         if not self._canceled and not self._in_with_block:
             self.cancel()
+
+    def _has_other_reader(self) -> bool:
+        return any(task and not task.done() for task in {self._reader, *self._tasks} - {asyncio.current_task()})
 
     async def _wait(self) -> None:
         self._changed.clear()
@@ -278,6 +283,7 @@ class EventReceiver(Receiver[T]):
             self._events.clear()
 
     async def __anext__(self) -> T:
+        self._reader = asyncio.current_task()
         while not self._events:
             if self._canceled:
                 raise StopAsyncIteration
@@ -285,12 +291,18 @@ class EventReceiver(Receiver[T]):
         return self._events.popitem(last=False)[1]
 
 
+class StreamReceiver(EventReceiver[T]):
+    def prepare_close(self) -> None:
+        """Drops the queued streams if no task will take them, since closing would wait for them to end."""
+        if not self._has_other_reader():
+            self.cancel()
+
+
 class InboxReceiver(Receiver[T]):
     """Takes an item from the library only when the application is about to see it."""
 
     def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, open_inbox: CFunction, channel: str) -> None:
         super().__init__()
-        self._reader: asyncio.Task[Any] | None = None
         wake = threadsafe(self._changed.set)
 
         def ready() -> bool:
@@ -302,7 +314,7 @@ class InboxReceiver(Receiver[T]):
 
     def prepare_close(self) -> None:
         """Keeps the subscription only if a task other than the closing one will go on reading it."""
-        if any(task and not task.done() for task in {self._reader, *self._tasks} - {asyncio.current_task()}):
+        if self._has_other_reader():
             self._inbox.is_read_during_close = True
         else:
             self.abandon()
@@ -316,10 +328,6 @@ class InboxReceiver(Receiver[T]):
         """Like abandon(), when another task may still be processing the current message."""
         self._inbox.aborted = True
         self.abandon()
-
-    def _end_iteration(self) -> None:
-        self._reader = None
-        super()._end_iteration()
 
     def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
         self._inbox.owner = self  # a handler stays subscribed even if the application drops its receiver

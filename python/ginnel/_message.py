@@ -34,7 +34,7 @@ class Message:
       that crashed their program. 1 for other messages.
     """
 
-    __slots__ = ("from_id", "from_name", "channel", "data", "id")
+    __slots__ = ("from_id", "from_name", "channel", "data", "id", "_is_rejected")  # the last is set only by reject()
     delivery_count = 1
 
     def __init__(self, from_id: str, from_name: str, channel: str, data: bytes, id: str = "") -> None:
@@ -55,17 +55,12 @@ class Message:
         return self.data.decode("utf-8", "replace")
 
     def reject(self) -> None:
-        """Makes a durable message a dead letter when its handler ends, instead of acknowledging or retrying it."""
-        raise ValueError("only a durable message can be rejected")
+        """Refuses the message when its handler ends: an acknowledged send fails, and a durable one is a dead letter."""
+        self._is_rejected = True
 
 
 class DurableMessage(Message):
     """A separate class, so that ordinary messages stay cheap to create."""
-
-    is_rejected = False
-
-    def reject(self) -> None:
-        self.is_rejected = True
 
 
 class Request(Message):
@@ -102,6 +97,10 @@ class Request(Message):
         else:
             check(lib.ginnel_reject, self._handle, int(Code(reason)))
         self._is_answered = True
+
+    def reject(self) -> None:
+        """Not for requests; see `fail()`."""
+        raise ValueError("use fail() to reject a request")
 
     def _fail_if_pending(self, reason: Code | ApplicationError = Code.REPLY_FAILED) -> None:
         with contextlib.suppress(GinnelError):
@@ -161,7 +160,7 @@ class Delivery:
         return self._message
 
     def __exit__(self, exc_type: type[BaseException] | None, *_: object) -> None:
-        if isinstance(self._message, DurableMessage) and self._message.is_rejected:
+        if hasattr(self._message, "_is_rejected"):
             lib.ginnel_delivery_reject(self._handle)
         elif exc_type is None:
             lib.ginnel_delivery_complete(self._handle)
@@ -196,7 +195,7 @@ class Inbox(Subscription):
         self._count = 0  # of the current batch; 0 once it is settled
         self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
-        self._durable: DurableMessage | None = None  # the current batch, if it is one
+        self._single: Message | None = None  # the current batch, if it is one message
         self.failed = False  # whether the current message could not be processed
         self.aborted = False  # whether its processing was interrupted, so that the outcome is unknown
         self.is_read_during_close = False
@@ -221,10 +220,11 @@ class Inbox(Subscription):
         sender, name, channel, id = decode(batch.from_), decode(batch.from_name), decode(batch.channel), decode(batch.id)
         data, ends = copy_data(batch), batch.ends[:batch.count]
         self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
-        self._durable = durable = DurableMessage(sender, name, channel, data, id) if id else None
-        if durable:
-            durable.delivery_count = batch.delivery_count
-        self.messages = (durable or Message(sender, name, channel, data[start:end])
+        single = (DurableMessage if id else Message)(sender, name, channel, data, id) if len(ends) == 1 else None
+        if id and single:
+            single.delivery_count = batch.delivery_count
+        self._single = single
+        self.messages = (single or Message(sender, name, channel, data[start:end])
                          for start, end in zip([0] + ends, self._unseen))
         return True
 
@@ -240,7 +240,7 @@ class Inbox(Subscription):
         count, self._count = self._count, 0
         if count:
             outcome = self._ABORTED if self.aborted else self.failed
-            if self._durable and self._durable.is_rejected:
+            if hasattr(self._single, "_is_rejected"):
                 outcome = self._REJECTED
             lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), outcome)
 

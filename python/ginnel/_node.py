@@ -347,6 +347,7 @@ class Node(NodeHandle):
 
         With a `concurrency` above 1, up to that many calls run at once, each on a thread of its own, so they may finish
         in any order. Each message is acknowledged when its call returns. `close()` waits for them, but `cancel()` does not.
+        The next subscriber gets the remaining messages only once they have returned.
         """
         check_concurrency(concurrency)
         if concurrency == 1:
@@ -358,7 +359,8 @@ class Node(NodeHandle):
     def observe(self, channel: str, handler: Handler[Message]) -> Subscription:
         """Like `on_message()`, but takes nothing from the handlers that consume the channel.
 
-        An observer is never chosen by `"@any"`, and never acknowledges a durable message.
+        An observer is never chosen by `"@any"`, and never acknowledges a durable message. It shares the handler thread,
+        so a slow one delays the other handlers of its program.
         """
         return MessageSubscription(self, channel, handler, observe=True)
 

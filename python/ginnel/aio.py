@@ -27,8 +27,8 @@ from typing import Any, Generic, ParamSpec
 
 from . import _admin, _metadata, _node, _outbox, _stream
 from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver,
-                          SendQueues, Workers, awaitable, completion, is_own_cancellation, report, resolve, threadsafe,
-                          when_ready)
+                          SendQueues, StreamReceiver, Workers, awaitable, completion, is_own_cancellation, report,
+                          resolve, threadsafe, when_ready)
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._future import Future, start
@@ -119,15 +119,17 @@ class Node:
         """Closes the node, and returns the number of undelivered messages.
 
         Drains like `ginnel.Node.close()`: handlers, and `async for` loops in other tasks, go on with what has
-        arrived. Handlers that are still running after three quarters of `linger` are canceled.
+        arrived. Handlers that are still running after three quarters of `linger` are canceled. Closing waits as long for
+        accepted streams, so close those that the calling task holds first.
         """
         linger = self._node._linger if linger is None else linger
         inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
-        for inbox in inboxes:
-            inbox.prepare_close()
+        for receiver in list(self._receivers):
+            if isinstance(receiver, (InboxReceiver, StreamReceiver)):
+                receiver.prepare_close()
         if stream := self._served.get(asyncio.current_task()):  # closing cannot wait for the handler that calls it
             stream._raw._release()
-        # The rest of the time is for telling the senders exactly what was not seen.
+        # The rest of the time is for telling the senders what was not handled.
         timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.interrupt)
                   for inbox in inboxes if not inbox._canceled]
         try:
@@ -216,8 +218,8 @@ class Node:
         A message is confirmed to its sender when the next one is requested, so after the loop body has finished.
         Leaving the loop with an exception, `break` or `return` fails an acknowledged message; to stop after it, call
         `Receiver.cancel()` instead. With `anext()`, ending the `with` block without an exception confirms it too.
-        If the task is canceled first, the sender is told that the outcome is unknown. Unseen messages go to the next
-        subscriber.
+        If the task is canceled first, the sender is told that the outcome is unknown, also for the messages that were
+        sent in one batch with it. Other unseen messages go to the next subscriber.
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
@@ -231,12 +233,13 @@ class Node:
 
     def streams(self, channel: str) -> Receiver[Stream]:
         """Accepts incoming streams."""
-        return EventReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
+        return StreamReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
 
     def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1) -> Receiver[Message]:
         """Runs `handler` for up to `concurrency` messages at a time. Each is acknowledged once its handler has succeeded.
 
-        If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown.
+        If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown, as it is
+        for the later messages of the same batch.
         """
         check_concurrency(concurrency)
         if concurrency > 1:

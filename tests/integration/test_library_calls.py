@@ -225,6 +225,61 @@ def test_close_lets_a_stream_handler_finish(api, opener, sender):
     asyncio.run(test())
 
 
+def test_close_does_not_wait_for_streams_that_no_task_will_take(api, opener, sender):
+    async def test():
+        node = await opener(api.aio.Node)
+        unread = node.streams("unread")
+        stream = await asyncio.to_thread(sender.open_stream, node.name, "unread", TIMEOUT)
+        await until(lambda: unread._events)
+        await asyncio.wait_for(node.close(10 * TIMEOUT), TIMEOUT)
+        stream.reset()
+
+    asyncio.run(test())
+
+
+def test_close_finishes_metadata_writes(api, bob):
+    with api.Node.attach(bob.dir) as node:
+        for number in range(100):
+            api.start(node.metadata.put, f"closing{number}", "x")
+    with api.Node.attach(bob.dir) as node:
+        assert len(node.metadata.keys("closing")) == 100
+
+
+@pytest.mark.parametrize("concurrency", [1, 2])
+def test_any_message_can_be_rejected(api, sender, concurrency):
+    with sender.on_message("picky", lambda message: message.reject(), concurrency=concurrency):
+        assert "rejected the message" in sender.send_acked("sender", "picky", "", TIMEOUT)[0].error.text
+        sender.send("sender", "picky", "")
+        sender.flush(TIMEOUT)
+
+
+def test_redeliveries_eject_no_consumer(api, sender, bob, workdir):
+    served = set()
+
+    def handler(name):
+        def handle(message):
+            if message.id:
+                raise ValueError("poison")
+            served.add(name)
+        return handle
+
+    with (api.Node.attach(bob.dir) as node, sender.open_outbox(f"{workdir}/outbox.db", max_deliveries=4) as outbox,
+          node.on_message("mixed", handler("first")), node.on_message("mixed", handler("second")),
+          sender.on_message("mixed", handler("third"))):
+
+        def reaches_all():
+            served.clear()
+            for _ in range(40):
+                assert not sender.send_acked("@any", "mixed", "", TIMEOUT)
+            return len(served) == 3
+
+        wait_for("all consumers are known", reaches_all)
+        for _ in range(4):
+            outbox.send("@any", "mixed", "")
+        outbox.flush(TIMEOUT)
+        assert reaches_all()
+
+
 def test_attach_waits_for_its_daemon(api, ginnel, shared_hub, workdir, exit_stack):
     async def test():
         directory = f"{workdir}/late"
