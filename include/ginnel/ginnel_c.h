@@ -521,8 +521,11 @@ GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
  *
  * @code
  *   ginnel_future *opening = ginnel_open_stream(node, "bob", "logs", 10000);
- *   ginnel_stream *stream = ginnel_future_wait(opening, -1)->stream;
+ *   const ginnel_result *opened = ginnel_future_wait(opening, -1);
+ *   if (opened->error) fprintf(stderr, "%s\n", opened->error->text);
+ *   ginnel_stream *stream = opened->stream;
  *   ginnel_future_free(opening);
+ *   if (!stream) return;
  *   ginnel_stream_write(stream, text, size, -1, NULL, &error);
  *   ginnel_stream_finish(stream, &error);
  *   while (!ginnel_stream_read(stream, buf, sizeof buf, -1, &count, &error) && count > 0) ...
@@ -798,7 +801,7 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const cha
 GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);
 /** The result's `items` are the oldest dead letters, up to `limit`, as ginnel_dead_letter. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit);
-/** Sends the dead letters with this id again. The result has their `count`. */
+/** Sends the dead letters with this id again, without a TTL. The result has their `count`. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id);
 /** Deletes the dead letters with this id. The result has their `count`. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox,
@@ -845,7 +848,7 @@ typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);
 /** Returns the result, or NULL if it is still pending after `timeout_ms`. */
 GINNEL_EXPORT const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms);
 /** Instead of waiting: calls `done` exactly once as a callback, even if the future is freed or the
- * node is closed first. */
+ * node is closed first. While it has the result, other attempts to take it get GINNEL_E_USAGE. */
 GINNEL_EXPORT void ginnel_future_then(ginnel_future* future, ginnel_result_fn done, void* user);
 /** Ends the call with GINNEL_E_CANCELLED, unless it has ended. See ginnel::Future::cancel(). */
 GINNEL_EXPORT void ginnel_future_cancel(ginnel_future* future);

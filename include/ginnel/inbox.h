@@ -49,6 +49,7 @@ class GINNEL_EXPORT Inbox {
   virtual void settle(std::size_t seen, Outcome outcome) = 0;
   /// Instead of settle(): postpones the acknowledgment of the batch's first message, like
   /// Message::defer(), and puts the others back. Messages can thus be processed concurrently.
+  /// Later batches have one message each.
   virtual Delivery defer() = 0;
   /// Returns the next request that can be answered in time, if any. Never blocks. Once requests
   /// miss their deadlines, the number that are taken and unanswered is limited for a while.

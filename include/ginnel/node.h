@@ -383,10 +383,12 @@ class GINNEL_EXPORT Node {
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
   /// Like on_message(), but only looks. An observer is never chosen by kAnyResponder and never
   /// acknowledges a durable message. Beside a *consumer*, which is an on_message() handler on the
-  /// same node, it gets copies, and misses some if it is slow.
+  /// same node, it gets copies, and misses some if it is slow. It shares the handler thread, so a
+  /// slow one also delays the other handlers of its program.
   ///
-  /// Alone, it confirms publications. It also confirms ordinary messages to this node, unless a
-  /// consumer has left within network.retain. One that subscribes in that time still gets them.
+  /// Publishers do not wait for it. Alone, it confirms ordinary messages to this node, unless a
+  /// consumer has left within network.retain. The node keeps up to 8 MiB of them in memory for that
+  /// long, for a consumer that subscribes later. That one's failures are not reported.
   Subscription observe(std::string_view channel, std::function<void(const Message&)> handler);
   /// Like on_message(), observe() or on_request(), but the application takes what has arrived from
   /// an Inbox.

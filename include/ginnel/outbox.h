@@ -60,7 +60,8 @@ struct OutboxOptions {
   /// a crash. Without a handler, no message expires.
   std::function<void(const Expired&)> on_expired = {};
   /// The deliveries after which a message becomes a dead letter; at least 1. The delay between them
-  /// doubles from 0.1 s to 30 s, so the default takes about six minutes.
+  /// doubles from 0.1 s to 30 s, so the default takes about six minutes. A hang counts only after
+  /// an hour for a named peer, and a crash counts for every message whose handler was running.
   std::uint32_t max_deliveries = 20;
 };
 
@@ -104,8 +105,8 @@ class GINNEL_EXPORT Outbox {
 
   /// Returns the oldest dead letters, up to `limit`. Errors of these three calls: kFile, kClosed.
   Future<Result<std::vector<DeadLetter>, Error>> dead_letters(std::size_t limit = 100);
-  /// Sends the dead letters with this id again, ahead of newer messages, with their original TTL
-  /// and a new count of deliveries. Returns how many there were.
+  /// Sends the dead letters with this id again, ahead of newer messages, without a TTL and with
+  /// a new count of deliveries. Returns how many there were.
   Future<Result<std::size_t, Error>> retry_dead_letter(std::string_view id);
   /// Deletes the dead letters with this id. Returns how many there were.
   Future<Result<std::size_t, Error>> remove_dead_letter(std::string_view id);
