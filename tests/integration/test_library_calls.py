@@ -114,7 +114,8 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
             "admin.revoke": lambda: admin.revoke("nobody"),
         }
         for name, wait in waits.items():
-            assert await cancel_waits(api, name, wait) == WAITS, name
+            saving_threads = int(name == "metadata.put")  # an embedded node starts one to write its file
+            assert await cancel_waits(api, name, wait, saving_threads) == WAITS, name
         assert mode == "embedded" or count("fd") <= descriptors  # an embedded node is dialing its hub
         for name, wait in {"peers": node.peers, "attach": lambda: api.aio.Node.attach(workdir, timeout=None)}.items():
             await cancel_waits(api, name, wait, BLOCKING_THREADS_MAX)
