@@ -221,7 +221,7 @@ class Inbox(Subscription):
         data, ends = copy_data(batch), batch.ends[:batch.count]
         self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
         single = (DurableMessage if id else Message)(sender, name, channel, data, id) if len(ends) == 1 else None
-        if id and single:
+        if isinstance(single, DurableMessage):
             single.delivery_count = batch.delivery_count
         self._single = single
         self.messages = (single or Message(sender, name, channel, data[start:end])
