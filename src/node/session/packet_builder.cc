@@ -169,8 +169,9 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
     return std::nullopt;
   if (session.is_backing_off()) return std::nullopt;
-  // A lost hub would not acknowledge them, and the transport would probe it until the keys expire.
-  if (session.has_key_pair || !session.is_to_hub()) records_.pump(now, session);
+  // The transport would probe a lost hub until the keys expire, which only an active node should.
+  const bool is_to_lost_hub = session.is_to_hub() && !session.has_key_pair;
+  if (!is_to_lost_hub || !idle_.is_idle()) records_.pump(now, session);
   hub_.pump_directory(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
