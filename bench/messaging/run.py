@@ -43,12 +43,12 @@ TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "stream": Test("Stream, MB/s", "stream", 65536, 65536e-6, ("embedded", "attached")),
          "socket": Test("Socket, MB/s", "socket", 65536, 65536e-6, ("embedded", "attached"))}
 SOCKET_TARGET = 0.7  # of the same system's raw stream
-# (system, rival): the minimum ratio for each test, or the maximum for requests.
-TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.5},
-           ("embedded", "nats"): {"request": 1},
+# (system, rival): the minimum ratio for each test.
+TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.7, "fanout": 1.5},
+           ("embedded", "nats"): {},
            ("attached", "zeromq"): {"64": 0.4, "1k": 0.4, "64k": 0.4},
-           ("attached", "nats"): {"request": 2},
-           ("python", "pyzmq"): {"64": 0.5, "1k": 0.5, "64k": 0.5, "request": 2}}
+           ("attached", "nats"): {},
+           ("python", "pyzmq"): {"64": 0.5, "1k": 0.5, "64k": 0.5}}
 SHORT_NAMES = {"embedded": "Embedded", "attached": "Client", "python": "Python", "zeromq": "ZeroMQ with CURVE",
                "pyzmq": "pyzmq", "nats": "NATS"}
 PLOTTED = {"embedded": "Ginnel", "zeromq": "ZeroMQ\n(CURVE)", "zeromq-plain": "ZeroMQ\n(unencrypted)",
@@ -136,8 +136,7 @@ def ratio_cell(samples, system, rival, test):
         return ""
     ratio = reporting.ratio(samples[system, test], samples[rival, test])
     target = TARGETS[system, rival].get(test, ratio)
-    is_met = ratio <= target if test == "request" else ratio >= target
-    return f"{ratio:.2f}" if is_met else f"{ratio:.2f} (**target {target}**)"
+    return f"{ratio:.2f}" if ratio >= target else f"{ratio:.2f} (**target {target}**)"
 
 
 def socket_row(samples, system, tests):

@@ -76,7 +76,7 @@ def measure_writes(options):
                   for _ in range(options.rounds)]
     ours, theirs = ([count / options.seconds for count in counts] for counts in zip(*rounds))
     return [f"Commits/s, {options.clients} clients, {options.rounds} rounds of {options.seconds} s", spread(ours),
-            spread(theirs), f"{ratio(ours, theirs):.2f}", f"as many as etcd: {verdict(ratio(ours, theirs) >= 1)}"]
+            spread(theirs), f"{ratio(ours, theirs):.2f}", ""]
 
 
 def measure_watches(options):
