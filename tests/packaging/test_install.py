@@ -91,6 +91,7 @@ def test_default_install_is_minimal(installed):
         f"headers: {installed.headers() ^ public}, libraries: {libraries}, programs: {programs}"
     symbols = run("nm", "--dynamic", "--defined-only", "--demangle", *libraries)
     internal = re.findall(r"^\w+ \w ((?:std|nlohmann|ginnel::(?:api|node|runtime|swim))::.*)", symbols, re.M)
+    internal = [name for name in internal if not name.startswith("ginnel::api::FutureState::")]  # future.h calls these
     assert not internal, "the library exports internal symbols"
 
 
