@@ -18,7 +18,16 @@ Key attribute_key(std::uint8_t kind, ConstBytes value) {
   return crypto::siphash({kind}, value) >> 1;
 }
 
-bool is_valid(const Item& item) {
+bool is_valid(const Profile& profile) {
+  return wire::is_channel_set(profile.channels) &&
+         (!profile.member || profile.member->meta.size() <= kMemberMetaBytesMax);
+}
+
+bool is_valid(const Watch& watch) {
+  return std::ranges::all_of(watch.fetched, [](const Fetch& x) { return x.parts <= kBothParts; });
+}
+
+bool is_valid_item(const Item& item) {
   if (const auto* entry = std::get_if<Entry>(&item)) {
     const auto* chain = std::get_if<ByteVector>(&entry->certificate);
     return entry->relay_index <= kRelayIndexMax &&
@@ -30,6 +39,8 @@ bool is_valid(const Item& item) {
   const auto* synced = std::get_if<Synced>(&item);
   return !synced || synced->completeness <= Completeness::kComplete;
 }
+
+bool is_valid(const Update& update) { return std::ranges::all_of(update, is_valid_item); }
 
 }  // namespace
 
@@ -53,23 +64,13 @@ ByteVector encode(const Watch& watch) { return records::encode(watch); }
 ByteVector encode(const Update& update) { return records::encode(update); }
 
 std::optional<Profile> parse_profile(ConstBytes body) {
-  auto out = records::decode<Profile>(body);
-  if (!out || !wire::is_channel_set(out->channels)) return std::nullopt;
-  if (out->member && out->member->meta.size() > kMemberMetaBytesMax) return std::nullopt;
-  return out;
+  return records::decode<Profile>(body, is_valid);
 }
 
-std::optional<Watch> parse_watch(ConstBytes body) {
-  auto out = records::decode<Watch>(body);
-  const auto has_valid_parts = [](const Fetch& fetch) { return fetch.parts <= kBothParts; };
-  if (!out || !std::ranges::all_of(out->fetched, has_valid_parts)) return std::nullopt;
-  return out;
-}
+std::optional<Watch> parse_watch(ConstBytes body) { return records::decode<Watch>(body, is_valid); }
 
 std::optional<Update> parse_update(ConstBytes body) {
-  auto out = records::decode<Update>(body);
-  if (!out || !std::ranges::all_of(*out, is_valid)) return std::nullopt;
-  return out;
+  return records::decode<Update>(body, is_valid);
 }
 
 }  // namespace ginnel::directory

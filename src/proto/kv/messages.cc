@@ -41,13 +41,6 @@ bool is_valid(const Operation& operation) { return validate(operation).has_value
 bool is_valid(const Response& response) { return response.status <= Status::kUnknown; }
 bool is_valid(const Request& request) { return is_valid(request.operation); }
 
-template <class T>
-std::optional<T> parse_valid(ConstBytes bytes) {
-  auto out = records::decode<T>(bytes);
-  if (out && !is_valid(*out)) out.reset();
-  return out;
-}
-
 }  // namespace
 
 std::string RequestId::text() const {
@@ -124,9 +117,15 @@ ByteVector encode(const Operation& operation) { return records::encode(operation
 ByteVector encode(const Response& response) { return records::encode(response); }
 ByteVector encode(const Request& request) { return records::encode(request); }
 
-std::optional<Operation> parse_operation(ConstBytes bytes) { return parse_valid<Operation>(bytes); }
-std::optional<Response> parse_response(ConstBytes bytes) { return parse_valid<Response>(bytes); }
-std::optional<Request> parse_request(ConstBytes bytes) { return parse_valid<Request>(bytes); }
+std::optional<Operation> parse_operation(ConstBytes bytes) {
+  return records::decode<Operation>(bytes, is_valid);
+}
+std::optional<Response> parse_response(ConstBytes bytes) {
+  return records::decode<Response>(bytes, is_valid);
+}
+std::optional<Request> parse_request(ConstBytes bytes) {
+  return records::decode<Request>(bytes, is_valid);
+}
 
 std::string plan_text(const records::StoreLocation& plan) { return to_hex(records::encode(plan)); }
 

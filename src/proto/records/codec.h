@@ -2,14 +2,18 @@
 // `fields()`, and they are encoded in that order:
 //
 //   integer, bool, enum   unsigned LEB128
-//   string, vector        count, then the elements
+//   time, duration        likewise, in nanoseconds
+//   string, vector, map   count, then the elements
 //   optional              0, or 1 and the value
 //   variant               index, then the alternative
 //
 // decode() accepts only the bytes that encode() produces, so equal values have equal hashes.
 #pragma once
+#include <map>
 #include <tuple>
 #include <variant>
+#include "base/instant.h"
+#include "base/shared_bytes.h"
 #include "crypto/keys.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/signing.h"
@@ -43,6 +47,14 @@ class Encoder {
     put(list.size());
     for (const T& element : list) put(element);
   }
+  template <class K, class V>
+  void put(const std::map<K, V>& map) {
+    put(map.size());
+    for (const auto& [key, value] : map) {
+      put(key);
+      put(value);
+    }
+  }
   template <class T>
   void put(const std::optional<T>& value) {
     put(value.has_value());
@@ -62,6 +74,9 @@ class Encoder {
     append(value.bytes());
   }
   void put(const ByteVector& blob) { put_blob(blob); }
+  void put(const SharedBytes& blob) { put_blob(blob); }
+  void put(Instant time) { put(time.ns); }
+  void put(Nanoseconds duration) { put(duration.count()); }
   void put(const std::string& text) { put_blob(bytes_of(text)); }
   void put(const Address& address) { put_blob(address.wire()); }
   void put(const Endpoint& endpoint) {
@@ -101,6 +116,14 @@ class Decoder {
     for (std::uint64_t count = integer(); count > 0 && reader.ok(); --count)
       get(list.emplace_back());
   }
+  template <class K, class V>
+  void get(std::map<K, V>& map) {
+    for (std::uint64_t count = integer(); count > 0 && reader.ok(); --count) {
+      K key{};
+      get(key);
+      get(map[key]);
+    }
+  }
   template <class T>
   void get(std::optional<T>& value) {
     value.reset();
@@ -120,6 +143,9 @@ class Decoder {
     value = wire::read_key<crypto::PublicValue<Tag, N>>(reader);
   }
   void get(ByteVector& bytes) { bytes = to_vector(blob()); }
+  void get(SharedBytes& bytes) { bytes = SharedBytes(blob()); }
+  void get(Instant& time) { get(time.ns); }
+  void get(Nanoseconds& duration) { duration = Nanoseconds(static_cast<std::int64_t>(integer())); }
   void get(std::string& text) { text = as_string_view(blob()); }
   void get(Address& address) {
     const ConstBytes bytes = blob();
@@ -165,6 +191,14 @@ std::optional<T> decode(ConstBytes bytes) {
   T out{};
   in.get(out);
   if (!in.reader.finished() || !equal(records::encode(out), bytes)) return std::nullopt;
+  return out;
+}
+
+// Also returns nullopt if the value violates a constraint that the encoding does not express.
+template <class T>
+std::optional<T> decode(ConstBytes bytes, bool (*is_valid)(const T&)) {
+  auto out = decode<T>(bytes);
+  if (out && !is_valid(*out)) out.reset();
   return out;
 }
 
