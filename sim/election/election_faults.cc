@@ -1,7 +1,7 @@
 // ElectionSim: fault injection.
 #include "crypto/sign.h"
+#include "proto/records/codec.h"
 #include "proto/wire/identity.h"
-#include "proto/wire/signing.h"
 #include "sim/election/election_sim.h"
 
 namespace ginnel::sim {
@@ -119,7 +119,7 @@ void ElectionSim::lie(Hub& witness) {
       raft::Heartbeat{{}, 5000, 1, 1}, raft::HeartbeatAck{}, raft::TimeoutNow{}};
   const raft::Message message{term, rng_.chance(0.5) ? forged.id() : honest.certificate().id(),
                               rng_.u64() | 1, payloads[rng_.index(std::size(payloads))], forged};
-  for (const Hub& to : hubs_) deliver(witness, {to.id, wire::to_bytes(message)});
+  for (const Hub& to : hubs_) deliver(witness, {to.id, records::encode(message)});
 }
 
 void ElectionSim::heal() {

@@ -1,9 +1,8 @@
 #include "base/assert.h"
 #include "proto/raft/conf_change.h"
-#include "proto/raft/external_leader.h"
 #include "proto/raft/raft.h"
 #include "proto/raft/testing/test_network.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace {
 
@@ -13,7 +12,7 @@ using namespace ginnel::raft;
 // Parsed input must re-encode to the same bytes.
 template <class Parsed>
 void round_trip(const Parsed& parsed, ConstBytes input) {
-  if (parsed) GINNEL_ASSERT(equal(wire::to_bytes(*parsed), input));
+  if (parsed) GINNEL_ASSERT(equal(records::encode(*parsed), input));
 }
 
 }  // namespace
@@ -25,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip(message, input);
   round_trip(parse_announcement(input), input);
   (void)HardState::read(input);
-  round_trip(parse_conf_change_request(input), input);
+  round_trip(records::decode<ConfChangeRequest>(input), input);
   round_trip(parse_external_leader(input), input);
   const auto certificate = parse_quorum_certificate(input);
   round_trip(certificate, input);

@@ -4,7 +4,7 @@
 
 #include "base/timers.h"
 #include "proto/raft/voters.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -218,7 +218,7 @@ void ElectionManager::handle_new_certificate(Instant now) {
   const raft::QuorumCertificate& last = *leader_tracker_.last();
   // A peer listed in the configuration becomes a witness.
   if (!raft_ && !config_.hub && last.config.find(self_.id)) start_raft(now, {});
-  out_.store("master", wire::to_bytes(last));
+  out_.store("master", records::encode(last));
   if (raft_ && raft_->leader(now)) outage_ = raft::Outage::kNone;
   // Hubs learn of elections from each other, but one that has lost its state may not know of a
   // recovery.
@@ -227,7 +227,7 @@ void ElectionManager::handle_new_certificate(Instant now) {
 }
 
 ByteVector ElectionManager::encode_announcement() const {
-  return wire::to_bytes(raft::Announcement{outage_, leader_tracker_.last()});
+  return records::encode(raft::Announcement{outage_, leader_tracker_.last()});
 }
 
 void ElectionManager::announce_to_all() {

@@ -9,7 +9,6 @@
 #include "node/core/component.h"
 #include "node/identity/local_identity.h"
 #include "node/master/pending_conf_changes.h"
-#include "proto/raft/external_leader.h"
 #include "proto/raft/raft.h"
 
 namespace ginnel::node {

@@ -1,8 +1,7 @@
 // ElectionManager with an external election (etcd): hubs query it and announce the result to their
 // nodes.
 #include "node/master/election_manager.h"
-#include "proto/raft/external_leader.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 
@@ -83,7 +82,7 @@ void ElectionManager::update_external(Instant now) {
 void ElectionManager::announce_external(Session& session) {
   if (!external_announced_ || !session.is_ready() || !session.has_streams()) return;
   sessions_.send_control(session, wire::ControlType::kExternalLeader,
-                         wire::to_bytes(*external_announced_));
+                         records::encode(*external_announced_));
 }
 
 void ElectionManager::handle_external_leader(Instant now, Session& session, ConstBytes body) {

@@ -3,7 +3,7 @@
 
 #include "node/master/election_manager.h"
 #include "proto/raft/voters.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -73,7 +73,7 @@ bool ElectionManager::is_conf_change_complete(Instant now,
 }
 
 void ElectionManager::handle_conf_change(Instant now, const Id& from, ConstBytes body) {
-  const auto request = out_.parsed(raft::parse_conf_change_request(body));
+  const auto request = out_.parsed(records::decode<raft::ConfChangeRequest>(body));
   if (!request || request->id != from || !is_master(now)) return;
   if (!raft::is_applied(*request, raft_->config().members)) conf_changes_.add(now, *request);
   pump(now);
@@ -90,7 +90,7 @@ void ElectionManager::forward_conf_changes(Instant now) {
   for (const raft::ConfChangeRequest& request : conf_changes_.pending()) {
     if (request.id != self_.id) continue;
     sessions_.send_control(*session, wire::ControlType::kConfChangeRequest,
-                           wire::to_bytes(request));
+                           records::encode(request));
   }
 }
 

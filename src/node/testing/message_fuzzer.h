@@ -6,9 +6,9 @@
 #include "node/testing/impostor.h"
 #include "proto/path/wire.h"
 #include "proto/raft/conf_change.h"
-#include "proto/raft/external_leader.h"
 #include "proto/raft/message.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/records/codec.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_set.h"
@@ -241,25 +241,25 @@ class MessageFuzzer {
         raft::Heartbeat{{}, 500, 1, rng_.u64()}, raft::TimeoutNow{}};
     const raft::Message message{certificate.term, certificate.id(), 0,
                                 all[rng_.below(std::size(all))], certificate};
-    to.send(wire::FrameType::kElection, wire::to_bytes(message));
+    to.send(wire::FrameType::kElection, records::encode(message));
   }
   void master(Impostor& to) {
     to.send(wire::ControlType::kMaster,
-            wire::to_bytes(raft::Announcement{{}, forged_generation()}));
+            records::encode(raft::Announcement{{}, forged_generation()}));
   }
 
   // Skipped if the attacker is a hub, because hubs may request configuration changes.
   void conf_change(Impostor& to) {
     if (params_.attacker.role == Role::kHub) return;
     const raft::ConfChangeRequest conf_change{random_identity().id(), rng_.below(2) == 0};
-    to.send(wire::ControlType::kConfChangeRequest, wire::to_bytes(conf_change));
+    to.send(wire::ControlType::kConfChangeRequest, records::encode(conf_change));
   }
 
   // Skipped if the attacker is a hub, because hubs announce the Master when etcd chooses it.
   void holder(Impostor& to) {
     if (params_.attacker.role == Role::kHub) return;
     const raft::ExternalLeader holder{params_.attacker.id(), rng_.u64() >> 12, true};
-    to.send(wire::ControlType::kExternalLeader, wire::to_bytes(holder));
+    to.send(wire::ControlType::kExternalLeader, records::encode(holder));
   }
 
   // Presents a forged grant, or releases another node's lock.

@@ -9,7 +9,6 @@
 #include "proto/directory/messages.h"
 #include "proto/kv/messages.h"
 #include "proto/raft/conf_change.h"
-#include "proto/raft/external_leader.h"
 #include "proto/raft/message.h"
 #include "proto/records/codec.h"
 #include "proto/records/replicator.h"
@@ -60,6 +59,15 @@ void expect_vector(const std::string& name, Result<T, E> (*parse)(ConstBytes),
   const auto parsed = parse(bytes);
   ASSERT_TRUE(parsed) << name;
   EXPECT_EQ(encode_body(*parsed), bytes) << name;
+}
+
+// The same for the encoding of proto/records/codec.h.
+template <class T>
+void expect_vector(const std::string& name, std::optional<T> (*parse)(ConstBytes),
+                   const std::type_identity_t<T>& message) {
+  const ByteVector bytes = records::encode(message);
+  expect_bytes(name, bytes);
+  EXPECT_TRUE(parse(bytes)) << name;
 }
 
 constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
@@ -172,7 +180,7 @@ TEST(BodyVectors, Election) {
   expect("heartbeat ACK", raft::HeartbeatAck{Instant{4}});
   expect("timeout now", raft::TimeoutNow{});
   expect_vector("MASTER", raft::parse_announcement, {raft::Outage::kNone, quorum});
-  expect_vector("CONF_CHANGE_REQUEST", raft::parse_conf_change_request, {hub_id(), true});
+  expect_bytes("CONF_CHANGE_REQUEST", records::encode(raft::ConfChangeRequest{hub_id(), true}));
   expect_vector("EXTERNAL_LEADER", raft::parse_external_leader, {hub_id(), 2, true});
 }
 

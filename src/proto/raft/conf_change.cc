@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "proto/wire/fields.h"
-
 namespace ginnel::raft {
 
 bool is_applied(const ConfChangeRequest& request, const Members& members) {
@@ -23,19 +21,6 @@ Members apply_conf_change(const ConfChangeRequest& request, Members members,
     member->is_demoted = !request.participates;
   }
   return members;
-}
-
-Result<ConfChangeRequest, wire::Drop> parse_conf_change_request(ConstBytes body) {
-  Reader r(body);
-  const std::uint8_t participates = r.u8();
-  const auto id = wire::read_id(r);
-  if (!id || participates > 1) return wire::parse_error(r);
-  return wire::finish(r, ConfChangeRequest{*id, participates == 1});
-}
-
-void encode(const ConfChangeRequest& request, Writer& w) {
-  w.u8(request.participates ? 1 : 0);
-  wire::write_id(w, request.id);
 }
 
 }  // namespace ginnel::raft

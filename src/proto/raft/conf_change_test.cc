@@ -4,7 +4,7 @@
 
 #include "proto/raft/testing/test_network.h"
 #include "proto/raft/voters.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::raft {
 namespace {
@@ -39,12 +39,12 @@ TEST_F(ConfChangeTest, DemotedHubRemainsMember) {
 
 TEST_F(ConfChangeTest, RoundTrips) {
   const ConfChangeRequest request{network_.members[0].id, true};
-  const ByteVector bytes = wire::to_bytes(request);
-  EXPECT_EQ(parse_conf_change_request(bytes).value(), request);
-  EXPECT_FALSE(parse_conf_change_request(ConstBytes(bytes).first(17)));
+  const ByteVector bytes = records::encode(request);
+  EXPECT_EQ(records::decode<ConfChangeRequest>(bytes).value(), request);
+  EXPECT_FALSE(records::decode<ConfChangeRequest>(ConstBytes(bytes).first(17)));
   ByteVector other = bytes;
   other[0] = std::byte{2};
-  EXPECT_FALSE(parse_conf_change_request(other));
+  EXPECT_FALSE(records::decode<ConfChangeRequest>(other));
 }
 
 }  // namespace

@@ -2,16 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/wire/fields.h"
-
 namespace ginnel::raft {
-namespace {
-
-constexpr std::uint8_t kVoterFlag = 1;
-constexpr std::uint8_t kDemotedFlag = 2;
-constexpr int kSlotShift = 2;
-
-}  // namespace
 
 const Member* Configuration::find(const Id& id) const {
   const auto found = std::ranges::find(members, id, &Member::id);
@@ -30,29 +21,11 @@ void add_member(Members& members, const Id& id, const crypto::IdentityPublic& ke
   members.push_back({.id = id, .key = key, .slot = static_cast<std::uint8_t>(slot % kMembersMax)});
 }
 
-Configuration read_configuration(Reader& r) {
-  Configuration out{r.u64le(), {}};
-  for (std::size_t count = r.u8(); count > 0 && r.ok(); --count) {
-    const std::uint8_t flags = r.u8();
-    const auto slot = static_cast<std::uint8_t>(flags >> kSlotShift);
-    const Id id = wire::read_id(r).value_or(Id());
-    if (id.is_nil() || out.find(id) || slot >= kMembersMax) r.fail();
-    out.members.push_back({id, wire::read_key<crypto::IdentityPublic>(r), (flags & kVoterFlag) != 0,
-                           (flags & kDemotedFlag) != 0, slot});
-  }
-  if (out.members.size() > kMembersMax || count_voters(out.members) > kVotesMax) r.fail();
-  return out;
-}
-
-void encode(const Configuration& config, Writer& w) {
-  w.u64le(config.version).u8(static_cast<std::uint8_t>(config.members.size()));
-  for (const Member& member : config.members) {
-    w.u8(static_cast<std::uint8_t>((member.is_voter ? kVoterFlag : 0) |
-                                   (member.is_demoted ? kDemotedFlag : 0) |
-                                   member.slot << kSlotShift));
-    wire::write_id(w, member.id);
-    w.put(member.key.bytes());
-  }
+bool is_well_formed(const Configuration& config) {
+  if (config.members.size() > kMembersMax || count_voters(config.members) > kVotesMax) return false;
+  return std::ranges::all_of(config.members, [&](const Member& member) {
+    return !member.id.is_nil() && config.find(member.id) == &member && member.slot < kMembersMax;
+  });
 }
 
 }  // namespace ginnel::raft

@@ -1,18 +1,13 @@
 // The Raft configuration: members in join order, and which of them vote. A witness is a peer that
 // votes but never leads. Non-voters are standbys.
-//
-//   0  version u64le
-//   8  count u8 (0..32), then per member:
-//      flags u8 (bit 0: voter, bit 1: demoted, bits 2-6: slot), id 17, identity key 32
 #pragma once
 #include <ginnel/id.h>
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <vector>
 
-#include "base/reader.h"
-#include "base/writer.h"
 #include "crypto/keys.h"
 
 namespace ginnel::raft {
@@ -23,8 +18,6 @@ inline constexpr std::size_t kVotersMax = 7;
 inline constexpr std::size_t kVotesMax = kVotersMax + 1;
 
 struct Member {
-  static constexpr std::size_t kBytes = 1 + 17 + crypto::kKeyBytes;
-
   Id id;
   crypto::IdentityPublic key;
   bool is_voter = false;
@@ -34,13 +27,12 @@ struct Member {
 
   bool is_witness() const { return !id.is_hub(); }
   bool promotable() const { return is_voter && id.is_hub(); }
+  static auto fields(auto& x) { return std::tie(x.id, x.key, x.is_voter, x.is_demoted, x.slot); }
   friend bool operator==(const Member&, const Member&) = default;
 };
 using Members = std::vector<Member>;
 
 struct Configuration {
-  static constexpr std::size_t kBytesMax = 9 + kMembersMax * Member::kBytes;
-
   std::uint64_t version = 0;  // incremented by each reconfiguration
   Members members;
 
@@ -51,6 +43,7 @@ struct Configuration {
     return 2 * std::ranges::count_if(members, counts) >
            std::ranges::count_if(members, &Member::is_voter);
   }
+  static auto fields(auto& x) { return std::tie(x.version, x.members); }
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 
@@ -59,8 +52,7 @@ void add_member(Members& members, const Id& id, const crypto::IdentityPublic& ke
 std::size_t count_voters(const Members& members);
 constexpr std::size_t quorum_size(std::size_t voters) { return voters / 2 + 1; }
 
-// Fails `r` if the configuration is malformed, has duplicate members or has too many voters.
-Configuration read_configuration(Reader& r);
-void encode(const Configuration& config, Writer& w);
+// Returns false if it has a duplicate member, or exceeds a limit.
+bool is_well_formed(const Configuration& config);
 
 }  // namespace ginnel::raft

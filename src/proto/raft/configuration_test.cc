@@ -3,29 +3,36 @@
 #include <gtest/gtest.h>
 
 #include "proto/raft/testing/test_network.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::raft {
 namespace {
 
 TEST(Configuration, RoundTrips) {
   const Configuration config{7, TestNetwork(2, 1).config(3)};
-  ByteVector bytes(Configuration::kBytesMax);
-  Writer w(bytes);
-  encode(config, w);
-  Reader r(w.written());
-  EXPECT_EQ(read_configuration(r), config);
-  EXPECT_TRUE(r.finished());
+  EXPECT_EQ(records::decode<Configuration>(records::encode(config), is_well_formed), config);
 }
 
 TEST(Configuration, RejectsDuplicateMember) {
   Configuration config{2, TestNetwork(1).config(1)};
   config.members.push_back(config.members.front());
-  ByteVector bytes(Configuration::kBytesMax);
-  Writer w(bytes);
-  encode(config, w);
-  Reader r(w.written());
-  read_configuration(r);
-  EXPECT_FALSE(r.ok());
+  EXPECT_FALSE(is_well_formed(config));
+}
+
+TEST(Configuration, RejectsValuesBeyondTheLimits) {
+  const TestNetwork network(kMembersMax + 1);
+  const Configuration full{2, network.config(kVotesMax)};
+  EXPECT_TRUE(is_well_formed(full));
+  EXPECT_FALSE(is_well_formed(Configuration{2, network.config(kVotesMax + 1)}));
+  Configuration other = full;
+  other.members.push_back(network.members.back().member(false));
+  EXPECT_FALSE(is_well_formed(other));
+  other = full;
+  other.members.back().slot = kMembersMax;
+  EXPECT_FALSE(is_well_formed(other));
+  other = full;
+  other.members.back().id = Id();
+  EXPECT_FALSE(is_well_formed(other));
 }
 
 TEST(Configuration, MembersHaveUniqueSlots) {

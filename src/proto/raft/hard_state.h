@@ -20,6 +20,9 @@ struct HardState {
   static HardState bootstrap(const QuorumCertificate& first) {
     return {.is_admitted = true, .term = first.term, .vote = first.master, .certificate = first};
   }
+  static auto fields(auto& x) {
+    return std::tie(x.is_admitted, x.term, x.vote, x.election_timeout, x.certificate);
+  }
   ByteVector write() const;
   // Returns nullopt if `saved` is corrupt.
   static std::optional<HardState> read(ConstBytes saved);

@@ -1,7 +1,9 @@
-// ELECTION and MASTER messages (docs/protocol.md, section 12). The sender is the session's peer.
+// The messages of the election (docs/protocol.md, section 12), in the encoding of
+// proto/records/codec.h. The sender is the session's peer.
 #pragma once
 #include <variant>
 
+#include "base/instant.h"
 #include "proto/raft/quorum_certificate.h"
 
 namespace ginnel::raft {
@@ -14,11 +16,13 @@ enum class Campaign : std::uint8_t {
 };
 struct RequestVote {
   Campaign campaign = Campaign::kProbe;
+  static auto fields(auto& x) { return std::tie(x.campaign); }
   friend bool operator==(const RequestVote&, const RequestVote&) = default;
 };
 struct VoteResponse {
   Term granted_term = 0;     // 0 if the request was denied
   crypto::Signature vote{};  // zeros for a pre-vote
+  static auto fields(auto& x) { return std::tie(x.granted_term, x.vote); }
   friend bool operator==(const VoteResponse&, const VoteResponse&) = default;
 };
 struct Heartbeat {
@@ -26,18 +30,22 @@ struct Heartbeat {
   std::uint16_t election_timeout = 0;  // ms; the receiver grants no votes for this long
   std::uint64_t committed_version = 0;
   std::uint64_t admitted_nonce = 0;
+  static auto fields(auto& x) {
+    return std::tie(x.lease_end, x.election_timeout, x.committed_version, x.admitted_nonce);
+  }
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 struct HeartbeatAck {
   Instant lease_end;  // echoed
+  static auto fields(auto& x) { return std::tie(x.lease_end); }
   friend bool operator==(const HeartbeatAck&, const HeartbeatAck&) = default;
 };
 struct TimeoutNow {  // starts a leadership transfer
+  static auto fields(auto&) { return std::tie(); }
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };
 
 struct Message {
-  static constexpr std::size_t kBytesMax = 41 + 72 + QuorumCertificate::kBytesMax;
   using Payload = std::variant<RequestVote, VoteResponse, Heartbeat, HeartbeatAck, TimeoutNow>;
 
   Term term = 0;
@@ -45,6 +53,9 @@ struct Message {
   std::uint64_t nonce = 0;  // nonzero while the sender must not count toward a quorum
   Payload payload;
   std::optional<QuorumCertificate> certificate{};  // if the receiver's may be older
+  static auto fields(auto& x) {
+    return std::tie(x.term, x.config, x.nonce, x.payload, x.certificate);
+  }
   friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -62,15 +73,22 @@ enum class Outage : std::uint8_t {
 };
 
 struct Announcement {
-  static constexpr std::size_t kBytesMax = 1 + QuorumCertificate::kBytesMax;
-
   Outage outage = Outage::kNone;
   std::optional<QuorumCertificate> certificate;
+  static auto fields(auto& x) { return std::tie(x.outage, x.certificate); }
 };
 
-Result<Message, wire::Drop> parse_message(ConstBytes body);
-void encode(const Message& message, Writer& w);
-Result<Announcement, wire::Drop> parse_announcement(ConstBytes body);
-void encode(const Announcement& announcement, Writer& w);
+// A hub's announcement of the Master chosen by an external election (etcd).
+struct ExternalLeader {
+  Id id;
+  Fence fence = 0;
+  bool has_lease = false;  // authoritative only from the Master itself
+  static auto fields(auto& x) { return std::tie(x.id, x.fence, x.has_lease); }
+  friend bool operator==(const ExternalLeader&, const ExternalLeader&) = default;
+};
+
+std::optional<Message> parse_message(ConstBytes body);
+std::optional<Announcement> parse_announcement(ConstBytes body);
+std::optional<ExternalLeader> parse_external_leader(ConstBytes body);
 
 }  // namespace ginnel::raft

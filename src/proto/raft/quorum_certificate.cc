@@ -1,22 +1,17 @@
 #include "proto/raft/quorum_certificate.h"
 
 #include "crypto/sign.h"
-#include "proto/wire/fields.h"
+#include "proto/records/codec.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::raft {
 namespace {
 
-ByteVector signing_input(const QuorumCertificate& certificate) {
-  return wire::make_signing_input("ginnel configuration v1", {wire::unsigned_bytes(certificate)});
-}
-
-void write_election(const QuorumCertificate& certificate, Writer& w) {
-  w.u32le(certificate.generation.number).u32le(certificate.generation.nonce);
-  w.u64le(certificate.term);
-  wire::write_id(w, certificate.master);
-  encode(certificate.electorate, w);
+ByteVector signing_input(const QuorumCertificate& x) {
+  return wire::make_signing_input(
+      "ginnel configuration v1",
+      {records::encode(x.generation, x.term, x.master, x.electorate, x.votes, x.config)});
 }
 
 }  // namespace
@@ -44,10 +39,8 @@ QuorumCertificate QuorumCertificate::for_election(Term next_term, const Id& cand
 }
 
 ByteVector QuorumCertificate::ballot(const crypto::NetworkPublic& network) const {
-  ByteVector bytes(kBytesMax);
-  Writer w(bytes);
-  write_election(*this, w);
-  return wire::make_signing_input("ginnel vote v1", {network.bytes(), w.written()});
+  return wire::make_signing_input(
+      "ginnel vote v1", {network.bytes(), records::encode(generation, term, master, electorate)});
 }
 
 void QuorumCertificate::sign(const crypto::IdentitySecret& master_key) {
@@ -69,40 +62,18 @@ bool QuorumCertificate::verify(const crypto::NetworkPublic& network) const {
              votes, [&](const auto& vote) { return is_signed(vote.first, voted, vote.second); });
 }
 
-QuorumCertificate read_quorum_certificate(Reader& r) {
-  QuorumCertificate out;
-  out.generation = {r.u32le(), r.u32le()};
-  out.term = r.u64le();
-  out.master = wire::read_id(r).value_or(Id());
-  out.electorate = read_configuration(r);
-  for (const Member& voter : out.electorate.members) {
-    const std::uint8_t has_voted = r.u8();
-    if (has_voted > 1 || !voter.is_voter) r.fail();
-    if (has_voted == 1) out.votes[voter.id] = wire::read_key<crypto::Signature>(r);
-  }
-  out.config = read_configuration(r);
-  out.master_signature = wire::read_key<crypto::Signature>(r);
-  if (!out.config.find(out.master) || !out.generation.contains(out.term)) r.fail();
-  return out;
+bool is_well_formed(const QuorumCertificate& x) {
+  const auto is_by_voter = [&](const auto& vote) {
+    return x.electorate.find(vote.first) != nullptr;
+  };
+  return is_well_formed(x.electorate) && is_well_formed(x.config) &&
+         std::ranges::all_of(x.electorate.members, &Member::is_voter) &&
+         std::ranges::all_of(x.votes, is_by_voter) && x.config.find(x.master) &&
+         x.generation.contains(x.term);
 }
 
-Result<QuorumCertificate, wire::Drop> parse_quorum_certificate(ConstBytes bytes) {
-  Reader r(bytes);
-  return wire::finish(r, read_quorum_certificate(r));
-}
-
-void encode_unsigned(const QuorumCertificate& certificate, Writer& w) {
-  write_election(certificate, w);
-  for (const Member& voter : certificate.electorate.members) {
-    w.u8(certificate.votes.contains(voter.id) ? 1 : 0);
-    if (certificate.votes.contains(voter.id)) w.put(certificate.votes.at(voter.id).bytes());
-  }
-  encode(certificate.config, w);
-}
-
-void encode(const QuorumCertificate& certificate, Writer& w) {
-  encode_unsigned(certificate, w);
-  w.put(certificate.master_signature.bytes());
+std::optional<QuorumCertificate> parse_quorum_certificate(ConstBytes bytes) {
+  return records::decode<QuorumCertificate>(bytes, is_well_formed);
 }
 
 }  // namespace ginnel::raft

@@ -3,12 +3,9 @@
 // decides whether its voters are legitimate, and the caller whether an admin has authorized its
 // generation. The wire format is in docs/protocol.md, section 12.1.
 #pragma once
-#include <ginnel/result.h>
-
 #include <map>
 
 #include "proto/raft/configuration.h"
-#include "proto/wire/drop.h"
 
 namespace ginnel::raft {
 
@@ -34,6 +31,7 @@ struct Generation {
   bool contains(Term term) const {
     return term <= kTermMax && term / kTermsPerGeneration == number;
   }
+  static auto fields(auto& x) { return std::tie(x.number, x.nonce); }
   friend auto operator<=>(const Generation&, const Generation&) = default;
 };
 
@@ -42,13 +40,11 @@ struct ConfigId {
   Generation generation;
   Term term = 0;
   std::uint64_t version = 0;
+  static auto fields(auto& x) { return std::tie(x.generation, x.term, x.version); }
   friend auto operator<=>(const ConfigId&, const ConfigId&) = default;
 };
 
 struct QuorumCertificate {
-  static constexpr std::size_t kBytesMax =
-      106 + kVotesMax * (Member::kBytes + 1 + crypto::kSignatureBytes) + Configuration::kBytesMax;
-
   Generation generation;
   Term term = 0;
   Id master;
@@ -70,13 +66,15 @@ struct QuorumCertificate {
   bool verify(const crypto::NetworkPublic& network) const;
   ConfigId id() const { return {generation, term, config.version}; }
 
+  static auto fields(auto& x) {
+    return std::tie(x.generation, x.term, x.master, x.electorate, x.votes, x.config,
+                    x.master_signature);
+  }
   friend bool operator==(const QuorumCertificate&, const QuorumCertificate&) = default;
 };
 
-// Fails `r` if the certificate is malformed.
-QuorumCertificate read_quorum_certificate(Reader& r);
-Result<QuorumCertificate, wire::Drop> parse_quorum_certificate(ConstBytes bytes);
-void encode_unsigned(const QuorumCertificate& certificate, Writer& w);
-void encode(const QuorumCertificate& certificate, Writer& w);
+// Neither verifies signatures.
+bool is_well_formed(const QuorumCertificate& certificate);
+std::optional<QuorumCertificate> parse_quorum_certificate(ConstBytes bytes);
 
 }  // namespace ginnel::raft

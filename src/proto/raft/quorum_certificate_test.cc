@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/raft/testing/test_network.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::raft {
 namespace {
@@ -65,9 +65,26 @@ TEST(QuorumCertificate, RejectsWitnessAsLeader) {
 TEST(QuorumCertificate, RoundTrips) {
   const TestNetwork network(3);
   const QuorumCertificate certificate = network.certificate(9, network.config(3), {0, 1, 2});
-  const auto read = parse_quorum_certificate(wire::to_bytes(certificate));
+  const auto read = parse_quorum_certificate(records::encode(certificate));
   ASSERT_TRUE(read);
   EXPECT_EQ(*read, certificate);
+}
+
+TEST(QuorumCertificate, RejectsInconsistentFields) {
+  const TestNetwork network(4);
+  const QuorumCertificate good = network.certificate(9, network.config(3), {0, 1});
+  const auto parses_after = [&](const auto& change) {
+    QuorumCertificate other = good;
+    change(other);
+    return parse_quorum_certificate(records::encode(other)).has_value();
+  };
+  EXPECT_TRUE(parses_after([](auto&) {}));
+  EXPECT_FALSE(parses_after([&](auto& x) { x.votes[network.members[3].id] = {}; }));
+  EXPECT_FALSE(parses_after([](auto& x) { x.electorate.members.back().is_voter = false; }));
+  EXPECT_FALSE(parses_after([](auto& x) { x.electorate.members[2] = x.electorate.members[1]; }));
+  EXPECT_FALSE(parses_after([](auto& x) { x.config.members[2] = x.config.members[1]; }));
+  EXPECT_FALSE(parses_after([](auto& x) { x.config.members.erase(x.config.members.begin()); }));
+  EXPECT_FALSE(parses_after([](auto& x) { x.term = kTermsPerGeneration; }));
 }
 
 TEST(QuorumCertificate, FencesIncreaseWithTermAndGrant) {

@@ -2,7 +2,7 @@
 
 #include "base/timers.h"
 #include "crypto/sign.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::raft {
 namespace {
@@ -228,7 +228,7 @@ void Raft::send(const Id& to, Message::Payload payload) {
   Message message{term(), certificate().id(), can_vote() ? 0 : nonce_, std::move(payload)};
   const ConfigId known = contacts_.contains(to) ? contacts_.at(to).config : ConfigId{};
   if (known < message.config) message.certificate = certificate();
-  out_.emplace_back(requested_seq_, Outgoing{to, wire::to_bytes(message)});
+  out_.emplace_back(requested_seq_, Outgoing{to, records::encode(message)});
 }
 
 std::optional<Raft::Outgoing> Raft::poll_message() {

@@ -10,6 +10,8 @@
 // No message is released until the state it depends on is persisted. A hub whose disk fails stops
 // sending, and the others elect a new leader. Sans-I/O, not thread-safe, and without a wall clock.
 #pragma once
+#include <ginnel/result.h>
+
 #include <deque>
 
 #include "base/rng.h"

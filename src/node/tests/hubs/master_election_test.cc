@@ -3,8 +3,8 @@
 
 #include "crypto/sign.h"
 #include "node/testing/network.h"
+#include "proto/records/codec.h"
 #include "proto/wire/identity.h"
-#include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
@@ -51,7 +51,7 @@ TEST_F(MasterElectionTest, RejectsUnauthorizedGeneration) {
   for (const auto& target : {hub_, alice}) {
     const auto attacker = start_impostor(evil, *target, next_endpoint());
     attacker->send_hello(evil.chain, 7);
-    attacker->send(wire::ControlType::kMaster, wire::to_bytes(raft::Announcement{{}, forged}));
+    attacker->send(wire::ControlType::kMaster, records::encode(raft::Announcement{{}, forged}));
     EXPECT_FALSE(wire_.run(5s, [&] { return master_of(*target) != "hub"; }));
     EXPECT_TRUE(attacker->is_done());
   }
@@ -291,7 +291,7 @@ TEST_F(ElectionFaultTest, PartitionedFirstHubWithDamagedStateDoesNotLead) {
   for (const std::string_view damage : {"corrupt", "missing", "restored"}) {
     SCOPED_TRACE(damage);
     isolate_first_hub();
-    if (damage == "corrupt") hub_->disk["election"][35] ^= std::byte{1};  // the term
+    if (damage == "corrupt") hub_->disk["election"][33] ^= std::byte{1};  // the term
     if (damage == "missing") hub_->disk.erase("election");
     if (damage == "restored") hub_->disk = backup;
     restart_first_hub(damage == "restored" ? RecordStatus::kRestored : RecordStatus::kIntact);
@@ -376,8 +376,8 @@ TEST_F(ElectionFaultTest, IgnoresConfigurationInventedByWitness) {
     responses += frame.type == wire::FrameType::kElection;
   };
   mallory->send(wire::FrameType::kElection,
-                wire::to_bytes(raft::Message{forged.generation.last_term(), forged.id(), 0,
-                                             raft::RequestVote{}, forged}));
+                records::encode(raft::Message{forged.generation.last_term(), forged.id(), 0,
+                                              raft::RequestVote{}, forged}));
   wait(2s);
   ASSERT_GT(responses, 0);
   restart_first_hub();

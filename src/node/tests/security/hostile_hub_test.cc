@@ -253,11 +253,8 @@ TEST_F(HostileHubTest, VoteRequestsAreRateLimited) {
     responses += frame.type == wire::FrameType::kElection;
   };
   const raft::Message request{1, {}, 0, raft::RequestVote{raft::Campaign::kPreVote}};
-  std::array<std::byte, 64> bytes{};
-  Writer w(bytes);
-  raft::encode(request, w);
   for (int i = 0; i < kRequests; ++i) {
-    mallory->send(wire::FrameType::kElection, ConstBytes(bytes).first(w.size()));
+    mallory->send(wire::FrameType::kElection, records::encode(request));
     if (i % 50 == 49) run_for(50ms);
   }
   run_for(1s);
