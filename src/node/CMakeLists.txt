@@ -32,7 +32,7 @@ ginnel_module(node_hubs
   SOURCES directory/directory_client.cc directory/entry_cache.cc directory/listings.cc
     directory/subscriber_table.cc directory/watch_manager.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
-    hub_client/hub_address_cache.cc hub_client/hub_certificate_fetcher.cc
+    hub_client/hub_certificate_fetcher.cc
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
     hub_client/hub_status.cc hub_client/lan_discovery.cc hub_client/learned_hubs.cc
     hub_client/link.cc hub_client/peer_cache.cc hub_client/revoked_hub_probe.cc
@@ -68,7 +68,7 @@ ginnel_module(node_gossip
 ginnel_module(node_core
   SOURCES common/route.cc core/address_pool.cc core/directory.cc core/events.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
-    identity/pins.cc identity/stored_peers.cc identity/trust_store.cc
+    identity/pins.cc identity/trust_store.cc
     session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/session_table.cc
   DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane
@@ -109,7 +109,7 @@ ginnel_test(node_test
     endpoints/nat_discovery_test.cc endpoints/source_selector_test.cc forwarding/connector_test.cc
     gossip/cluster_test.cc gossip/gossip_link_test.cc gossip/gossip_test.cc
     gossip/hostile_gossip_test.cc gossip/local_tags_test.cc gossip/mesh_test.cc
-    gossip/metadata_test.cc gossip/ring_test.cc hub_client/hub_address_cache_test.cc
+    gossip/metadata_test.cc gossip/ring_test.cc
     hub_client/hub_certificate_fetcher_test.cc hub_client/hub_client_test.cc
     hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc
     hub_server/enrollment_server_test.cc identity/epoch_test.cc

@@ -60,7 +60,7 @@ struct PersistentState {
   ByteVector peers{};          // PeerCache
   StoredRecords handshakes{};  // HandshakeHistory
   ByteVector tags{};           // member tags set by the user
-  ByteVector hubs{};           // HubAddressCache
+  ByteVector hubs{};           // HubClient
   ByteVector election{};       // hubs and witnesses
   ByteVector master{};         // quorum certificate of the last Master
   ByteVector reserved_term{};  // hubs: upper bound on etcd's fencing tokens

@@ -6,7 +6,8 @@ namespace ginnel::node {
 namespace {
 
 struct CachedEntry {
-  ByteVector certificate, profile;
+  SharedBytes certificate;
+  ByteVector profile;
   static auto fields(auto& x) { return std::tie(x.certificate, x.profile); }
 };
 
@@ -29,7 +30,7 @@ void EntryCache::load(const StoredRecords& rows) {
     }
     const auto profile = directory::parse_profile(row->profile);
     entries_[*id] = {directory::hash_of(row->certificate), directory::hash_of(row->profile),
-                     SharedBytes(row->certificate),
+                     row->certificate,
                      profile ? std::make_shared<directory::Profile>(*profile) : nullptr};
   }
 }
@@ -40,7 +41,7 @@ const EntryParts* EntryCache::find(const Id& id) const {
 }
 
 void EntryCache::put(const Id& id, const SharedBytes& certificate, const ProfilePtr& profile) {
-  const CachedEntry row{to_vector(certificate), profile ? encode(*profile) : ByteVector()};
+  const CachedEntry row{certificate, profile ? encode(*profile) : ByteVector()};
   const EntryParts next{directory::hash_of(certificate), directory::hash_of(row.profile),
                         certificate, profile};
   const EntryParts before = std::exchange(entries_[id], next);

@@ -5,7 +5,6 @@
 //   hub_records.cc  the hubs in the record set
 //   hub_status.cc   status and diagnosis
 #pragma once
-#include "node/hub_client/hub_address_cache.h"
 #include "node/hub_client/hub_certificate_fetcher.h"
 #include "node/hub_client/hub_diagnosis.h"
 #include "node/hub_client/learned_hubs.h"
@@ -39,7 +38,7 @@ class HubClient : Component {
         local_endpoints_(local_endpoints),
         paths_(paths),
         certificate_fetcher_(std::move(rng)) {}
-  // Connects to the configured hubs. `stored` holds the serialized HubAddressCache.
+  // Connects to the configured hubs. `stored` holds the addresses that they have moved to.
   void start(Instant now, ConstBytes stored = {});
 
   // --- Hub list
@@ -152,6 +151,7 @@ class HubClient : Component {
     std::string text;
     std::optional<crypto::SessionPublic> key;  // from the configuration or the certificate
     std::vector<Endpoint> endpoints;           // resolved from `text`
+    std::optional<Endpoint> moved_to;  // its last address, unless that is one of `endpoints`
     bool wrong_network = false;
     std::optional<crypto::SessionPublic> revoked_key;  // another hub may have the address now
     std::optional<Instant> refetch_at;                 // next certificate request
@@ -204,7 +204,6 @@ class HubClient : Component {
   PathManager& paths_;
   std::vector<ConfiguredHub> configured_;  // in the order of Config::hubs
   HubCertificateFetcher certificate_fetcher_;
-  HubAddressCache address_cache_;
   LearnedHubs learned_;
   path::Nat64 nat64_;
   HubDiagnosisTracker diagnosis_tracker_;

@@ -5,6 +5,7 @@
 
 #include "base/timers.h"
 #include "node/hub_client/hub_client.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -13,10 +14,13 @@ constexpr Nanoseconds kBadCertificateBackoff = 30s;
 // Refetch a hub's certificate after it has been silent for this long.
 constexpr Nanoseconds kKeyRefetchInterval = 15s;
 
+// The `hubs` row: each ConfiguredHub::moved_to, by the address in the configuration.
+using HubMoves = std::map<std::string, Endpoint>;
+
 }  // namespace
 
 void HubClient::start(Instant now, ConstBytes stored) {
-  address_cache_ = HubAddressCache::parse(stored);
+  const auto moves = records::decode<HubMoves>(stored).value_or(HubMoves());
   for (const HubAddress& hub : config_.hubs) {
     ConfiguredHub& entry = configured_.emplace_back();
     entry.text = hub.text;
@@ -24,10 +28,11 @@ void HubClient::start(Instant now, ConstBytes stored) {
     // With a shared secret, always fetch the certificate. It reveals a mismatch, whereas the
     // handshake would fail silently.
     if (!own_.uses_shared_secret()) entry.key = hub.key;
-    const auto cached = address_cache_.find(entry.text);
-    // Use the cached address until the name resolves.
-    update_endpoints(now, configured_.size() - 1,
-                     hub.endpoints.empty() && cached ? std::vector{*cached} : hub.endpoints);
+    if (moves.contains(entry.text)) entry.moved_to = moves.at(entry.text);
+    // Use the stored address until the name resolves.
+    update_endpoints(
+        now, configured_.size() - 1,
+        hub.endpoints.empty() && entry.moved_to ? std::vector{*entry.moved_to} : hub.endpoints);
   }
 }
 
@@ -84,7 +89,7 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
     if (std::ranges::count(out, at) == 0 && !local_endpoints_.is_in_overlay(at.address))
       out.push_back(at);
   };
-  if (const auto cached = address_cache_.find(hub.text)) add(*cached);
+  if (hub.moved_to) add(*hub.moved_to);
   if (hub.key) std::ranges::for_each(learned_.endpoints_of(*hub.key), add);
   return dialable(out);
 }
@@ -92,14 +97,14 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
 // Caches the hub's current address if it differs from the configured ones.
 void HubClient::cache_address(const Session& hub) {
   const Endpoint at = nat64_.original(hub.route->endpoint);
-  const bool is_configured_there = is_configured_at(hub.key, at);
+  const auto moved_to = is_configured_at(hub.key, at) ? std::nullopt : std::optional(at);
   bool changed = false;
-  for (const ConfiguredHub& entry : configured_) {
-    if (entry.key != hub.key) continue;
-    const auto cached = is_configured_there ? std::nullopt : std::optional(at);
-    changed = address_cache_.update(entry.text, cached) || changed;
+  HubMoves moves;
+  for (ConfiguredHub& entry : configured_) {
+    if (entry.key == hub.key) changed |= std::exchange(entry.moved_to, moved_to) != moved_to;
+    if (entry.moved_to) moves[entry.text] = *entry.moved_to;
   }
-  if (changed) out_.store("hubs", to_vector(bytes_of(address_cache_.write())));
+  if (changed) out_.store("hubs", records::encode(moves));
 }
 
 bool HubClient::is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const {
@@ -112,7 +117,7 @@ bool HubClient::is_configured_at(const crypto::SessionPublic& key, const Endpoin
 std::optional<Endpoint> HubClient::last_known_endpoint(const crypto::SessionPublic& key) const {
   for (const ConfiguredHub& entry : configured_) {
     if (entry.key != key) continue;
-    if (const auto cached = address_cache_.find(entry.text)) return cached;
+    if (entry.moved_to) return entry.moved_to;
     if (!entry.endpoints.empty()) return entry.endpoints.front();
   }
   return std::nullopt;

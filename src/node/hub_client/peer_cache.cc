@@ -3,6 +3,7 @@
 #include "base/timers.h"
 #include "base/token_bucket.h"
 #include "node/common/route.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -31,7 +32,7 @@ bool PeerCache::is_enabled() const { return !config_.hub && !config_.stop_withou
 
 void PeerCache::start(Instant now, ConstBytes stored) {
   if (!is_enabled()) return;
-  peers_ = parse_stored_peers(stored);
+  peers_ = records::decode<std::vector<StoredPeer>>(stored).value_or(peers_);
   stored_ = to_vector(stored);
   dial_at_ = now + kHubGracePeriod;
 }
@@ -74,7 +75,7 @@ void PeerCache::save() {
   save_at_.reset();
   if (!is_enabled()) return;
   peers_ = select_peers();
-  ByteVector bytes = write_stored_peers(peers_);
+  ByteVector bytes = records::encode(peers_);
   if (bytes != stored_) out_.store("peers", stored_ = std::move(bytes));
 }
 

@@ -81,7 +81,8 @@ void Registrar::start(Instant now, const PersistentState& stored) {
   last_seen_stored_ = now;
   server_.publish(now, self_.id, {.certificate = self_.chain, .keys = keys_of(self_)});
   for (const auto& [name, bytes] : stored.registrations) {
-    for (const StoredPeer& peer : parse_stored_peers(bytes)) dial_stored_peer(now, peer);
+    const auto peer = records::decode<StoredPeer>(bytes);
+    if (peer && peer->endpoint.port != 0) dial_stored_peer(now, *peer);
     if (const auto id = Id::parse(name.substr(name.find('/') + 1))) restored_peers_.insert(*id);
   }
   restored_until_ = now + kRestoredRowLifetime;
@@ -396,7 +397,8 @@ void Registrar::store_due_peers(Instant now) {
     const Peer* peer = directory_.find(id);
     ByteVector row;
     if (node && peer)
-      row = write_stored_peers({{peer->record.session_key, node->endpoint, peer->record.chain}});
+      row =
+          records::encode(StoredPeer{peer->record.session_key, node->endpoint, peer->record.chain});
     out_.store(kRegistrationRowPrefix + id.text(), std::move(row));
   }
 }

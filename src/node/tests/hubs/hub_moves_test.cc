@@ -1,5 +1,6 @@
 // Hubs that are added, removed or moved while their nodes are running.
 #include "node/testing/network.h"
+#include "proto/records/codec.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -20,7 +21,8 @@ TEST_F(NodeTest, RemembersMovedHubAcrossRestart) {
   ASSERT_TRUE(
       wire_.run(60s, [&] { return sees_online(*hub_, "alice") && sees_online(*alice, "hub"); }));
   ASSERT_TRUE(wire_.run(60s, [&] {
-    return as_string_view(alice->disk["hubs"]).find("203.0.113.77:7700") != std::string_view::npos;
+    const auto saved = records::decode<std::map<std::string, Endpoint>>(alice->disk["hubs"]);
+    return saved && !saved->empty() && saved->begin()->second.text() == "203.0.113.77:7700";
   }));
 
   alice->host->down = true;
@@ -57,8 +59,8 @@ class MovedHubTest : public NodeTest {
     return info && info->path.kind != PathKind::kNone && info->path.via.empty();
   }
   bool has_cached_bob() {
-    const auto peers = parse_stored_peers(alice_->disk["peers"]);
-    return !peers.empty() && peers.front().endpoint == bob_->host->endpoint;
+    const auto peers = records::decode<std::vector<StoredPeer>>(alice_->disk["peers"]);
+    return peers && !peers->empty() && peers->front().endpoint == bob_->host->endpoint;
   }
   bool is_registered(const TestNode& node) const {
     return node.node->hub_client().has_online_hub();

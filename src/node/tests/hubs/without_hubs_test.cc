@@ -1,6 +1,7 @@
 // Members on one LAN can exchange messages whatever has happened to them and to the hub.
 #include "base/testing/sweep.h"
 #include "node/testing/network.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -71,7 +72,8 @@ TEST_F(WithoutHubsTest, NoMemberIsInEveryPeerCache) {
   run(2 * PeerCache::kFirstRefreshDelay);
   std::map<Endpoint, std::size_t> dialers;
   for (const Member& member : members) {
-    for (const StoredPeer& peer : parse_stored_peers(member->disk["peers"]))
+    const auto stored = records::decode<std::vector<StoredPeer>>(member->disk["peers"]);
+    for (const StoredPeer& peer : stored.value_or(std::vector<StoredPeer>()))
       ++dialers[peer.endpoint];
   }
   EXPECT_EQ(dialers.size(), members.size());
