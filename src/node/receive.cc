@@ -216,11 +216,9 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
   }
   uplinks_.handle_stun_response(now, from, bytes);
   trials_.handle_stun_response(now, from, bytes);
-  const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
-                       (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
-  if (!handled) return;
-  handle_nat_changes(now);
-  hub_client_.handle_certificates(now);
+  if (local_endpoints_.nat().handle_response(now, path, from, bytes))
+    return handle_nat_changes(now);
+  if (is_underlay(path)) hub_client_.handle_stun_response(now, from, bytes);
 }
 
 // Called for every authenticated packet.

@@ -6,7 +6,7 @@
 
 namespace ginnel::node {
 
-void HubCertificateFetcher::start(Instant now, std::uint64_t hub, std::vector<Endpoint> endpoints) {
+void HubCertificateFetcher::start(Instant now, std::size_t hub, std::vector<Endpoint> endpoints) {
   Query& query = queries_[hub];
   if (query.endpoints == endpoints) return;
   query.endpoints = std::move(endpoints);
@@ -16,7 +16,7 @@ void HubCertificateFetcher::start(Instant now, std::uint64_t hub, std::vector<En
   if (!query.endpoints.empty()) query.retry.start(now);
 }
 
-void HubCertificateFetcher::fetch_over_tcp(Instant now, std::uint64_t hub, const Endpoint& at) {
+void HubCertificateFetcher::fetch_over_tcp(Instant now, std::size_t hub, const Endpoint& at) {
   const auto it = queries_.find(hub);
   if (it == queries_.end() || it->second.paused_until) return;
   Query& query = it->second;
@@ -27,7 +27,7 @@ void HubCertificateFetcher::fetch_over_tcp(Instant now, std::uint64_t hub, const
   query.retry.start(now);
 }
 
-void HubCertificateFetcher::pause(std::uint64_t hub, Instant at) {
+void HubCertificateFetcher::pause(std::size_t hub, Instant at) {
   const auto it = queries_.find(hub);
   if (it == queries_.end()) return;
   it->second.retry.stop();
@@ -41,26 +41,22 @@ void HubCertificateFetcher::set_backoff(Instant now, Nanoseconds backoff) {
   }
 }
 
-bool HubCertificateFetcher::handle_response(Instant now, const Endpoint& from,
-                                            ConstBytes datagram) {
+std::optional<HubCertificate> HubCertificateFetcher::handle_response(Instant now,
+                                                                     const Endpoint& from,
+                                                                     ConstBytes datagram) {
   const auto message = stun::Message::parse(datagram);
-  if (!message) return false;
+  if (!message) return std::nullopt;
   for (auto& [hub, query] : queries_) {
     if (from != query.sent_to || !stun::mapped_address(*message, query.transaction)) continue;
     query.sent_to = {};
-    if (!message->certificate) {
-      // The chain did not fit in the response. Retry with more padding.
-      if (query.request_bytes == stun::kCertRequestBytesMax) return true;
-      query.request_bytes = stun::kCertRequestBytesMax;
-      query.next = (query.next + query.endpoints.size() - 1) % query.endpoints.size();
-      query.retry.start(now);
-      return true;
-    }
-    if (events_.size() < kEventsMax)
-      events_.push_back({hub, from, to_vector(*message->certificate)});
-    return true;
+    if (message->certificate) return HubCertificate{hub, to_vector(*message->certificate)};
+    // The chain did not fit in the response. Retry with more padding.
+    if (query.request_bytes == stun::kCertRequestBytesMax) break;
+    query.request_bytes = stun::kCertRequestBytesMax;
+    query.next = (query.next + query.endpoints.size() - 1) % query.endpoints.size();
+    query.retry.start(now);
   }
-  return false;
+  return std::nullopt;
 }
 
 void HubCertificateFetcher::handle_timeout(Instant now) {
@@ -89,13 +85,6 @@ std::optional<Transmit> HubCertificateFetcher::poll_transmit(Instant now, Bytes 
     if (size > 0) return Transmit{.path = path, .to = query.sent_to, .size = size};
   }
   return std::nullopt;
-}
-
-std::optional<HubCertificateFetcher::Event> HubCertificateFetcher::poll_event() {
-  if (events_.empty()) return std::nullopt;
-  Event out = std::move(events_.front());
-  events_.pop_front();
-  return out;
 }
 
 std::optional<Instant> HubCertificateFetcher::next_timeout() const {

@@ -2,7 +2,6 @@
 // GINNEL-CERT attribute. Responses are unauthenticated: the caller verifies the chain, and the
 // handshake proves key ownership.
 #pragma once
-#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -15,34 +14,29 @@
 namespace ginnel::node {
 
 struct HubCertificate {
-  std::uint64_t hub = 0;  // query id passed to start()
-  Endpoint endpoint;      // the endpoint that responded
+  std::size_t hub = 0;  // query id passed to start()
   ByteVector chain;
 };
 
 class HubCertificateFetcher {
  public:
-  using Event = HubCertificate;
-  // Further results are dropped and requested again.
-  static constexpr std::size_t kEventsMax = 16;
-
   explicit HubCertificateFetcher(Rng rng) : rng_(std::move(rng)) {}
 
   // Queries the endpoints round-robin until stop(). Replaces the endpoints of an active query.
-  void start(Instant now, std::uint64_t hub, std::vector<Endpoint> endpoints);
+  void start(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
   // Suspends requests until `at`, e.g. after an unusable response.
-  void pause(std::uint64_t hub, Instant at);
+  void pause(std::size_t hub, Instant at);
   // If `at` is one of the query's endpoints, sends the next request there immediately over TCP.
-  void fetch_over_tcp(Instant now, std::uint64_t hub, const Endpoint& at);
+  void fetch_over_tcp(Instant now, std::size_t hub, const Endpoint& at);
   // Sets the pause after each round of endpoints, or 0 for none. Lowering it retries immediately.
   void set_backoff(Instant now, Nanoseconds backoff);
-  void stop(std::uint64_t hub) { queries_.erase(hub); }
+  void stop(std::size_t hub) { queries_.erase(hub); }
 
-  // Returns true if the datagram matched a pending request.
-  bool handle_response(Instant now, const Endpoint& from, ConstBytes datagram);
+  // Returns nullopt unless the datagram answers a pending request with a certificate.
+  std::optional<HubCertificate> handle_response(Instant now, const Endpoint& from,
+                                                ConstBytes datagram);
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
-  std::optional<Event> poll_event();
   std::optional<Instant> next_timeout() const;
 
  private:
@@ -59,9 +53,7 @@ class HubCertificateFetcher {
 
   Rng rng_;
   Nanoseconds backoff_{};
-  std::map<std::uint64_t, Query> queries_;
-  std::deque<HubCertificate> events_;
+  std::map<std::size_t, Query> queries_;
 };
-static_assert(TimedCore<HubCertificateFetcher>);
 
 }  // namespace ginnel::node

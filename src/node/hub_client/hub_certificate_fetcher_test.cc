@@ -28,7 +28,7 @@ class HubCertificateFetcherTest : public ::testing::Test {
       std::array<std::byte, 1500> out{};
       const auto response = hub_.handle_request(now_, kLocalEndpoint, ServerPort::kMain,
                                                 Bytes(slot).first(request->size), out);
-      if (response) fetcher_.handle_response(now_, kHub, Bytes(out).first(response->size));
+      if (response) found_ = fetcher_.handle_response(now_, kHub, Bytes(out).first(response->size));
     }
     return sent;
   }
@@ -39,6 +39,7 @@ class HubCertificateFetcherTest : public ::testing::Test {
   HubCertificateFetcher fetcher_{Rng::from_seed(3)};
   std::size_t last_bytes_ = 0;
   Endpoint last_to_;
+  std::optional<HubCertificate> found_;
 };
 
 TEST_F(HubCertificateFetcherTest, FetchesChain) {
@@ -47,11 +48,9 @@ TEST_F(HubCertificateFetcherTest, FetchesChain) {
   fetcher_.start(now_, 5, {kHub});
   EXPECT_EQ(exchange(), 1);
   EXPECT_EQ(last_bytes_, stun::kCertRequestBytes);
-  const auto found = fetcher_.poll_event();
-  ASSERT_TRUE(found);
-  EXPECT_EQ(found->hub, 5u);
-  EXPECT_EQ(found->endpoint, kHub);
-  EXPECT_EQ(found->chain, chain);
+  ASSERT_TRUE(found_);
+  EXPECT_EQ(found_->hub, 5u);
+  EXPECT_EQ(found_->chain, chain);
 }
 
 TEST_F(HubCertificateFetcherTest, RetriesWithMorePaddingForLargeChain) {
@@ -60,7 +59,7 @@ TEST_F(HubCertificateFetcherTest, RetriesWithMorePaddingForLargeChain) {
   exchange();
   exchange();
   EXPECT_EQ(last_bytes_, stun::kCertRequestBytesMax);
-  EXPECT_TRUE(fetcher_.poll_event());
+  EXPECT_TRUE(found_);
 }
 
 TEST_F(HubCertificateFetcherTest, RotatesThroughEndpoints) {
@@ -68,11 +67,11 @@ TEST_F(HubCertificateFetcherTest, RotatesThroughEndpoints) {
   fetcher_.start(now_, 0, {kDead, kHub});
   exchange();
   EXPECT_EQ(last_to_, kDead);
-  EXPECT_FALSE(fetcher_.poll_event());
+  EXPECT_FALSE(found_);
   advance_to_next();
   exchange();
   EXPECT_EQ(last_to_, kHub);
-  EXPECT_TRUE(fetcher_.poll_event());
+  EXPECT_TRUE(found_);
 }
 
 TEST_F(HubCertificateFetcherTest, BacksOffToFiveSeconds) {

@@ -131,11 +131,7 @@ class HubClient : Component {
 
   // --- Driver API
 
-  // Returns true if the datagram matched a pending request.
-  bool handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
-    return certificate_fetcher_.handle_response(now, from, bytes);
-  }
-  void handle_certificates(Instant now);
+  void handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes);
   // Sends pending certificate requests for `at` over its TCP connection.
   void fetch_over_tcp(Instant now, const Endpoint& at);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot) {
@@ -166,10 +162,11 @@ class HubClient : Component {
   bool is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const;
   void learn(Instant now, const Id& id, const records::HubInfo& info);
   void drop_hub(Instant now, const crypto::SessionPublic& key, const char* reason);
+  void connect_configured(Instant now, std::size_t index);
   void connect_learned(Instant now, const crypto::SessionPublic& key);
   void expire_learned_hubs(Instant now);
   void connect(Instant now, const crypto::SessionPublic& key);
-  void retarget(Instant now, Session& hub, std::vector<Endpoint> endpoints);
+  void dial(Instant now, const crypto::SessionPublic& key, std::vector<Endpoint> endpoints);
   void handle_key_discovered(Instant now, std::size_t index, const crypto::SessionPublic& key);
   void refresh_hub_keys(Instant now);
   std::vector<HubStatus> unidentified_hubs() const;

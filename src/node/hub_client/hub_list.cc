@@ -60,13 +60,7 @@ std::vector<Endpoint> HubClient::dialable(const std::vector<Endpoint>& endpoints
 
 void HubClient::refresh_endpoints(Instant now) {
   for (std::size_t i = 0; i < configured_.size(); ++i) {
-    const ConfiguredHub& hub = configured_[i];
-    if (hub.endpoints.empty()) continue;
-    if (hub.key) {
-      connect(now, *hub.key);
-    } else {
-      certificate_fetcher_.start(now, i, candidate_endpoints(hub));
-    }
+    if (!configured_[i].endpoints.empty()) connect_configured(now, i);
   }
   for (const auto& [id, hub] : learned_.all()) {
     if (!hub.is_dormant) connect_learned(now, hub.info.session);
@@ -76,9 +70,12 @@ void HubClient::refresh_endpoints(Instant now) {
 // If resolution fails, the previous addresses stay in use.
 void HubClient::update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints) {
   if (index >= configured_.size() || endpoints.empty()) return;
-  ConfiguredHub& hub = configured_[index];
-  if (hub.endpoints == endpoints) return;
-  hub.endpoints = std::move(endpoints);
+  if (std::exchange(configured_[index].endpoints, endpoints) != endpoints)
+    connect_configured(now, index);
+}
+
+void HubClient::connect_configured(Instant now, std::size_t index) {
+  const ConfiguredHub& hub = configured_[index];
   if (hub.key) return connect(now, *hub.key);
   certificate_fetcher_.start(now, index, candidate_endpoints(hub));
 }
@@ -155,14 +152,16 @@ void HubClient::connect(Instant now, const crypto::SessionPublic& key) {
       if (std::ranges::count(endpoints, endpoint) == 0) endpoints.push_back(endpoint);
     }
   }
-  Session* session = find_by_key(key);
-  if (!session || !session->hub.link) return add(now, key, std::move(endpoints));
-  retarget(now, *session, std::move(endpoints));
+  dial(now, key, std::move(endpoints));
 }
 
-// Changes the endpoints to dial. An established session is never moved, because a hub could then
-// redirect its traffic at a victim.
-void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> endpoints) {
+// Adds the hub, or changes its endpoints. An established session is never moved, because a hub
+// could then redirect its traffic at a victim.
+void HubClient::dial(Instant now, const crypto::SessionPublic& key,
+                     std::vector<Endpoint> endpoints) {
+  Session* existing = find_by_key(key);
+  if (!existing || !existing->hub.link) return add(now, key, std::move(endpoints));
+  Session& session = *existing;
   session.hub.dialer->endpoints = std::move(endpoints);
   session.hub.dialer->endpoint = 0;
   paths_.refresh(now, session);
@@ -176,25 +175,22 @@ void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> en
   session.hub.dialer->next = now + kHubEndpointTimeout;
 }
 
-void HubClient::handle_certificates(Instant now) {
-  while (const auto found = certificate_fetcher_.poll_event()) {
-    const auto index = static_cast<std::size_t>(found->hub);
-    ConfiguredHub& hub = configured_[index];
-    const auto record = trust_.inspect(found->chain, wall(now));
-    if (record && record->id.is_hub()) {
-      hub.wrong_network = false;
-      handle_key_discovered(now, index, record->session_key);
-      continue;
-    }
-    certificate_fetcher_.pause(found->hub, now + kBadCertificateBackoff);
-    const bool wrong = !record && record.error().code == wire::RejectCode::kWrongNetwork;
-    if (wrong) {
-      hub.wrong_network = true;
-    } else {
-      out_.notice(Notice::Level::kWarning, "",
-                  "hub " + found->endpoint.text() + ": " +
-                      (record ? "not a hub certificate" : record.error().text));
-    }
+void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
+  const auto found = certificate_fetcher_.handle_response(now, from, bytes);
+  if (!found) return;
+  ConfiguredHub& hub = configured_[found->hub];
+  const auto record = trust_.inspect(found->chain, wall(now));
+  if (record && record->id.is_hub()) {
+    hub.wrong_network = false;
+    return handle_key_discovered(now, found->hub, record->session_key);
+  }
+  certificate_fetcher_.pause(found->hub, now + kBadCertificateBackoff);
+  if (!record && record.error().code == wire::RejectCode::kWrongNetwork) {
+    hub.wrong_network = true;
+  } else {
+    out_.notice(
+        Notice::Level::kWarning, "",
+        "hub " + from.text() + ": " + (record ? "not a hub certificate" : record.error().text));
   }
 }
 
@@ -228,9 +224,7 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
                 [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
   if (endpoints.empty()) return;
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
-  Session* session = find_by_key(key);
-  if (!session || !session->hub.link) return add(now, key, dialable(endpoints));
-  retarget(now, *session, dialable(endpoints));
+  dial(now, key, dialable(endpoints));
 }
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
