@@ -32,16 +32,13 @@ struct KcpStreamKey {
   std::string channel;
   std::uint64_t stream = 0;  // byte streams only
   bool is_stream() const { return wire::KcpStreamOpen::is_stream(kind); }
+  bool is_kv() const {
+    return (kind == KcpStreamKind::kRequests || kind == KcpStreamKind::kReplies) &&
+           wire::is_kv_channel(channel);
+  }
   // Like control messages, such traffic does not count as use. A watch would otherwise keep its
   // node from ever becoming idle.
-  bool is_background() const {
-    return (kind == KcpStreamKind::kRequests || kind == KcpStreamKind::kReplies) &&
-           channel == wire::kKvPageChannel;
-  }
-  bool is_kv() const {
-    return is_background() || (channel == wire::kKvChannel && (kind == KcpStreamKind::kRequests ||
-                                                               kind == KcpStreamKind::kReplies));
-  }
+  bool is_background() const { return is_kv() && channel == wire::kKvPageChannel; }
   // A stalled application may be waiting for such traffic, so it has streams and quota of its own.
   bool uses_reserve() const { return kind == KcpStreamKind::kReplies || is_kv(); }
   friend auto operator<=>(const KcpStreamKey&, const KcpStreamKey&) = default;

@@ -15,13 +15,10 @@ inline constexpr std::string_view kEndpointsChannel = "ginnel.endpoints";
 inline constexpr std::uint64_t kKvRequestCalls = std::uint64_t{2} << 62;
 inline constexpr std::uint64_t kKvReplyCalls = std::uint64_t{3} << 62;
 
-constexpr bool is_kv_channel(std::string_view name) {
-  return name == wire::kKvChannel || name == wire::kKvPageChannel;
-}
 // The responder authorizes these requests in place of the rules for channels, so applications may
 // not send them.
 constexpr bool is_private_channel(std::string_view name) {
-  return name == kWgClientChannel || is_kv_channel(name);
+  return name == kWgClientChannel || wire::is_kv_channel(name);
 }
 constexpr bool is_reserved_channel(std::string_view name) {
   return is_private_channel(name) || name == kEndpointsChannel;

@@ -180,11 +180,6 @@ bool DirectoryClient::is_loaded() const {
   });
 }
 
-bool DirectoryClient::has_online_hub() const {
-  return std::ranges::any_of(views_,
-                             [&](const auto& entry) { return watches_.is_online(entry.first); });
-}
-
 // Whether other nodes' hubs have reported every subscriber with one of the keys, which have been
 // watched from `since`.
 bool DirectoryClient::is_current(Instant now, std::span<const directory::Key> keys,

@@ -43,7 +43,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   bool is_complete() const;
   // Whether an online hub has sent what this node watches by default.
   bool is_loaded() const;
-  bool has_online_hub() const;
+  bool has_online_hub() const { return watches_.has_online_hub(); }
   // Whether this node looks up peers when it needs them, because the network is large.
   bool is_on_demand() const { return !watches_.is_everything_needed(); }
 

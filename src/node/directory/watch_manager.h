@@ -66,6 +66,7 @@ class WatchManager : Component {
   }
   bool is_kept(const Id& id) const { return kept_.contains(id); }
   bool is_online(const Id& hub) const;
+  bool has_online_hub() const;
   // By their first key. Those restored from the cache have no other keys until they are used.
   std::map<directory::Key, Channel>& channels() { return channels_; }
 
@@ -73,7 +74,6 @@ class WatchManager : Component {
   using Mode = directory::WatchList::Mode;
 
   bool always_watches_all() const { return config_.hub || config_.connect_eagerly; }
-  bool has_online_hub() const;
   bool wants_all(Instant now) const;
   bool has_overflowed(directory::Key key) const;
   std::vector<directory::Key> keys_of_peer(const Id& id) const;

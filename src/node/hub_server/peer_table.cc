@@ -45,20 +45,13 @@ void PeerTable::set_heartbeat(const Id& id, Nanoseconds interval) {
   expiry_queue_.set(id, expiry_of(it->second));
 }
 
-std::vector<Id> PeerTable::silent_nodes(Instant now) {
-  std::vector<std::pair<Instant, Id>> found;
+std::optional<Id> PeerTable::take_silent(Instant now) {
   while (const auto id = expiry_queue_.take_expired(now)) {
     const Instant expiry = expiry_of(entries_.at(*id));
-    if (expiry <= now) found.emplace_back(expiry, *id);
-    if (expiry > now) expiry_queue_.set(*id, expiry);
+    if (expiry <= now) return id;
+    expiry_queue_.set(*id, expiry);
   }
-  std::ranges::sort(found);
-  std::vector<Id> out;
-  for (const auto& [at, id] : found) {
-    expiry_queue_.set(id, at);  // stays queued until the node is removed
-    out.push_back(id);
-  }
-  return out;
+  return std::nullopt;
 }
 
 const RegisteredNode* PeerTable::find(const Id& id) const {

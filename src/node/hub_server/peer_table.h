@@ -33,8 +33,8 @@ class PeerTable {
   void remove(const Id& id);
   void touch(Instant now, const Id& id);
   void set_heartbeat(const Id& id, Nanoseconds interval);
-  // Returns the nodes whose registration has timed out, without removing them.
-  std::vector<Id> silent_nodes(Instant now);
+  // Returns a node whose registration has timed out, which the caller must remove.
+  std::optional<Id> take_silent(Instant now);
   // Returns a lower bound on the next such timeout, or nullopt if the table is empty.
   std::optional<Instant> next_expiry() const { return expiry_queue_.next(); }
 

@@ -346,9 +346,9 @@ void Registrar::expire_silent_nodes(Instant now) {
   const Instant due = next_expiry_sweep().value_or(now);
   last_expiry_sweep_ = now;
   if (stall_grace_.should_skip(now - due)) return;
-  for (const Id& id : peer_table_.silent_nodes(now)) {
-    mark_offline(now, id);
-    relay_.release_at(id, now + kRelaySlotLinger);
+  while (const auto id = peer_table_.take_silent(now)) {
+    mark_offline(now, *id);
+    relay_.release_at(*id, now + kRelaySlotLinger);
   }
 }
 

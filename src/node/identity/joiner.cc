@@ -46,34 +46,29 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
   enrollment_ = records::encode(
       records::sign_enrollment(*list.back(), options_.token.secret, identity.identity,
                                terms->name.empty() ? options_.name : terms->name));
-  for (std::size_t i = 0; i < options_.token.hubs.size(); ++i) {
-    auto endpoints =
-        i < options_.endpoints.size() ? options_.endpoints[i] : std::vector<Endpoint>{};
-    if (!endpoints.empty()) next_hubs_.push_back({options_.token.hubs[i], std::move(endpoints)});
+  for (std::size_t i = 0; i < std::min(options_.token.hubs.size(), options_.endpoints.size());
+       ++i) {
+    if (options_.endpoints[i].empty()) continue;
+    Attempt& attempt = next_hubs_.emplace_back();
+    attempt.key = options_.token.hubs[i].session;
+    attempt.endpoints = options_.endpoints[i];
   }
   try_next_hub(now);
 }
 
 void Joiner::try_next_hub(Instant now) {
   if (next_hubs_.empty()) return;
-  NextHub next = std::move(next_hubs_.front());
+  Attempt attempt = std::move(next_hubs_.front());
   next_hubs_.pop_front();
   next_hub_at_ = now + kHandshakeTimeout;
-  add_hub(now, next.hub, std::move(next.endpoints));
-}
-
-void Joiner::add_hub(Instant now, const wire::TokenHub& hub, std::vector<Endpoint> endpoints) {
   wireguard::PeerConfig config;
   config.timing = wireguard::Timing::kGinnel;
-  const auto peer = device_.add_peer(now, hub.session, std::move(config));
+  const auto peer = device_.add_peer(now, attempt.key, std::move(config));
   if (!peer) return;  // the same hub twice, or an invalid key
-  device_.set_endpoint(now, *peer, kSocket, endpoints.front());
+  device_.set_endpoint(now, *peer, kSocket, attempt.endpoints.front());
   device_.start_handshake(now, *peer);
-  Attempt attempt;
-  attempt.endpoints = std::move(endpoints);
   attempt.retry_at = now + kEndpointTimeout;
   attempts_.emplace(*peer, std::move(attempt));
-  hub_keys_.emplace(*peer, hub.session);
 }
 
 void Joiner::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
@@ -122,7 +117,8 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
       const auto reassembled = fragment ? it->second.fragments.add(now, *fragment) : std::nullopt;
       if (reassembled && !is_fragment(*reassembled)) return handle_frames(now, peer, *reassembled);
     } else if (frame->type == wire::FrameType::kJoined) {
-      if (const auto joined = wire::parse_joined(frame->body)) handle_joined(now, peer, *joined);
+      if (const auto joined = wire::parse_joined(frame->body))
+        handle_joined(now, it->second, *joined);
     } else if (frame->type == wire::FrameType::kRejected) {
       const auto rejected = wire::parse_rejected(frame->body);
       if (rejected) handle_rejected(now, it->second, *rejected);
@@ -131,11 +127,10 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
 }
 
 // The responding hub comes first. The token vouches for it, and the records for the others.
-std::vector<wire::HubEntry> Joiner::hub_entries(wireguard::PeerHandle responder,
-                                                const records::Authority& authority) const {
-  const Attempt& attempt = attempts_.at(responder);
+std::vector<wire::HubEntry> Joiner::hub_entries(const Attempt& responder,
+                                                const records::Authority& authority) {
   std::vector<wire::HubEntry> out{
-      {hub_keys_.at(responder), "", {attempt.endpoints[attempt.endpoint].text()}}};
+      {responder.key, "", {responder.endpoints[responder.endpoint].text()}}};
   for (const records::RecordPtr& record : authority.all<records::HubInfo>()) {
     const auto& info = record->as<records::HubInfo>();
     wire::HubEntry entry{
@@ -150,8 +145,7 @@ std::vector<wire::HubEntry> Joiner::hub_entries(wireguard::PeerHandle responder,
   return out;
 }
 
-void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::Joined& joined) {
-  Attempt& attempt = attempts_.at(peer);
+void Joiner::handle_joined(Instant now, Attempt& attempt, const wire::Joined& joined) {
   TrustStore trust(options_.token.network);
   const std::vector<records::RecordPtr> list = records::parse_records(joined.records);
   const auto membership = records::Membership::from(list);
@@ -178,7 +172,7 @@ void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::
                         .self = trust.describe(*certificate, SharedBytes(chain)),
                         .overlay_v4 = membership->settings().overlay_v4,
                         .network_name = membership->settings().name,
-                        .hubs = hub_entries(peer, trust.authority())};
+                        .hubs = hub_entries(attempt, trust.authority())};
 }
 
 void Joiner::handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected) {

@@ -57,6 +57,7 @@ class Joiner {
 
  private:
   struct Attempt {
+    crypto::SessionPublic key;
     std::vector<Endpoint> endpoints;  // not empty
     std::size_t endpoint = 0;         // current index
     PathId path = kSocket;
@@ -74,21 +75,15 @@ class Joiner {
   static constexpr Nanoseconds kHandshakeTimeout = 1500ms;
   static constexpr Nanoseconds kResponseTimeout = 5s;
 
-  struct NextHub {
-    wire::TokenHub hub;
-    std::vector<Endpoint> endpoints;
-  };
-
   Wall wall(Instant now) const { return wall_at_start_ + (now - start_); }
   void try_next_hub(Instant now);
-  void add_hub(Instant now, const wire::TokenHub& hub, std::vector<Endpoint> endpoints);
   void handle_device_events(Instant now);
   void handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes plaintext);
-  void handle_joined(Instant now, wireguard::PeerHandle peer, const wire::Joined& joined);
+  void handle_joined(Instant now, Attempt& attempt, const wire::Joined& joined);
   void handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected);
   void queue_join(Attempt& attempt);
-  std::vector<wire::HubEntry> hub_entries(wireguard::PeerHandle responder,
-                                          const records::Authority& authority) const;
+  static std::vector<wire::HubEntry> hub_entries(const Attempt& responder,
+                                                 const records::Authority& authority);
   void fail(Attempt& attempt, Rejection rejection);
 
   Options options_;
@@ -97,11 +92,10 @@ class Joiner {
   Instant start_;
   Wall wall_at_start_;
   wireguard::Device device_;
-  std::deque<NextHub> next_hubs_;
+  std::deque<Attempt> next_hubs_;
   Instant next_hub_at_;
   std::uint32_t next_fragment_ = 0;
   std::map<wireguard::PeerHandle, Attempt> attempts_;
-  std::map<wireguard::PeerHandle, crypto::SessionPublic> hub_keys_;
   std::optional<Rejection> last_rejection_;
   std::optional<Outcome> outcome_;
 };

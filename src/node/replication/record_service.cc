@@ -1,4 +1,5 @@
 #include "node/replication/record_service.h"
+#include "proto/records/audit.h"
 #include "proto/records/codec.h"
 
 namespace ginnel::node {
@@ -109,10 +110,7 @@ void RecordService::commit(const Id& source) {
 }
 
 void RecordService::log(const records::Record& record) {
-  const auto name_of = [&](const records::Key& key) {
-    const RecordPtr appointment = authority_.current<records::Appointment>(key);
-    return appointment ? appointment->as<records::Appointment>().name : key.hex();
-  };
+  const auto name_of = [&](const records::Key& key) { return signer_name(authority_, key); };
   std::string text;
   if (const auto* revoked = record.get_if<records::Revocation>()) {
     text = (revoked->is_wg_client ? "revoked WireGuard client " : "revoked ") +

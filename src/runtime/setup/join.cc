@@ -24,8 +24,7 @@ using store::StatePaths;
 Error token_error(wire::TokenError error) {
   const std::string hint = "create a new token: ginnel invite";
   switch (error) {
-    case wire::TokenError::kMalformed:
-      return {Errc::kTokenMalformed, "join: malformed token", hint};
+    case wire::TokenError::kMalformed: break;
     case wire::TokenError::kVersion:
       return {Errc::kVersion, "join: the token was created by an incompatible version",
               "run the same version of ginnel here and where the token is created"};
