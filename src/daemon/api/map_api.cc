@@ -37,10 +37,8 @@ void MapApi::handle(const node::Event& event) {
 }
 
 void MapApi::on_timeout() {
-  // Unrelated control messages count as progress too, so it extends the timeout only this long.
-  constexpr Nanoseconds kMapTransferMax = 1min;
-  const Instant progress = daemon_.node().sessions().last_progress(queried_hub_);
-  const Instant deadline = std::min(progress, queried_at_ + kMapTransferMax) + kMapQueryTimeout;
+  const Instant deadline =
+      daemon_.node().sessions().silent_since(queried_hub_, queried_at_) + kMapQueryTimeout;
   if (io::now() < deadline) return daemon_.loop().set(alarm_, deadline);
   const std::string hub = lookup_peer(daemon_.node(), queried_hub_).name;
   const Error error{Errc::kTimeout, "hub " + hub + " did not respond to the link map query",

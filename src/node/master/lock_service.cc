@@ -14,8 +14,6 @@ using wire::ControlType;
 constexpr Nanoseconds kMasterPollInterval = 250ms;
 constexpr Nanoseconds kListRetryInterval = 1s;
 constexpr Nanoseconds kListTimeout = 5s;
-// Unrelated control messages count as progress too, so it extends the timeout only this long.
-constexpr Nanoseconds kListTransferMax = 1min;
 // No lists are sent to a node with this many unacknowledged bytes, since it could request them
 // without reading.
 constexpr std::size_t kControlBacklogMax = wire::kControlMessageBytesMax;
@@ -68,8 +66,7 @@ void LockService::abandon(Instant now, std::uint64_t call) {
 
 void LockService::list(Instant now, std::uint64_t call) {
   refresh_master(now);
-  pending_lists_[rng_.u64()] = {
-      .call = call, .deadline = now + kListTimeout, .retry_at = now, .started_at = now};
+  pending_lists_[rng_.u64()] = {.call = call, .started_at = now, .deadline = now, .retry_at = now};
   run_pending_lists(now);
   pump(now);
 }
@@ -78,9 +75,7 @@ void LockService::run_pending_lists(Instant now) {
   for (auto it = pending_lists_.begin(); it != pending_lists_.end();) {
     const std::uint64_t number = it->first;
     PendingList& listing = it->second;
-    // The list may be on its way, or behind other bulk data.
-    const Instant progress =
-        std::min(sessions_.last_progress(master_), listing.started_at + kListTransferMax);
+    const Instant progress = sessions_.silent_since(master_, listing.started_at);
     listing.deadline = std::max(listing.deadline, progress + kListTimeout);
     if (listing.is_sent)
       listing.retry_at = std::max(listing.retry_at, progress + kListRetryInterval);

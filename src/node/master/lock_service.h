@@ -49,10 +49,10 @@ class LockService : Component {
  private:
   struct PendingList {
     std::uint64_t call = 0;
+    Instant started_at;
     Instant deadline;
     Instant retry_at;
     bool is_sent = false;
-    Instant started_at{};
   };
 
   bool is_busy() const { return !client_.empty() || !pending_lists_.empty(); }

@@ -130,6 +130,11 @@ class SessionTable {
                                          std::uint32_t number = wire::kControlKcpStream);
   // See Channels::last_progress().
   Instant last_progress(const Id& peer, std::string_view channel = {}) const;
+  // From when to measure the timeout of a control request that was sent at `since`. The response
+  // may be large, or wait behind bulk data. Unrelated messages count too, but only for a minute.
+  Instant silent_since(const Id& peer, Instant since) const {
+    return std::clamp(last_progress(peer), since, since + 1min);
+  }
 
   // --- Frames and loss counters
   // Queues an encoded frame. Returns false if the queue is full or `frame` is empty.

@@ -137,12 +137,9 @@ std::optional<Response> AdminApi::advance(Job& job) {
     if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
     update_key_files(engine_);
   }
-  // Unrelated control messages count as progress too, so it extends the timeout only this long.
-  constexpr Nanoseconds kDeliveryTransferMax = 1min;
   Instant progress = job.since;
   for (const auto& [hub, membership] : node_.authority().hubs())
-    progress = std::max(progress, node_.sessions().last_progress(hub));
-  progress = std::min(progress, job.since + kDeliveryTransferMax);
+    progress = std::max(progress, node_.sessions().silent_since(hub, job.since));
   if (io::now() - progress < job.delivery_timeout) return std::nullopt;
   return Response(Fail(Error{
       Errc::kHubUnreachable,
