@@ -188,8 +188,7 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
                                     : member->membership.grant().enrollment.name);
   revocation.retires_name = options.retires_name;
   revocation.is_unlisted = options.is_unlisted;
-  if (auto done = sign(now, std::move(revocation), earlier); !done) return Fail(done.error());
-  return id;
+  return sign_change(now, revocation);
 }
 
 Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
@@ -229,11 +228,7 @@ Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTa
         Errc::kUsage,
         "tag limit exceeded: at most 16 tags and 256 bytes in total, with keys of 1 to 64 bytes",
         "remove tags with --del KEY"});
-  if (auto done = sign(now, records::Tagging{id, wire::to_tags(set), del},
-                       authority_.current<records::Tagging>(id));
-      !done)
-    return Fail(done.error());
-  return id;
+  return sign_change(now, records::Tagging{id, wire::to_tags(set), del});
 }
 
 Result<Id, Error> Administration::tag(Instant now, std::string_view peer,
@@ -265,11 +260,7 @@ Result<Id, Error> Administration::rename(Instant now, std::string_view peer,
   if (is_name_in_use(name, member->id))
     return Fail(Error{Errc::kNameTaken, "another node is already named " + name,
                       "choose another name, or rename or revoke that node first"});
-  if (auto done = sign(now, records::Naming{member->id, name},
-                       authority_.current<records::Naming>(member->id));
-      !done)
-    return Fail(done.error());
-  return member->id;
+  return sign_change(now, records::Naming{member->id, name});
 }
 
 }  // namespace ginnel::node

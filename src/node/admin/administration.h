@@ -148,6 +148,12 @@ class Administration : Component {
  private:
   Result<void, Error> sign(Instant now, records::Body body,
                            const records::RecordPtr& replaced = nullptr);
+  // Signs a change to one node or client, in place of the last of its kind. Returns that Id.
+  template <class Change>
+  Result<Id, Error> sign_change(Instant now, const Change& change) {
+    const auto done = sign(now, change, authority_.current<Change>(change.id));
+    return done ? Result<Id, Error>(change.id) : Fail(done.error());
+  }
   Result<void, Error> sign_policy(Instant now, records::Policy policy,
                                   records::Policy::Origin origin,
                                   std::chrono::seconds confirm_timeout);

@@ -10,9 +10,7 @@ Result<raft::ConfChangeRequest, Error> Administration::set_vote(Instant now,
   if (auto allowed = signer_.check("change other votes"); !allowed) {
     if (!config_.hub || request->id != self_.id) return Fail(allowed.error());
     election_.request_conf_change(now, *request);
-  } else if (auto done = sign(now, records::Vote{request->id, participates},
-                              authority_.current<records::Vote>(request->id));
-             !done) {
+  } else if (auto done = sign_change(now, records::Vote{request->id, participates}); !done) {
     return Fail(done.error());
   }
   return request;

@@ -110,10 +110,8 @@ Result<records::WgClientState, Error> Administration::rebind_wg_client(
     return Fail(Error{Errc::kUsage, "--replace keeps the client's tags, owner and end date",
                       "change them with `ginnel nodes set`"});
   if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
-  if (auto done = sign(now, records::Rebinding{client->id, options.key, options.gateway},
-                       authority_.current<records::Rebinding>(client->id));
-      !done)
-    return Fail(done.error());
+  const auto done = sign_change(now, records::Rebinding{client->id, options.key, options.gateway});
+  if (!done) return Fail(done.error());
   if (auto rebound = find_client(client->id.text())) return *std::move(rebound);
   return Fail(Error{Errc::kRevoked, "the client was revoked", "add it again without --replace"});
 }
