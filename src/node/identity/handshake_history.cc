@@ -5,13 +5,18 @@
 
 #include "base/reader.h"
 #include "base/writer.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
-constexpr std::size_t kFixedBytes = 1 + wireguard::kTimestampBytes;
-constexpr std::size_t kEntryBytes = crypto::kKeyBytes + wireguard::kTimestampBytes;
+struct HandshakeRow {
+  using Bytes = decltype(wireguard::Timestamp::bytes);
+  Bytes last_sent{};
+  std::map<crypto::SessionPublic, Bytes> max_accepted{};  // zero to forget a peer
+  static auto fields(auto& x) { return std::tie(x.last_sent, x.max_accepted); }
+};
+
 // What a row of the journal costs besides its entries. Histories this small have no journal.
 constexpr std::size_t kRowOverheadEntries = 16;
 
@@ -31,39 +36,26 @@ HandshakeHistory::HandshakeHistory(const Rows& rows) {
   }
 }
 
-bool HandshakeHistory::read(ConstBytes row) {
-  const bool is_complete =
-      row.size() >= kFixedBytes && (row.size() - kFixedBytes) % kEntryBytes == 0;
-  Reader r(row);
-  if (!is_complete || r.u8() != kVersion) return false;
-  last_sent_.bytes = r.array<wireguard::kTimestampBytes>();
-  while (r.remaining() > 0) {
-    const auto key = crypto::SessionPublic::from(r.take(crypto::kKeyBytes));
-    set(key.value(), {r.array<wireguard::kTimestampBytes>()});
-  }
+bool HandshakeHistory::read(ConstBytes bytes) {
+  const auto row = records::decode<HandshakeRow>(bytes);
+  if (!row) return false;
+  last_sent_ = {row->last_sent};
+  for (const auto& [key, timestamp] : row->max_accepted) set(key, {timestamp});
   return true;
 }
 
-ByteVector HandshakeHistory::write(const std::vector<crypto::SessionPublic>& keys) const {
-  ByteVector out(kFixedBytes + keys.size() * kEntryBytes);
-  Writer w(out);
-  w.u8(kVersion).array(last_sent_.bytes);
-  for (const crypto::SessionPublic& key : keys) w.put(key.bytes()).array(max_accepted(key).bytes);
-  return out;
-}
-
 HandshakeHistory::Rows HandshakeHistory::take_unsaved() {
-  std::vector<crypto::SessionPublic> keys(unsaved_.begin(), unsaved_.end());
-  unsaved_.clear();
+  HandshakeRow row{last_sent_.bytes};
+  const std::set<crypto::SessionPublic> keys = std::exchange(unsaved_, {});
   if (const std::size_t cost = keys.size() + kRowOverheadEntries; cost <= journal_capacity_) {
     journal_capacity_ -= cost;
     journal_.push_back(journal_row_name(journal_.size()));
-    return {{journal_.back(), write(keys)}};
+    for (const crypto::SessionPublic& key : keys) row.max_accepted[key] = max_accepted(key).bytes;
+    return {{journal_.back(), records::encode(row)}};
   }
-  keys.clear();
-  for (const auto& [key, timestamp] : max_accepted_) keys.push_back(key);
-  journal_capacity_ = keys.size();
-  Rows out{{kHandshakeRowPrefix, write(keys)}};
+  for (const auto& [key, timestamp] : max_accepted_) row.max_accepted[key] = timestamp.bytes;
+  journal_capacity_ = max_accepted_.size();
+  Rows out{{kHandshakeRowPrefix, records::encode(row)}};
   for (const std::string& name : std::exchange(journal_, {})) out[name] = {};
   return out;
 }
@@ -106,12 +98,6 @@ bool HandshakeHistory::take_due(Instant now) {
   stored_at_ = now;
   due_.reset();
   return true;
-}
-
-bool HandshakeHistory::take_dirty() {
-  const bool due = due_.has_value();
-  due_.reset();
-  return due;
 }
 
 }  // namespace ginnel::node

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -31,9 +32,8 @@ class HandshakeHistory {
   HandshakeHistory() = default;
   explicit HandshakeHistory(const Rows& rows);
 
-  // Applies a snapshot or a row of the journal. Format: version u8, last timestamp sent 12, then
-  // per peer: session key 32, highest timestamp 12 (zero to forget). Returns false if malformed.
-  bool read(ConstBytes row);
+  // Applies a snapshot or a row of the journal. Returns false if it is malformed.
+  bool read(ConstBytes bytes);
   // Returns the rows to store, and to delete if they are empty.
   Rows take_unsaved();
 
@@ -50,13 +50,12 @@ class HandshakeHistory {
   // Returns true once when a write is due.
   bool take_due(Instant now);
   // Returns true once if there are unsaved changes. Call at shutdown.
-  bool take_dirty();
+  bool take_dirty() { return std::exchange(due_, std::nullopt).has_value(); }
   std::optional<Instant> next_timeout() const { return due_; }
 
  private:
   void set(const crypto::SessionPublic& key, const wireguard::Timestamp& timestamp);
   void mark_dirty(Instant now);
-  ByteVector write(const std::vector<crypto::SessionPublic>& keys) const;
 
   wireguard::Timestamp last_sent_;
   std::map<crypto::SessionPublic, wireguard::Timestamp> max_accepted_;

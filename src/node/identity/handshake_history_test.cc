@@ -107,11 +107,10 @@ TEST(HandshakeHistory, RejectsMalformedData) {
   HandshakeHistory history;
   history.record_accepted(kNow, key_of(1), at(50));
   ByteVector bytes = history.take_unsaved().at(kHandshakeRowPrefix);
-  for (std::size_t size = 0; size < bytes.size(); ++size) {
-    const bool at_entry_boundary = size == 1 + wireguard::kTimestampBytes;
-    EXPECT_EQ(HandshakeHistory().read(ConstBytes(bytes).first(size)), at_entry_boundary);
-  }
-  bytes[0] = std::byte{2};
+  EXPECT_TRUE(HandshakeHistory().read(bytes));
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_FALSE(HandshakeHistory().read(ConstBytes(bytes).first(size)));
+  bytes.push_back(std::byte{0});
   EXPECT_FALSE(HandshakeHistory().read(bytes));
 }
 

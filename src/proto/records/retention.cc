@@ -10,12 +10,6 @@ namespace {
 // How long after a token's expiry the lease of a partitioned hub may still arrive.
 constexpr std::chrono::seconds kLateLeaseGrace = std::chrono::hours(24 * 7);
 
-struct Arrival {
-  Hash record{};
-  std::uint64_t time = 0;
-  static auto fields(auto& x) { return std::tie(x.record, x.time); }
-};
-
 // The records that can make others obsolete.
 std::vector<RecordPtr> standing_decisions(const Authority& authority) {
   std::vector<RecordPtr> out;
@@ -220,16 +214,10 @@ std::vector<RecordPtr> Horizon::retained(const Key& admin) const {
 // --- Collection
 
 void Collector::load(ConstBytes stored) {
-  for (const auto& [record, time] :
-       decode<std::vector<Arrival>>(stored).value_or(std::vector<Arrival>()))
-    held_since_.emplace(record, time);
+  held_since_ = decode<decltype(held_since_)>(stored).value_or(held_since_);
 }
 
-ByteVector Collector::write() const {
-  std::vector<Arrival> out;
-  for (const auto& [record, time] : held_since_) out.push_back({record, time});
-  return encode(out);
-}
+ByteVector Collector::write() const { return encode(held_since_); }
 
 // The record's own time protects against a clock that is not set yet.
 bool Collector::note_arrivals(Wall wall, bool has_admin_key) {
