@@ -35,6 +35,7 @@ void Deregistration::handle_timeout(Instant now) {
       records::sign_record(own_.identity, own_.network, {0, records::to_seconds(wall(now))},
                            records::Departure{own_.chain});
   for (const auto& [handle, hub] : sessions_.hubs()) {
+    if (hub->hub.is_revoked) continue;
     if (hub->rejection() == RejectCode::kRevoked) return handle_revoked(*hub);
     if (hub->is_ready()) records_.send_frame(*hub, wire::FrameType::kProof, {&departure, 1});
     if (retry_.is_retry()) device_.start_handshake(now, handle);
@@ -43,7 +44,7 @@ void Deregistration::handle_timeout(Instant now) {
 
 // The rejection serves as the acknowledgment.
 void Deregistration::handle_revoked(const Session& hub) {
-  if (hub.is_to_hub() && retry_.finish()) emit(Deregistered{});
+  if (hub.is_to_hub() && !hub.hub.is_revoked && retry_.finish()) emit(Deregistered{});
 }
 
 }  // namespace ginnel::node

@@ -51,7 +51,6 @@ class HubClient : Component {
   bool is_configured(const crypto::SessionPublic& key) const;
   // Records a session key rotation by a hub or by this node.
   void change_key(const crypto::SessionPublic& from, const crypto::SessionPublic& to);
-  void set_wrong_network(const crypto::SessionPublic& key);
   // Dials the hubs in the record set, and stops expecting revoked ones, even if configured.
   void refresh_hubs(Instant now);
   // The "HOST:PORT" names in the hubs' records. The driver resolves them and calls set_resolved().
@@ -73,6 +72,8 @@ class HubClient : Component {
   void handle_synced(Instant now, Session& hub);
   // Records why either side rejected the other, for display while the hub is offline.
   void set_rejection(Session& session, wire::RejectCode code) { session.hub.rejection = code; }
+  // Call when this node rejects the certificate in a HELLO.
+  void handle_certificate_rejected(Session& session, wire::RejectCode code);
   // Called when the hub reports that this node's registration has expired.
   void handle_not_registered(Instant now, Session& hub);
   // Takes the link down because the hub's key changed. Returns its endpoints for add().

@@ -35,6 +35,9 @@ Error wrong_network(const HubSymptoms& symptoms) {
 
 Error root_cause(const HubSymptoms& symptoms) {
   if (!symptoms.has_address) return make_hub_error(Errc::kHubName, symptoms.hub);
+  if (symptoms.is_revoked)
+    return {Errc::kHubUnreachable, "hub " + symptoms.hub + " has been revoked",
+            "remove it from network.hubs in ginnel.toml"};
   const std::optional<Errc> cause =
       symptoms.rejection ? cause_of(*symptoms.rejection) : std::nullopt;
   if (symptoms.wrong_network || cause == Errc::kWrongNetwork) return wrong_network(symptoms);

@@ -15,6 +15,7 @@ struct HubSymptoms {
   std::string hub;  // name or address
   bool has_address = true;
   bool wrong_network = false;
+  bool is_revoked = false;  // the hub itself
   bool uses_shared_secret = false;
   std::optional<wire::RejectCode> rejection;  // HELLO rejected by either side
   std::string revocation_reason{};            // supplied by the hub; may be empty

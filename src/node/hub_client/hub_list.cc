@@ -324,9 +324,11 @@ void HubClient::change_key(const crypto::SessionPublic& from, const crypto::Sess
   }
 }
 
-void HubClient::set_wrong_network(const crypto::SessionPublic& key) {
+void HubClient::handle_certificate_rejected(Session& session, wire::RejectCode code) {
+  set_rejection(session, code);
+  session.hub.is_revoked = code == wire::RejectCode::kRevoked;
   for (ConfiguredHub& hub : configured_) {
-    if (hub.key == key) hub.wrong_network = true;
+    if (hub.key == session.key && code == wire::RejectCode::kWrongNetwork) hub.wrong_network = true;
   }
 }
 

@@ -35,6 +35,7 @@ HubSymptoms HubClient::collect_symptoms(const Session& hub) const {
     return configured.key == hub.key && configured.wrong_network;
   });
   out.uses_shared_secret = own_.uses_shared_secret();
+  out.is_revoked = hub.hub.is_revoked;
   out.rejection = hub.hub.rejection;
   out.revocation_reason = hub.hub.dialer->revocation_reason;
   for (const Endpoint& endpoint : hub.hub.dialer->endpoints) {

@@ -211,6 +211,7 @@ void HubClient::handle_not_registered(Instant now, Session& hub) {
 }
 
 void HubClient::handle_hello(Instant now, Session& hub, bool is_new) {
+  hub.hub.is_revoked = false;
   if (!hub.is_to_hub() || !is_new) return;
   hub.hub.link->session_up(now);
   hub.hub.dialer->next.reset();

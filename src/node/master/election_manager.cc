@@ -90,7 +90,7 @@ Nanoseconds ElectionManager::election_timeout() const {
 // --- Queries and commands
 
 std::optional<MasterInfo> ElectionManager::master(Instant now) const {
-  if (is_revoked_) return std::nullopt;
+  if (is_revoked()) return std::nullopt;
   if (const ExternalState* external = this->external()) {
     return MasterInfo{.id = external->leader.id,
                       .fence = external->leader.fence,
@@ -144,7 +144,7 @@ bool ElectionManager::is_outage(Instant now) const {
 }
 
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
-  if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
+  if (own_.uses_shared_secret() || is_revoked() || !is_outage(now)) return std::nullopt;
   if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
   std::pair<std::string, raft::Outage> report{"this node", outage_};
   for (const auto& [id, outage] : hubs_) {
@@ -184,8 +184,15 @@ void ElectionManager::handle_election(Instant now, Session& session, ConstBytes 
 void ElectionManager::handle_revoked(Instant now, const Session& hub) {
   const bool is_known = hub.id && hub.id->is_hub() && (!raft_ || raft_->config().find(*hub.id));
   if (!is_known) return;
-  is_revoked_ = true;
+  revoked_by_ = hub.id;
   report_if_changed(now);
+}
+
+// A revoked node is not sent the record that proves it, and the hub may be in the hands of a thief.
+bool ElectionManager::is_revoked() const {
+  const auto is_online = [](const auto& hub) { return hub.second->is_to_online_hub(); };
+  return revoked_by_ && trust_.authority().is_hub(*revoked_by_) &&
+         std::ranges::none_of(sessions_.hubs(), is_online);
 }
 
 void ElectionManager::handle_master(Instant now, Session& session, ConstBytes body) {
@@ -245,7 +252,7 @@ void ElectionManager::announce(Session& session, ConstBytes announcement) {
 void ElectionManager::handle_session_ready(Instant now, Session& session) {
   if (session.id->is_hub()) {
     hubs_.try_emplace(*session.id);
-    is_revoked_ = false;
+    revoked_by_.reset();
   }
   announce(session, encode_announcement());
   announce_external(session);

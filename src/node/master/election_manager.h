@@ -50,7 +50,7 @@ class ElectionManager : Component {
   std::optional<Id> reported_provisional() const { return reported_.provisional; }
   // Returns true while this hub holds the leader lease.
   bool is_master(Instant now) const {
-    if (is_revoked_) return false;
+    if (is_revoked()) return false;
     return raft_ ? raft_->is_master(now) : is_external_master(now);
   }
   // Resolves `@master` as of the last MasterChanged, which counts as use. Errors: kNoQuorum,
@@ -103,8 +103,8 @@ class ElectionManager : Component {
   void handle_conf_change(Instant now, const Id& from, ConstBytes body);
   // Applies new votes and recoveries, and undoes those of a removed admin key.
   void handle_records(Instant now, const std::vector<records::RecordPtr>& changed);
-  // `hub` reports that we are revoked. Until a hub accepts us again we neither have nor are a
-  // Master, since the others may have elected a new one.
+  // `hub` reports that we are revoked. While no hub accepts us we neither have nor are a Master,
+  // since the others may have elected a new one.
   void handle_revoked(Instant now, const Session& hub);
   // Demotes a member whose identity is in use on two machines, until the operator promotes it
   // again.
@@ -137,6 +137,7 @@ class ElectionManager : Component {
   void skip_reserved_terms(raft::HardState& state) const;
   void update_external(Instant now);
   void announce_external(Session& session);
+  bool is_revoked() const;
   bool is_former_member(const Id& id) const;
   bool is_authorized(raft::Generation generation) const;
   void observe(Instant now, const Id& from, const raft::QuorumCertificate& certificate);
@@ -186,7 +187,7 @@ class ElectionManager : Component {
   Instant next_external_warning_;
   Instant next_rejection_warning_;
   raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
-  bool is_revoked_ = false;       // as reported by a hub
+  std::optional<Id> revoked_by_;  // the hub that has reported it
   mutable bool is_used_ = false;
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged

@@ -25,7 +25,7 @@ void ElectionManager::set_external_error(Instant now, Error error) {
 }
 
 bool ElectionManager::may_lead_externally(const Id& id) const {
-  return id.is_hub() && !is_former_member(id) && !(id == self_.id && is_revoked_);
+  return id.is_hub() && !is_former_member(id) && !(id == self_.id && is_revoked());
 }
 
 raft::Fence ElectionManager::last_raft_fence() const {

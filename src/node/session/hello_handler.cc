@@ -39,10 +39,9 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
     session.has_genuine_certificate |= reason.code == RejectCode::kRevoked ||
                                        reason.code == RejectCode::kUnconfirmed ||
                                        reason.code == RejectCode::kCertificateExpired;
-    hub_client_.set_rejection(session, reason.code);
+    hub_client_.handle_certificate_rejected(session, reason.code);
     out_.forwarding_changed(session.handle);
     admission_.report_rejection(now, session, reason);
-    if (reason.code == RejectCode::kWrongNetwork) hub_client_.set_wrong_network(session.key);
     if (is_persistent_rejection(reason.code)) session.hello.send_once();
     admission_.offer_remedy(now, session, hello->chain, reason.code);
     return reject(session, reason);

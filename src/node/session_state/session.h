@@ -68,6 +68,7 @@ struct SessionHub {
   std::unique_ptr<HubLink> link;  // null, like `dialer`, for other sessions
   std::unique_ptr<HubDialer> dialer;
   std::optional<wire::RejectCode> rejection;  // sent or received since last online
+  bool is_revoked = false;  // by the records here, so its own rejections mean nothing
 };
 
 // Owned by PathManager.

@@ -52,5 +52,43 @@ TEST_F(EvictionTest, RevokedNodeIsNotifiedImmediately) {
   EXPECT_EQ(hubs[0].diagnosis->code, Errc::kRevoked);
 }
 
+TEST_F(EvictionTest, OneHubCannotConvinceANodeThatAnotherAccepts) {
+  const LocalIdentity evil = enroll("evil", Role::kHub).second;
+  const auto alice = join_and_start("alice");
+  const auto has_master = [&] { return alice->node->resolve("@master").has_value(); };
+  ASSERT_TRUE(wire_.run(10s, has_master));
+  const Endpoint at = next_endpoint();
+  const auto hub = start_impostor(evil, *alice, at);
+  hub->act_as_hub();
+  hub->send_hello(evil.chain, 9);
+  hub->send_records(forgery::hub_records(evil, at, wall()));
+  ASSERT_TRUE(wire_.run(5s, [&] { return hub->received(wire::FrameType::kRegister); }));
+  hub->send(wire::Rejected{wire::FrameType::kHello, wire::RejectCode::kRevoked, "revoked"});
+  EXPECT_FALSE(wire_.run(5s, [&] { return !has_master(); }));
+}
+
+// The node has never had the hub's record, so only its certificate shows which hub this is.
+TEST_F(EvictionTest, RevokedHubInTheConfigurationDoesNotMakeTheNodeLookRevoked) {
+  const Endpoint at = next_endpoint();
+  auto [hub_config, hub_identity] = enroll("old", Role::kHub);
+  hub_config.hub = HubConfig{.public_endpoint = at};
+  const auto old = start(hub_config, std::move(hub_identity), at, 5);
+  ASSERT_TRUE(wire_.run(10s, [&] { return sees_online(*hub_, "old"); }));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "old"));
+
+  old->host->down = true;
+  auto [config, identity] = enroll("alice");
+  config.hubs.push_back({old->node->self().session_key, {at}});
+  const auto alice = start(config, std::move(identity), next_endpoint(), 5);
+  ASSERT_TRUE(
+      wire_.run(5s, [&] { return alice->node->authority().is_revoked(old->identity.id()); }));
+  old->host->down = false;
+  const auto diagnosis = [&] {
+    return alice->node->hub_client().statuses().back().diagnosis.value();
+  };
+  EXPECT_TRUE(wire_.run(30s, [&] { return diagnosis().text.ends_with("has been revoked"); }));
+  EXPECT_NE(diagnosis().code, Errc::kRevoked) << diagnosis().text;
+}
+
 }  // namespace
 }  // namespace ginnel::node
