@@ -5,7 +5,6 @@
 //   hub_records.cc  the hubs in the record set
 //   hub_status.cc   status and diagnosis
 #pragma once
-#include "node/hub_client/hub_address_cache.h"
 #include "node/hub_client/hub_certificate_fetcher.h"
 #include "node/hub_client/hub_diagnosis.h"
 #include "node/hub_client/learned_hubs.h"
@@ -39,7 +38,7 @@ class HubClient : Component {
         local_endpoints_(local_endpoints),
         paths_(paths),
         certificate_fetcher_(std::move(rng)) {}
-  // Connects to the configured hubs. `stored` holds the serialized HubAddressCache.
+  // Connects to the configured hubs. `stored` holds the addresses that they have moved to.
   void start(Instant now, ConstBytes stored = {});
 
   // --- Hub list
@@ -52,7 +51,6 @@ class HubClient : Component {
   bool is_configured(const crypto::SessionPublic& key) const;
   // Records a session key rotation by a hub or by this node.
   void change_key(const crypto::SessionPublic& from, const crypto::SessionPublic& to);
-  void set_wrong_network(const crypto::SessionPublic& key);
   // Dials the hubs in the record set, and stops expecting revoked ones, even if configured.
   void refresh_hubs(Instant now);
   // The "HOST:PORT" names in the hubs' records. The driver resolves them and calls set_resolved().
@@ -74,6 +72,8 @@ class HubClient : Component {
   void handle_synced(Instant now, Session& hub);
   // Records why either side rejected the other, for display while the hub is offline.
   void set_rejection(Session& session, wire::RejectCode code) { session.hub.rejection = code; }
+  // Call when this node rejects the certificate in a HELLO.
+  void handle_certificate_rejected(Session& session, wire::RejectCode code);
   // Called when the hub reports that this node's registration has expired.
   void handle_not_registered(Instant now, Session& hub);
   // Takes the link down because the hub's key changed. Returns its endpoints for add().
@@ -132,11 +132,7 @@ class HubClient : Component {
 
   // --- Driver API
 
-  // Returns true if the datagram matched a pending request.
-  bool handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
-    return certificate_fetcher_.handle_response(now, from, bytes);
-  }
-  void handle_certificates(Instant now);
+  void handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes);
   // Sends pending certificate requests for `at` over its TCP connection.
   void fetch_over_tcp(Instant now, const Endpoint& at);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot) {
@@ -152,6 +148,7 @@ class HubClient : Component {
     std::string text;
     std::optional<crypto::SessionPublic> key;  // from the configuration or the certificate
     std::vector<Endpoint> endpoints;           // resolved from `text`
+    std::optional<Endpoint> moved_to;  // its last address, unless that is one of `endpoints`
     bool wrong_network = false;
     std::optional<crypto::SessionPublic> revoked_key;  // another hub may have the address now
     std::optional<Instant> refetch_at;                 // next certificate request
@@ -166,10 +163,11 @@ class HubClient : Component {
   bool is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const;
   void learn(Instant now, const Id& id, const records::HubInfo& info);
   void drop_hub(Instant now, const crypto::SessionPublic& key, const char* reason);
+  void connect_configured(Instant now, std::size_t index);
   void connect_learned(Instant now, const crypto::SessionPublic& key);
   void expire_learned_hubs(Instant now);
   void connect(Instant now, const crypto::SessionPublic& key);
-  void retarget(Instant now, Session& hub, std::vector<Endpoint> endpoints);
+  void dial(Instant now, const crypto::SessionPublic& key, std::vector<Endpoint> endpoints);
   void handle_key_discovered(Instant now, std::size_t index, const crypto::SessionPublic& key);
   void refresh_hub_keys(Instant now);
   std::vector<HubStatus> unidentified_hubs() const;
@@ -204,7 +202,6 @@ class HubClient : Component {
   PathManager& paths_;
   std::vector<ConfiguredHub> configured_;  // in the order of Config::hubs
   HubCertificateFetcher certificate_fetcher_;
-  HubAddressCache address_cache_;
   LearnedHubs learned_;
   path::Nat64 nat64_;
   HubDiagnosisTracker diagnosis_tracker_;

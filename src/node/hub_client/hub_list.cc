@@ -5,6 +5,7 @@
 
 #include "base/timers.h"
 #include "node/hub_client/hub_client.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -13,10 +14,13 @@ constexpr Nanoseconds kBadCertificateBackoff = 30s;
 // Refetch a hub's certificate after it has been silent for this long.
 constexpr Nanoseconds kKeyRefetchInterval = 15s;
 
+// The `hubs` row: each ConfiguredHub::moved_to, by the address in the configuration.
+using HubMoves = std::map<std::string, Endpoint>;
+
 }  // namespace
 
 void HubClient::start(Instant now, ConstBytes stored) {
-  address_cache_ = HubAddressCache::parse(stored);
+  const auto moves = records::decode<HubMoves>(stored).value_or(HubMoves());
   for (const HubAddress& hub : config_.hubs) {
     ConfiguredHub& entry = configured_.emplace_back();
     entry.text = hub.text;
@@ -24,10 +28,11 @@ void HubClient::start(Instant now, ConstBytes stored) {
     // With a shared secret, always fetch the certificate. It reveals a mismatch, whereas the
     // handshake would fail silently.
     if (!own_.uses_shared_secret()) entry.key = hub.key;
-    const auto cached = address_cache_.find(entry.text);
-    // Use the cached address until the name resolves.
-    update_endpoints(now, configured_.size() - 1,
-                     hub.endpoints.empty() && cached ? std::vector{*cached} : hub.endpoints);
+    if (moves.contains(entry.text)) entry.moved_to = moves.at(entry.text);
+    // Use the stored address until the name resolves.
+    update_endpoints(
+        now, configured_.size() - 1,
+        hub.endpoints.empty() && entry.moved_to ? std::vector{*entry.moved_to} : hub.endpoints);
   }
 }
 
@@ -55,13 +60,7 @@ std::vector<Endpoint> HubClient::dialable(const std::vector<Endpoint>& endpoints
 
 void HubClient::refresh_endpoints(Instant now) {
   for (std::size_t i = 0; i < configured_.size(); ++i) {
-    const ConfiguredHub& hub = configured_[i];
-    if (hub.endpoints.empty()) continue;
-    if (hub.key) {
-      connect(now, *hub.key);
-    } else {
-      certificate_fetcher_.start(now, i, candidate_endpoints(hub));
-    }
+    if (!configured_[i].endpoints.empty()) connect_configured(now, i);
   }
   for (const auto& [id, hub] : learned_.all()) {
     if (!hub.is_dormant) connect_learned(now, hub.info.session);
@@ -71,9 +70,12 @@ void HubClient::refresh_endpoints(Instant now) {
 // If resolution fails, the previous addresses stay in use.
 void HubClient::update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints) {
   if (index >= configured_.size() || endpoints.empty()) return;
-  ConfiguredHub& hub = configured_[index];
-  if (hub.endpoints == endpoints) return;
-  hub.endpoints = std::move(endpoints);
+  if (std::exchange(configured_[index].endpoints, endpoints) != endpoints)
+    connect_configured(now, index);
+}
+
+void HubClient::connect_configured(Instant now, std::size_t index) {
+  const ConfiguredHub& hub = configured_[index];
   if (hub.key) return connect(now, *hub.key);
   certificate_fetcher_.start(now, index, candidate_endpoints(hub));
 }
@@ -84,7 +86,7 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
     if (std::ranges::count(out, at) == 0 && !local_endpoints_.is_in_overlay(at.address))
       out.push_back(at);
   };
-  if (const auto cached = address_cache_.find(hub.text)) add(*cached);
+  if (hub.moved_to) add(*hub.moved_to);
   if (hub.key) std::ranges::for_each(learned_.endpoints_of(*hub.key), add);
   return dialable(out);
 }
@@ -92,14 +94,14 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
 // Caches the hub's current address if it differs from the configured ones.
 void HubClient::cache_address(const Session& hub) {
   const Endpoint at = nat64_.original(hub.route->endpoint);
-  const bool is_configured_there = is_configured_at(hub.key, at);
+  const auto moved_to = is_configured_at(hub.key, at) ? std::nullopt : std::optional(at);
   bool changed = false;
-  for (const ConfiguredHub& entry : configured_) {
-    if (entry.key != hub.key) continue;
-    const auto cached = is_configured_there ? std::nullopt : std::optional(at);
-    changed = address_cache_.update(entry.text, cached) || changed;
+  HubMoves moves;
+  for (ConfiguredHub& entry : configured_) {
+    if (entry.key == hub.key) changed |= std::exchange(entry.moved_to, moved_to) != moved_to;
+    if (entry.moved_to) moves[entry.text] = *entry.moved_to;
   }
-  if (changed) out_.store("hubs", to_vector(bytes_of(address_cache_.write())));
+  if (changed) out_.store("hubs", records::encode(moves));
 }
 
 bool HubClient::is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const {
@@ -112,7 +114,7 @@ bool HubClient::is_configured_at(const crypto::SessionPublic& key, const Endpoin
 std::optional<Endpoint> HubClient::last_known_endpoint(const crypto::SessionPublic& key) const {
   for (const ConfiguredHub& entry : configured_) {
     if (entry.key != key) continue;
-    if (const auto cached = address_cache_.find(entry.text)) return cached;
+    if (entry.moved_to) return entry.moved_to;
     if (!entry.endpoints.empty()) return entry.endpoints.front();
   }
   return std::nullopt;
@@ -150,14 +152,16 @@ void HubClient::connect(Instant now, const crypto::SessionPublic& key) {
       if (std::ranges::count(endpoints, endpoint) == 0) endpoints.push_back(endpoint);
     }
   }
-  Session* session = find_by_key(key);
-  if (!session || !session->hub.link) return add(now, key, std::move(endpoints));
-  retarget(now, *session, std::move(endpoints));
+  dial(now, key, std::move(endpoints));
 }
 
-// Changes the endpoints to dial. An established session is never moved, because a hub could then
-// redirect its traffic at a victim.
-void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> endpoints) {
+// Adds the hub, or changes its endpoints. An established session is never moved, because a hub
+// could then redirect its traffic at a victim.
+void HubClient::dial(Instant now, const crypto::SessionPublic& key,
+                     std::vector<Endpoint> endpoints) {
+  Session* existing = find_by_key(key);
+  if (!existing || !existing->hub.link) return add(now, key, std::move(endpoints));
+  Session& session = *existing;
   session.hub.dialer->endpoints = std::move(endpoints);
   session.hub.dialer->endpoint = 0;
   paths_.refresh(now, session);
@@ -171,25 +175,22 @@ void HubClient::retarget(Instant now, Session& session, std::vector<Endpoint> en
   session.hub.dialer->next = now + kHubEndpointTimeout;
 }
 
-void HubClient::handle_certificates(Instant now) {
-  while (const auto found = certificate_fetcher_.poll_event()) {
-    const auto index = static_cast<std::size_t>(found->hub);
-    ConfiguredHub& hub = configured_[index];
-    const auto record = trust_.inspect(found->chain, wall(now));
-    if (record && record->id.is_hub()) {
-      hub.wrong_network = false;
-      handle_key_discovered(now, index, record->session_key);
-      continue;
-    }
-    certificate_fetcher_.pause(found->hub, now + kBadCertificateBackoff);
-    const bool wrong = !record && record.error().code == wire::RejectCode::kWrongNetwork;
-    if (wrong) {
-      hub.wrong_network = true;
-    } else {
-      out_.notice(Notice::Level::kWarning, "",
-                  "hub " + found->endpoint.text() + ": " +
-                      (record ? "not a hub certificate" : record.error().text));
-    }
+void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
+  const auto found = certificate_fetcher_.handle_response(now, from, bytes);
+  if (!found) return;
+  ConfiguredHub& hub = configured_[found->hub];
+  const auto record = trust_.inspect(found->chain, wall(now));
+  if (record && record->id.is_hub()) {
+    hub.wrong_network = false;
+    return handle_key_discovered(now, found->hub, record->session_key);
+  }
+  certificate_fetcher_.pause(found->hub, now + kBadCertificateBackoff);
+  if (!record && record.error().code == wire::RejectCode::kWrongNetwork) {
+    hub.wrong_network = true;
+  } else {
+    out_.notice(
+        Notice::Level::kWarning, "",
+        "hub " + from.text() + ": " + (record ? "not a hub certificate" : record.error().text));
   }
 }
 
@@ -223,9 +224,7 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
                 [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
   if (endpoints.empty()) return;
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
-  Session* session = find_by_key(key);
-  if (!session || !session->hub.link) return add(now, key, dialable(endpoints));
-  retarget(now, *session, dialable(endpoints));
+  dial(now, key, dialable(endpoints));
 }
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
@@ -325,9 +324,11 @@ void HubClient::change_key(const crypto::SessionPublic& from, const crypto::Sess
   }
 }
 
-void HubClient::set_wrong_network(const crypto::SessionPublic& key) {
+void HubClient::handle_certificate_rejected(Session& session, wire::RejectCode code) {
+  set_rejection(session, code);
+  session.hub.is_revoked = code == wire::RejectCode::kRevoked;
   for (ConfiguredHub& hub : configured_) {
-    if (hub.key == key) hub.wrong_network = true;
+    if (hub.key == session.key && code == wire::RejectCode::kWrongNetwork) hub.wrong_network = true;
   }
 }
 

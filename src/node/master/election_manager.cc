@@ -4,7 +4,7 @@
 
 #include "base/timers.h"
 #include "proto/raft/voters.h"
-#include "proto/wire/signing.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -90,7 +90,7 @@ Nanoseconds ElectionManager::election_timeout() const {
 // --- Queries and commands
 
 std::optional<MasterInfo> ElectionManager::master(Instant now) const {
-  if (is_revoked_) return std::nullopt;
+  if (is_revoked()) return std::nullopt;
   if (const ExternalState* external = this->external()) {
     return MasterInfo{.id = external->leader.id,
                       .fence = external->leader.fence,
@@ -144,7 +144,7 @@ bool ElectionManager::is_outage(Instant now) const {
 }
 
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
-  if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
+  if (own_.uses_shared_secret() || is_revoked() || !is_outage(now)) return std::nullopt;
   if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
   std::pair<std::string, raft::Outage> report{"this node", outage_};
   for (const auto& [id, outage] : hubs_) {
@@ -184,8 +184,15 @@ void ElectionManager::handle_election(Instant now, Session& session, ConstBytes 
 void ElectionManager::handle_revoked(Instant now, const Session& hub) {
   const bool is_known = hub.id && hub.id->is_hub() && (!raft_ || raft_->config().find(*hub.id));
   if (!is_known) return;
-  is_revoked_ = true;
+  revoked_by_ = hub.id;
   report_if_changed(now);
+}
+
+// A revoked node is not sent the record that proves it, and the hub may be in the hands of a thief.
+bool ElectionManager::is_revoked() const {
+  const auto is_online = [](const auto& hub) { return hub.second->is_to_online_hub(); };
+  return revoked_by_ && trust_.authority().is_hub(*revoked_by_) &&
+         std::ranges::none_of(sessions_.hubs(), is_online);
 }
 
 void ElectionManager::handle_master(Instant now, Session& session, ConstBytes body) {
@@ -218,7 +225,7 @@ void ElectionManager::handle_new_certificate(Instant now) {
   const raft::QuorumCertificate& last = *leader_tracker_.last();
   // A peer listed in the configuration becomes a witness.
   if (!raft_ && !config_.hub && last.config.find(self_.id)) start_raft(now, {});
-  out_.store("master", wire::to_bytes(last));
+  out_.store("master", records::encode(last));
   if (raft_ && raft_->leader(now)) outage_ = raft::Outage::kNone;
   // Hubs learn of elections from each other, but one that has lost its state may not know of a
   // recovery.
@@ -227,7 +234,7 @@ void ElectionManager::handle_new_certificate(Instant now) {
 }
 
 ByteVector ElectionManager::encode_announcement() const {
-  return wire::to_bytes(raft::Announcement{outage_, leader_tracker_.last()});
+  return records::encode(raft::Announcement{outage_, leader_tracker_.last()});
 }
 
 void ElectionManager::announce_to_all() {
@@ -245,7 +252,7 @@ void ElectionManager::announce(Session& session, ConstBytes announcement) {
 void ElectionManager::handle_session_ready(Instant now, Session& session) {
   if (session.id->is_hub()) {
     hubs_.try_emplace(*session.id);
-    is_revoked_ = false;
+    revoked_by_.reset();
   }
   announce(session, encode_announcement());
   announce_external(session);
