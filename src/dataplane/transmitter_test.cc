@@ -214,7 +214,7 @@ void expect_fragments(TransmitterHarness& tx, ConstBytes packet, ConstBytes read
     const auto frame = frames.next();
     ASSERT_TRUE(frame);
     ASSERT_EQ(frame->type, wire::FrameType::kFragment);
-    const auto fragment = wire::parse_fragment(frame->body);
+    const auto fragment = wire::parse<wire::Fragment>(frame->body);
     ASSERT_TRUE(fragment);
     if (auto done = reassembler.add(tx.link.now, *fragment))
       reassembled.push_back(std::move(*done));

@@ -359,7 +359,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       directory_client_.handle_goodbye(now, session, body);
       return hello_.handle_goodbye(now, session, body);
     case FrameType::kPing:
-      if (const auto ping = state_.out.parsed(wire::parse_ping(body))) {
+      if (const auto ping = state_.out.parsed(wire::parse<wire::Ping>(body))) {
         if (ping->id < kReservedPingIdMin) session.data_at = now;
         // Strip an MTU probe's padding so that the reply always fits.
         wire::Pong pong{*ping};
@@ -368,7 +368,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       }
       return;
     case FrameType::kPong:
-      if (const auto pong = state_.out.parsed(wire::parse_pong(body))) {
+      if (const auto pong = state_.out.parsed(wire::parse<wire::Pong>(body))) {
         if (pong->ping.id == kMtuProbeId)
           return paths_.handle_mtu_probe_reply(now, session, pong->ping);
         pings().handle_pong(now, session, pong->ping);
@@ -388,7 +388,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
         paths_.handle_link_reports(session, node->links);
       return;
     case FrameType::kRegistered:
-      if (const auto message = state_.out.parsed(wire::parse_registered(body))) {
+      if (const auto message = state_.out.parsed(wire::parse<wire::Registered>(body))) {
         hub_client_.handle_registered(now, session, *message);
       }
       return;
@@ -396,7 +396,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       state_.sessions.expedite(session, Urgency::kFrames);
       return hub_.handle_heartbeat(now, session, from, body);
     case FrameType::kHeartbeatAck:
-      if (const auto ack = state_.out.parsed(wire::parse_heartbeat_ack(body))) {
+      if (const auto ack = state_.out.parsed(wire::parse<wire::HeartbeatAck>(body))) {
         hub_client_.handle_heartbeat_ack(now, session, *ack);
       }
       return;
@@ -446,7 +446,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait m
 
 void Node::handle_fragment(Instant now, Session& session, const wireguard::Route& from,
                            ConstBytes body) {
-  const auto fragment = state_.out.parsed(wire::parse_fragment(body));
+  const auto fragment = state_.out.parsed(wire::parse<wire::Fragment>(body));
   if (!fragment) return;
   const std::uint64_t lost_before = session.reassembler.lost();
   auto reassembled = session.reassembler.add(now, *fragment);

@@ -27,7 +27,7 @@ void check_certificate(const Samples& samples, ConstBytes bytes) {
 }
 
 void check_advertisement(ConstBytes bytes) {
-  const auto advertisement = wire::parse_route_advertisement(bytes);
+  const auto advertisement = wire::parse<wire::RouteAdvertisement>(bytes);
   if (!advertisement) return;
   GINNEL_ASSERT(equal(wire::to_bytes(*advertisement), bytes));
 }

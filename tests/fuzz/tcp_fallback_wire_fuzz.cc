@@ -15,9 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ByteVector encoded(size);
     return !frame || (wire::write(*frame, encoded) == size && encoded == input);
   };
-  GINNEL_ASSERT(is_canonical(parse_check(input)));
-  GINNEL_ASSERT(is_canonical(parse_check_ack(input)));
-  GINNEL_ASSERT(is_canonical(parse_dial_me(input)));
+  GINNEL_ASSERT(is_canonical(wire::parse<Check>(input)));
+  GINNEL_ASSERT(is_canonical(wire::parse<CheckAck>(input)));
+  GINNEL_ASSERT(is_canonical(wire::parse<DialMe>(input)));
   const auto preface = parse_preface(input);
   GINNEL_ASSERT(!preface || write_preface(*preface) == input);
 

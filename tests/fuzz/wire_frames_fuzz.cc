@@ -37,7 +37,7 @@ void check_hello(ConstBytes body) {
 }
 
 void check_fragment(Reassembler& reassembler, ConstBytes body) {
-  const auto fragment = parse_fragment(body);
+  const auto fragment = parse<Fragment>(body);
   check(fragment, body);
   if (!fragment) return;
   // Derive the time from the packet ID to exercise reassembly timeouts.
@@ -50,29 +50,29 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
   switch (frame.type) {
     case FrameType::kHello: return check_hello(body);
     case FrameType::kJoin: return check(parse_join(body), body);
-    case FrameType::kJoined: return check(parse_joined(body), body);
-    case FrameType::kRejected: return check(parse_rejected(body), body);
-    case FrameType::kGoodbye: return check(parse_goodbye(body), body);
-    case FrameType::kPing: return check(parse_ping(body), body);
-    case FrameType::kPong: return check(parse_pong(body), body);
-    case FrameType::kRegister: return check(parse_register(body), body);
-    case FrameType::kRegistered: return check(parse_registered(body), body);
-    case FrameType::kHeartbeat: return check(parse_heartbeat(body), body);
-    case FrameType::kHeartbeatAck: return check(parse_heartbeat_ack(body), body);
-    case FrameType::kRelayRate: return check(parse_relay_rate(body), body);
-    case FrameType::kRelayBind: return check(parse_relay_bind(body), body);
-    case FrameType::kRelayBound: return check(parse_relay_bound(body), body);
-    case FrameType::kPortSearch: return check(parse_port_search(body), body);
-    case FrameType::kAddressCheck: return check(parse_address_check(body), body);
-    case FrameType::kAddressChallenge: return check(parse_address_challenge(body), body);
-    case FrameType::kSearchRequest: return check(parse_search_request(body), body);
-    case FrameType::kSearchGrant: return check(parse_search_grant(body), body);
+    case FrameType::kJoined: return check(parse<Joined>(body), body);
+    case FrameType::kRejected: return check(parse<Rejected>(body), body);
+    case FrameType::kGoodbye: return check(parse<Goodbye>(body), body);
+    case FrameType::kPing: return check(parse<Ping>(body), body);
+    case FrameType::kPong: return check(parse<Pong>(body), body);
+    case FrameType::kRegister: return check(parse<Register>(body), body);
+    case FrameType::kRegistered: return check(parse<Registered>(body), body);
+    case FrameType::kHeartbeat: return check(parse<Heartbeat>(body), body);
+    case FrameType::kHeartbeatAck: return check(parse<HeartbeatAck>(body), body);
+    case FrameType::kRelayRate: return check(parse<RelayRate>(body), body);
+    case FrameType::kRelayBind: return check(parse<RelayBind>(body), body);
+    case FrameType::kRelayBound: return check(parse<RelayBound>(body), body);
+    case FrameType::kPortSearch: return check(parse<PortSearch>(body), body);
+    case FrameType::kAddressCheck: return check(parse<AddressCheck>(body), body);
+    case FrameType::kAddressChallenge: return check(parse<AddressChallenge>(body), body);
+    case FrameType::kSearchRequest: return check(parse<SearchRequest>(body), body);
+    case FrameType::kSearchGrant: return check(parse<SearchGrant>(body), body);
     case FrameType::kKcp:
     case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
-    case FrameType::kDatagram: return check(parse_datagram(body), body);
-    case FrameType::kGossip: return check(parse_gossip(body), body);
+    case FrameType::kDatagram: return check(parse<Datagram>(body), body);
+    case FrameType::kGossip: return check(parse<Gossip>(body), body);
     case FrameType::kFragment: return check_fragment(reassembler, body);
-    case FrameType::kLossReport: return check(parse_loss_report(body), body);
+    case FrameType::kLossReport: return check(parse<LossReport>(body), body);
     default: return;
   }
 }

@@ -34,19 +34,19 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kDirectory: return void(directory::parse_update(body));
     case ControlType::kWatch: return void(directory::parse_watch(body));
     case ControlType::kProfile: return check_profile(body);
-    case ControlType::kCancel: return check(parse_cancel(body), body);
-    case ControlType::kMessageAck: return check(parse_message_ack(body), body);
-    case ControlType::kMessageNack: return check(parse_message_nack(body), body);
-    case ControlType::kGoAway: return check(parse_go_away(body), body);
-    case ControlType::kKcpStreamReset: return check(parse_kcp_stream_reset(body), body);
-    case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
-    case ControlType::kLinksRequest: return check(parse_links_request(body), body);
-    case ControlType::kHealth: return check(parse_health(body), body);
-    case ControlType::kSightingsRequest: return check(parse_sightings_request(body), body);
-    case ControlType::kSightings: return check(parse_sightings(body), body);
-    case ControlType::kLinks: return check(parse_links(body), body);
-    case ControlType::kLockRequest: return check(parse_lock_request(body), body);
-    case ControlType::kLockResponse: return check(parse_lock_response(body), body);
+    case ControlType::kCancel: return check(parse<Cancel>(body), body);
+    case ControlType::kMessageAck: return check(parse<MessageAck>(body), body);
+    case ControlType::kMessageNack: return check(parse<MessageNack>(body), body);
+    case ControlType::kGoAway: return check(parse<GoAway>(body), body);
+    case ControlType::kKcpStreamReset: return check(parse<KcpStreamReset>(body), body);
+    case ControlType::kStreamReset: return check(parse<StreamReset>(body), body);
+    case ControlType::kLinksRequest: return check(parse<LinksRequest>(body), body);
+    case ControlType::kHealth: return check(parse<Health>(body), body);
+    case ControlType::kSightingsRequest: return check(parse<SightingsRequest>(body), body);
+    case ControlType::kSightings: return check(parse<Sightings>(body), body);
+    case ControlType::kLinks: return check(parse<Links>(body), body);
+    case ControlType::kLockRequest: return check(parse<LockRequest>(body), body);
+    case ControlType::kLockResponse: return check(parse<LockResponse>(body), body);
     case ControlType::kMaster:
     case ControlType::kConfChangeRequest:
     case ControlType::kExternalLeader: return;  // raft_messages_fuzz.cc

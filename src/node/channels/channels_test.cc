@@ -103,7 +103,7 @@ class ChannelsTest : public ::testing::Test {
       } else if (auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
         end.writable.push_back(writable->kcp_stream.channel);
       } else if (auto* control = std::get_if<ControlArrived>(&*event)) {
-        if (const auto reset = wire::parse_kcp_stream_reset(control->body);
+        if (const auto reset = wire::parse<wire::KcpStreamReset>(control->body);
             reset && control->type == ControlType::kKcpStreamReset) {
           end.channels->handle_reset(reset->kcp_stream);
         }

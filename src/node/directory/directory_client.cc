@@ -107,7 +107,7 @@ void DirectoryClient::handle_session_up(Instant now, const Session& session) {
 }
 
 void DirectoryClient::handle_goodbye(Instant now, const Session& session, ConstBytes body) {
-  if (!wire::parse_goodbye(body)) return;
+  if (!wire::parse<wire::Goodbye>(body)) return;
   const Id& id = *session.id;
   subscribers_.set_stopped(id, true);
   awaited_.erase(id);

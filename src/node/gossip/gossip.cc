@@ -205,7 +205,7 @@ GossipLink* Gossip::wake(const Id& peer) {
 
 bool Gossip::handle_frame(Instant now, const Id& from, ConstBytes body) {
   now_ = now;
-  const auto frame = wire::parse_gossip(body);
+  const auto frame = wire::parse<wire::Gossip>(body);
   if (!frame) {
     ++dropped_;
     return true;

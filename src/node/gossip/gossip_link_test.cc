@@ -11,7 +11,7 @@ void transfer_kcp(Instant now, GossipLink& from, GossipLink& to) {
   Channels::Packet packet;
   while (const std::size_t size = from.poll_frame(now, packet, buffer)) {
     const ConstBytes body = ConstBytes(buffer).first(size).subspan(wire::kFrameHeaderBytes);
-    from.handle_outcome(now, {.is_lost = !to.handle_kcp(now, *wire::parse_gossip(body))});
+    from.handle_outcome(now, {.is_lost = !to.handle_kcp(now, *wire::parse<wire::Gossip>(body))});
   }
 }
 

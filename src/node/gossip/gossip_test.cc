@@ -261,7 +261,7 @@ TEST(GossipLink, RetransmitsWhatThePathLost) {
   }
   EXPECT_TRUE(a.handle_outcome(now, {.is_lost = true}));
   poll_into([&](ConstBytes bytes) {
-    b.handle_kcp(now, *wire::parse_gossip(wire::FrameReader(bytes).next()->body));
+    b.handle_kcp(now, *wire::parse<wire::Gossip>(wire::FrameReader(bytes).next()->body));
   });
   EXPECT_EQ(as_string_view(b.poll_message().value_or(ByteVector())), "hello");
 }

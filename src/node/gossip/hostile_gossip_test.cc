@@ -199,7 +199,7 @@ TEST_F(HostileGossip, RejectsSpoofedQueryResponse) {
   } responder{*mallory};
   mallory->on_frame = [&](const wire::Frame& frame) {
     if (frame.type != wire::FrameType::kGossip) return;
-    const auto gossip = wire::parse_gossip(frame.body);
+    const auto gossip = wire::parse<wire::Gossip>(frame.body);
     if (!gossip || gossip->kind != wire::Gossip::Kind::kDatagram) return;
     const bool has_crc = gossip->data[0] == static_cast<std::byte>(swim::MessageType::kHasCrc);
     swim::Unpacker(responder).unpack(gossip->data.subspan(has_crc ? 5 : 0));

@@ -56,7 +56,7 @@ void HealthReports::handle_session_reset(const Id& peer) {
 }
 
 void HealthReports::handle_report(const Session& session, ConstBytes body) {
-  auto report = out_.parsed(wire::parse_health(body));
+  auto report = out_.parsed(wire::parse<wire::Health>(body));
   if (!report) return;
   if (!config_.hub) report->problems.clear();
   received_[*session.id] = *std::move(report);

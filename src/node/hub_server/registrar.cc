@@ -134,7 +134,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
                                 ConstBytes body) {
   if (!config_.hub || !session.id) return;
   const Endpoint observed = observed_endpoint(session, from);
-  const auto message = out_.parsed(wire::parse_register(body));
+  const auto message = out_.parsed(wire::parse<wire::Register>(body));
   const Peer* peer = directory_.find(*session.id);
   if (!message || !peer) return;
   const RegisteredNode* before = peer_table_.find(*session.id);
@@ -183,7 +183,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
 
 void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
                                  ConstBytes body) {
-  const auto heartbeat = out_.parsed(wire::parse_heartbeat(body));
+  const auto heartbeat = out_.parsed(wire::parse<wire::Heartbeat>(body));
   if (!heartbeat || !config_.hub || !session.id) return;
   if (!peer_table_.find(*session.id)) {
     return void(sessions_.push_frame(

@@ -118,13 +118,14 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
   wire::FrameReader frames(plaintext);
   while (const auto frame = frames.next()) {
     if (frame->type == wire::FrameType::kFragment) {
-      const auto fragment = wire::parse_fragment(frame->body);
+      const auto fragment = wire::parse<wire::Fragment>(frame->body);
       const auto reassembled = fragment ? it->second.fragments.add(now, *fragment) : std::nullopt;
       if (reassembled && !is_fragment(*reassembled)) return handle_frames(now, peer, *reassembled);
     } else if (frame->type == wire::FrameType::kJoined) {
-      if (const auto joined = wire::parse_joined(frame->body)) handle_joined(now, peer, *joined);
+      if (const auto joined = wire::parse<wire::Joined>(frame->body))
+        handle_joined(now, peer, *joined);
     } else if (frame->type == wire::FrameType::kRejected) {
-      const auto rejected = wire::parse_rejected(frame->body);
+      const auto rejected = wire::parse<wire::Rejected>(frame->body);
       if (rejected) handle_rejected(now, it->second, *rejected);
     }
   }

@@ -109,7 +109,7 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
                                      std::optional<Nanoseconds> rtt,
                                      const PeerLink::Deliver& deliver) {
   if (frame.type == FrameType::kLossReport) {
-    const auto losses = out_.parsed(wire::parse_loss_report(frame.body));
+    const auto losses = out_.parsed(wire::parse<wire::LossReport>(frame.body));
     if (losses) handle_loss_report(now, session, *losses, rtt);
     return;
   }

@@ -40,7 +40,7 @@ std::optional<wireguard::PeerHandle> RelayShaper::bottleneck_hub(
 // --- rate announcements
 
 void RelayShaper::handle_frame(Instant now, const Session& hub, ConstBytes body) {
-  const auto rate = out_.parsed(wire::parse_relay_rate(body));
+  const auto rate = out_.parsed(wire::parse<wire::RelayRate>(body));
   if (!rate) return;
   HubShaper& shaper = shapers_[hub.handle];
   // REGISTERED carries only the total rate, which must not override a current fair share.

@@ -141,7 +141,7 @@ void LockService::send_response(Instant now, const LockTable::Outgoing& out) {
 // --- Server side
 
 void LockService::handle_request(Instant now, Session& session, ConstBytes body) {
-  const auto request = out_.parsed(wire::parse_lock_request(body));
+  const auto request = out_.parsed(wire::parse<wire::LockRequest>(body));
   if (!request || !table_) return;
   process_request(now, *session.id, *request, &session);
   pump(now);
@@ -247,7 +247,7 @@ bool LockService::verify_proof(const Id& from, const wire::LockAcquire& request,
 // --- Client side
 
 void LockService::handle_response(Instant now, const Session& session, ConstBytes body) {
-  const auto response = out_.parsed(wire::parse_lock_response(body));
+  const auto response = out_.parsed(wire::parse<wire::LockResponse>(body));
   if (!response) return;
   process_response(now, *session.id, *response);
   pump(now);

@@ -96,7 +96,7 @@ void MessageReceiver::set_aside(Instant now, IncomingRecord record) {
 }
 
 void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
-  const auto datagram = out_.parsed(wire::parse_datagram(body));
+  const auto datagram = out_.parsed(wire::parse<wire::Datagram>(body));
   if (!datagram) return;
   const KcpStreamKey key{KcpStreamKind::kMessages, std::string(datagram->channel)};
   if (acl_->check_stream(*session.id, self_.id, key))

@@ -152,9 +152,9 @@ void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKe
 
 void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body) {
   if (type == wire::ControlType::kMessageAck) {
-    if (const auto ack = out_.parsed(wire::parse_message_ack(body)))
+    if (const auto ack = out_.parsed(wire::parse<wire::MessageAck>(body)))
       sender_.handle_ack(now, from, ack->message_id);
-  } else if (const auto nack = out_.parsed(wire::parse_message_nack(body))) {
+  } else if (const auto nack = out_.parsed(wire::parse<wire::MessageNack>(body))) {
     sender_.handle_nack(now, from, *nack);
   }
 }
@@ -167,23 +167,23 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
     case ControlType::kMessageAck:
     case ControlType::kMessageNack: return handle_ack(now, *session.id, type, body);
     case ControlType::kGoAway:
-      if (const auto go_away = out_.parsed(wire::parse_go_away(body))) {
+      if (const auto go_away = out_.parsed(wire::parse<wire::GoAway>(body))) {
         sender_.handle_go_away(now, session, go_away->last_message_id);
       }
       return;
     case ControlType::kCancel:
-      if (const auto cancel = out_.parsed(wire::parse_cancel(body))) {
+      if (const auto cancel = out_.parsed(wire::parse<wire::Cancel>(body))) {
         receiver_.handle_cancel(*session.id, cancel->message_id);
         session.messages.channels->cancel(cancel->message_id);
       }
       return;
     case ControlType::kKcpStreamReset:
-      if (const auto reset = out_.parsed(wire::parse_kcp_stream_reset(body))) {
+      if (const auto reset = out_.parsed(wire::parse<wire::KcpStreamReset>(body))) {
         session.messages.channels->handle_reset(reset->kcp_stream);
       }
       return;
     case ControlType::kStreamReset:
-      if (const auto reset = out_.parsed(wire::parse_stream_reset(body))) {
+      if (const auto reset = out_.parsed(wire::parse<wire::StreamReset>(body))) {
         streams_.handle_reset(session, *reset);
       }
       return;

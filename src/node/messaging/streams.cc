@@ -488,7 +488,7 @@ void Streams::handle_ready(Session& session, const KcpStreamKey& kcp_stream, boo
 
 void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
   if (!session.id) return;
-  const StreamId id{*session.id, !message.opened_by_sender, message.stream};
+  const StreamId id{*session.id, message.opened_by_receiver, message.stream};
   const auto it = streams_.find(id);
   if (it == streams_.end() || it->second.error) return;  // already closed
   Stream& stream = it->second;
@@ -519,7 +519,7 @@ void Streams::send_reset(const StreamId& id, const std::string& channel, Code co
   session->messages.channels->discard_stream(incoming_key(id, channel));
   (void)session->messages.channels->send_control(
       wire::ControlType::kStreamReset,
-      wire::to_bytes(wire::StreamReset{id.number, id.locally_initiated, code, bytes_read}));
+      wire::to_bytes(wire::StreamReset{id.number, !id.locally_initiated, code, bytes_read}));
   wake(*session);
 }
 

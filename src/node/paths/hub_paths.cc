@@ -126,7 +126,7 @@ void PathManager::follow_frame(Instant now, Session& session, const wireguard::R
       if (session.path.heartbeat_sequence > 0) return;  // a heartbeat may have overtaken it
       break;
     case wire::FrameType::kHeartbeat: {
-      const auto heartbeat = wire::parse_heartbeat(frame.body);
+      const auto heartbeat = wire::parse<wire::Heartbeat>(frame.body);
       if (!heartbeat || heartbeat->sequence < session.path.heartbeat_sequence) return;
       session.path.heartbeat_sequence = heartbeat->sequence;
       break;

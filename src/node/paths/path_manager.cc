@@ -242,7 +242,7 @@ void PathManager::handle_link_reports(Session& session,
 }
 
 void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes body) {
-  const auto advice = wire::parse_relay_rate(body);
+  const auto advice = wire::parse<wire::RelayRate>(body);
   if (!advice) return;
   double rate = advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
   if (*advice == wire::kRelayOff && relay.is_to_hub()) rate = 0;

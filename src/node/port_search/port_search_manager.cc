@@ -86,7 +86,7 @@ void PortSearchManager::review(Instant now, Session& session) {
 }
 
 void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes body) {
-  const auto request = out_.parsed(wire::parse_search_request(body));
+  const auto request = out_.parsed(wire::parse<wire::SearchRequest>(body));
   if (!request) return;
   if (request->is_finished) return site_budget_.finish(now, *opener.id, request->id);
   if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket.spent_until))
@@ -101,7 +101,7 @@ void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes 
 }
 
 void PortSearchManager::handle_grant(Instant now, ConstBytes body) {
-  const auto grant = out_.parsed(wire::parse_search_grant(body));
+  const auto grant = out_.parsed(wire::parse<wire::SearchGrant>(body));
   if (!grant || !request_ || search_) return;
   if (grant->id != request_->frame.id || grant->peer != request_->frame.peer) return;
   if (const Session* session = find(grant->peer); session && should_open(now, *session)) {
@@ -124,7 +124,7 @@ void PortSearchManager::end_request() {
 }
 
 void PortSearchManager::handle_search(Instant now, Session& session, ConstBytes body) {
-  const auto frame = out_.parsed(wire::parse_port_search(body));
+  const auto frame = out_.parsed(wire::parse<wire::PortSearch>(body));
   if (!frame) return;
   const auto is_current = [&] {
     return search_ && search_->options().peer == session.id && search_->options().id == frame->id;
@@ -165,7 +165,7 @@ void PortSearchManager::start(Instant now, port_search::Search::Options options)
 // A member can spoof the source of its packets, so it has to show that it also receives there. The
 // challenge bypasses the queue, where it would follow the peer to another address.
 void PortSearchManager::handle_address_check(Instant now, Session& requester, ConstBytes body) {
-  const auto check = out_.parsed(wire::parse_address_check(body));
+  const auto check = out_.parsed(wire::parse<wire::AddressCheck>(body));
   if (!check) return;
   if (!kAddressCheckLimit.try_consume(now, requester.address_check_bucket.spent_until))
     return out_.count_drop(DropReason::kRequestLimit);
@@ -176,7 +176,7 @@ void PortSearchManager::handle_address_check(Instant now, Session& requester, Co
 }
 
 void PortSearchManager::handle_address_challenge(Instant now, ConstBytes body) {
-  const auto challenge = out_.parsed(wire::parse_address_challenge(body));
+  const auto challenge = out_.parsed(wire::parse<wire::AddressChallenge>(body));
   if (!challenge || !search_ || search_->options().peer != challenge->requester) return;
   search_->handle_challenge(now, challenge->nonce);
   advance(now);

@@ -24,7 +24,7 @@ TEST_F(AddressCheckTest, HubChallengesOnlyAtThePeersAddressAndAtALimitedRate) {
   std::vector<std::uint64_t> nonces;
   peer->on_frame = [&](const wire::Frame& frame) {
     if (frame.type != wire::FrameType::kAddressChallenge) return;
-    const auto challenge = wire::parse_address_challenge(frame.body);
+    const auto challenge = wire::parse<wire::AddressChallenge>(frame.body);
     EXPECT_EQ(challenge->requester, alice.id());
     nonces.push_back(challenge->nonce);
   };

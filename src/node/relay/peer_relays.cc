@@ -7,7 +7,7 @@ namespace ginnel::node {
 // --- The relay's side
 
 void PeerRelays::handle_bind(Instant now, Session& client, ConstBytes body) {
-  const auto bind = out_.parsed(wire::parse_relay_bind(body));
+  const auto bind = out_.parsed(wire::parse<wire::RelayBind>(body));
   if (!bind || !config_.is_peer_relay() || !client.route) return;
   client.for_gossip = false;
   paths_.handle_sent(now, now, client);  // maintains the direct path
@@ -110,7 +110,7 @@ void PeerRelays::handle_offer(Instant now, Session& relay, const wire::RelayBoun
 }
 
 void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
-  const auto bound = out_.parsed(wire::parse_relay_bound(body));
+  const auto bound = out_.parsed(wire::parse<wire::RelayBound>(body));
   if (!bound) return;
   if (bound->peer == self_.id) return handle_offer(now, relay, *bound);
   Session* session = find(bound->peer);

@@ -140,7 +140,7 @@ void HelloHandler::migrate_session(Instant now, Session& old, Session& session) 
 }
 
 void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes body) {
-  const auto rejected = out_.parsed(wire::parse_rejected(body));
+  const auto rejected = out_.parsed(wire::parse<wire::Rejected>(body));
   if (!rejected) return;
   if (rejected->code == RejectCode::kNotRegistered) {
     hub_client_.handle_not_registered(now, session);
@@ -189,7 +189,7 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
 }
 
 void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body) {
-  const auto goodbye = out_.parsed(wire::parse_goodbye(body));
+  const auto goodbye = out_.parsed(wire::parse<wire::Goodbye>(body));
   if (!goodbye || !session.id) return;
   hub_.handle_goodbye(now, *session.id);
   if (session.is_to_hub()) {

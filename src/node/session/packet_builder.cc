@@ -37,7 +37,7 @@ constexpr Nanoseconds kDemandPingInterval = 500ms;
 bool is_signaling_frame(const ByteVector& encoded) {
   const auto frame = wire::FrameReader(encoded).next();
   if (frame->type != wire::FrameType::kPing) return frame->type != wire::FrameType::kDatagram;
-  const auto ping = wire::parse_ping(frame->body);
+  const auto ping = wire::parse<wire::Ping>(frame->body);
   return ping && ping->id == kLivenessProbeId;
 }
 

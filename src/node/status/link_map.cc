@@ -31,7 +31,7 @@ void LinkMap::handle_request(Instant now, Session& session) {
 }
 
 void LinkMap::handle_response(const Session& session, ConstBytes body) {
-  auto links = out_.parsed(wire::parse_links(body));
+  auto links = out_.parsed(wire::parse<wire::Links>(body));
   if (!links || pending_hub_ != session.id) return;
   pending_hub_.reset();
   emit(LinksReceived{*std::move(links)});

@@ -73,7 +73,7 @@ wire::NodeSighting SightingService::own_sighting(Instant now, const Id& id) cons
 }
 
 void SightingService::handle_request(Instant now, Session& session, ConstBytes body) {
-  const auto request = out_.parsed(wire::parse_sightings_request(body));
+  const auto request = out_.parsed(wire::parse<wire::SightingsRequest>(body));
   if (!request) return;
   // Problems can name a host's subnets, ports and files, which other members need not see.
   if (!authority_.admin_key_of(*session.id)) return out_.count_drop(DropReason::kUnauthorized);
@@ -98,7 +98,7 @@ void SightingService::handle_request(Instant now, Session& session, ConstBytes b
 }
 
 void SightingService::handle_response(Instant now, Session& session, ConstBytes body) {
-  auto page = out_.parsed(wire::parse_sightings(body));
+  auto page = out_.parsed(wire::parse<wire::Sightings>(body));
   const auto found = transfers_.find(*session.id);
   if (!page || found == transfers_.end() || !is_recent(now)) return;
   Transfer& transfer = found->second;

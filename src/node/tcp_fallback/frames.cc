@@ -34,13 +34,13 @@ void TransportManager::handle_frame(Instant now, Session& session, const wiregua
   if (opens_session) {
     follow(now, session, from);
   } else if (frame.type == FrameType::kCheck) {
-    const auto check = out_.parsed(tcp_fallback::parse_check(frame.body));
+    const auto check = out_.parsed(wire::parse<tcp_fallback::Check>(frame.body));
     if (check) handle_check(now, session, from, *check);
   } else if (frame.type == FrameType::kCheckAck) {
-    const auto checked = out_.parsed(tcp_fallback::parse_check_ack(frame.body));
+    const auto checked = out_.parsed(wire::parse<tcp_fallback::CheckAck>(frame.body));
     if (checked) handle_checked(now, session, from, *checked);
   } else if (frame.type == FrameType::kDialMe) {
-    if (const auto dial = out_.parsed(tcp_fallback::parse_dial_me(frame.body)))
+    if (const auto dial = out_.parsed(wire::parse<tcp_fallback::DialMe>(frame.body)))
       handle_dial_me(now, session, *dial);
   } else if (frame.type == FrameType::kAck) {
     const Session& hop = sessions_.first_hop(session);
@@ -49,7 +49,7 @@ void TransportManager::handle_frame(Instant now, Session& session, const wiregua
       HubClient::handle_data_ack(now, hop);
   } else if (frame.type == FrameType::kLossReport) {
     Link* const link = find_link(session);
-    const auto losses = wire::parse_loss_report(frame.body);
+    const auto losses = wire::parse<wire::LossReport>(frame.body);
     if (!link || !losses) return;
     link->meter.reported_loss = static_cast<double>(losses->lost) / losses->sent;
     link->meter.reported_until = now + kLossReportTtl;

@@ -138,7 +138,7 @@ class Impostor {
     received_.insert(frame.type);
     if (on_frame) on_frame(frame);
     if (frame.type == FrameType::kFragment) return handle_fragment(now, frame.body);
-    if (const auto rejected = wire::parse_rejected(frame.body);
+    if (const auto rejected = wire::parse<wire::Rejected>(frame.body);
         rejected && frame.type == FrameType::kRejected) {
       rejections_.push_back(rejected->code);
     }
@@ -166,7 +166,7 @@ class Impostor {
       send(wire::ControlType::kRecords, records::encode(Message(Have{{}, true})));
   }
   void handle_fragment(Instant now, ConstBytes body) {
-    const auto fragment = wire::parse_fragment(body);
+    const auto fragment = wire::parse<wire::Fragment>(body);
     const auto reassembled = fragment ? fragments_.add(now, *fragment) : std::nullopt;
     if (!reassembled) return;
     wire::FrameReader frames(*reassembled);
@@ -186,11 +186,11 @@ class Impostor {
       const auto remote = wire::parse_hello(frame.body);
       if (remote && remote->reply_requested) send(hello(true));
     } else if (frame.type == FrameType::kRegister) {
-      const auto message = wire::parse_register(frame.body);
+      const auto message = wire::parse<wire::Register>(frame.body);
       if (message)
         send(wire::Registered{message->sequence, 5, {}, target_.endpoint, 1000, epoch_, 0});
     } else if (frame.type == FrameType::kHeartbeat) {
-      const auto heartbeat = wire::parse_heartbeat(frame.body);
+      const auto heartbeat = wire::parse<wire::Heartbeat>(frame.body);
       if (heartbeat) send(wire::HeartbeatAck{*heartbeat, target_.endpoint, 0});
     }
   }

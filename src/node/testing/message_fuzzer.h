@@ -343,7 +343,7 @@ class MessageFuzzer {
     to.send(wire::KcpStreamReset{static_cast<std::uint32_t>(rng_.below(5) + 1)});
   }
   void stream_reset(Impostor& to) {
-    to.send(wire::StreamReset{message_id(), rng_.below(2) == 0,
+    to.send(wire::StreamReset{message_id(), rng_.below(2) != 0,
                               wire::StreamReset::Code(1 + rng_.below(6)), rng_.below(100)});
   }
   void goodbye(Impostor& to) { to.send(wire::Goodbye{}); }

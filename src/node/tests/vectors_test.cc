@@ -65,25 +65,26 @@ void expect_vector(const std::string& name, Result<T, E> (*parse)(ConstBytes),
 constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
 
 TEST(BodyVectors, Hubs) {
-  expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
-  expect_vector("HEALTH", parse_health, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
-  expect_vector("SIGHTINGS_REQUEST", parse_sightings_request, {node_id()});
+  expect_vector("RELAY_RATE", parse<RelayRate>, {2'000'000, 1'000'000});
+  expect_vector("HEALTH", parse<Health>, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
+  expect_vector("SIGHTINGS_REQUEST", parse<SightingsRequest>, {node_id()});
   const NodeSighting seen{hub_id(), true, false, 2, "1", {{{"E_DISK", true, "text"}}}};
-  expect_vector("SIGHTINGS", parse_sightings, {std::nullopt, node_id(), {seen}});
-  expect_vector("LINKS_REQUEST", parse_links_request, {});
-  expect_vector("LINKS", parse_links, {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
+  expect_vector("SIGHTINGS", parse<Sightings>, {std::nullopt, node_id(), {seen}});
+  expect_vector("LINKS_REQUEST", parse<LinksRequest>, {});
+  expect_vector("LINKS", parse<Links>,
+                {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
 }
 
 TEST(BodyVectors, Paths) {
   using namespace tcp_fallback;
-  expect_vector("PONG", parse_pong, {{1, 2, 3, {}}});
-  expect_vector("CHECK", parse_check, {1, Mode::kTcpPreferred, 3, 4, 5});
-  expect_vector("CHECK_ACK", parse_check_ack, {2, true, {kExampleHost, 7700}, 3});
-  expect_vector("DIAL_ME", parse_dial_me, {{{kExampleHost, 443}}});
+  expect_vector("PONG", parse<Pong>, {{1, 2, 3, {}}});
+  expect_vector("CHECK", parse<Check>, {1, Mode::kTcpPreferred, 3, 4, 5});
+  expect_vector("CHECK_ACK", parse<CheckAck>, {2, true, {kExampleHost, 7700}, 3});
+  expect_vector("DIAL_ME", parse<DialMe>, {{{kExampleHost, 443}}});
 }
 
 TEST(BodyVectors, LinkRepair) {
-  expect_vector("LOSS_REPORT", parse_loss_report, {100, 3});
+  expect_vector("LOSS_REPORT", parse<LossReport>, {100, 3});
   const tunnel_arq::Feedback feedback{7, true, 8};
   expect_vector("ACK", recovery::AckFrame::parse,
                 {100, 6, 2, {{{3, 4}, {5, 9}}}, 1, {feedback.bits()}});
@@ -178,15 +179,15 @@ TEST(BodyVectors, Election) {
 
 TEST(BodyVectors, Locks) {
   const auto grant = sign_grant(hub_identity(), network(), {"backup", node_id(), 3});
-  expect_vector("LOCK_REQUEST, acquire", parse_lock_request,
+  expect_vector("LOCK_REQUEST, acquire", parse<LockRequest>,
                 {LockAcquire{1, 2, true, false, "backup", LockProof{3, hub_id(), grant}}});
-  expect_vector("LOCK_REQUEST, release", parse_lock_request, {LockRelease{1, "backup"}});
-  expect_vector("LOCK_REQUEST, list", parse_lock_request, {LockList{1}});
-  expect_vector("LOCK_RESPONSE, held", parse_lock_response, {1, LockHeld{2, 3, grant}});
-  expect_vector("LOCK_RESPONSE, queued", parse_lock_response, {1, LockQueued{2, node_id()}});
-  expect_vector("LOCK_RESPONSE, rejected", parse_lock_response,
+  expect_vector("LOCK_REQUEST, release", parse<LockRequest>, {LockRelease{1, "backup"}});
+  expect_vector("LOCK_REQUEST, list", parse<LockRequest>, {LockList{1}});
+  expect_vector("LOCK_RESPONSE, held", parse<LockResponse>, {1, LockHeld{2, 3, grant}});
+  expect_vector("LOCK_RESPONSE, queued", parse<LockResponse>, {1, LockQueued{2, node_id()}});
+  expect_vector("LOCK_RESPONSE, rejected", parse<LockResponse>,
                 {1, LockRejected{LockRejected::Code::kBusy, node_id()}});
-  expect_vector("LOCK_RESPONSE, entries", parse_lock_response,
+  expect_vector("LOCK_RESPONSE, entries", parse<LockResponse>,
                 {1, LockEntries{{"backup", node_id(), 3, 4}}});
 }
 

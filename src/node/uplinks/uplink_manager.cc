@@ -73,7 +73,8 @@ void UplinkManager::handle_frame(Instant now, const Session& session, const wire
       !local_endpoints_.uplinks()[selected_].source_for(from.endpoint.address))
     return;
   if (frame.type == kPong) {
-    if (const auto pong = wire::parse_pong(frame.body)) handle_response(now, pong->ping.timestamp);
+    if (const auto pong = wire::parse<wire::Pong>(frame.body))
+      handle_response(now, pong->ping.timestamp);
   }
   Entry& entry = entries_[selected_];
   entry.monitor.on_received(now);

@@ -12,7 +12,7 @@ struct detail::WireCodec<Policy> {
 };
 template <>
 struct detail::WireCodec<wire::RouteAdvertisement> {
-  static constexpr auto kParse = wire::parse_route_advertisement;
+  static constexpr auto kParse = wire::parse<wire::RouteAdvertisement>;
 };
 
 namespace {

@@ -1,6 +1,5 @@
 // Frames for negotiating UDP or TCP.
 #pragma once
-#include <ginnel/result.h>
 
 #include <vector>
 
@@ -25,9 +24,13 @@ struct Check {
   std::uint32_t filler_bytes = 0;  // requested from the receiver
   std::uint16_t filler_ms = 0;     // time limit for the filler
   std::size_t padding = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.timestamp, x.mode, x.filler_bytes, x.filler_ms);
+    codec.padding(x.padding);
+    codec.require(x.mode <= Mode::kTcpPreferred && x.padding <= kPaddingMax);
+  }
 };
-Result<Check, wire::Drop> parse_check(ConstBytes body);
-void encode(const Check& check, Writer& w);
 
 // Sent over the same transport as the check.
 //
@@ -40,9 +43,15 @@ struct CheckAck {
   Endpoint observed;            // source of a check received over TCP
   std::size_t padding = 0;      // same as the check; 0 if relayed
   bool is_overloaded = false;   // flag bit 1: the sender is short of CPU time
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.timestamp);
+    codec.flags(x.filler_done, x.is_overloaded);
+    codec(x.observed);
+    codec.padding(x.padding);
+    codec.require(x.padding <= Check::kPaddingMax);
+  }
 };
-Result<CheckAck, wire::Drop> parse_check_ack(ConstBytes body);
-void encode(const CheckAck& ack, Writer& w);
 
 // Requests a TCP simultaneous open. The body is a list of 18-byte endpoints.
 struct DialMe {
@@ -50,8 +59,11 @@ struct DialMe {
   static constexpr std::size_t kEndpointsMax = 6;
 
   std::vector<Endpoint> endpoints;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.endpoints);
+    codec.require(x.endpoints.size() <= kEndpointsMax, wire::Drop::kTooMany);
+  }
 };
-Result<DialMe, wire::Drop> parse_dial_me(ConstBytes body);
-void encode(const DialMe& dial, Writer& w);
 
 }  // namespace ginnel::tcp_fallback

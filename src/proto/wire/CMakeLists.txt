@@ -1,10 +1,7 @@
 ginnel_module(wire
-  SOURCES acknowledgement.cc beacon.cc control_message.cc datagram.cc dns_settings.cc fields.cc
-    fragment.cc frame.cc gossip.cc hello.cc identity.cc join.cc
-    health.cc kcp_stream.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
-    network_info.cc ping.cc port_search.cc registration.cc
-    channel_set.cc record.cc
-    route_advertisement.cc shared_secret.cc signing.cc token.cc
+  SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fields.cc fragment.cc frame.cc
+    hello.cc identity.cc join.cc kcp_stream.cc lock.cc network_defaults.cc network_info.cc record.cc
+    shared_secret.cc signing.cc token.cc
   DEPS ginnel_base ginnel_crypto
   TESTS control_message_test.cc datagram_test.cc fragment_test.cc frame_test.cc
     gossip_test.cc hello_test.cc identity_test.cc join_test.cc

@@ -17,11 +17,13 @@ struct MessageAck {
   static constexpr std::size_t kBytesMax = 8;
 
   std::uint64_t message_id = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.message_id);
+    codec.require(x.message_id != 0);
+  }
   friend bool operator==(const MessageAck&, const MessageAck&) = default;
 };
-// Errors: kBadField (id 0).
-Result<MessageAck, Drop> parse_message_ack(ConstBytes body);
-void encode(const MessageAck& message, Writer& w);
 
 // The record was not handled completely.
 struct MessageNack {
@@ -41,11 +43,13 @@ struct MessageNack {
   std::uint64_t message_id = 0;
   Code code = Code::kNoSubscriber;
   std::uint32_t handled = 0;  // the leading messages of a batch, to which `code` does not apply
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.message_id, x.code, x.handled);
+    codec.require(x.message_id != 0 && x.code >= Code::kNoSubscriber && x.code <= Code::kStarted);
+  }
   friend bool operator==(const MessageNack&, const MessageNack&) = default;
 };
-// Errors: kBadField (id 0, unknown code).
-Result<MessageNack, Drop> parse_message_nack(ConstBytes body);
-void encode(const MessageNack& message, Writer& w);
 
 // The receiver is shutting down. No application has received, or will receive, a record with a
 // greater ID. Source: RFC 9113 §6.8.
@@ -54,10 +58,10 @@ struct GoAway {
   static constexpr std::size_t kBytesMax = 8;
 
   std::uint64_t last_message_id = 0;
+
+  static void layout(auto& codec, auto& x) { codec(x.last_message_id); }
   friend bool operator==(const GoAway&, const GoAway&) = default;
 };
-Result<GoAway, Drop> parse_go_away(ConstBytes body);
-void encode(const GoAway& message, Writer& w);
 
 // Asks the receiver to discard a message that it has not yet delivered.
 struct Cancel {
@@ -65,10 +69,13 @@ struct Cancel {
   static constexpr std::size_t kBytesMax = 8;
 
   std::uint64_t message_id = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.message_id);
+    codec.require(x.message_id != 0);
+  }
   friend bool operator==(const Cancel&, const Cancel&) = default;
 };
-Result<Cancel, Drop> parse_cancel(ConstBytes body);
-void encode(const Cancel& message, Writer& w);
 
 // Aborts one of the sender's KCP streams. A partially received message is discarded.
 struct KcpStreamReset {
@@ -76,11 +83,13 @@ struct KcpStreamReset {
   static constexpr std::size_t kBytesMax = 4;
 
   std::uint32_t kcp_stream = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.kcp_stream);
+    codec.require(x.kcp_stream != 0);  // the control stream cannot be reset
+  }
   friend bool operator==(const KcpStreamReset&, const KcpStreamReset&) = default;
 };
-// Errors: kBadField (the control stream cannot be reset).
-Result<KcpStreamReset, Drop> parse_kcp_stream_reset(ConstBytes body);
-void encode(const KcpStreamReset& message, Writer& w);
 
 // Aborts a stream, discarding data in flight. All codes except kStopped affect both directions.
 struct StreamReset {
@@ -95,14 +104,16 @@ struct StreamReset {
     kStopped = 6,  // the sender reads no more, but its own data still follows
   };
 
-  std::uint64_t stream = 0;       // nonzero
-  bool opened_by_sender = false;  // the sender of this reset opened the stream
+  std::uint64_t stream = 0;         // nonzero
+  bool opened_by_receiver = false;  // of this reset
   Code code = Code::kApplication;
   std::uint64_t bytes_read = 0;  // by the sender's application; a lower bound
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.stream, x.opened_by_receiver, x.code, x.bytes_read);
+    codec.require(x.stream != 0 && x.code >= Code::kApplication && x.code <= Code::kStopped);
+  }
   friend bool operator==(const StreamReset&, const StreamReset&) = default;
 };
-// Errors: kBadField (stream 0, unknown opener or code).
-Result<StreamReset, Drop> parse_stream_reset(ConstBytes body);
-void encode(const StreamReset& message, Writer& w);
 
 }  // namespace ginnel::wire

@@ -5,7 +5,7 @@
 //    | type u8 | length u32le         | body
 //    +---------+----------------------+------
 #pragma once
-#include "base/writer.h"
+#include "proto/wire/codec.h"
 #include "proto/wire/framed_reader.h"
 
 namespace ginnel::wire {

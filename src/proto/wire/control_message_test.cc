@@ -16,30 +16,30 @@ TEST(LinkMap, RoundTrips) {
   const LinkReport link{
       .peer = hub, .path = PathKind::kDirect, .rtt_us = 25'000, .loss_per_65536 = 7};
   const Links links{.truncated = true, .nodes = {{alice, {link, link}}, {hub, {link}}}};
-  EXPECT_EQ(*parse_links(encoded(links)), links);
-  expect_round_trip(encoded(links), parse_links);
+  EXPECT_EQ(*parse<Links>(encoded(links)), links);
+  expect_round_trip(encoded(links), parse<Links>);
   std::array<std::byte, 64> buffer;
   EXPECT_EQ(write(Links{false, {{alice, {}}}}, buffer), 0u)
       << "a node without links must not encode";
-  EXPECT_TRUE(parse_links_request({}));
+  EXPECT_TRUE(parse<LinksRequest>({}));
 }
 
 TEST(Acknowledgements, RoundTripAndRejectZeroId) {
-  expect_exact_size(encoded(MessageAck{5}), parse_message_ack);
-  EXPECT_EQ(*parse_message_ack(encoded(MessageAck{5})), MessageAck{5});
-  EXPECT_EQ(parse_message_ack(encoded(MessageAck{0})).error(), Drop::kBadField);
-  expect_exact_size(encoded(Cancel{5}), parse_cancel);
-  EXPECT_EQ(parse_cancel(encoded(Cancel{5}))->message_id, 5u);
-  EXPECT_EQ(parse_cancel(encoded(Cancel{0})).error(), Drop::kBadField);
-  expect_exact_size(encoded(KcpStreamReset{5}), parse_kcp_stream_reset);
-  EXPECT_EQ(*parse_kcp_stream_reset(encoded(KcpStreamReset{5})), KcpStreamReset{5});
-  EXPECT_EQ(parse_kcp_stream_reset(encoded(KcpStreamReset{0})).error(), Drop::kBadField);
+  expect_exact_size(encoded(MessageAck{5}), parse<MessageAck>);
+  EXPECT_EQ(*parse<MessageAck>(encoded(MessageAck{5})), MessageAck{5});
+  EXPECT_EQ(parse<MessageAck>(encoded(MessageAck{0})).error(), Drop::kBadField);
+  expect_exact_size(encoded(Cancel{5}), parse<Cancel>);
+  EXPECT_EQ(parse<Cancel>(encoded(Cancel{5}))->message_id, 5u);
+  EXPECT_EQ(parse<Cancel>(encoded(Cancel{0})).error(), Drop::kBadField);
+  expect_exact_size(encoded(KcpStreamReset{5}), parse<KcpStreamReset>);
+  EXPECT_EQ(*parse<KcpStreamReset>(encoded(KcpStreamReset{5})), KcpStreamReset{5});
+  EXPECT_EQ(parse<KcpStreamReset>(encoded(KcpStreamReset{0})).error(), Drop::kBadField);
   const MessageNack rejection{6, MessageNack::Code::kStopping};
-  expect_exact_size(encoded(rejection), parse_message_nack);
-  EXPECT_EQ(*parse_message_nack(encoded(rejection)), rejection);
+  expect_exact_size(encoded(rejection), parse<MessageNack>);
+  EXPECT_EQ(*parse<MessageNack>(encoded(rejection)), rejection);
   ByteVector bad = encoded(rejection);
   bad[8] = std::byte{9};
-  EXPECT_EQ(parse_message_nack(bad).error(), Drop::kBadField);
+  EXPECT_EQ(parse<MessageNack>(bad).error(), Drop::kBadField);
 }
 
 TEST(ControlReader, HandlesAnyChunkSize) {

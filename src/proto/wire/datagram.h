@@ -2,11 +2,11 @@
 //
 //     0  channel text8 (1..64)    …  data
 #pragma once
-#include <ginnel/result.h>
 
 #include <string_view>
 
 #include "proto/wire/frame.h"
+#include "proto/wire/kcp_stream.h"
 
 namespace ginnel::wire {
 
@@ -15,9 +15,11 @@ struct Datagram {
 
   std::string_view channel;
   ConstBytes data;
+
+  static void layout(auto& codec, auto& x) {
+    channel_layout(codec, x.channel);
+    codec.rest(x.data);
+  }
 };
-// Errors: kBadField (no channel name), kTooLong (a name of more than 64 bytes).
-Result<Datagram, Drop> parse_datagram(ConstBytes body);
-void encode(const Datagram& datagram, Writer& w);
 
 }  // namespace ginnel::wire

@@ -6,23 +6,6 @@
 
 namespace ginnel::wire {
 
-Result<Fragment, Drop> parse_fragment(ConstBytes body) {
-  Reader r(body);
-  Fragment out;
-  out.packet_id = r.u32le();
-  out.index = r.u8();
-  out.count = r.u8();
-  out.payload = r.rest();
-  const bool valid_index = out.count >= 2 && out.count <= kFragmentsMax && out.index < out.count;
-  if (!valid_index || out.payload.empty()) return parse_error(r);
-  if (out.payload.size() > kFragmentPayloadBytesMax) return Fail(Drop::kTooLong);
-  return finish(r, out);
-}
-
-void encode(const Fragment& fragment, Writer& w) {
-  w.u32le(fragment.packet_id).u8(fragment.index).u8(fragment.count).put(fragment.payload);
-}
-
 std::optional<Fragments> split(ConstBytes packet, std::uint32_t packet_id,
                                std::size_t frame_bytes_max) {
   constexpr std::size_t kOverhead = kFrameHeaderBytes + kFragmentHeaderBytes;

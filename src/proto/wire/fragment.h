@@ -25,10 +25,15 @@ struct Fragment {
   std::uint8_t index = 0;
   std::uint8_t count = 2;
   ConstBytes payload;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.packet_id, x.index, x.count);
+    codec.rest(x.payload);
+    codec.require(x.count >= 2 && x.count <= kFragmentsMax && x.index < x.count);
+    codec.require(!x.payload.empty());
+    codec.require(x.payload.size() <= kFragmentPayloadBytesMax, Drop::kTooLong);
+  }
 };
-// Errors: kBadField (bad index or count, empty payload), kTooLong.
-Result<Fragment, Drop> parse_fragment(ConstBytes body);
-void encode(const Fragment& fragment, Writer& w);
 
 // The fragments of one packet, in order. Never allocates.
 class Fragments {

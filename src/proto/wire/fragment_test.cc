@@ -20,19 +20,19 @@ ByteVector make_packet(std::size_t size) {
 TEST(Fragment, RoundTrips) {
   const ByteVector part = make_packet(100);
   const ByteVector bytes = encoded(Fragment{5, 1, 2, part});
-  expect_round_trip(bytes, parse_fragment);
+  expect_round_trip(bytes, parse<Fragment>);
   for (std::size_t size = 0; size <= kFragmentHeaderBytes; ++size) {
-    EXPECT_FALSE(parse_fragment(ConstBytes(bytes).first(size))) << size;
+    EXPECT_FALSE(parse<Fragment>(ConstBytes(bytes).first(size))) << size;
   }
 }
 
 TEST(Fragment, RejectsInvalidIndexCountOrSize) {
-  EXPECT_EQ(parse_fragment(*from_hex("05000000020255")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_fragment(*from_hex("05000000000155")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_fragment(*from_hex("05000000000955")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Fragment>(*from_hex("05000000020255")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Fragment>(*from_hex("05000000000155")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Fragment>(*from_hex("05000000000955")).error(), Drop::kBadField);
   ByteVector bytes = encoded(Fragment{5, 0, 2, make_packet(1)});
   bytes.resize(kFragmentHeaderBytes + kFragmentPayloadBytesMax + 1);
-  EXPECT_EQ(parse_fragment(bytes).error(), Drop::kTooLong);
+  EXPECT_EQ(parse<Fragment>(bytes).error(), Drop::kTooLong);
 }
 
 TEST(Split, FragmentsFitAndReassemble) {

@@ -11,9 +11,7 @@
 #include <limits>
 #include <optional>
 
-#include "base/reader.h"
-#include "base/writer.h"
-#include "proto/wire/drop.h"
+#include "proto/wire/codec.h"
 
 namespace ginnel::wire {
 

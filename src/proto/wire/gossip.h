@@ -12,7 +12,6 @@
 //
 // Parsed fields borrow from the frame.
 #pragma once
-#include <ginnel/result.h>
 
 #include "base/address.h"
 #include "proto/wire/frame.h"
@@ -35,12 +34,15 @@ struct Gossip {
   ConstBytes data;
 
   bool has_address() const { return kind == Kind::kForward || kind == Kind::kForwarded; }
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.kind);
+    codec.require(x.kind <= Kind::kForwarded);
+    if (x.has_address()) codec(x.address);
+    if (x.kind != Kind::kEmpty) codec.rest(x.data);
+  }
 };
 // Maximum bytes before `data`, including the frame header.
 inline constexpr std::size_t kGossipOverheadBytes = kFrameHeaderBytes + 1 + 16;
-
-// Errors: kTooShort, kBadField (unknown kind), kTrailing (data after kEmpty).
-Result<Gossip, Drop> parse_gossip(ConstBytes body);
-void encode(const Gossip& gossip, Writer& w);
 
 }  // namespace ginnel::wire

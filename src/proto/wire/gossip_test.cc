@@ -18,24 +18,24 @@ TEST(GossipFrame, RoundTripsEachKind) {
     Gossip gossip{.kind = kind, .address = {}, .data = bytes_of("hello")};
     if (gossip.has_address()) gossip.address = kRemoteAddress;
     const ByteVector bytes = encoded(gossip);
-    expect_round_trip(bytes, parse_gossip);
-    EXPECT_EQ(as_string_view(parse_gossip(bytes)->data), "hello");
-    EXPECT_EQ(parse_gossip(bytes)->address, gossip.address);
+    expect_round_trip(bytes, parse<Gossip>);
+    EXPECT_EQ(as_string_view(parse<Gossip>(bytes)->data), "hello");
+    EXPECT_EQ(parse<Gossip>(bytes)->address, gossip.address);
   }
-  expect_round_trip(encoded(Gossip{}), parse_gossip);
+  expect_round_trip(encoded(Gossip{}), parse<Gossip>);
 }
 
 TEST(GossipFrame, RejectsTruncatedAddress) {
   const ByteVector bytes =
       encoded(Gossip{.kind = Kind::kForward, .address = kRemoteAddress, .data = {}});
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_EQ(parse_gossip(ConstBytes(bytes).first(size)).error(), Drop::kTooShort);
+    EXPECT_EQ(parse<Gossip>(ConstBytes(bytes).first(size)).error(), Drop::kTooShort);
   }
 }
 
 TEST(GossipFrame, RejectsUnknownKindAndTrailingBytes) {
-  EXPECT_EQ(parse_gossip(*from_hex("06")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_gossip(*from_hex("0000")).error(), Drop::kTrailing);
+  EXPECT_EQ(parse<Gossip>(*from_hex("06")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Gossip>(*from_hex("0000")).error(), Drop::kTrailing);
 }
 
 }  // namespace

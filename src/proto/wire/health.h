@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
+#include "base/route_rule.h"
 #include "proto/wire/control_message.h"
-#include "proto/wire/fields.h"
 
 namespace ginnel::wire {
 
@@ -23,6 +23,14 @@ struct HealthProblem {
   std::string code;  // of A-Z, 0-9 and '_'
   bool is_error = false;
   std::string text{};
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.is_error, x.code);
+    codec.blob16(x.text);
+    codec.require(!x.code.empty() && x.code.size() <= kCodeBytesMax);
+    codec.require(x.code.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == x.code.npos);
+    codec.require(x.text.size() <= kTextBytesMax);
+  }
   friend bool operator==(const HealthProblem&, const HealthProblem&) = default;
 };
 
@@ -33,21 +41,23 @@ struct Health {
 
   std::set<Prefix> blocked_routes{};  // advertised, but not forwarded
   std::vector<HealthProblem> problems{};
+
+  static void layout(auto& codec, auto& x) {
+    codec.list(x.blocked_routes, kAdvertisedRoutesMax);
+    codec.list(x.problems, kProblemsMax);
+  }
   friend bool operator==(const Health&, const Health&) = default;
 };
-// Errors: kTooMany, kBadField.
-Result<Health, Drop> parse_health(ConstBytes body);
-void encode(const Health& health, Writer& w);
 
 struct SightingsRequest {
   static constexpr ControlType kControlType = ControlType::kSightingsRequest;
   static constexpr std::size_t kBytesMax = 1 + kIdBytes;
 
   std::optional<Id> from{};  // unset for the first page
+
+  static void layout(auto& codec, auto& x) { codec(x.from); }
   friend bool operator==(const SightingsRequest&, const SightingsRequest&) = default;
 };
-Result<SightingsRequest, Drop> parse_sightings_request(ConstBytes body);
-void encode(const SightingsRequest& request, Writer& w);
 
 struct NodeSighting {
   Id id;
@@ -57,7 +67,21 @@ struct NodeSighting {
   std::string software_version{};
   std::optional<std::vector<HealthProblem>> problems{};  // unset if it has not reported
 
-  std::size_t bytes() const;
+  std::size_t bytes() const {
+    std::size_t out = kIdBytes + 1 + 8 + 1 + software_version.size();
+    if (!problems) return out;
+    for (const HealthProblem& problem : *problems)
+      out += 1 + 1 + problem.code.size() + 2 + problem.text.size();
+    return out + 1;
+  }
+
+  static void layout(auto& codec, auto& x) {
+    bool has_problems = x.problems.has_value();
+    codec(x.id);
+    codec.flags(x.is_online, x.has_stopped, has_problems);
+    codec(x.last_seen, x.software_version);
+    if (has_problems) codec.list(codec.present(x.problems), Health::kProblemsMax);
+  }
   friend bool operator==(const NodeSighting&, const NodeSighting&) = default;
 };
 
@@ -68,10 +92,12 @@ struct Sightings {
   std::optional<Id> from{};
   std::optional<Id> next{};  // unset on the last page
   std::vector<NodeSighting> nodes{};
+
+  static void layout(auto& codec, auto& x) {
+    codec.require(codec.size() <= kBytesMax, Drop::kTooLong);
+    codec(x.from, x.next, x.nodes);
+  }
   friend bool operator==(const Sightings&, const Sightings&) = default;
 };
-// Errors: kTooLong, kTooMany (problems of one node), kBadField.
-Result<Sightings, Drop> parse_sightings(ConstBytes body);
-void encode(const Sightings& sightings, Writer& w);
 
 }  // namespace ginnel::wire

@@ -18,11 +18,11 @@ std::uint16_t encode_flags(const Hello& hello) {
                                     (hello.has_certificate() ? 0 : kNoCertificate));
 }
 
+}  // namespace
+
 bool is_printable(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
 }
-
-}  // namespace
 
 Result<Hello, Drop> parse_hello(ConstBytes body) {
   Reader r(body);
@@ -62,36 +62,6 @@ std::optional<Negotiated> negotiate(const Hello& local, const Hello& remote) {
   const std::uint8_t version = std::min(local.version_max, remote.version_max);
   if (version < local.version_min || version < remote.version_min) return std::nullopt;
   return Negotiated{version, local.features & remote.features};
-}
-
-Result<Rejected, Drop> parse_rejected(ConstBytes body) {
-  Reader r(body);
-  Rejected out;
-  out.frame_type = static_cast<FrameType>(r.u8());
-  out.code = static_cast<RejectCode>(r.u16le());
-  out.text = as_string_view(read_text8(r));
-  if (out.code == RejectCode::kBusy) out.retry_after_ms = r.u16le();
-  if (!is_printable(out.text)) return parse_error(r);
-  return finish(r, out);
-}
-
-void encode(const Rejected& message, Writer& w) {
-  w.u8(static_cast<std::uint8_t>(message.frame_type))
-      .u16le(static_cast<std::uint16_t>(message.code));
-  write_text8(w, message.text);
-  if (message.code == RejectCode::kBusy) w.u16le(message.retry_after_ms);
-}
-
-Result<Goodbye, Drop> parse_goodbye(ConstBytes body) {
-  Reader r(body);
-  const std::uint8_t reason = r.u8();
-  if (reason > static_cast<std::uint8_t>(Goodbye::Reason::kRestart)) return parse_error(r);
-  const Goodbye out{static_cast<Goodbye::Reason>(reason), r.u32le()};
-  return finish(r, out);
-}
-
-void encode(const Goodbye& goodbye, Writer& w) {
-  w.u8(static_cast<std::uint8_t>(goodbye.reason)).u32le(goodbye.downtime_ms);
 }
 
 }  // namespace ginnel::wire

@@ -21,6 +21,8 @@ namespace ginnel::wire {
 inline constexpr std::uint8_t kWireVersion = 4;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
+bool is_printable(std::string_view text);  // ASCII only
+
 // Borrows from the frame it was parsed from.
 struct Hello {
   static constexpr FrameType kType = FrameType::kHello;
@@ -79,9 +81,13 @@ struct Rejected {
   RejectCode code = RejectCode::kInternal;
   std::string_view text;             // human-readable, printable ASCII
   std::uint16_t retry_after_ms = 0;  // kBusy only; 0 if unknown
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.frame_type, x.code, x.text);
+    if (x.code == RejectCode::kBusy) codec(x.retry_after_ms);
+    codec.require(is_printable(x.text));
+  }
 };
-Result<Rejected, Drop> parse_rejected(ConstBytes body);
-void encode(const Rejected& message, Writer& w);
 
 // Graceful session close.
 struct Goodbye {
@@ -93,8 +99,11 @@ struct Goodbye {
 
   Reason reason = Reason::kShutdown;
   std::uint32_t downtime_ms = 0;  // expected downtime; 0 if unknown
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.reason, x.downtime_ms);
+    codec.require(x.reason <= Reason::kRestart);
+  }
 };
-Result<Goodbye, Drop> parse_goodbye(ConstBytes body);
-void encode(const Goodbye& goodbye, Writer& w);
 
 }  // namespace ginnel::wire

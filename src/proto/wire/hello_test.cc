@@ -87,29 +87,29 @@ TEST(Hello, RejectsEmptyVersionRange) {
 TEST(Rejected, RoundTripsUnknownCode) {
   const Rejected rejected{FrameType::kJoin, static_cast<RejectCode>(900), "no"};
   const ByteVector bytes = encoded(rejected);
-  expect_exact_size(bytes, parse_rejected);
-  expect_round_trip(bytes, parse_rejected);
-  EXPECT_EQ(parse_rejected(bytes)->text, "no");
+  expect_exact_size(bytes, parse<Rejected>);
+  expect_round_trip(bytes, parse<Rejected>);
+  EXPECT_EQ(parse<Rejected>(bytes)->text, "no");
 }
 
 TEST(Rejected, BusyCarriesTheRetryDelay) {
   const ByteVector bytes = encoded(Rejected{FrameType::kJoin, RejectCode::kBusy, "busy", 1500});
-  expect_exact_size(bytes, parse_rejected);
-  EXPECT_EQ(parse_rejected(bytes)->retry_after_ms, 1500);
+  expect_exact_size(bytes, parse<Rejected>);
+  EXPECT_EQ(parse<Rejected>(bytes)->retry_after_ms, 1500);
 }
 
 // The text is displayed, so it must not contain escape sequences.
 TEST(Rejected, RequiresPrintableText) {
   const Rejected rejected{FrameType::kJoin, RejectCode::kBusy, "\x1b[2J"};
-  EXPECT_EQ(parse_rejected(encoded(rejected)).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Rejected>(encoded(rejected)).error(), Drop::kBadField);
 }
 
 TEST(Goodbye, RoundTripsAndRejectsUnknownReason) {
   ByteVector bytes = encoded(Goodbye{Goodbye::Reason::kRestart, 1500});
-  expect_exact_size(bytes, parse_goodbye);
-  expect_round_trip(bytes, parse_goodbye);
+  expect_exact_size(bytes, parse<Goodbye>);
+  expect_round_trip(bytes, parse<Goodbye>);
   bytes[0] = std::byte{3};
-  EXPECT_EQ(parse_goodbye(bytes).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Goodbye>(bytes).error(), Drop::kBadField);
 }
 
 }  // namespace

@@ -18,12 +18,4 @@ void encode(const Join& join, Writer& w) {
   write_blob16(w, join.enrollment);
 }
 
-Result<Joined, Drop> parse_joined(ConstBytes body) {
-  Reader r(body);
-  const ConstBytes records = read_blob16(r);
-  return finish(r, Joined{records});
-}
-
-void encode(const Joined& joined, Writer& w) { write_blob16(w, joined.records); }
-
 }  // namespace ginnel::wire

@@ -24,9 +24,9 @@ void encode(const Join& join, Writer& w);
 struct Joined {
   static constexpr FrameType kType = FrameType::kJoined;
   ConstBytes records;  // the node's membership, then records about the hubs; borrowed
+
+  static void layout(auto& codec, auto& x) { codec.blob16(x.records); }
 };
-Result<Joined, Drop> parse_joined(ConstBytes body);
-void encode(const Joined& joined, Writer& w);
 
 // A hub as displayed and persisted.
 struct HubEntry {

@@ -21,8 +21,8 @@ TEST(Join, RoundTripsAndRejectsOtherSizesAndVersions) {
 
 TEST(Joined, RoundTrips) {
   const ByteVector bytes = encoded(Joined{bytes_of("records")});
-  expect_exact_size(bytes, parse_joined);
-  expect_round_trip(bytes, parse_joined);
+  expect_exact_size(bytes, parse<Joined>);
+  expect_round_trip(bytes, parse<Joined>);
 }
 
 // External input can exceed a field's limit. Encoding must fail without aborting.

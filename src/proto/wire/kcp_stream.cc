@@ -4,31 +4,6 @@
 
 namespace ginnel::wire {
 
-Result<KcpStreamOpen, Drop> parse_kcp_stream_open(ConstBytes bytes) {
-  Reader r(bytes);
-  KcpStreamOpen out;
-  const std::uint8_t kind = r.u8();
-  out.priority = r.u8();
-  out.channel = as_string_view(read_text8(r));
-  if (kind > static_cast<std::uint8_t>(KcpStreamOpen::Kind::kStreamReverse)) return parse_error(r);
-  out.kind = static_cast<KcpStreamOpen::Kind>(kind);
-  if (KcpStreamOpen::is_stream(out.kind)) {
-    out.stream = r.u64le();
-    if (out.stream == 0) return parse_error(r);
-  }
-  if (out.priority > kPriorityMax || out.channel.empty()) return parse_error(r);
-  if (out.channel.size() > kChannelBytesMax) return Fail(Drop::kTooLong);
-  if (has_control_character(out.channel)) return parse_error(r);
-  return finish(r, std::move(out));
-}
-
-void encode(const KcpStreamOpen& open, Writer& w) {
-  if (open.channel.empty() || open.channel.size() > kChannelBytesMax) return fail(w);
-  w.u8(static_cast<std::uint8_t>(open.kind)).u8(open.priority);
-  write_text8(w, open.channel);
-  if (KcpStreamOpen::is_stream(open.kind)) w.u64le(open.stream);
-}
-
 Result<MessageHeader, Drop> MessageHeader::parse(ConstBytes bytes) {
   Reader r(bytes);
   MessageHeader out;
@@ -61,7 +36,7 @@ std::size_t KcpStreamReader::feed_open(ConstBytes bytes) {
   const auto message = reader.take();
   ByteVector encoded_open = to_vector(message.header.bytes);
   encoded_open.insert(encoded_open.end(), message.body.begin(), message.body.end());
-  auto open = parse_kcp_stream_open(encoded_open);
+  auto open = parse<KcpStreamOpen>(encoded_open);
   if (open) {
     pending_open_->open = *std::move(open);
   } else {

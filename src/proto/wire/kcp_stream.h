@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/writer.h"
+#include "proto/wire/codec.h"
 #include "proto/wire/framed_reader.h"
 
 namespace ginnel::wire {
@@ -34,6 +34,13 @@ constexpr bool is_valid_channel(std::string_view name) {
   return !name.empty() && name.size() <= kChannelBytesMax && !has_control_character(name);
 }
 
+void channel_layout(auto& codec, auto& name) {
+  codec(name);
+  codec.limit(!name.empty());
+  codec.limit(name.size() <= kChannelBytesMax, Drop::kTooLong);
+  codec.require(!has_control_character(name));
+}
+
 struct KcpStreamOpen {
   enum class Kind : std::uint8_t {
     kMessages = 0,
@@ -50,10 +57,17 @@ struct KcpStreamOpen {
   std::uint8_t priority = 0;  // 0 is highest
   std::string channel;        // 1..64 bytes
   std::uint64_t stream = 0;   // nonzero id; byte streams only
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.kind, x.priority);
+    codec.require(x.kind <= Kind::kStreamReverse && x.priority <= kPriorityMax);
+    channel_layout(codec, x.channel);
+    if (!is_stream(x.kind)) return;
+    codec(x.stream);
+    codec.require(x.stream != 0);
+  }
   friend bool operator==(const KcpStreamOpen&, const KcpStreamOpen&) = default;
 };
-Result<KcpStreamOpen, Drop> parse_kcp_stream_open(ConstBytes bytes);
-void encode(const KcpStreamOpen& open, Writer& w);
 
 struct MessageHeader {
   static constexpr std::size_t kBytes = kMessageHeaderBytes;

@@ -20,23 +20,23 @@ ByteVector message(std::string_view data, std::uint64_t id = 0) {
 }
 
 TEST(KcpStreamOpen, RoundTrips) {
-  expect_exact_size(encoded(kChat), parse_kcp_stream_open);
-  EXPECT_EQ(*parse_kcp_stream_open(encoded(kChat)), kChat);
+  expect_exact_size(encoded(kChat), parse<KcpStreamOpen>);
+  EXPECT_EQ(*parse<KcpStreamOpen>(encoded(kChat)), kChat);
   const KcpStreamOpen longest{KcpStreamOpen::Kind::kStreamReverse, kPriorityMax,
                               std::string(64, 'c'), 7};
-  expect_exact_size(encoded(longest), parse_kcp_stream_open);
+  expect_exact_size(encoded(longest), parse<KcpStreamOpen>);
   EXPECT_EQ(encoded(longest).size(), KcpStreamOpen::kBytesMax);
-  EXPECT_EQ(*parse_kcp_stream_open(encoded(longest)), longest);
+  EXPECT_EQ(*parse<KcpStreamOpen>(encoded(longest)), longest);
 }
 
 TEST(KcpStreamOpen, RejectsInvalidFields) {
-  EXPECT_EQ(parse_kcp_stream_open(*from_hex("05000163")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_kcp_stream_open(*from_hex("00080163")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_kcp_stream_open(*from_hex("000000")).error(), Drop::kBadField);
-  EXPECT_EQ(parse_kcp_stream_open(*from_hex("030001630000000000000000")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<KcpStreamOpen>(*from_hex("05000163")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<KcpStreamOpen>(*from_hex("00080163")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<KcpStreamOpen>(*from_hex("000000")).error(), Drop::kBadField);
+  EXPECT_EQ(parse<KcpStreamOpen>(*from_hex("030001630000000000000000")).error(), Drop::kBadField);
   ByteVector too_long = *from_hex("000041");
   too_long.resize(3 + 65, std::byte{'c'});
-  EXPECT_EQ(parse_kcp_stream_open(too_long).error(), Drop::kTooLong);
+  EXPECT_EQ(parse<KcpStreamOpen>(too_long).error(), Drop::kTooLong);
 }
 
 TEST(KcpStreamReader, HandlesAnyChunkSize) {

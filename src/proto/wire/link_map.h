@@ -14,15 +14,21 @@ namespace ginnel::wire {
 struct LinksRequest {
   static constexpr ControlType kControlType = ControlType::kLinksRequest;
   static constexpr std::size_t kBytesMax = 1;
+
+  static void layout(auto&, auto&) {}
   friend bool operator==(const LinksRequest&, const LinksRequest&) = default;
 };
-Result<LinksRequest, Drop> parse_links_request(ConstBytes body);
-void encode(const LinksRequest& request, Writer& w);
 
 struct NodeLinks {
   Id node;
   std::vector<LinkReport> links;
   std::size_t bytes() const { return 17 + 1 + links.size() * LinkReport::kBytes; }
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.node);
+    codec.list(x.links, kLinksMax);
+    codec.limit(!x.links.empty());
+  }
   friend bool operator==(const NodeLinks&, const NodeLinks&) = default;
 };
 
@@ -32,10 +38,12 @@ struct Links {
 
   bool truncated = false;
   std::vector<NodeLinks> nodes;
+
+  static void layout(auto& codec, auto& x) {
+    codec.require(codec.size() <= kBytesMax, Drop::kTooLong);
+    codec(x.truncated, x.nodes);
+  }
   friend bool operator==(const Links&, const Links&) = default;
 };
-// Errors: kTooLong, kTooMany (links of one node), kBadField.
-Result<Links, Drop> parse_links(ConstBytes body);
-void encode(const Links& links, Writer& w);
 
 }  // namespace ginnel::wire

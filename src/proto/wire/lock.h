@@ -54,15 +54,34 @@ struct LockAcquire {
   bool allow_provisional = false;  // accept a provisional Master
   std::string name;
   std::optional<LockProof> proof;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.request_id, x.timestamp);
+    codec.flags(x.no_wait, x.allow_provisional);
+    std::uint64_t fence = x.proof ? x.proof->fence : 0;
+    codec(x.name, fence);
+    codec.require(is_lock_name(x.name));
+    if (fence == 0) return;
+    auto& proof = codec.present(x.proof, {.fence = fence});
+    codec(proof.hub);
+    codec.key(proof.signature);
+  }
   friend bool operator==(const LockAcquire&, const LockAcquire&) = default;
 };
 struct LockRelease {
   std::uint64_t request_id = 0;
   std::string name;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.request_id, x.name);
+    codec.require(is_lock_name(x.name));
+  }
   friend bool operator==(const LockRelease&, const LockRelease&) = default;
 };
 struct LockList {
   std::uint64_t request_id = 0;
+
+  static void layout(auto& codec, auto& x) { codec(x.request_id); }
   friend bool operator==(const LockList&, const LockList&) = default;
 };
 
@@ -71,20 +90,31 @@ struct LockRequest {
   static constexpr std::size_t kBytesMax = 18 + 1 + kLockNameBytesMax + 8 + kIdBytes + 64;
 
   std::variant<LockAcquire, LockRelease, LockList> body;
+
+  static void layout(auto& codec, auto& x) {
+    auto kind = static_cast<std::uint8_t>(x.body.index());
+    codec(kind);
+    codec.alternative(kind, x.body);
+  }
   friend bool operator==(const LockRequest&, const LockRequest&) = default;
 };
-Result<LockRequest, Drop> parse_lock_request(ConstBytes body);
-void encode(const LockRequest& message, Writer& w);
 
 struct LockHeld {
   std::uint64_t timestamp = 0;
   std::uint64_t fence = 0;
   crypto::Signature signature;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.timestamp, x.fence);
+    codec.key(x.signature);
+  }
   friend bool operator==(const LockHeld&, const LockHeld&) = default;
 };
 struct LockQueued {
   std::uint64_t timestamp = 0;
   Id holder;  // nil during a new Master's grace period
+
+  static void layout(auto& codec, auto& x) { codec(x.timestamp, x.holder); }
   friend bool operator==(const LockQueued&, const LockQueued&) = default;
 };
 struct LockRejected {
@@ -97,6 +127,11 @@ struct LockRejected {
   };
   Code code = Code::kBusy;
   Id holder;  // nil if none
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.code, x.holder);
+    codec.require(x.code >= Code::kBusy && x.code <= Code::kDenied);
+  }
   friend bool operator==(const LockRejected&, const LockRejected&) = default;
 };
 struct LockEntry {
@@ -104,6 +139,11 @@ struct LockEntry {
   Id holder;
   std::uint64_t fence = 0;
   std::uint16_t waiters = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.name, x.holder, x.fence, x.waiters);
+    codec.require(is_lock_name(x.name));
+  }
   friend bool operator==(const LockEntry&, const LockEntry&) = default;
 };
 using LockEntries = std::vector<LockEntry>;
@@ -115,9 +155,15 @@ struct LockResponse {
 
   std::uint64_t request_id = 0;
   std::variant<LockHeld, LockQueued, LockRejected, LockEntries> body;
+
+  static void layout(auto& codec, auto& x) {
+    auto kind = static_cast<std::uint8_t>(x.body.index());
+    codec(kind, x.request_id);
+    codec.alternative(kind, x.body);
+    const auto* entries = std::get_if<LockEntries>(&x.body);
+    codec.require(!entries || entries->size() <= kLockEntriesMax, Drop::kTooMany);
+  }
   friend bool operator==(const LockResponse&, const LockResponse&) = default;
 };
-Result<LockResponse, Drop> parse_lock_response(ConstBytes body);
-void encode(const LockResponse& message, Writer& w);
 
 }  // namespace ginnel::wire

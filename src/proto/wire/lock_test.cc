@@ -21,16 +21,16 @@ TEST(LockRequest, RoundTrips) {
       {LockList{9}},
   };
   for (const LockRequest& request : requests) {
-    EXPECT_EQ(*parse_lock_request(encoded(request)), request);
-    expect_exact_size(encoded(request), parse_lock_request);
+    EXPECT_EQ(*parse<LockRequest>(encoded(request)), request);
+    expect_exact_size(encoded(request), parse<LockRequest>);
   }
   EXPECT_EQ(encoded(requests[1]).size(), LockRequest::kBytesMax);
 }
 
 TEST(LockRequest, RejectsInvalidNames) {
   for (const char* name : {"", "two words", "a\n", "\xc3\xa9"}) {
-    EXPECT_EQ(parse_lock_request(encoded(LockRequest{LockRelease{1, name}})).error(),
-              Drop::kTooShort)
+    EXPECT_EQ(parse<LockRequest>(encoded(LockRequest{LockRelease{1, name}})).error(),
+              Drop::kBadField)
         << name;
   }
 }
@@ -42,13 +42,13 @@ TEST(LockResponse, RoundTrips) {
       {1, LockRejected{LockRejected::Code::kProvisional, Id()}},
   };
   for (const LockResponse& response : responses) {
-    EXPECT_EQ(*parse_lock_response(encoded(response)), response);
-    expect_exact_size(encoded(response), parse_lock_response);
+    EXPECT_EQ(*parse<LockResponse>(encoded(response)), response);
+    expect_exact_size(encoded(response), parse<LockResponse>);
   }
   const LockResponse list{1,
                           LockEntries(kLockEntriesMax, {std::string(64, 'x'), node_id(), 77, 3})};
   EXPECT_EQ(encoded(list).size(), LockResponse::kBytesMax);
-  expect_round_trip(encoded(list), parse_lock_response);
+  expect_round_trip(encoded(list), parse<LockResponse>);
 }
 
 TEST(LockGrant, SignatureCoversNameHolderAndFence) {

@@ -2,7 +2,6 @@
 //
 //   0  sent u32le    4  lost u32le (1..sent)
 #pragma once
-#include <ginnel/result.h>
 
 #include <algorithm>
 
@@ -16,10 +15,12 @@ struct LossReport {
   std::uint32_t sent = 0;
   std::uint32_t lost = 0;
   double loss_rate() const { return static_cast<double>(lost) / std::max(sent, 1u); }
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.sent, x.lost);
+    codec.require(x.lost > 0 && x.lost <= x.sent);
+  }
   friend bool operator==(const LossReport&, const LossReport&) = default;
 };
-// Errors: kTooShort, kBadField.
-Result<LossReport, Drop> parse_loss_report(ConstBytes body);
-void encode(const LossReport& report, Writer& w);
 
 }  // namespace ginnel::wire

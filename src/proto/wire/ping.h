@@ -2,7 +2,6 @@
 //
 //     0  id u64le    8  sequence u32le    12  timestamp u64le    20  padding, up to 1440 bytes
 #pragma once
-#include <ginnel/result.h>
 
 #include "proto/wire/frame.h"
 
@@ -18,17 +17,19 @@ struct Ping {
   std::uint32_t sequence = 0;
   std::uint64_t timestamp = 0;  // opaque to the responder
   ConstBytes padding;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.id, x.sequence, x.timestamp);
+    codec.rest(x.padding);
+    codec.require(x.padding.size() <= kPingPaddingBytesMax, Drop::kTooLong);
+  }
 };
 // Echoes the entire PING.
 struct Pong {
   static constexpr FrameType kType = FrameType::kPong;
   Ping ping;
-};
 
-// Errors: kTooLong (padding).
-Result<Ping, Drop> parse_ping(ConstBytes body);
-Result<Pong, Drop> parse_pong(ConstBytes body);
-void encode(const Ping& ping, Writer& w);
-void encode(const Pong& pong, Writer& w);
+  static void layout(auto& codec, auto& x) { codec(x.ping); }
+};
 
 }  // namespace ginnel::wire

@@ -8,7 +8,6 @@
 //   SEARCH_GRANT       0  peer id 17   17  id u64le
 #pragma once
 #include <ginnel/id.h>
-#include <ginnel/result.h>
 
 #include "base/address.h"
 #include "proto/wire/frame.h"
@@ -22,6 +21,12 @@ struct PortPattern {
   Allocation allocation = Allocation::kFixed;
   std::int8_t step = 0;  // nonzero exactly if sequential
   Endpoint latest;       // the most recent mapping
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.allocation, x.step, x.latest);
+    codec.require(x.allocation <= Allocation::kRandom);
+    codec.require((x.allocation == Allocation::kSequential) == (x.step != 0));
+  }
   friend bool operator==(const PortPattern&, const PortPattern&) = default;
 };
 
@@ -35,11 +40,13 @@ struct PortSearch {
   PortPattern pattern;
   std::uint64_t proof = 0;  // the nonce of the last AddressChallenge, or 0
   std::uint16_t flow = 0;   // with kSelected, the number in the probe that arrived
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.id, x.stage, x.pattern, x.proof, x.flow);
+    codec.require(x.stage <= Stage::kAbort);
+  }
   friend bool operator==(const PortSearch&, const PortSearch&) = default;
 };
-// Errors: kTooShort, kTrailing, kBadField.
-Result<PortSearch, Drop> parse_port_search(ConstBytes body);
-void encode(const PortSearch& message, Writer& w);
 
 // Asks a hub to send `nonce` to `peer`, provided that the hub reaches it at `address`.
 struct AddressCheck {
@@ -48,18 +55,18 @@ struct AddressCheck {
   Id peer;
   Address address;
   std::uint64_t nonce = 0;
+
+  static void layout(auto& codec, auto& x) { codec(x.peer, x.address, x.nonce); }
 };
-Result<AddressCheck, Drop> parse_address_check(ConstBytes body);
-void encode(const AddressCheck& message, Writer& w);
 
 struct AddressChallenge {
   static constexpr FrameType kType = FrameType::kAddressChallenge;
 
   Id requester;
   std::uint64_t nonce = 0;
+
+  static void layout(auto& codec, auto& x) { codec(x.requester, x.nonce); }
 };
-Result<AddressChallenge, Drop> parse_address_challenge(ConstBytes body);
-void encode(const AddressChallenge& message, Writer& w);
 
 // Asks a hub for permission to search with `peer`, or reports the end of that search.
 struct SearchRequest {
@@ -68,17 +75,17 @@ struct SearchRequest {
   Id peer;
   std::uint64_t id = 0;
   bool is_finished = false;
+
+  static void layout(auto& codec, auto& x) { codec(x.peer, x.id, x.is_finished); }
 };
-Result<SearchRequest, Drop> parse_search_request(ConstBytes body);
-void encode(const SearchRequest& message, Writer& w);
 
 struct SearchGrant {
   static constexpr FrameType kType = FrameType::kSearchGrant;
 
   Id peer;
   std::uint64_t id = 0;
+
+  static void layout(auto& codec, auto& x) { codec(x.peer, x.id); }
 };
-Result<SearchGrant, Drop> parse_search_grant(ConstBytes body);
-void encode(const SearchGrant& message, Writer& w);
 
 }  // namespace ginnel::wire

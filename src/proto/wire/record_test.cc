@@ -39,7 +39,7 @@ TEST(Record, BatchMustBeNonemptyCompleteAndSmall) {
 TEST(Record, NamesWithControlCharactersAreRejected) {
   const std::string disguised("admin\0x", 7);
   EXPECT_FALSE(parse_record(to_bytes(RecordHeader{false, 1, {disguised}})));
-  EXPECT_FALSE(parse_kcp_stream_open(to_bytes(KcpStreamOpen{.channel = disguised})));
+  EXPECT_FALSE(parse<KcpStreamOpen>(to_bytes(KcpStreamOpen{.channel = disguised})));
 }
 
 TEST(Record, FailedReplyHasACodeAndABoundedText) {

@@ -38,12 +38,13 @@ struct LinkReport {
   PathKind path = PathKind::kNone;
   std::uint32_t rtt_us = 0;
   std::uint16_t loss_per_65536 = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.peer, x.path, x.rtt_us, x.loss_per_65536);
+    codec.require(x.path <= PathKind::kDirectTcp);
+  }
   friend bool operator==(const LinkReport&, const LinkReport&) = default;
 };
-
-// Returns nullopt if a field is invalid.
-std::optional<LinkReport> read_link(Reader& r);
-void write_link(Writer& w, const LinkReport& link);
 
 struct Register {
   static constexpr FrameType kType = FrameType::kRegister;
@@ -52,10 +53,14 @@ struct Register {
   ConstBytes network_info;  // borrowed; see parse_network_info()
   std::vector<LinkReport> links;
   Endpoint hub_endpoint{};  // at which the node reaches the hub over UDP, or zero
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.sequence);
+    codec.blob16(x.network_info);
+    codec.list(x.links, kLinksMax);
+    codec(x.hub_endpoint);
+  }
 };
-// Errors: kTooMany (links), kBadField.
-Result<Register, Drop> parse_register(ConstBytes body);
-void encode(const Register& message, Writer& w);
 
 struct Registered {
   static constexpr FrameType kType = FrameType::kRegistered;
@@ -67,11 +72,17 @@ struct Registered {
   std::uint32_t heartbeat_ms = 0;
   std::uint64_t hub_epoch = 0;
   std::uint16_t probe_port = 0;  // 0 if none
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.sequence);
+    codec.u24(x.relay_index);
+    codec(x.relay_key, x.observed, x.heartbeat_ms, x.hub_epoch);
+    codec.u16be(x.probe_port);
+    codec.require(x.relay_index != 0);
+    codec.require(x.heartbeat_ms >= kHeartbeatMsMin && x.heartbeat_ms <= kHeartbeatMsMax);
+  }
   friend bool operator==(const Registered&, const Registered&) = default;
 };
-// Errors: kBadField (relay index 0, heartbeat outside its limits).
-Result<Registered, Drop> parse_registered(ConstBytes body);
-void encode(const Registered& message, Writer& w);
 
 // Carries the digest of the sender's records so that the receiver can detect missing ones.
 struct Heartbeat {
@@ -81,10 +92,12 @@ struct Heartbeat {
   std::uint64_t timestamp = 0;  // opaque; echoed in the ACK
   std::array<std::uint8_t, 16> records_digest{};
   std::uint32_t interval_ms = 0;  // until the next heartbeat; the hub clamps it
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.sequence, x.timestamp, x.records_digest, x.interval_ms);
+  }
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
-Result<Heartbeat, Drop> parse_heartbeat(ConstBytes body);
-void encode(const Heartbeat& message, Writer& w);
 
 struct HeartbeatAck {
   static constexpr FrameType kType = FrameType::kHeartbeatAck;
@@ -92,10 +105,10 @@ struct HeartbeatAck {
   Heartbeat state;  // echoed sequence and timestamp, with the hub's versions
   Endpoint observed;
   std::uint32_t ack_delay_us = 0;  // time the hub held the heartbeat
+
+  static void layout(auto& codec, auto& x) { codec(x.state, x.observed, x.ack_delay_us); }
   friend bool operator==(const HeartbeatAck&, const HeartbeatAck&) = default;
 };
-Result<HeartbeatAck, Drop> parse_heartbeat_ack(ConstBytes body);
-void encode(const HeartbeatAck& message, Writer& w);
 
 // A node's rate limit at this relay, in bytes per second.
 struct RelayRate {
@@ -105,23 +118,26 @@ struct RelayRate {
   std::uint64_t max_rate = 0;      // without contention; both rates are 0 if unlimited
   std::uint64_t current_rate = 0;  // in [kRateMin, max_rate]
   bool is_limited() const { return current_rate > 0; }
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.max_rate, x.current_rate);
+    const bool is_in_range = x.current_rate >= kRateMin && x.current_rate <= x.max_rate;
+    codec.require(is_in_range || (x.current_rate == 0 && x.max_rate <= 1));  // see kRelayOff
+  }
   friend bool operator==(const RelayRate&, const RelayRate&) = default;
 };
 // The relay carries signaling but no traffic.
 inline constexpr RelayRate kRelayOff{.max_rate = 1, .current_rate = 0};
-// Errors: kTooShort, kBadField.
-Result<RelayRate, Drop> parse_relay_rate(ConstBytes body);
-void encode(const RelayRate& message, Writer& w);
 
 // Asks a peer relay for a slot, in order to reach `peer`.
 struct RelayBind {
   static constexpr FrameType kType = FrameType::kRelayBind;
 
   Id peer;
+
+  static void layout(auto& codec, auto& x) { codec(x.peer); }
   friend bool operator==(const RelayBind&, const RelayBind&) = default;
 };
-Result<RelayBind, Drop> parse_relay_bind(ConstBytes body);
-void encode(const RelayBind& message, Writer& w);
 
 struct RelayBound {
   static constexpr FrameType kType = FrameType::kRelayBound;
@@ -130,11 +146,16 @@ struct RelayBound {
   std::uint32_t peer_index = 0;   // 0 if the peer has no slot
   std::uint32_t relay_index = 0;  // 1..2^24-1
   crypto::SipKey relay_key{};
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.peer);
+    codec.u24(x.peer_index);
+    codec.u24(x.relay_index);
+    codec(x.relay_key);
+    codec.require(x.relay_index != 0);
+  }
   friend bool operator==(const RelayBound&, const RelayBound&) = default;
 };
-// Errors: kBadField (relay index 0).
-Result<RelayBound, Drop> parse_relay_bound(ConstBytes body);
-void encode(const RelayBound& message, Writer& w);
 
 // Matches the frames that maintain a relay slot, which are not application traffic.
 inline bool is_relay_control(FrameType type) {

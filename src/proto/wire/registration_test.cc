@@ -24,9 +24,9 @@ TEST(NetworkInfo, RelayFlagIsSigned) {
 
 TEST(RelayBinding, RoundTripsAndNeedsAnIndex) {
   const RelayBound bound{hub_id(), 0, 5, {7}};
-  EXPECT_EQ(*parse_relay_bound(encoded(bound)), bound);
-  EXPECT_EQ(parse_relay_bind(encoded(RelayBind{hub_id()}))->peer, hub_id());
-  EXPECT_FALSE(parse_relay_bound(encoded(RelayBound{hub_id(), 5, 0, {}})));
+  EXPECT_EQ(*parse<RelayBound>(encoded(bound)), bound);
+  EXPECT_EQ(parse<RelayBind>(encoded(RelayBind{hub_id()}))->peer, hub_id());
+  EXPECT_FALSE(parse<RelayBound>(encoded(RelayBound{hub_id(), 5, 0, {}})));
 }
 
 TEST(NetworkInfo, SignatureCoversEveryByte) {
@@ -86,9 +86,9 @@ Register registration(ConstBytes info) {
 TEST(Register, RoundTrips) {
   const ByteVector info = encoded(node_info());
   const ByteVector bytes = encoded(registration(info));
-  expect_exact_size(bytes, parse_register);
-  expect_round_trip(bytes, parse_register);
-  const auto parsed = parse_register(bytes);
+  expect_exact_size(bytes, parse<Register>);
+  expect_round_trip(bytes, parse<Register>);
+  const auto parsed = parse<Register>(bytes);
   EXPECT_EQ(parsed->links, registration(info).links);
   EXPECT_EQ(*parse_network_info(parsed->network_info), node_info());
 }
@@ -98,13 +98,13 @@ TEST(Register, RejectsTooManyLinksAndUnknownPathKind) {
   Register message = registration(info);
   message.links.assign(kLinksMax, message.links[0]);
   ByteVector bytes = encoded(message);
-  EXPECT_TRUE(parse_register(bytes));
+  EXPECT_TRUE(parse<Register>(bytes));
   const std::size_t count_offset = 4 + 2 + info.size();
   bytes[count_offset] = std::byte{kLinksMax + 1};
-  EXPECT_EQ(parse_register(bytes).error(), Drop::kTooMany);
+  EXPECT_EQ(parse<Register>(bytes).error(), Drop::kTooMany);
   bytes = encoded(message);
   bytes[count_offset + 1 + kIdBytes] = std::byte{7};
-  EXPECT_EQ(parse_register(bytes).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Register>(bytes).error(), Drop::kBadField);
 }
 
 Registered registered() {
@@ -122,28 +122,28 @@ Registered registered() {
 TEST(Registered, RoundTrips) {
   const ByteVector bytes = encoded(registered());
   EXPECT_EQ(bytes.size(), 55u);
-  expect_exact_size(bytes, parse_registered);
-  EXPECT_EQ(*parse_registered(bytes), registered());
+  expect_exact_size(bytes, parse<Registered>);
+  EXPECT_EQ(*parse<Registered>(bytes), registered());
 }
 
 TEST(Registered, RejectsZeroIndexAndOutOfRangeHeartbeat) {
   Registered bad = registered();
   bad.relay_index = 0;
-  EXPECT_EQ(parse_registered(encoded(bad)).error(), Drop::kBadField);
+  EXPECT_EQ(parse<Registered>(encoded(bad)).error(), Drop::kBadField);
   for (const std::uint32_t ms : {0u, 99u, 60'001u}) {
     bad = registered();
     bad.heartbeat_ms = ms;
-    EXPECT_EQ(parse_registered(encoded(bad)).error(), Drop::kBadField) << ms;
+    EXPECT_EQ(parse<Registered>(encoded(bad)).error(), Drop::kBadField) << ms;
   }
 }
 
 TEST(Heartbeat, HeartbeatAndAckRoundTrip) {
   const Heartbeat heartbeat{9, 123456789, {1, 2, 3, 4, 5, 6, 7, 8}, 2000};
   const HeartbeatAck ack{heartbeat, *Endpoint::parse("[2001:db8::7]:9")};
-  expect_exact_size(encoded(heartbeat), parse_heartbeat);
-  expect_exact_size(encoded(ack), parse_heartbeat_ack);
-  EXPECT_EQ(*parse_heartbeat(encoded(heartbeat)), heartbeat);
-  EXPECT_EQ(*parse_heartbeat_ack(encoded(ack)), ack);
+  expect_exact_size(encoded(heartbeat), parse<Heartbeat>);
+  expect_exact_size(encoded(ack), parse<HeartbeatAck>);
+  EXPECT_EQ(*parse<Heartbeat>(encoded(heartbeat)), heartbeat);
+  EXPECT_EQ(*parse<HeartbeatAck>(encoded(ack)), ack);
   EXPECT_EQ(encoded(heartbeat).size(), 32u);
 }
 

@@ -4,8 +4,7 @@
 //   clients u8;  each: Id 17
 #pragma once
 #include "base/route_rule.h"
-#include "proto/wire/control_message.h"
-#include "proto/wire/fields.h"
+#include "proto/wire/codec.h"
 
 namespace ginnel::wire {
 
@@ -17,10 +16,16 @@ struct RouteAdvertisement {
 
   std::vector<Prefix> routes{};
   std::vector<Id> online_clients{};  // only for display
+
+  static void layout(auto& codec, auto& x) {
+    codec.list(x.routes, kAdvertisedRoutesMax);
+    for (const Prefix& route : x.routes) {
+      codec.require(Prefix::make(route.address, route.length) == route);
+      codec.require(is_routable(route) && std::ranges::count(x.routes, route) == 1);
+    }
+    codec.list(x.online_clients, kWgClientsMax);
+  }
   friend bool operator==(const RouteAdvertisement&, const RouteAdvertisement&) = default;
 };
-// Errors: kTooMany, kBadField.
-Result<RouteAdvertisement, Drop> parse_route_advertisement(ConstBytes body);
-void encode(const RouteAdvertisement& advertisement, Writer& w);
 
 }  // namespace ginnel::wire

@@ -4,8 +4,7 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "base/writer.h"
+#include "proto/wire/codec.h"
 
 namespace ginnel::wire {
 

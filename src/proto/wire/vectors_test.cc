@@ -138,9 +138,9 @@ TEST_F(Vectors, PortSearch) {
   expect_frame("ADDRESS_CHALLENGE", AddressChallenge{peer, 9});
   expect_frame("SEARCH_REQUEST", SearchRequest{peer, 9, true});
   expect_frame("SEARCH_GRANT", SearchGrant{peer, 9});
-  EXPECT_EQ(*parse_port_search(encoded(search)), search);
+  EXPECT_EQ(*parse<PortSearch>(encoded(search)), search);
   search.pattern.step = 0;
-  EXPECT_FALSE(parse_port_search(encoded(search)));
+  EXPECT_FALSE(parse<PortSearch>(encoded(search)));
 }
 
 TEST_F(Vectors, ControlMessages) {
@@ -149,7 +149,7 @@ TEST_F(Vectors, ControlMessages) {
   expect_message("GOAWAY", GoAway{8});
   expect_message("CANCEL", Cancel{8});
   expect_message("KCP_STREAM_RESET", KcpStreamReset{7});
-  expect_message("STREAM_RESET", StreamReset{7, false, StreamReset::Code::kStopped, 9});
+  expect_message("STREAM_RESET", StreamReset{7, true, StreamReset::Code::kStopped, 9});
 }
 
 TEST_F(Vectors, Channels) {

@@ -70,7 +70,7 @@ class RelayRateTest : public NodeTest {
   void inject_check(Session& from, const tcp_fallback::Check& check) {
     ByteVector body(1200);
     Writer writer(body);
-    encode(check, writer);
+    wire::encode(check, writer);
     body.resize(writer.size());
     peers_["alice"]->node->transports().handle_frame(wire_.now(), from, *from.route,
                                                      {wire::FrameType::kCheck, body});

@@ -117,7 +117,7 @@ TEST_F(MemberLimits, IgnoresCoalescedChecks) {
   const auto attacker = register_impostor(enroll("mallory").second, 7);
   std::array<std::byte, 50> bytes;
   Writer check(bytes);
-  encode(tcp_fallback::Check{5}, check);
+  wire::encode(tcp_fallback::Check{5}, check);
   expect_reply_only_if_standalone(*attacker, {wire::FrameType::kCheck, check.written()},
                                   wire::FrameType::kCheckAck);
 }

@@ -57,13 +57,13 @@ void Insider::handle_frame(Instant now, const wire::Frame& frame) {
   switch (frame.type) {
     case FrameType::kHello: return handle_hello(frame);
     case FrameType::kFragment:
-      if (const auto fragment = wire::parse_fragment(frame.body)) {
+      if (const auto fragment = wire::parse<wire::Fragment>(frame.body)) {
         if (const auto packet = fragments_.add(now, *fragment)) handle_frames(now, *packet);
       }
       return;
     case FrameType::kRegister: return handle_register(frame);
     case FrameType::kRegistered:
-      if (const auto response = wire::parse_registered(frame.body)) {
+      if (const auto response = wire::parse<wire::Registered>(frame.body)) {
         relay_index_ = relay::Index(response->relay_index);
         relay_key_ = response->relay_key;
       }
@@ -99,7 +99,7 @@ void Insider::handle_hello(const wire::Frame& frame) {
 
 // When acting as a hub, accepts every registration.
 void Insider::handle_register(const wire::Frame& frame) {
-  const auto message = wire::parse_register(frame.body);
+  const auto message = wire::parse<wire::Register>(frame.body);
   if (!message) return;
   relay_index_ = relay::Index(static_cast<std::uint32_t>(rng_.below(relay::kIndexMax)) + 1);
   relay_key_ = rng_.array<crypto::kSipKeyBytes>();
