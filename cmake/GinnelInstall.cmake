@@ -71,6 +71,8 @@ foreach(directory IN LISTS GINNEL_CORES)
     COMPONENT cores EXCLUDE_FROM_ALL
     FILES_MATCHING PATTERN "*.h" PATTERN testing EXCLUDE PATTERN testdata EXCLUDE)
 endforeach()
+install(TARGETS ginnel_framing EXPORT ginnelCoresTargets ARCHIVE COMPONENT cores EXCLUDE_FROM_ALL
+  INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} ${core_headers})
 install(EXPORT ginnelCoresTargets NAMESPACE ginnel:: DESTINATION ${package_dir}
   COMPONENT cores EXCLUDE_FROM_ALL)
 

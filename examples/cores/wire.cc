@@ -29,7 +29,7 @@ int main() {
   // A hub passes her endpoints on, but cannot change them.
   NetworkInfo info;
   info.epoch = 1;
-  info.candidates = {{Candidate::Kind::kPublic, *Endpoint::parse("198.51.100.7:7700")}};
+  info.candidates = {{CandidateKind::kPublic, *Endpoint::parse("198.51.100.7:7700")}};
   sign_network_info(info, identity, network);
   auto received = parse_network_info(to_bytes(info));
   if (!received || !verify_network_info(*received, derive_public_key(identity), network)) return 1;

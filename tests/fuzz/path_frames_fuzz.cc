@@ -8,10 +8,10 @@ using namespace ginnel;
 
 template <class Body>
 void round_trip(ConstBytes input) {
-  const auto body = Body::parse(input);
+  const auto body = wire::parse<Body>(input);
   if (!body) return;
   ByteVector out(input.size());
-  const std::size_t size = body->write(out);
+  const std::size_t size = wire::write(*body, out);
   GINNEL_ASSERT(equal(ConstBytes(out).first(size), input));
 }
 

@@ -167,9 +167,7 @@ const ByteVector& LocalEndpoints::network_info() {
   for (const path::Candidate& candidate : candidates()) {
     const bool has_space = info.candidates.size() < wire::kCandidatesMax;
     if (candidate.kind == path::CandidateKind::kHost || !has_space) continue;
-    // Both candidate kind enums use the same wire values.
-    info.candidates.push_back(
-        {static_cast<wire::Candidate::Kind>(candidate.kind), candidate.endpoint});
+    info.candidates.push_back(candidate);
   }
   if (info_.empty() || signed_candidates_ != info.candidates) {
     info.epoch = epoch_;

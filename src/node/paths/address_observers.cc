@@ -23,7 +23,7 @@ std::optional<Address> reflexive_address_of(const Peer* peer) {
   const auto info = wire::parse_network_info(peer->hubs.begin()->second.network_info);
   if (!info || info->candidates.empty()) return std::nullopt;
   const auto& [kind, endpoint] = info->candidates.front();
-  if (kind != wire::Candidate::Kind::kServerReflexive) return std::nullopt;
+  if (kind != wire::CandidateKind::kServerReflexive) return std::nullopt;
   return endpoint.address;
 }
 

@@ -77,24 +77,24 @@ Instant PathManager::used_at(Instant now, const Session& session) {
 std::size_t PathManager::answer_probe(Instant now, Session& session, const wireguard::Route& from,
                                       const wire::Frame& frame, Bytes response) {
   if (frame.type == wire::FrameType::kProbe) {
-    const auto probe = out_.parsed(path::Probe::parse(frame.body));
+    const auto probe = out_.parsed(wire::parse<path::Probe>(frame.body));
     if (!probe) return 0;
     // The node nominates a relay when its direct path has failed.
     if (probe->nominate) session_control_->set_direct_route(now, session, std::nullopt);
-    return path::write_frame(
+    return wire::write_frame(
         path::response_to(*probe, from.path, from.endpoint, sealed_size(frame)), response);
   }
   if (frame.type != wire::FrameType::kMeasure) {
     out_.count_drop(DropReason::kPathProbe);  // a response, but no probe was sent
     return 0;
   }
-  const auto measure = out_.parsed(path::Measure::parse(frame.body));
+  const auto measure = out_.parsed(wire::parse<path::Measure>(frame.body));
   if (!measure) return 0;
   if (from.path == kSocket) {
     session.path.measured_at = now;
     session_control_->set_direct_route(now, session, from);
   }
-  return path::write_frame(
+  return wire::write_frame(
       path::MeasureAck{measure->sequence, config_.prefer, traffic_of(now, session)}, response);
 }
 

@@ -125,9 +125,7 @@ void PathManager::refresh(Instant now, Session& session) {
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
-      // Both candidate kind enums use the same wire values.
-      for (const auto& [kind, endpoint] : directory_.network_info(*peer, hub).candidates)
-        remote.push_back({static_cast<path::CandidateKind>(kind), endpoint});
+      std::ranges::copy(directory_.network_info(*peer, hub).candidates, std::back_inserter(remote));
     }
   }
   agent.set_remote_candidates(now, remote);

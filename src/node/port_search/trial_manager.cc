@@ -206,7 +206,7 @@ void TrialManager::punch(Instant now, Session& session, const path::Trial& trial
 
 void TrialManager::handle_frame(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
-  const auto frame = out_.parsed(path::TrialFrame::parse(body));
+  const auto frame = out_.parsed(wire::parse<path::TrialFrame>(body));
   if (!frame) return;
   session.rx_bytes -= std::min<std::uint64_t>(body.size(), session.rx_bytes);  // it is not traffic
   std::optional<Run>& run = histories_[session.handle].run;
@@ -320,7 +320,7 @@ void TrialManager::send(Instant now, Session& session, const wireguard::Route& r
                         const path::TrialFrame& frame, std::uint8_t ttl) {
   std::array<std::byte, path::TrialFrame::kFillerBytes> bytes;
   packets_.seal_and_send(now, session, route, {},
-                         Bytes(bytes).first(path::write_frame(frame, bytes)), ttl);
+                         Bytes(bytes).first(wire::write_frame(frame, bytes)), ttl);
 }
 
 }  // namespace ginnel::node

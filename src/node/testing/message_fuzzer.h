@@ -69,7 +69,7 @@ class MessageFuzzer {
     wire::NetworkInfo info;
     info.epoch = rng_.below(std::uint64_t{1} << 62);
     info.sequence = static_cast<std::uint32_t>(rng_.below(100));
-    info.candidates = {{wire::Candidate::Kind::kPublic, params_.victim}};
+    info.candidates = {{wire::CandidateKind::kPublic, params_.victim}};
     wire::sign_network_info(info, params_.attacker.identity, identity.network);
     return wire::to_bytes(info);
   }
@@ -152,19 +152,19 @@ class MessageFuzzer {
     to.send(wire::AddressChallenge{params_.attacker.id(), 1});
   }
   void measure(Impostor& to) {
-    send_path_frame(to, path::Measure{UINT32_MAX, path::Measure::Detour(rng_.below(3)), true,
-                                      UINT32_MAX, UINT16_MAX});
+    to.send(path::Measure{UINT32_MAX, path::Measure::Detour(rng_.below(3)), true, UINT32_MAX,
+                          UINT16_MAX});
   }
   void measure_ack(Impostor& to) {
-    send_path_frame(to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
-                                         path::Preference(rng_.below(3)),
-                                         {rng_.chance(0.5), rng_.u64(), rng_.u64()}});
+    to.send(path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
+                             path::Preference(rng_.below(3)),
+                             {rng_.chance(0.5), rng_.u64(), rng_.u64()}});
   }
   void trial(Impostor& to) {
     const path::TrialPlan plan{path::TrialPlan::kRateMax, path::TrialPlan::Goal(rng_.below(3)),
                                rng_.chance(0.5), rng_.chance(0.5)};
-    send_path_frame(to, path::TrialFrame{rng_.u32() % 2, path::TrialFrame::Step(rng_.below(11)),
-                                         plan, 0, rng_.u32()});
+    to.send(path::TrialFrame{rng_.u32() % 2, path::TrialFrame::Step(rng_.below(11)), plan, 0,
+                             rng_.u32()});
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);
@@ -178,23 +178,16 @@ class MessageFuzzer {
   void call_me_maybe(Impostor& to) {
     path::CallMeMaybe call{.transaction = rng_.below(99), .candidates = {}};
     call.candidates = {{path::CandidateKind::kPublic, params_.victim}};
-    send_path_frame(to, call);
+    to.send(call);
   }
-  void probe(Impostor& to) { send_path_frame(to, path::Probe{1, 1, true, 30}); }
-  void probe_response(Impostor& to) {
-    send_path_frame(to, path::ProbeResponse{1, 1, params_.victim, 1500});
-  }
+  void probe(Impostor& to) { to.send(path::Probe{1, 1, true, 30}); }
+  void probe_response(Impostor& to) { to.send(path::ProbeResponse{1, 1, params_.victim, 1500}); }
   void check(Impostor& to) {
     to.send(
         tcp_fallback::Check{rng_.u64(), tcp_fallback::Mode(rng_.below(3)), UINT32_MAX, UINT16_MAX});
   }
   void checked(Impostor& to) { to.send(tcp_fallback::CheckAck{rng_.u64(), true, params_.victim}); }
   void dial_me(Impostor& to) { to.send(tcp_fallback::DialMe{{params_.victim}}); }
-  void send_path_frame(Impostor& to, const auto& body) {
-    ByteVector out(1200);
-    out.resize(body.write(out));
-    to.send(wire::FrameType(static_cast<std::uint8_t>(body.kType)), out);
-  }
   void kcp(Impostor& to) { to.send(wire::FrameType::kKcp, kcp_bytes()); }
   void kcp_back(Impostor& to) { to.send(wire::FrameType::kKcpWindow, kcp_bytes()); }
   // A random KCP segment with valid epochs.

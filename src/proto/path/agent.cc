@@ -21,7 +21,7 @@ bool insert_if_new(std::array<std::uint64_t, N>& seen, std::size_t& next, std::u
 
 std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
   if (mtu_bytes == 0) return kSmallPadding;
-  return inner_bytes(mtu_bytes, overhead_bytes) - kFrameHeaderBytes - Probe::kFixedBytes;
+  return inner_bytes(mtu_bytes, overhead_bytes) - wire::kFrameHeaderBytes - Probe::kFixedBytes;
 }
 
 }  // namespace
@@ -176,8 +176,8 @@ void PathAgent::on_used(Instant now) {
 Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpoint& from,
                                            ConstBytes body, std::size_t size,
                                            const Address& reply_source) {
-  const auto probe = Probe::parse(body);
-  if (!probe) return Fail(probe.error());
+  const auto probe = wire::parse<Probe>(body);
+  if (!probe) return Fail(Drop::kMalformed);
   // An odd multiplier spreads the sequence number over all bits.
   const std::uint64_t id = probe->transaction ^ (probe->sequence * 0x9e3779b97f4a7c15u);
   if (!insert_if_new(seen_probes_, next_seen_probe_, id)) return Fail(Drop::kReplayed);
@@ -206,8 +206,8 @@ void PathAgent::on_relay_nominated(Instant now) {
 
 Result<void, Drop> PathAgent::handle_probe_response(Instant now, PathId path, const Endpoint& from,
                                                     ConstBytes body) {
-  const auto response = ProbeResponse::parse(body);
-  if (!response) return Fail(response.error());
+  const auto response = wire::parse<ProbeResponse>(body);
+  if (!response) return Fail(Drop::kMalformed);
   now_ = now;
   // RFC 8445 section 7.2.5.2.1: the response must come from the probe's destination.
   ProbedPath* const probed = find_path(path, from);

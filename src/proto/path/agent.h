@@ -23,6 +23,7 @@
 #include "base/timers.h"
 #include "proto/path/candidate_pair.h"
 #include "proto/path/delivery_meter.h"
+#include "proto/path/drop.h"
 #include "proto/path/outgoing.h"
 #include "proto/path/probe_budget.h"
 #include "proto/path/rate_cap.h"

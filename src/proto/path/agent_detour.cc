@@ -62,8 +62,8 @@ void PathAgent::on_measured(Instant now) {
 
 Result<void, Drop> PathAgent::handle_measure(Instant now, PathId path, const Endpoint& from,
                                              ConstBytes body, const Address& reply_source) {
-  const auto measure = Measure::parse(body);
-  if (!measure) return Fail(measure.error());
+  const auto measure = wire::parse<Measure>(body);
+  if (!measure) return Fail(Drop::kMalformed);
   // Without a response, the leader cannot choose a relay that this node would not use.
   if (!find_path(path, from)) return Fail(Drop::kWrongAddress);
   outgoing_.push({.path = path,
@@ -168,8 +168,8 @@ void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict v
 
 Result<void, Drop> PathAgent::handle_measure_ack(Instant now, PathId path, const Endpoint& from,
                                                  ConstBytes body) {
-  const auto ack = MeasureAck::parse(body);
-  if (!ack) return Fail(ack.error());
+  const auto ack = wire::parse<MeasureAck>(body);
+  if (!ack) return Fail(Drop::kMalformed);
   ProbedPath* const probed = find_path(path, from);
   const std::uint64_t id = measure_id(ack->sequence);
   if (!probed || !probed->monitor.is_outstanding(id)) return Fail(Drop::kUnknownTransaction);

@@ -31,7 +31,7 @@ class ComparedPaths {
   }
   void tell_follower(Instant at, PathId path, const Measure& measure) {
     ByteVector body(64);
-    body.resize(measure.write(body));
+    body.resize(wire::write(measure, body));
     EXPECT_TRUE(follower.handle_measure(at, path, kRemote, body));
   }
   // Returns the number of path changes.
@@ -88,7 +88,7 @@ class ComparedPaths {
   void deliver(const Packet& packet) {
     const auto& [to, path, frame] = packet;
     const auto type = static_cast<FrameType>(frame[0]);
-    const ConstBytes body = ConstBytes(frame).subspan(kFrameHeaderBytes);
+    const ConstBytes body = ConstBytes(frame).subspan(wire::kFrameHeaderBytes);
     to->handle_authenticated(now, path, kRemote);
     if (type == FrameType::kProbe) (void)to->handle_probe(now, path, kRemote, body, frame.size());
     if (type == FrameType::kProbeResponse)

@@ -27,17 +27,17 @@ struct ConnectedWorld : World {
 
 ByteVector encode_frame(const auto& body) {
   ByteVector out(1500);
-  out.resize(write_frame(body, out));
+  out.resize(wire::write_frame(body, out));
   return out;
 }
 ByteVector encode_body(const auto& body) {
   ByteVector out(1500);
-  out.resize(body.write(out));
+  out.resize(wire::write(body, out));
   return out;
 }
 // Returns the response to `frame` if it is a probe.
 std::optional<ProbeResponse> response_to(ConstBytes frame) {
-  const auto probe = Probe::parse(frame.subspan(3));
+  const auto probe = wire::parse<Probe>(frame.subspan(3));
   if (frame[0] != std::byte{0x21} || !probe) return std::nullopt;
   return ProbeResponse{.transaction = probe->transaction, .sequence = probe->sequence};
 }

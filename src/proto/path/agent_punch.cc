@@ -172,8 +172,8 @@ std::vector<Candidate> PathAgent::advertised_candidates() const {
 }
 
 Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body) {
-  auto parsed = CallMeMaybe::parse(body);
-  if (!parsed) return Fail(parsed.error());
+  auto parsed = wire::parse<CallMeMaybe>(body);
+  if (!parsed) return Fail(Drop::kMalformed);
   if (std::ranges::find(seen_calls_, parsed->transaction) != seen_calls_.end()) {
     return Fail(Drop::kReplayed);
   }

@@ -10,7 +10,7 @@ using namespace testing;
 
 ByteVector frame_body(const auto& body) {
   ByteVector out(1500);
-  out.resize(body.write(out));
+  out.resize(wire::write(body, out));
   return out;
 }
 
@@ -91,7 +91,7 @@ TEST(Attack, FiltersIpv4MappedAddresses) {
   ByteVector body = frame_body(CallMeMaybe{
       .transaction = 5,
       .candidates = {{CandidateKind::kServerReflexive, {Address::v4(127, 0, 0, 1), 7700}}}});
-  const auto parsed = CallMeMaybe::parse(body);
+  const auto parsed = wire::parse<CallMeMaybe>(body);
   ASSERT_TRUE(parsed);
   ASSERT_EQ(parsed->candidates.size(), 1u);
   EXPECT_TRUE(parsed->candidates[0].endpoint.address.is_loopback());

@@ -7,27 +7,13 @@
 
 #include "base/address.h"
 #include "proto/path/tunnel_ranges.h"
+#include "proto/wire/candidate.h"
 
 namespace ginnel::path {
 
-// The values are part of the CALL_ME_MAYBE and NetworkInfo wire formats.
-enum class CandidateKind : std::uint8_t {
-  kHost = 0,             // interface address; never sent to hubs
-  kServerReflexive = 1,  // observed by a hub or STUN server
-  kMapped = 2,           // NAT-PMP, PCP, UPnP
-  kPublic = 3,           // configured, or bound to an interface with a global address
-  kPeerReflexive = 4,    // source of an authenticated packet; never encoded
-};
-inline constexpr std::uint8_t kCandidateKindLast = 3;
-
-struct Candidate {
-  CandidateKind kind = CandidateKind::kHost;
-  Endpoint endpoint;
-  friend bool operator==(const Candidate&, const Candidate&) = default;
-};
-
-// Longer lists are rejected.
-inline constexpr std::size_t kCandidatesMax = 16;
+using wire::Candidate;
+using wire::CandidateKind;
+using wire::kCandidatesMax;
 
 // Decides which addresses a peer may make us send to.
 class CandidateFilter {

@@ -32,7 +32,7 @@ class OutgoingQueue {
     while (!queue_.empty()) {
       const Outgoing frame = std::move(queue_.front());
       queue_.pop_front();
-      const auto write = [&](const auto& body) { return write_frame(body, slot); };
+      const auto write = [&](const auto& body) { return wire::write_frame(body, slot); };
       const std::size_t size = std::visit(write, frame.body);
       if (size == 0) continue;
       return Transmit{.path = frame.path,

@@ -39,26 +39,15 @@
 // TRIAL (0x29) is one step of a trial (trial.h): id u32, step u8, rate u32, goal u8, is_sender
 // u8, is_fresh_port u8, train u8, value u32. Filler continues with zeros.
 #pragma once
-#include <ginnel/result.h>
-
-#include "base/writer.h"
 #include "proto/path/candidate.h"
-#include "proto/path/drop.h"
 #include "proto/path/preference.h"
 #include "proto/path/selection.h"
 #include "proto/stun/nat_class.h"
+#include "proto/wire/frame.h"
 
 namespace ginnel::path {
 
-enum class FrameType : std::uint8_t {
-  kCallMeMaybe = 0x20,
-  kProbe = 0x21,
-  kProbeResponse = 0x22,
-  kMeasure = 0x26,
-  kMeasureAck = 0x27,
-  kTrial = 0x29
-};
-inline constexpr std::size_t kFrameHeaderBytes = 3;
+using wire::FrameType;
 
 struct CallMeMaybe {
   static constexpr FrameType kType = FrameType::kCallMeMaybe;
@@ -70,10 +59,14 @@ struct CallMeMaybe {
   bool punch_disabled = false;
   bool search_disabled = false;
 
-  // Errors: kTooShort, kTrailing, kBadField, kTooMany.
-  static Result<CallMeMaybe, Drop> parse(ConstBytes body);
-  // Returns the size, or 0 if `out` is too small or there are too many candidates.
-  std::size_t write(Bytes out) const;
+  static void layout(auto& codec, auto& x) {
+    codec(x.transaction);
+    codec.flags(x.primed, x.reply, x.punch_disabled, x.search_disabled);
+    codec(x.nat.mapping, x.nat.filtering);
+    codec.require(x.nat.mapping <= stun::Mapping::kApdm);
+    codec.require(x.nat.filtering <= stun::Filtering::kApdf);
+    codec.list(x.candidates, kCandidatesMax);
+  }
   friend bool operator==(const CallMeMaybe&, const CallMeMaybe&) = default;
 };
 
@@ -85,9 +78,10 @@ struct Probe {
   bool nominate = false;
   std::size_t padding = 0;  // in bytes
 
-  // Errors: kTooShort, kBadField.
-  static Result<Probe, Drop> parse(ConstBytes body);
-  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  static void layout(auto& codec, auto& x) {
+    codec(x.transaction, x.sequence, x.nominate);
+    codec.padding(x.padding);
+  }
   friend bool operator==(const Probe&, const Probe&) = default;
 };
 
@@ -99,9 +93,9 @@ struct ProbeResponse {
   Endpoint observed;  // all zero over a relay
   std::uint16_t received_bytes = 0;
 
-  // Errors: kTooShort, kTrailing.
-  static Result<ProbeResponse, Drop> parse(ConstBytes body);
-  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  static void layout(auto& codec, auto& x) {
+    codec(x.transaction, x.sequence, x.observed, x.received_bytes);
+  }
   friend bool operator==(const ProbeResponse&, const ProbeResponse&) = default;
 };
 
@@ -116,9 +110,13 @@ struct Measure {
   std::uint16_t loss = 0;
   Explanation explanation{};  // of its choice
 
-  // Errors: kTooShort, kTrailing, kBadField.
-  static Result<Measure, Drop> parse(ConstBytes body);
-  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  static void layout(auto& codec, auto& x) {
+    auto& [verdict, last_change] = x.explanation;
+    codec(x.sequence, x.detour, x.carries_less, x.rtt_us, x.loss, verdict, last_change);
+    codec.zeros(12);
+    codec.require(x.detour <= Detour::kOtherPath);
+    codec.require(!is_move(verdict) && last_change <= Verdict::kFailover);
+  }
   friend bool operator==(const Measure&, const Measure&) = default;
 };
 
@@ -129,6 +127,10 @@ struct Traffic {
   std::uint64_t received_bytes = 0;
   // From the congestion controller while it limits all that this end sends, otherwise 0.
   std::uint32_t min_rtt_us = 0;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.is_saturated, x.sent_bytes, x.received_bytes, x.min_rtt_us);
+  }
   friend bool operator==(const Traffic&, const Traffic&) = default;
 };
 
@@ -138,9 +140,10 @@ struct MeasureAck {
   Preference preference = Preference::kAuto;
   Traffic traffic;
 
-  // Errors: kTooShort, kTrailing, kBadField.
-  static Result<MeasureAck, Drop> parse(ConstBytes body);
-  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  static void layout(auto& codec, auto& x) {
+    codec(x.sequence, x.preference, x.traffic);
+    codec.require(x.preference <= Preference::kDirect);
+  }
   friend bool operator==(const MeasureAck&, const MeasureAck&) = default;
 };
 
@@ -155,12 +158,18 @@ struct TrialPlan {
   Goal goal = Goal::kReach;
   bool is_sender = false;  // this end sends the filler
   bool is_fresh_port = false;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.rate, x.goal, x.is_sender, x.is_fresh_port);
+    codec.require(x.rate >= kRateMin && x.rate <= kRateMax && x.goal <= Goal::kCompare);
+  }
   friend bool operator==(const TrialPlan&, const TrialPlan&) = default;
 };
 
 struct TrialFrame {
   static constexpr FrameType kType = FrameType::kTrial;
   static constexpr int kFillerBytes = 1168;  // with the frame header; fits every path
+  static constexpr int kHeaderBytes = 20;    // what precedes the zeros
   enum class Step : std::uint8_t {
     kInvite,
     kOffer,  // `value` is the external port of the new socket
@@ -180,20 +189,12 @@ struct TrialFrame {
   std::uint8_t train = 0;
   std::uint32_t value = 0;
 
-  // Errors: kTooShort, kTrailing, kBadField.
-  static Result<TrialFrame, Drop> parse(ConstBytes body);
-  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  static void layout(auto& codec, auto& x) {
+    codec(x.id, x.step, x.plan, x.train, x.value);
+    codec.require(x.step <= Step::kKept);
+    if (x.step == Step::kFiller) codec.zeros(kFillerBytes - kHeaderBytes);
+  }
   friend bool operator==(const TrialFrame&, const TrialFrame&) = default;
 };
-
-// Writes the frame header and body. Returns 0 if `out` is too small.
-template <class Body>
-std::size_t write_frame(const Body& body, Bytes out) {
-  if (out.size() < kFrameHeaderBytes) return 0;
-  const std::size_t size = body.write(out.subspan(kFrameHeaderBytes));
-  if (size == 0 || size > 0xffff) return 0;
-  Writer(out).u8(static_cast<std::uint8_t>(Body::kType)).u16le(static_cast<std::uint16_t>(size));
-  return kFrameHeaderBytes + size;
-}
 
 }  // namespace ginnel::path

@@ -27,14 +27,14 @@ ProbeResponse response() {
 template <class Body>
 ByteVector body_bytes(const Body& body) {
   ByteVector out(2000);
-  out.resize(body.write(out));
+  out.resize(wire::write(body, out));
   return out;
 }
 
 template <class Body>
 std::string frame_hex(const Body& body) {
   ByteVector out(2000);
-  out.resize(write_frame(body, out));
+  out.resize(wire::write_frame(body, out));
   return to_hex(out);
 }
 
@@ -51,11 +51,11 @@ TEST(PathFrames, MeasurementsMatchVectorsAndDoNotAmplify) {
   const MeasureAck ack{1, Preference::kFastest, {true, 1000, 2000, 40'000}};
   EXPECT_EQ(frame_hex(measure), vectors.at("MEASURE"));
   EXPECT_EQ(frame_hex(ack), vectors.at("MEASURE_ACK"));
-  EXPECT_EQ(*Measure::parse(body_bytes(measure)), measure);
-  EXPECT_EQ(*MeasureAck::parse(body_bytes(ack)), ack);
+  EXPECT_EQ(*wire::parse<Measure>(body_bytes(measure)), measure);
+  EXPECT_EQ(*wire::parse<MeasureAck>(body_bytes(ack)), ack);
   EXPECT_EQ(body_bytes(measure).size(), body_bytes(ack).size());
-  EXPECT_FALSE(Measure::parse(body_bytes(Measure{.detour = Measure::Detour(3)})));
-  EXPECT_FALSE(MeasureAck::parse(body_bytes(MeasureAck{.preference = Preference(3)})));
+  EXPECT_FALSE(wire::parse<Measure>(body_bytes(Measure{.detour = Measure::Detour(3)})));
+  EXPECT_FALSE(wire::parse<MeasureAck>(body_bytes(MeasureAck{.preference = Preference(3)})));
 }
 
 TEST(PathFrames, TrialMatchesVectorAndBoundsTheRate) {
@@ -63,10 +63,10 @@ TEST(PathFrames, TrialMatchesVectorAndBoundsTheRate) {
   TrialFrame frame{
       7, TrialFrame::Step::kReport, {65'536, TrialPlan::Goal::kCompare, false, true}, 1, 9};
   EXPECT_EQ(frame_hex(frame), vectors.at("TRIAL"));
-  EXPECT_EQ(*TrialFrame::parse(body_bytes(frame)), frame);
+  EXPECT_EQ(*wire::parse<TrialFrame>(body_bytes(frame)), frame);
   for (const std::uint32_t rate : {0u, TrialPlan::kRateMax + 1}) {
     frame.plan.rate = rate;
-    EXPECT_FALSE(TrialFrame::parse(body_bytes(frame)));
+    EXPECT_FALSE(wire::parse<TrialFrame>(body_bytes(frame)));
   }
 }
 
@@ -79,14 +79,14 @@ TEST(PathFrames, VectorsMatchProtocolDocument) {
 }
 
 TEST(PathFrames, RoundTrip) {
-  EXPECT_EQ(*CallMeMaybe::parse(body_bytes(call())), call());
-  EXPECT_EQ(*Probe::parse(body_bytes(probe())), probe());
-  EXPECT_EQ(*ProbeResponse::parse(body_bytes(response())), response());
+  EXPECT_EQ(*wire::parse<CallMeMaybe>(body_bytes(call())), call());
+  EXPECT_EQ(*wire::parse<Probe>(body_bytes(probe())), probe());
+  EXPECT_EQ(*wire::parse<ProbeResponse>(body_bytes(response())), response());
 }
 
 TEST(PathFrames, IncludeFrameHeader) {
   ByteVector out(100);
-  const std::size_t size = write_frame(response(), out);
+  const std::size_t size = wire::write_frame(response(), out);
   EXPECT_EQ(size, 3 + ProbeResponse::kBytes);
   EXPECT_EQ(to_hex(ConstBytes(out).first(3)), "222000");
 }
@@ -94,47 +94,50 @@ TEST(PathFrames, IncludeFrameHeader) {
 TEST(PathFrames, RejectTruncation) {
   const auto c = body_bytes(call());
   for (std::size_t i = 0; i < c.size(); ++i) {
-    EXPECT_EQ(CallMeMaybe::parse(ConstBytes(c).first(i)).error(), Drop::kTooShort) << i;
+    EXPECT_EQ(wire::parse<CallMeMaybe>(ConstBytes(c).first(i)).error(), wire::Drop::kTooShort) << i;
   }
   for (std::size_t i = 0; i < Probe::kFixedBytes; ++i) {
-    EXPECT_EQ(Probe::parse(ConstBytes(body_bytes(probe())).first(i)).error(), Drop::kTooShort) << i;
+    EXPECT_EQ(wire::parse<Probe>(ConstBytes(body_bytes(probe())).first(i)).error(),
+              wire::Drop::kTooShort)
+        << i;
   }
   const auto a = body_bytes(response());
   for (std::size_t i = 0; i < a.size(); ++i) {
-    EXPECT_EQ(ProbeResponse::parse(ConstBytes(a).first(i)).error(), Drop::kTooShort) << i;
+    EXPECT_EQ(wire::parse<ProbeResponse>(ConstBytes(a).first(i)).error(), wire::Drop::kTooShort)
+        << i;
   }
 }
 
 TEST(PathFrames, RejectTrailingBytes) {
   auto c = body_bytes(call());
   c.push_back({});
-  EXPECT_EQ(CallMeMaybe::parse(c).error(), Drop::kTrailing);
+  EXPECT_EQ(wire::parse<CallMeMaybe>(c).error(), wire::Drop::kTrailing);
   auto a = body_bytes(response());
   a.push_back({});
-  EXPECT_EQ(ProbeResponse::parse(a).error(), Drop::kTrailing);
+  EXPECT_EQ(wire::parse<ProbeResponse>(a).error(), wire::Drop::kTrailing);
 }
 
 TEST(PathFrames, RejectReservedBitsAndUnknownValues) {
   for (const std::size_t offset : {8u, 9u, 10u, 12u}) {  // flags, mapping, filtering, first kind
     auto c = body_bytes(call());
     c[offset] = std::byte{0x05} << 2;
-    EXPECT_EQ(CallMeMaybe::parse(c).error(), Drop::kBadField) << offset;
+    EXPECT_EQ(wire::parse<CallMeMaybe>(c).error(), wire::Drop::kBadField) << offset;
   }
   auto p = body_bytes(probe());
   p[12] = std::byte{2};
-  EXPECT_EQ(Probe::parse(p).error(), Drop::kBadField);
+  EXPECT_EQ(wire::parse<Probe>(p).error(), wire::Drop::kBadField);
   p = body_bytes(probe());
   p.back() = std::byte{1};
-  EXPECT_EQ(Probe::parse(p).error(), Drop::kBadField);
+  EXPECT_EQ(wire::parse<Probe>(p).error(), wire::Drop::kBadField);
 }
 
 TEST(PathFrames, RejectTooManyCandidates) {
   CallMeMaybe m = call();
   m.candidates.resize(16, m.candidates[0]);
-  EXPECT_TRUE(CallMeMaybe::parse(body_bytes(m)));
+  EXPECT_TRUE(wire::parse<CallMeMaybe>(body_bytes(m)));
   auto bytes = body_bytes(m);
   bytes[11] = std::byte{17};
-  EXPECT_EQ(CallMeMaybe::parse(bytes).error(), Drop::kTooMany);
+  EXPECT_EQ(wire::parse<CallMeMaybe>(bytes).error(), wire::Drop::kTooMany);
   m.candidates.resize(17);
   EXPECT_TRUE(body_bytes(m).empty());
 }

@@ -25,9 +25,6 @@ enum class Filtering : std::uint8_t {
   kApdf,  // address- and port-dependent
 };
 
-inline constexpr std::uint8_t kMappingLast = 4;
-inline constexpr std::uint8_t kFilteringLast = 4;
-
 struct NatClass {
   Mapping mapping = Mapping::kUnknown;
   Filtering filtering = Filtering::kUnknown;

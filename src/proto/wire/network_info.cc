@@ -29,7 +29,7 @@ Result<NetworkInfo, Drop> parse_network_info(ConstBytes bytes) {
     const std::uint8_t kind = r.u8();
     const auto endpoint = read_compact_endpoint(r);
     if (!is_valid_candidate_kind(kind) || !endpoint) return parse_error(r);
-    info.candidates.push_back({static_cast<Candidate::Kind>(kind), *endpoint});
+    info.candidates.push_back({static_cast<CandidateKind>(kind), *endpoint});
   }
   info.signature = read_key<crypto::Signature>(r);
   return finish(r, std::move(info));

@@ -11,20 +11,10 @@
 #include "base/address.h"
 #include "base/writer.h"
 #include "crypto/keys.h"
+#include "proto/wire/candidate.h"
 #include "proto/wire/drop.h"
 
 namespace ginnel::wire {
-
-inline constexpr std::size_t kCandidatesMax = 16;
-
-struct Candidate {
-  // LAN addresses (kind 0) are excluded: they are exchanged end to end and never sent to a hub.
-  enum class Kind : std::uint8_t { kServerReflexive = 1, kMapped = 2, kPublic = 3 };
-
-  Kind kind = Kind::kServerReflexive;
-  Endpoint endpoint;
-  friend bool operator==(const Candidate&, const Candidate&) = default;
-};
 
 struct NetworkInfo {
   static constexpr std::size_t kBytesMax = 13 + kCandidatesMax * 20 + crypto::kSignatureBytes;

@@ -44,8 +44,8 @@ inline NetworkInfo node_info() {
   NetworkInfo info;
   info.epoch = 0x1000;
   info.sequence = 3;
-  info.candidates = {{Candidate::Kind::kServerReflexive, *Endpoint::parse("198.51.100.7:4164")},
-                     {Candidate::Kind::kPublic, *Endpoint::parse("[2001:db8::7]:7700")}};
+  info.candidates = {{CandidateKind::kServerReflexive, *Endpoint::parse("198.51.100.7:4164")},
+                     {CandidateKind::kPublic, *Endpoint::parse("[2001:db8::7]:7700")}};
   sign_network_info(info, node_identity(), network());
   return info;
 }

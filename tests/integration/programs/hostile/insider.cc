@@ -142,7 +142,7 @@ void Insider::push_register() {
   info.epoch = epoch_;
   info.sequence = ++sequence_;
   for (std::uint64_t i = rng_.below(4); i > 0; --i) {
-    info.candidates.push_back({wire::Candidate::Kind::kPublic, {Address::v4(rng_.u32()), 7700}});
+    info.candidates.push_back({wire::CandidateKind::kPublic, {Address::v4(rng_.u32()), 7700}});
   }
   const node::LocalIdentity& own = options_.identity;
   wire::sign_network_info(info, own.identity, own.network);
