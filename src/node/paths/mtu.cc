@@ -33,16 +33,16 @@ path::MtuSearch* PathManager::mtu_search(const Session& session) {
   return path ? &path->mtu : nullptr;
 }
 
-std::size_t PathManager::inner_mtu(const Session& session, path::MtuEstimate size) const {
+std::size_t PathManager::inner_mtu(const Session& session, MtuEstimate estimate) const {
   if (session.uses_path(kTcp) || session.wg_client || !session.route) return config_.tun_mtu;
   const path::MtuSearch* const search = mtu_search(session);
-  const std::size_t mtu = search ? search->bytes(size) : path::kMtuAssumedBytes;
+  const std::size_t mtu = search ? (search->*estimate)() : path::kMtuAssumedBytes;
   return path::inner_bytes(mtu, overhead_to(*session.route));
 }
 
 std::size_t PathManager::mtu_to(const Session& session) const {
   const std::size_t repair = session.is_managed() ? PeerLink::kOverheadBytes : 0;
-  return std::min(inner_mtu(session, path::MtuEstimate::kConfirmed) - repair, config_.tun_mtu);
+  return std::min(inner_mtu(session, &path::MtuSearch::confirmed) - repair, config_.tun_mtu);
 }
 
 // To or from a hub, the first large packet starts discovery and must not be lost, so use the
@@ -52,7 +52,7 @@ std::size_t PathManager::frame_capacity(const Session& session) const {
       (!session.path.agent || session.is_to_hub()) && session.is_ready() && !mtu_is_known(session);
   return unknown || session.hello.is_unanswered()
              ? kSafePlaintextBytes
-             : inner_mtu(session, path::MtuEstimate::kConservative);
+             : inner_mtu(session, &path::MtuSearch::conservative);
 }
 
 void PathManager::start_mtu_discovery(Instant now, Session& session) {

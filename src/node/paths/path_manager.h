@@ -136,7 +136,8 @@ class PathManager : Component {
   path::Traffic traffic_of(Instant now, const Session& session) const;
   std::optional<Instant> next_mtu_probe(const Session& session) const;
   static path::MtuSearch* mtu_search(const Session& session);
-  std::size_t inner_mtu(const Session& session, path::MtuEstimate size) const;
+  using MtuEstimate = std::size_t (path::MtuSearch::*)() const;
+  std::size_t inner_mtu(const Session& session, MtuEstimate estimate) const;
   // Returns the route on which packets actually leave this host.
   wireguard::Route first_hop(const wireguard::Route& route) const;
   void publish_mtu(Session& session);

@@ -11,14 +11,6 @@ constexpr Nanoseconds kInUseWindow = 5s;
 // Pad probes to the response size to prevent amplification.
 constexpr std::size_t kSmallPadding = ProbeResponse::kBytes - Probe::kFixedBytes;
 
-// Adds `value` to the ring buffer. Returns false if it is already present.
-template <std::size_t N>
-bool insert_if_new(std::array<std::uint64_t, N>& seen, std::size_t& next, std::uint64_t value) {
-  if (std::ranges::find(seen, value) != seen.end()) return false;
-  seen[next++ % N] = value;
-  return true;
-}
-
 std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
   if (mtu_bytes == 0) return kSmallPadding;
   return inner_bytes(mtu_bytes, overhead_bytes) - wire::kFrameHeaderBytes - Probe::kFixedBytes;
@@ -180,7 +172,7 @@ Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpo
   if (!probe) return Fail(Drop::kMalformed);
   // An odd multiplier spreads the sequence number over all bits.
   const std::uint64_t id = probe->transaction ^ (probe->sequence * 0x9e3779b97f4a7c15u);
-  if (!insert_if_new(seen_probes_, next_seen_probe_, id)) return Fail(Drop::kReplayed);
+  if (!seen_probes_.insert(id)) return Fail(Drop::kReplayed);
   handle_authenticated(now, path, from);
   if (path == kSocket && !find_pair(from)) return Fail(Drop::kTooManyPairs);
 
@@ -297,10 +289,10 @@ void PathAgent::service_relay(Instant now, RelayPath& relay) {
 void PathAgent::send_probe(Instant now, CandidatePair& pair, std::size_t mtu_bytes,
                            std::uint8_t ttl) {
   const bool allowed = consume_probe_budget(now, pair);
-  const bool is_v4 = pair.remote().address.is_v4();
+  // WireGuard (32), UDP (8) and IP (20 or 40).
+  const std::size_t overhead_bytes = pair.remote().address.is_v4() ? 60 : 80;
   Probe probe = pair.make_probe(now, mtu_bytes);
-  probe.padding =
-      probe_padding(is_v4 ? config_.overhead_v4_bytes : config_.overhead_v6_bytes, mtu_bytes);
+  probe.padding = probe_padding(overhead_bytes, mtu_bytes);
   if (mtu_bytes == 0) {
     if (ttl == 0) {
       pair.on_probe_sent(now);
@@ -379,10 +371,7 @@ CandidatePair* PathAgent::add_pair(Instant now, const Candidate& candidate) {
 bool PathAgent::in_use() const { return used_at_ && now_ - *used_at_ < kInUseWindow; }
 
 CandidatePair::Usage PathAgent::usage_of(const CandidatePair& pair) const {
-  return {.selected = &pair == selected_pair(),
-          .in_use = in_use(),
-          .heartbeat = config_.heartbeat,
-          .keepalive = config_.keepalive};
+  return {.selected = &pair == selected_pair(), .in_use = in_use(), .keepalive = config_.keepalive};
 }
 
 }  // namespace ginnel::path

@@ -36,14 +36,10 @@ namespace ginnel::path {
 struct Config {
   bool punch = true;             // [punch] enable
   bool search = true;            // [punch] search
-  Nanoseconds heartbeat{1s};     // direct path probe interval while active
   Nanoseconds keepalive{15s};    // idle probe interval; below the usual 30 s NAT timeout
   Nanoseconds idle_after{600s};  // idle time after which direct paths are dropped
   std::size_t mtu_bytes = 1500;  // of the outgoing interface
-  // WireGuard (32), UDP (8) and IP (20 or 40) overhead.
-  std::size_t overhead_v4_bytes = 60;
-  std::size_t overhead_v6_bytes = 80;
-  std::vector<Prefix> overlay;  // excluded from candidates
+  std::vector<Prefix> overlay;   // excluded from candidates
   Preference preference = Preference::kAuto;
   bool is_leader = false;  // true at exactly one end
   bool is_to_hub = false;  // its addresses need no hole punching, and may be the only paths
@@ -245,6 +241,18 @@ class PathAgent {
     TrialBackoff backoff;
     int probes = 0;
   };
+  template <std::size_t N>
+  struct ReplayCache {
+    // Returns false if the value is among the last N.
+    bool insert(std::uint64_t value) {
+      if (std::ranges::count(values, value) > 0) return false;
+      values[next++ % N] = value;
+      return true;
+    }
+    std::array<std::uint64_t, N> values{};
+    std::size_t next = 0;
+  };
+
   // One hole punching attempt, started by either side.
   struct PunchRound {
     bool running = false;
@@ -366,12 +374,8 @@ class PathAgent {
   std::optional<Instant> used_at_;
   OutgoingQueue outgoing_;
   bool has_moved_ = false, has_status_changed_ = false;  // pending events
-  // Replay caches: CALL_ME_MAYBE transactions, and probe transactions mixed with their sequence
-  // numbers.
-  std::array<std::uint64_t, 8> seen_calls_{};
-  std::array<std::uint64_t, 64> seen_probes_{};
-  std::size_t next_seen_call_ = 0;
-  std::size_t next_seen_probe_ = 0;
+  ReplayCache<8> seen_calls_;                            // CALL_ME_MAYBE transactions
+  ReplayCache<64> seen_probes_;  // transactions mixed with their sequence numbers
 
   std::optional<PathId> detour_;
   bool is_bypassing_ = false;

@@ -478,8 +478,8 @@ TEST(PathAgent, ReplacesUnresponsiveRelay) {
 TEST(PathAgent, ReportsLossOfLastPath) {
   ProbeBudget budget({});
   PathAgent agent({}, {}, budget, Rng::from_seed(1));
-  agent.set_relays({}, {{.path = kRelay, .endpoint = kHub, .stream = true}});
-  EXPECT_EQ(agent.kind(), PathKind::kRelayTcp);
+  agent.set_relays({}, {{.path = kRelay, .endpoint = kHub}});
+  EXPECT_EQ(agent.kind(), PathKind::kRelayUdp);
   agent.set_relays({}, {});
   EXPECT_EQ(agent.kind(), PathKind::kNone);
   EXPECT_EQ(agent.reason(), Reason::kNoPath);

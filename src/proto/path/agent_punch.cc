@@ -174,10 +174,7 @@ std::vector<Candidate> PathAgent::advertised_candidates() const {
 Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body) {
   auto parsed = wire::parse<CallMeMaybe>(body);
   if (!parsed) return Fail(Drop::kMalformed);
-  if (std::ranges::find(seen_calls_, parsed->transaction) != seen_calls_.end()) {
-    return Fail(Drop::kReplayed);
-  }
-  seen_calls_[next_seen_call_++ % seen_calls_.size()] = parsed->transaction;
+  if (!seen_calls_.insert(parsed->transaction)) return Fail(Drop::kReplayed);
   now_ = now;
   is_peer_punch_disabled_ = parsed->punch_disabled;
   is_peer_search_disabled_ = parsed->search_disabled;

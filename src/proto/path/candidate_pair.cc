@@ -129,7 +129,7 @@ Instant CandidatePair::validated_probe_due(const Usage& usage) const {
   const Instant last_receive = monitor.last_received().value_or(since_);
   if (!usage.selected) return last_probe_ + kBackupProbeInterval;
   if (!usage.in_use) return last_receive + usage.keepalive;
-  return std::min(last_receive + usage.heartbeat, *monitor.last_probe() + kRttProbeInterval);
+  return std::min(last_receive + kHeartbeatInterval, *monitor.last_probe() + kRttProbeInterval);
 }
 
 bool CandidatePair::poll_due(Instant now, const Usage& usage) {

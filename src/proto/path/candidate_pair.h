@@ -41,6 +41,7 @@ class CandidatePair : public ProbedPath {
   // For validated but unselected paths, while the peer is active.
   static constexpr Nanoseconds kBackupProbeInterval = 10s;
   static constexpr Nanoseconds kRttProbeInterval = 2s;
+  static constexpr Nanoseconds kHeartbeatInterval = 1s;  // of silence on the path in use
 
   struct Options {
     Endpoint remote;
@@ -53,7 +54,6 @@ class CandidatePair : public ProbedPath {
   struct Usage {
     bool selected = false;
     bool in_use = false;
-    Nanoseconds heartbeat{1s};
     Nanoseconds keepalive{15s};
   };
 

@@ -26,9 +26,6 @@ constexpr std::size_t inner_bytes(std::size_t mtu_bytes, std::size_t overhead_by
   return (std::max(mtu_bytes, kMtuMinBytes) - overhead_bytes) / 16 * 16;
 }
 
-// Selects MtuSearch::confirmed() or conservative().
-enum class MtuEstimate : std::uint8_t { kConfirmed, kConservative };
-
 class MtuSearch {
  public:
   static constexpr int kTries = 3;                      // per size, to tolerate random loss
@@ -114,9 +111,6 @@ class MtuSearch {
   std::size_t conservative() const {
     const bool is_suspect = running() && size_ == confirmed_ && tries_ > kTriesUntilSuspect;
     return is_suspect ? std::min(confirmed_, kMtuAssumedBytes) : confirmed();
-  }
-  std::size_t bytes(MtuEstimate size) const {
-    return size == MtuEstimate::kConservative ? conservative() : confirmed();
   }
 
  private:

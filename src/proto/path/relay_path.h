@@ -17,9 +17,8 @@ struct SelectedPath {
 
 // A node that can relay to the peer.
 struct Relay {
-  PathId path;          // not kSocket
-  Endpoint endpoint;    // of the relay
-  bool stream = false;  // over TCP
+  PathId path;        // not kSocket
+  Endpoint endpoint;  // of the relay
   // WireGuard, relay, UDP and IP overhead.
   std::size_t overhead_bytes = 96;
   bool is_hub = true;
@@ -34,9 +33,7 @@ struct RelayPath : ProbedPath {
   static constexpr Nanoseconds kNominateInterval = 200ms;
   static constexpr int kNominateMax = 5;  // after that, rely on the peer's own timeout
 
-  SelectedPath route() const {
-    return {relay.path, relay.endpoint, relay.stream ? PathKind::kRelayTcp : PathKind::kRelayUdp};
-  }
+  SelectedPath route() const { return {relay.path, relay.endpoint, PathKind::kRelayUdp}; }
   Estimate estimate(Instant now) const {
     Estimate out = monitor.estimate(now);
     out.capacity = std::min(out.capacity, relay.rate);
