@@ -25,10 +25,8 @@ void NatDiscovery::set_servers(Instant now, std::vector<StunServer> servers) {
   if (servers.size() > kServersMax) servers.resize(kServersMax);
   if (servers == servers_) return;
   servers_ = std::move(servers);
-  restart(now);
+  network_changed(now);
 }
-
-void NatDiscovery::network_changed(Instant now) { restart(now); }
 
 void NatDiscovery::reprobe(Instant now) {
   for (Query& query : queries_) {
@@ -37,10 +35,9 @@ void NatDiscovery::reprobe(Instant now) {
 }
 
 // Keeps the published result while discovery reruns, so that the status does not flap.
-void NatDiscovery::restart(Instant now) {
+void NatDiscovery::network_changed(Instant now) {
   classifier_.reset();
   classifier_.set_local_addresses(local_addresses_, local_port_);
-  change_port_.reset();
   was_settled_ = false;
   queries_.clear();
   for (const StunServer& server : servers_) {
@@ -54,7 +51,6 @@ void NatDiscovery::start_step(Instant now, Query& query, Step step) {
   query.attempts = 0;
   query.transaction = stun::make_transaction(rng_.array<12>());
   query.send_due = true;
-  query.completed = false;
   query.deadline = now + kResponseTimeout;
 }
 
@@ -121,22 +117,16 @@ void NatDiscovery::advance(Instant now, Query& query, const std::optional<Endpoi
       }
       classifier_.record_mapped(probe_endpoint(query.server), *response);
       return start_step(now, query, Step::kFilter);
-    case Step::kFilter: record_change_port(response.has_value()); return finish(now, query);
+    case Step::kFilter:
+      classifier_.record_change_port(response.has_value());
+      return finish(now, query);
     case Step::kDone: return;
   }
-}
-
-// A timeout never overrides an earlier response: one response is conclusive, whereas a timeout may
-// only mean that a hub is down.
-void NatDiscovery::record_change_port(bool answered) {
-  change_port_ = change_port_.value_or(false) || answered;
-  classifier_.record_change_port(*change_port_);
 }
 
 void NatDiscovery::finish(Instant now, Query& query) {
   query.step = Step::kDone;
   query.send_due = false;
-  query.completed = true;
   query.finished_at = now;
   query.deadline = next_round(query);
 }
@@ -171,9 +161,7 @@ std::optional<Transmit> NatDiscovery::poll_transmit(Instant now, Bytes slot) {
 }
 
 std::optional<NatDiscovery::Event> NatDiscovery::poll_event() {
-  if (!changed_) return std::nullopt;
-  changed_ = false;
-  return Changed{};
+  return std::exchange(changed_, false) ? std::optional(Changed{}) : std::nullopt;
 }
 
 std::optional<Instant> NatDiscovery::next_timeout() const {
@@ -190,18 +178,17 @@ std::optional<NatDiscovery::Response> NatDiscovery::last_response(const Endpoint
 
 // The first round publishes partial results; later rounds publish only when complete.
 void NatDiscovery::publish() {
-  const bool done = std::ranges::all_of(queries_, &Query::completed);
+  const bool done =
+      std::ranges::all_of(queries_, [](const Query& query) { return query.step == Step::kDone; });
   if (was_settled_ && !done) return;
   was_settled_ = was_settled_ || done;
   Published next{.nat = classifier_.classify(), .mapped = {}};
-  const bool any_pending =
-      std::ranges::any_of(queries_, [](const Query& i) { return i.step != Step::kDone; });
   for (const Query& query : queries_) {
     if (!query.mapped || std::ranges::count(next.mapped, *query.mapped) > 0) continue;
     next.mapped.push_back(*query.mapped);
   }
-  next.udp_blocked = !any_pending && !queries_.empty() && next.mapped.empty();
-  const bool nothing_yet = next.mapped.empty() && any_pending;
+  next.udp_blocked = done && !queries_.empty() && next.mapped.empty();
+  const bool nothing_yet = next.mapped.empty() && !done;
   if (nothing_yet || next == published_) return;
   published_ = std::move(next);
   changed_ = true;

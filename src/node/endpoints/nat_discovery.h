@@ -78,9 +78,8 @@ class NatDiscovery {
   struct Query {
     StunServer server;
     Step step = Step::kMain;
-    int attempts = 0;        // of this step
-    bool send_due = false;   // a request is ready to send
-    bool completed = false;  // kDone, and the result is valid
+    int attempts = 0;       // of this step
+    bool send_due = false;  // a request is ready to send
     std::array<std::uint8_t, 16> transaction{};
     Instant deadline;  // request timeout, or next round
     Instant finished_at;
@@ -94,12 +93,10 @@ class NatDiscovery {
     friend bool operator==(const Published&, const Published&) = default;
   };
 
-  void restart(Instant now);
   void start_step(Instant now, Query& query, Step step);
   void restart_query(Instant now, Query& query);
   void advance(Instant now, Query& query, const std::optional<Endpoint>& response);
   void finish(Instant now, Query& query);
-  void record_change_port(bool answered);
   Instant next_round(const Query& query) const;
   void publish();
   static PathId socket_of(Step step);
@@ -112,8 +109,7 @@ class NatDiscovery {
   std::vector<StunServer> servers_;
   std::vector<Query> queries_;  // one per server
   stun::NatClassifier classifier_;
-  std::optional<bool> change_port_;  // mirrors the classifier
-  bool was_settled_ = false;         // suppresses partial results
+  bool was_settled_ = false;  // suppresses partial results
   Published published_;
   bool changed_ = false;
 };

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/core.h"
+#include "base/rate_cap.h"
 #include "base/rng.h"
 #include "base/timers.h"
 #include "proto/path/candidate_pair.h"
@@ -26,7 +27,6 @@
 #include "proto/path/drop.h"
 #include "proto/path/outgoing.h"
 #include "proto/path/probe_budget.h"
-#include "proto/path/rate_cap.h"
 #include "proto/path/reason.h"
 #include "proto/path/relay_path.h"
 #include "proto/path/trial.h"

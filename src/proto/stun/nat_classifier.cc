@@ -7,8 +7,6 @@ namespace ginnel::stun {
 void NatClassifier::reset() {
   responses_.clear();
   change_port_.reset();
-  unsolicited_.reset();
-  request_sent_ = false;
 }
 
 void NatClassifier::set_local_addresses(std::vector<Address> addresses, std::uint16_t port) {
@@ -62,13 +60,9 @@ Mapping NatClassifier::mapping() const {
   return Mapping::kEim;
 }
 
-// An unsolicited packet proves endpoint-independent filtering. A change-port response only rules
-// out port dependence, so address dependence also needs a failed unsolicited test.
+// A change-port response only rules out port dependence.
 Filtering NatClassifier::filtering() const {
-  if (unsolicited_ == true) return Filtering::kEif;
-  if (change_port_ == false) return Filtering::kApdf;
-  if (change_port_ == true && unsolicited_ == false) return Filtering::kAdf;
-  return Filtering::kUnknown;
+  return change_port_ == false ? Filtering::kApdf : Filtering::kUnknown;
 }
 
 }  // namespace ginnel::stun

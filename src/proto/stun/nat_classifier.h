@@ -18,18 +18,14 @@ class NatClassifier {
   // Discards all measurements. Call after a network change.
   void reset();
   void set_local_addresses(std::vector<Address> addresses, std::uint16_t port);
-  // Requests without any response indicate that UDP is blocked.
-  void record_request(const Endpoint& server) { request_sent_ = request_sent_ || server.port != 0; }
   // Records the reflexive endpoint reported by `server`, replacing any earlier one.
   void record_mapped(const Endpoint& server, const Endpoint& mapped);
   // Records the result of a change-port test. Run it before sending to the probe port, which would
-  // open the NAT's filter.
-  void record_change_port(bool received) { change_port_ = received; }
-  // Records whether a packet arrived from an address this socket has never sent to.
-  void record_unsolicited(bool arrived) { unsolicited_ = arrived; }
+  // open the NAT's filter. One response is conclusive, whereas a timeout may only mean that a
+  // server is down.
+  void record_change_port(bool received) { change_port_ = change_port_ == true || received; }
 
   NatClass classify() const { return {mapping(), filtering()}; }
-  bool udp_blocked() const { return request_sent_ && responses_.empty(); }
   // Returns the distinct reflexive endpoints, ordered by server.
   std::vector<Endpoint> mapped() const;
 
@@ -41,8 +37,6 @@ class NatClassifier {
   std::vector<Address> local_addresses_;
   std::uint16_t local_port_ = 0;
   std::optional<bool> change_port_;
-  std::optional<bool> unsolicited_;
-  bool request_sent_ = false;
 };
 
 }  // namespace ginnel::stun

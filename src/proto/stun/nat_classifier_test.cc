@@ -72,23 +72,12 @@ TEST(NatClassifier, DetectsPortDependentFiltering) {
   EXPECT_EQ(nat.classify().filtering, Filtering::kApdf);
 }
 
-TEST(NatClassifier, UnsolicitedTestCompletesFilteringClass) {
+TEST(NatClassifier, TimeoutDoesNotOverrideChangePortResponse) {
   auto nat = behind_nat();
   nat.record_change_port(true);
   EXPECT_EQ(nat.classify().filtering, Filtering::kUnknown);
-  nat.record_unsolicited(false);
-  EXPECT_EQ(nat.classify().filtering, Filtering::kAdf);
-  nat.record_unsolicited(true);
-  EXPECT_EQ(nat.classify().filtering, Filtering::kEif);
-}
-
-TEST(NatClassifier, DetectsBlockedUdp) {
-  auto nat = behind_nat();
-  EXPECT_FALSE(nat.udp_blocked());
-  nat.record_request(kHubA);
-  EXPECT_TRUE(nat.udp_blocked());
-  nat.record_mapped(kHubA, external(4164));
-  EXPECT_FALSE(nat.udp_blocked());
+  nat.record_change_port(false);
+  EXPECT_EQ(nat.classify().filtering, Filtering::kUnknown);
 }
 
 TEST(NatClassifier, BoundsStoredResponses) {

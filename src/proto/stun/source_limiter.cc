@@ -3,7 +3,6 @@
 namespace ginnel::stun {
 namespace {
 
-constexpr Nanoseconds kWindow = 1s;
 constexpr Nanoseconds kSweepInterval = 100ms;
 
 Address source_prefix(const Address& from) {
@@ -20,10 +19,8 @@ bool SourceLimiter::allow(Instant now, const Address& from) {
     it = sources_.emplace(network, History{}).first;
   }
   History& history = it->second;
-  if (history.count == kPerSecond && now - history.at[history.next] < kWindow) return false;
-  history.at[history.next] = now;
-  history.next = (history.next + 1) % kPerSecond;
-  history.count = std::min(history.count + 1, kPerSecond);
+  if (!history.responses.has_capacity(now)) return false;
+  history.responses.record(now);
   history.last = now;
   return true;
 }

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "base/address.h"
-#include "base/instant.h"
+#include "base/rate_cap.h"
 
 namespace ginnel::stun {
 
@@ -20,11 +20,10 @@ class SourceLimiter {
   std::size_t sources() const { return sources_.size(); }
 
  private:
-  // Ring buffer of the last kPerSecond response times; the oldest is at `next`.
+  static constexpr Nanoseconds kWindow = 1s;
+
   struct History {
-    std::array<Instant, kPerSecond> at{};
-    std::size_t next = 0;
-    std::size_t count = 0;
+    RateCap<kPerSecond> responses{kWindow};
     Instant last;
   };
   bool evict_idle(Instant now);

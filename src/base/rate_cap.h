@@ -5,7 +5,7 @@
 
 #include "base/instant.h"
 
-namespace ginnel::path {
+namespace ginnel {
 
 template <std::size_t N>
 class RateCap {
@@ -27,4 +27,4 @@ class RateCap {
   std::size_t count_ = 0;
 };
 
-}  // namespace ginnel::path
+}  // namespace ginnel
