@@ -53,8 +53,8 @@ int main() {
   // Mallory knows the indices but no key.
   ByteVector forged = make_packet({alice.index, rng.array<16>(), {}}, bob.index, "send money");
   const auto forwarded = hub.forward(now, forged);
-  std::printf("forged packets dropped: %llu\n",
-              static_cast<unsigned long long>(hub.dropped(Drop::kBadTag)));
+  const bool is_dropped = !forwarded && forwarded.error() == Drop::kBadTag;
+  std::printf("the forged packet is %s\n", is_dropped ? "dropped" : "accepted");
   const bool is_intact = text == "hello via the hub" && opened->source == alice.index;
-  return is_intact && transmit->to == bob.endpoint && !forwarded ? 0 : 1;
+  return is_intact && transmit->to == bob.endpoint && is_dropped ? 0 : 1;
 }

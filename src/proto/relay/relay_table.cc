@@ -25,11 +25,6 @@ RelayTable::Slot* RelayTable::find(Index index) {
   return slot.index == index && index != Index(0) ? &slot : nullptr;
 }
 
-const RelayTable::Slot* RelayTable::find(Index index) const {
-  const Slot& slot = slots_[index.value() & (slots_.size() - 1)];
-  return slot.index == index && index != Index(0) ? &slot : nullptr;
-}
-
 void RelayTable::add(const Registration& registration) {
   if (registration.index == Index(0)) return;
   Slot& slot = slots_[registration.index.value() & (slots_.size() - 1)];
@@ -48,13 +43,7 @@ void RelayTable::remove(Index index) {
   if (Slot* const slot = find(index)) *slot = {};
 }
 
-Fail<Drop> RelayTable::drop(Drop reason) {
-  ++drops_[static_cast<std::size_t>(reason)];
-  return Fail(reason);
-}
-
-Result<RelayTable::Slot*, Drop> RelayTable::admit(Instant now, ConstBytes packet,
-                                                  const Header& header) {
+Result<void, Drop> RelayTable::admit(Instant now, ConstBytes packet, const Header& header) {
   if (header.hops != kHopsFromNode) return Fail(Drop::kHops);
   Slot* const source = find(header.source);
   if (source == nullptr) return Fail(Drop::kUnknownSource);
@@ -66,11 +55,9 @@ Result<RelayTable::Slot*, Drop> RelayTable::admit(Instant now, ConstBytes packet
   // Charge only after authentication, so that spoofed packets cannot consume a node's quota.
   if (const auto rate = rate_.on_packet(now, source->rate, packet.size()))
     rate_update_ = {header.source, *rate};
-  if (!policer_.try_consume(now, source->policer, packet.size(), rate_.fair_rate())) {
-    ++source->traffic.over_quota_packets;
+  if (!policer_.try_consume(now, source->policer, packet.size(), rate_.fair_rate()))
     return Fail(Drop::kOverQuota);
-  }
-  return source;
+  return {};
 }
 
 // With a quota per sender, one member could use up another's by eliciting responses.
@@ -88,27 +75,16 @@ bool RelayTable::consume_signaling_quota(Instant now, const Header& header, std:
 
 Result<Transmit, Drop> RelayTable::forward(Instant now, Bytes packet) {
   const auto header = parse_header(packet);
-  if (!header) return drop(header.error());
-  const auto source = admit(now, packet, *header);
-  if (!source) return drop(source.error());
-  if (header->destination == header->source) return drop(Drop::kSelfAddressed);
+  if (!header) return Fail(header.error());
+  if (const auto admitted = admit(now, packet, *header); !admitted) return Fail(admitted.error());
+  if (header->destination == header->source) return Fail(Drop::kSelfAddressed);
   Slot* const destination = find(header->destination);
-  if (destination == nullptr) return drop(Drop::kUnknownDestination);
+  if (destination == nullptr) return Fail(Drop::kUnknownDestination);
   if (is_signaling_only_ && !consume_signaling_quota(now, *header, packet.size()))
-    return drop(Drop::kOverQuota);
+    return Fail(Drop::kOverQuota);
   write_header({header->source, kHopsFromHub, header->destination, 0}, destination->key, packet);
 
-  const std::size_t payload_bytes = packet.size() - kHeaderBytes;
-  ++(*source)->traffic.sent_packets;
-  (*source)->traffic.sent_bytes += payload_bytes;
-  ++destination->traffic.received_packets;
-  destination->traffic.received_bytes += payload_bytes;
   return Transmit{.path = destination->path, .to = destination->to, .size = packet.size()};
-}
-
-std::optional<TrafficStats> RelayTable::traffic(Index index) const {
-  const Slot* const slot = find(index);
-  return slot == nullptr ? std::nullopt : std::optional(slot->traffic);
 }
 
 }  // namespace ginnel::relay

@@ -1,5 +1,5 @@
 // A relay's forwarding table. forward() validates the header, hop count, source, tag, quota and
-// destination, then retags the packet. Invalid packets are counted and silently dropped.
+// destination, then retags the packet. Invalid packets are silently dropped.
 //
 // Not thread-safe. Allocates only in the constructor.
 #pragma once
@@ -28,15 +28,6 @@ struct Registration {
   Endpoint to;
 };
 
-// Per-node relay counters. Bytes are payload only.
-struct TrafficStats {
-  std::uint64_t sent_packets = 0;
-  std::uint64_t sent_bytes = 0;
-  std::uint64_t received_packets = 0;
-  std::uint64_t received_bytes = 0;
-  std::uint64_t over_quota_packets = 0;
-};
-
 // A rate limit to send to a node.
 struct RateUpdate {
   Index to;
@@ -61,10 +52,6 @@ class RelayTable {
   // Call after every forward(), even a failed one.
   std::optional<RateUpdate> poll_rate_update() { return std::exchange(rate_update_, std::nullopt); }
 
-  // Returns nullopt for an unknown index.
-  std::optional<TrafficStats> traffic(Index index) const;
-  std::uint64_t dropped(Drop reason) const { return drops_[static_cast<std::size_t>(reason)]; }
-
  private:
   struct Slot {
     Index index;  // 0 if free
@@ -73,22 +60,18 @@ class RelayTable {
     Endpoint to;
     FairSharePolicer::Sender policer;
     FairRateAllocator::Sender rate;
-    TrafficStats traffic;
     Instant signaling_full_at;  // the token bucket of the pairs that hash to this slot
   };
   Slot* find(Index index);
-  const Slot* find(Index index) const;
   // Checks the hop count, source, tag and quota.
-  Result<Slot*, Drop> admit(Instant now, ConstBytes packet, const Header& header);
+  Result<void, Drop> admit(Instant now, ConstBytes packet, const Header& header);
   bool consume_signaling_quota(Instant now, const Header& header, std::size_t bytes);
-  Fail<Drop> drop(Drop reason);
 
   bool is_signaling_only_ = false;
   FairSharePolicer policer_;
   FairRateAllocator rate_;
   std::optional<RateUpdate> rate_update_;
   std::vector<Slot> slots_;  // power-of-two size
-  std::array<std::uint64_t, static_cast<std::size_t>(Drop::kCount)> drops_{};
 };
 
 }  // namespace ginnel::relay

@@ -27,14 +27,12 @@ class RelayTableTest : public ::testing::Test {
     return out;
   }
   static ByteVector alice_to_bob() { return packet({kAlice, kHopsFromNode, kBob, 0}, kAliceKey); }
-  // Expects the packet to be dropped, counted and left unmodified.
+  // Expects the packet to be dropped and left unmodified.
   void expect_drop(ByteVector bytes, Drop reason) {
     const ByteVector before = bytes;
-    const auto counted = table_.dropped(reason);
     const auto result = table_.forward(kNow, bytes);
     ASSERT_FALSE(result);
     EXPECT_EQ(result.error(), reason);
-    EXPECT_EQ(table_.dropped(reason), counted + 1);
     EXPECT_EQ(bytes, before);
   }
 
@@ -66,15 +64,6 @@ TEST_F(RelayTableTest, ForwardsAndRetags) {
   const auto opened = open(bytes, kBob, kBobKey);
   ASSERT_TRUE(opened);
   EXPECT_EQ(opened->source, kAlice);
-}
-
-TEST_F(RelayTableTest, CountsPayloadOnBothSides) {
-  ByteVector bytes = alice_to_bob();
-  ASSERT_TRUE(table_.forward(kNow, bytes));
-  EXPECT_EQ(table_.traffic(kAlice)->sent_packets, 1u);
-  EXPECT_EQ(table_.traffic(kAlice)->sent_bytes, 100u);
-  EXPECT_EQ(table_.traffic(kBob)->received_bytes, 100u);
-  EXPECT_EQ(table_.traffic(kBob)->sent_packets, 0u);
 }
 
 TEST_F(RelayTableTest, DropsMalformedPackets) {
@@ -123,7 +112,6 @@ TEST_F(RelayTableTest, FloodDoesNotStarveOthers) {
   }
   EXPECT_GE(relayed, 100);
   EXPECT_LT(relayed, 270);
-  EXPECT_EQ(table_.traffic(kAlice)->over_quota_packets, static_cast<std::uint64_t>(400 - relayed));
   from_bob = packet({kBob, 0, kAlice, 0}, kBobKey);
   EXPECT_TRUE(table_.forward(kNow, from_bob));
 }
@@ -149,7 +137,6 @@ TEST_F(RelayTableTest, RemovedNodesNeitherSendNorReceive) {
   table_.remove(kBob);
   expect_drop(alice_to_bob(), Drop::kUnknownDestination);
   expect_drop(packet({kBob, 0, kAlice, 0}, kBobKey), Drop::kUnknownSource);
-  EXPECT_FALSE(table_.traffic(kBob));
 }
 
 TEST_F(RelayTableTest, ForwardingNeverAllocates) {
@@ -159,13 +146,14 @@ TEST_F(RelayTableTest, ForwardingNeverAllocates) {
   ByteVector good = alice_to_bob();
   const ByteVector original = good;
   const auto before = testing::allocations();
-  for (int i = 0; i < 100'000; ++i) {
+  int forwarded = 0;
+  for (; forwarded < 100'000; ++forwarded) {
     std::ranges::copy(original, good.begin());
     if (!table.forward(kNow, good)) break;
     (void)table.forward(kNow, good);  // also exercise the drop path
   }
   EXPECT_EQ(testing::allocations() - before, 0u);
-  EXPECT_EQ(table.traffic(kAlice)->sent_packets, 100'000u);
+  EXPECT_EQ(forwarded, 100'000);
 }
 
 }  // namespace
