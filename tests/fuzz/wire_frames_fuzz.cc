@@ -67,8 +67,6 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kAddressChallenge: return check(parse<AddressChallenge>(body), body);
     case FrameType::kSearchRequest: return check(parse<SearchRequest>(body), body);
     case FrameType::kSearchGrant: return check(parse<SearchGrant>(body), body);
-    case FrameType::kKcp:
-    case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
     case FrameType::kDatagram: return check(parse<Datagram>(body), body);
     case FrameType::kGossip: return check(parse<Gossip>(body), body);
     case FrameType::kFragment: return check_fragment(reassembler, body);

@@ -151,15 +151,15 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
   Reader r(body);
   const std::uint16_t sender = r.u16le();
   const std::uint16_t receiver = r.u16le();
-  const auto packet = wire::parse_kcp_packet(r.rest());
-  if (!packet) return Fail(Drop::kMalformed);
+  if (r.remaining() < kcp::kHeaderBytes) return Fail(Drop::kMalformed);
   if (sender != low16(options_.peer_epoch) || receiver != low16(options_.own_epoch)) {
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
-  for (Reader segments(packet->segments); segments.remaining() > 0;) {
-    const auto segment = kcp::parse_segment(segments);
-    if (!segment || segment->conv.value() != packet->kcp_stream) return Fail(Drop::kRejected);
+  const std::uint32_t number = Reader(r).u32le();  // all segments belong to one KCP stream
+  while (r.remaining() > 0) {
+    const auto segment = kcp::parse_segment(r);
+    if (!segment || segment->conv.value() != number) return Fail(Drop::kRejected);
     const auto handled = type == FrameType::kKcpWindow ? handle_window_segment(*segment)
                                                        : handle_data_segment(now, *segment);
     if (!handled) return handled;

@@ -49,10 +49,10 @@ class Impostor {
     frames_.push_back(std::move(frame));
   }
   void send_packet(ByteVector frames) { frames_.push_back(std::move(frames)); }
-  template <wire::ControlBody Body>
+  template <class Body>
+    requires requires { Body::kControlType; }
   void send(const Body& body) {
-    const ByteVector bytes = wire::encode_control_message(body);
-    send(Body::kControlType, ConstBytes(bytes).subspan(wire::kControlHeaderBytes));
+    send(Body::kControlType, wire::to_bytes(body));
   }
   void send(wire::ControlType type, ConstBytes body) {
     messages_.emplace_back(type, to_vector(body));

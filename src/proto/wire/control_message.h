@@ -53,28 +53,4 @@ struct ControlHeader {
 
 using ControlReader = FramedReader<ControlHeader>;
 
-// A control message that encodes to at most kBytesMax bytes.
-template <class T>
-concept ControlBody = requires(const T& body, Writer& w) {
-  { T::kControlType } -> std::convertible_to<ControlType>;
-  { T::kBytesMax } -> std::convertible_to<std::size_t>;
-  encode(body, w);
-};
-
-// Encodes the header and body. Returns an empty vector if the body exceeds its limit (a caller
-// bug).
-template <ControlBody T>
-ByteVector encode_control_message(const T& body) {
-  static_assert(T::kBytesMax <= kControlMessageBytesMax);
-  ByteVector out(kControlHeaderBytes + T::kBytesMax);
-  Writer w(Bytes(out).subspan(kControlHeaderBytes));
-  encode(body, w);
-  if (!w.ok()) return {};
-  Writer(out)
-      .u8(static_cast<std::uint8_t>(T::kControlType))
-      .u32le(static_cast<std::uint32_t>(w.size()));
-  out.resize(kControlHeaderBytes + w.size());
-  return out;
-}
-
 }  // namespace ginnel::wire

@@ -17,10 +17,10 @@ std::optional<Fragments> split(ConstBytes packet, std::uint32_t packet_id,
   Fragments out;
   for (std::size_t i = 0; i < count; ++i) {
     const ConstBytes rest = packet.subspan(i * payload_max);
-    out.add({.packet_id = packet_id,
-             .index = static_cast<std::uint8_t>(i),
-             .count = static_cast<std::uint8_t>(count),
-             .payload = rest.first(std::min(payload_max, rest.size()))});
+    out.push_back({.packet_id = packet_id,
+                   .index = static_cast<std::uint8_t>(i),
+                   .count = static_cast<std::uint8_t>(count),
+                   .payload = rest.first(std::min(payload_max, rest.size()))});
   }
   return out;
 }

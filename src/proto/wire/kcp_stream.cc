@@ -18,44 +18,29 @@ void encode(const MessageHeader& header, Writer& w) {
   w.u32le(header.size).u64le(header.message_id);
 }
 
-Result<KcpStreamReader::OpenHeader, Drop> KcpStreamReader::OpenHeader::parse(ConstBytes header) {
-  OpenHeader out;
-  std::ranges::copy(header, out.bytes.begin());
-  const auto channel_size = std::to_integer<std::size_t>(header[2]);
-  if (channel_size > kChannelBytesMax) return Fail(Drop::kTooLong);
-  const auto kind = static_cast<KcpStreamOpen::Kind>(header[0]);
-  out.rest_size = channel_size + (KcpStreamOpen::is_stream(kind) ? sizeof(std::uint64_t) : 0);
-  return out;
-}
-
-std::size_t KcpStreamReader::feed_open(ConstBytes bytes) {
-  auto& reader = pending_open_->reader;
-  const std::size_t consumed = reader.feed(bytes);
-  drop_ = reader.drop();
-  if (!reader.ready()) return consumed;
-  const auto message = reader.take();
-  ByteVector encoded_open = to_vector(message.header.bytes);
-  encoded_open.insert(encoded_open.end(), message.body.begin(), message.body.end());
-  auto open = parse<KcpStreamOpen>(encoded_open);
-  if (open) {
-    pending_open_->open = *std::move(open);
-  } else {
-    drop_ = open.error();
-  }
-  return consumed;
+// The first three bytes determine the size.
+std::size_t KcpStreamReader::open_bytes_needed() const {
+  Reader r(open_);
+  const auto [kind, priority, channel_bytes] = r.array<3>();
+  const bool is_stream = KcpStreamOpen::is_stream(static_cast<KcpStreamOpen::Kind>(kind));
+  return 3 + channel_bytes + (is_stream ? sizeof(std::uint64_t) : 0) - open_.size();
 }
 
 std::size_t KcpStreamReader::feed(ConstBytes bytes) {
-  if (failed()) return 0;
-  std::size_t consumed = is_open() ? 0 : feed_open(bytes);
-  if (!is_open()) return consumed;
-  consumed += messages_.feed(bytes.subspan(consumed));
-  return consumed;
+  std::size_t consumed = 0;
+  while (!is_open_ && !drop_ && consumed < bytes.size()) {
+    open_.push_back(bytes[consumed++]);
+    if (open_bytes_needed() > 0) continue;
+    const auto open = parse<KcpStreamOpen>(open_);
+    is_open_ = open.has_value();
+    if (!open) drop_ = open.error();
+  }
+  return is_open_ ? consumed + messages_.feed(bytes.subspan(consumed)) : consumed;
 }
 
-Result<KcpPacket, Drop> parse_kcp_packet(ConstBytes body) {
-  if (body.size() < kKcpSegmentHeaderBytes) return Fail(Drop::kTooShort);
-  return KcpPacket{Reader(body).u32le(), body};
+std::optional<KcpStreamOpen> KcpStreamReader::take_open() {
+  if (!is_open_ || open_.empty()) return std::nullopt;
+  return *parse<KcpStreamOpen>(std::exchange(open_, ByteVector()));
 }
 
 }  // namespace ginnel::wire

@@ -4,7 +4,6 @@
 //   message  0  length u32le    4  message id u64le    12  data
 #pragma once
 #include <algorithm>
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -92,51 +91,24 @@ class KcpStreamReader {
   MessageReader::Message take() { return messages_.take(); }
   std::size_t bytes_needed() const {
     if (failed()) return 0;
-    return is_open() ? messages_.bytes_needed() : pending_open_->reader.bytes_needed();
+    return is_open_ ? messages_.bytes_needed() : open_bytes_needed();
   }
   std::size_t message_size() const { return messages_.message_size(); }
   void reserve_body() { messages_.reserve_body(); }
   void shrink_body() { messages_.shrink_body(); }
   // Returns the OPEN header once, after it has been received.
-  std::optional<KcpStreamOpen> take_open() {
-    if (!pending_open_ || !pending_open_->open) return std::nullopt;
-    auto out = std::move(pending_open_->open);
-    pending_open_.reset();  // keep idle streams small
-    return out;
-  }
+  std::optional<KcpStreamOpen> take_open();
+
   std::optional<Drop> drop() const { return drop_ ? drop_ : messages_.drop(); }
   bool failed() const { return drop().has_value(); }
 
  private:
-  struct OpenHeader {
-    static constexpr std::size_t kBytes = 3;
-    std::array<std::byte, kBytes> bytes{};
-    std::size_t rest_size = 0;  // channel name and optional stream id
-    static Result<OpenHeader, Drop> parse(ConstBytes header);
-    std::size_t body_size() const { return rest_size; }
-  };
-  std::size_t feed_open(ConstBytes bytes);
+  std::size_t open_bytes_needed() const;
 
-  struct PendingOpen {
-    FramedReader<OpenHeader> reader;
-    std::optional<KcpStreamOpen> open;
-  };
-  bool is_open() const { return !pending_open_ || pending_open_->open; }
-
-  std::unique_ptr<PendingOpen> pending_open_ =
-      std::make_unique<PendingOpen>();  // until take_open()
+  ByteVector open_;  // until take_open()
+  bool is_open_ = false;
   MessageReader messages_;
   std::optional<Drop> drop_;
 };
-
-// The segments that follow the two epochs in a KCP or KCP_WINDOW frame. The first segment's conv
-// identifies the KCP stream.
-struct KcpPacket {
-  std::uint32_t kcp_stream = 0;
-  ConstBytes segments;
-};
-inline constexpr std::size_t kKcpSegmentHeaderBytes = 24;
-// Errors: kTooShort, when no KCP segment fits.
-Result<KcpPacket, Drop> parse_kcp_packet(ConstBytes body);
 
 }  // namespace ginnel::wire

@@ -108,13 +108,5 @@ TEST(MessageHeader, RoundTrips) {
   expect_round_trip(bytes, MessageHeader::parse);
 }
 
-TEST(KcpPacket, ReadsStreamIdFromFirstSegment) {
-  ByteVector body(kKcpSegmentHeaderBytes);
-  body[0] = std::byte{5};
-  EXPECT_EQ(parse_kcp_packet(body)->kcp_stream, 5u);
-  body.pop_back();
-  EXPECT_EQ(parse_kcp_packet(body).error(), Drop::kTooShort);
-}
-
 }  // namespace
 }  // namespace ginnel::wire

@@ -2,6 +2,7 @@
 
 #include "crypto/base64.h"
 #include "proto/wire/fields.h"
+#include "proto/wire/shared_secret.h"
 
 namespace ginnel::wire {
 namespace {
@@ -26,13 +27,6 @@ class SecretBuffer {
 
 crypto::Digest checksum(ConstBytes body) {
   return crypto::blake2s_256({bytes_of("ginnel token v1"), body});
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  const auto first = text.find_first_not_of(kSpace);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
 bool read_hub(Reader& r, TokenHub& hub) {
@@ -92,7 +86,7 @@ void encode_body(const Token& token, Writer& w) {
 }  // namespace
 
 Result<Token, TokenError> parse_token(std::string_view text) {
-  text = trimmed(text);
+  text = trimmed_secret(text);
   if (text.size() > kTokenTextBytesMax || !text.starts_with(kTokenPrefix)) {
     return Fail(TokenError::kMalformed);
   }

@@ -35,7 +35,7 @@ class Vectors : public ::testing::Test {
     std::array<std::byte, 2048> buffer{};
     expect(name, Bytes(buffer).first(write_frame(body, buffer)));
   }
-  template <ControlBody T>
+  template <class T>
   void expect_message(const std::string& name, const T& body) {
     expect(name, encode_control_message(body));
   }

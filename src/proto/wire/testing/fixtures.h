@@ -5,6 +5,7 @@
 #include "base/testing/vectors.h"
 #include "crypto/dh.h"
 #include "crypto/sign.h"
+#include "proto/wire/control_message.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/identity.h"
@@ -55,6 +56,17 @@ ByteVector encoded(const T& message) {
   ByteVector out(std::size_t{300} << 10);
   out.resize(write(message, out));
   EXPECT_FALSE(out.empty());
+  return out;
+}
+
+// Prepends the header.
+template <class T>
+ByteVector encode_control_message(const T& message) {
+  const ByteVector body = to_bytes(message);
+  ByteVector out(kControlHeaderBytes + body.size());
+  Writer w(out);
+  w.u8(static_cast<std::uint8_t>(T::kControlType));
+  w.u32le(static_cast<std::uint32_t>(body.size())).put(body);
   return out;
 }
 
