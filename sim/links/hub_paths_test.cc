@@ -26,7 +26,7 @@ class HubPaths : public ::testing::TestWithParam<int>, Workload {
         world_.attach(hub_, world_.net().attachment(wan(hub_)).zone, {second.address});
     world_.run_for(100ms);
     alice_ = add("alice", GetParam() % 4 >= 2, NatKind::kSymmetric);
-    if (GetParam() % 2 == 0) network_.set_peer_relay(node::PeerRelayConfig{});
+    if (GetParam() % 2 == 0) network_.set_peer_relay(relay::kUnlimited);
     ends_[kRelay] = wan(relay_ = add("relay", GetParam() % 2 == 1, NatKind::kOpen));
     network_.set_peer_relay({});
     for (const Way way : {kFirstAddress, kSecondAddress}) connect(wan(relay_), ends_[way], kNear);

@@ -39,8 +39,8 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
     connect_relay(hub_, leg);
   }
   // Adds a peer close to both ends.
-  void add_vps(std::optional<node::PeerRelayConfig> config = node::PeerRelayConfig{}) {
-    network_.set_peer_relay(config);
+  void add_vps(std::optional<std::uint64_t> rate = relay::kUnlimited) {
+    network_.set_peer_relay(rate);
     vps_ = network_.add_peer("vps", sites_, sites_.add_site(NatKind::kOpen));
     connect_relay(vps_, kLeg);
   }
@@ -345,7 +345,7 @@ TEST_P(Triangle, TransferThatStartsOnRateLimitedRelayFindsFasterDirectPath) {
 TEST_P(Triangle, TransferLeavesRateLimitedHubForIdlePeerRelay) {
   network_.set_relay_rate(50'000);
   start(kBlocked, {.delay = 5ms}, NatKind::kSymmetric);
-  add_vps(node::PeerRelayConfig{.rate = 200'000});
+  add_vps(200'000);
   run(15s);
   ASSERT_EQ(path_from(alice_).via, "hub");
   start_tcp();
@@ -448,7 +448,7 @@ TEST_P(Triangle, PeerRelayIsLeftBeforeEitherSlotExpires) {
 
 // https://github.com/slackhq/nebula/issues/705
 TEST_P(Triangle, EndsMayBeRelaysThemselves) {
-  network_.set_peer_relay(node::PeerRelayConfig{});
+  network_.set_peer_relay(relay::kUnlimited);
   start(kGoodRoute, {.delay = 150ms});
   add_vps();
   ASSERT_LE(time_to(""), 5);
@@ -473,7 +473,7 @@ TEST_P(Triangle, PeerRelaysOnlyIfItOptsIn) {
 
 TEST_P(Triangle, PeerRelayConnectsSymmetricNatsWithinItsRateAndOutlivesHub) {
   start(kBlocked, {.delay = 100ms}, NatKind::kSymmetric);
-  add_vps(node::PeerRelayConfig{.rate = 50'000});
+  add_vps(50'000);
   ASSERT_LE(time_to("vps"), 10);
   EXPECT_FALSE(network_.node(vps_)->admin().invite(world_.now(), {}));
   EXPECT_EQ(network_.node(alice_)->status().snapshot(world_.now()).hubs.size(), 1u);

@@ -60,7 +60,7 @@ TEST(RelayOff, TrafficFollowsSettingAndOtherRelays) {
     if (seed % 2 == 0) {
       lab.add_hub();
     } else {
-      lab.network.set_peer_relay(node::PeerRelayConfig{});
+      lab.network.set_peer_relay(relay::kUnlimited);
       lab.add(kOpen);
     }
     lab.world.run_for(5s);

@@ -27,8 +27,8 @@ Network::Network(World& world, Workload& workload, double dataplane_ratio)
 
 MachineId Network::add_hub(const std::string& name, SiteBuilder& sites, const Site& site) {
   NodeSetup setup{.name = name, .identity = {}, .token = {}, .config = {}};
-  setup.config.hub =
-      node::HubConfig{.public_endpoint = {}, .probe_port = kHubPort + 1, .relay_rate = relay_rate_};
+  setup.config.hub = node::HubConfig{.public_endpoint = {}, .probe_port = kHubPort + 1};
+  setup.config.relay_rate = relay_rate_;
   if (hubs_.empty()) {
     auto identity = node::create_network({name, kOverlay}, rng_, world_.wall());
     GINNEL_ASSERT(identity);
@@ -52,6 +52,8 @@ MachineId Network::add_peer(const std::string& name, SiteBuilder& sites, const S
                   .identity = node::make_identity(Role::kPeer, network_, rng_),
                   .token = node(hubs_.front())->admin().invite(world_.now(), {}).value(),
                   .config = {}};
+  setup.config.peer_relay = peer_relay_rate_.has_value();
+  setup.config.relay_rate = peer_relay_rate_.value_or(relay::kUnlimited);
   world_.poke(hubs_.front());
   return add(std::move(setup), sites, site, placement);
 }
@@ -64,7 +66,6 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
   setup.config.watch_limit = watch_limit_;
   setup.config.port_search = true;
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
-  setup.config.peer_relay = peer_relay_;
   setup.all_channels = is_subscribed_;
   setup.request_channels = workload_.request_channels();
   setup.stream_channels = workload_.stream_channels();

@@ -55,7 +55,7 @@ class Network {
   // Bytes per second. Applies to hubs added later.
   void set_relay_rate(std::uint64_t rate) { relay_rate_ = rate; }
   // Applies to peers added later.
-  void set_peer_relay(std::optional<node::PeerRelayConfig> config) { peer_relay_ = config; }
+  void set_peer_relay(std::optional<std::uint64_t> rate) { peer_relay_rate_ = rate; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
   void set_rekey_after(Nanoseconds after) { rekey_after_ = after; }
   // network.watch_limit. Applies to nodes added later.
@@ -114,7 +114,7 @@ class Network {
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::uint32_t watch_limit_ = node::Config().watch_limit;
   std::optional<swim::Config> gossip_;
-  std::optional<node::PeerRelayConfig> peer_relay_;
+  std::optional<std::uint64_t> peer_relay_rate_;
   std::optional<Nanoseconds> rekey_after_;
   std::function<void(node::Config&)> edit_config_;
   Rng rng_;

@@ -137,17 +137,9 @@ void Node::cancel(std::uint64_t call) {
 }
 
 void Node::change_settings(const Settings& settings) {
-  state_.config.punch = settings.punch;
-  state_.config.port_search = settings.port_search;
-  state_.config.probes_per_second = settings.probes_per_second;
-  state_.config.resolve_timeout = settings.resolve_timeout;
-  state_.config.retain = settings.retain;
-  state_.config.overhead_max = settings.overhead_max;
-  paths_.set_probe_rate(settings.probes_per_second);
-  state_.config.prefer = settings.prefer;
   const std::uint64_t rate_before = relay_server_.rate();
-  if (state_.config.hub) state_.config.hub->relay_rate = settings.relay_rate;
-  if (state_.config.peer_relay) state_.config.peer_relay->rate = settings.relay_rate;
+  static_cast<Settings&>(state_.config) = settings;
+  paths_.set_probe_rate(settings.probes_per_second);
   if (relay_server_.rate() != rate_before) relay_server_.apply_rate();
 }
 

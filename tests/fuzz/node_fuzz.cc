@@ -199,12 +199,12 @@ class Scenario {
   void start_node(Member member, std::uint8_t options) {
     Config config = members_.config_of(member);
     if (has_bit(options, 0)) config.gossip = swim::Config::lan();
-    if (has_bit(options, 1)) config.peer_relay.emplace();
+    if (has_bit(options, 1)) config.peer_relay = true;
     config.tcp = has_bit(options, 2);
     config.port_search = has_bit(options, 3);
     config.connect_eagerly = has_bit(options, 4);
     config.metered = has_bit(options, 5);
-    if (config.hub && has_bit(options, 6)) config.hub->relay_rate = 100'000;
+    if (config.hub && has_bit(options, 6)) config.relay_rate = 100'000;
     PersistentState stored{.records = members_.stored};
     if (config.hub) stored.election = bootstrap_election(members_.all[kHub]);
     auto started = std::make_unique<Node>(std::move(config), members_.all[member].clone(), stored,

@@ -49,7 +49,6 @@ struct HubConfig {
   std::string public_host_port() const {
     return public_text.empty() && public_endpoint ? public_endpoint->text() : public_text;
   }
-  std::uint64_t relay_rate = relay::kUnlimited;  // in bytes per second, or relay::kSignalingOnly
   // Minimum election timeout. Extended when the RTT between hubs is high.
   Nanoseconds election_timeout = 500ms;
   // Disables elections. The driver obtains the Master from an external service instead.
@@ -68,43 +67,33 @@ struct HubConfig {
   }
 };
 
-struct PeerRelayConfig {
-  std::uint64_t rate = relay::kUnlimited;  // aggregate, in bytes per second
-};
-
-// The subset of Config that can change at runtime. `punch` only affects new sessions.
+// The part of Config that can change at runtime.
 struct Settings {
-  bool punch = true;
-  bool port_search = false;
-  std::uint32_t probes_per_second = 500;
-  Nanoseconds resolve_timeout = 10s;
-  Nanoseconds retain = 30s;
-  double overhead_max = 0.2;
-  std::uint64_t relay_rate = relay::kUnlimited;  // of a hub or peer relay
-  path::Preference prefer = path::Preference::kAuto;
-};
-
-struct Config {
-  std::string network_name;
-  Prefix overlay_v4;  // [network] cidr
-  std::vector<HubAddress> hubs;
-  std::vector<WgClientConfig> wg_clients;
-  std::optional<HubConfig> hub;                 // if set, this node is a hub
-  std::optional<PeerRelayConfig> peer_relay{};  // ignored on hubs
-  bool is_peer_relay() const { return peer_relay && !hub; }
-  path::Preference prefer = path::Preference::kAuto;
-  bool punch = true;
+  bool punch = true;         // a change affects only new sessions
   bool port_search = false;  // the driver must serve Node::port_searches()
   std::uint32_t probes_per_second = 500;
   Nanoseconds resolve_timeout = 10s;
   // How long a peer may be silent before its undelivered messages are returned to the sender.
   Nanoseconds retain = 30s;
+  // Maximum duplication and FEC overhead, as a fraction of payload bytes.
+  double overhead_max = 0.2;
+  // Of a hub or peer relay, in bytes per second. A hub may have relay::kSignalingOnly.
+  std::uint64_t relay_rate = relay::kUnlimited;
+  path::Preference prefer = path::Preference::kAuto;
+};
+
+struct Config : Settings {
+  std::string network_name;
+  Prefix overlay_v4;  // [network] cidr
+  std::vector<HubAddress> hubs;
+  std::vector<WgClientConfig> wg_clients;
+  std::optional<HubConfig> hub;  // if set, this node is a hub
+  bool peer_relay = false;       // ignored on hubs
+  bool is_peer_relay() const { return peer_relay && !hub; }
   Nanoseconds hub_heartbeat = 2s;
   bool metered = false;  // see IdleTracker
   bool repair = true;    // link repair for IP packets on lossy paths
   bool tcp = false;      // the driver supports TCP fallback
-  // Maximum duplication and FEC overhead, as a fraction of payload bytes.
-  double overhead_max = 0.2;
   // WireGuard's REKEY_AFTER_TIME; tests rekey each second.
   Nanoseconds rekey_after = 120s;
   // Peers allowed in addition to the configured hubs. If unset, any valid certificate is accepted.

@@ -27,11 +27,6 @@ std::size_t RelayServer::capacity() const {
   return config_.peer_relay ? kPeersPerPeerRelay : 0;
 }
 
-std::uint64_t RelayServer::rate() const {
-  if (config_.hub) return config_.hub->relay_rate;
-  return config_.peer_relay ? config_.peer_relay->rate : relay::kUnlimited;
-}
-
 // --- slots
 
 const RelaySlot* RelayServer::acquire(const Id& id, const wireguard::Route& route) {

@@ -17,7 +17,7 @@ class RelayServer : Component {
   std::size_t capacity() const;
   std::size_t slots_in_use() const { return slots_.size(); }
   // The aggregate limit in bytes per second.
-  std::uint64_t rate() const;
+  std::uint64_t rate() const { return capacity() > 0 ? config_.relay_rate : relay::kUnlimited; }
 
   // Returns the node's slot, creating it with `route` if necessary. Null if all are in use.
   const RelaySlot* acquire(const Id& id, const wireguard::Route& route);

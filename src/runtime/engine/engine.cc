@@ -44,6 +44,17 @@ std::uint64_t relay_rate_of(const config::Config& config) {
   return config.hub->is_relay_off ? relay::kSignalingOnly : config.hub->relay_rate / 8;
 }
 
+node::Settings settings_of(const config::Config& config) {
+  return {.punch = config.punch.enable,
+          .port_search = config.punch.search,
+          .probes_per_second = config.punch.probes_per_second,
+          .resolve_timeout = config.network.resolve_timeout,
+          .retain = config.network.retain,
+          .overhead_max = config.link.overhead_max,
+          .relay_rate = relay_rate_of(config),
+          .prefer = config.paths.prefer};
+}
+
 }  // namespace
 
 Engine::Engine(StartupState startup_state, Threads threads, std::size_t default_queues)
@@ -158,22 +169,15 @@ swim::Config Engine::gossip_config() const {
 node::Config Engine::core_config() const {
   const config::Config& config = this->config();
   const store::Enrollment& enrollment = startup_state_.identity.enrollment;
-  node::Config out;
+  node::Config out{settings_of(config)};
   out.network_name = enrollment.network_name;
   out.overlay_v4 = enrollment.cidr;
   out.software_version = GINNEL_VERSION;
-  out.punch = config.punch.enable;
-  out.port_search = config.punch.search;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
-  out.prefer = config.paths.prefer;
-  if (config.relay.enable) out.peer_relay = node::PeerRelayConfig{config.relay.rate / 8};
-  out.overhead_max = config.link.overhead_max;
-  out.probes_per_second = config.punch.probes_per_second;
+  out.peer_relay = config.relay.enable;
   out.forwarding_threads = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
-  out.resolve_timeout = config.network.resolve_timeout;
-  out.retain = config.network.retain;
   out.watch_limit = config.network.watch_limit;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
   out.metered = config.network.metered;
@@ -190,7 +194,6 @@ node::Config Engine::core_config() const {
         node::HubConfig{.public_endpoint = advertised ? advertised->endpoint() : std::nullopt,
                         .probe_port = probe_->local().port,
                         .public_text = advertised ? config::format_hub_address(*advertised) : "",
-                        .relay_rate = relay_rate_of(config),
                         .election_timeout = config.hub->election_timeout,
                         .external_master = !config.hub->etcd.urls.empty()};
     add_tcp_addresses(*out.hub);
@@ -469,14 +472,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
     if (startup_state_.store.is_discarding() && is_from_join && setting.origin == "default")
       std::erase(plan.restart, key);
   }
-  node_->change_settings({.punch = config().punch.enable,
-                          .port_search = config().punch.search,
-                          .probes_per_second = config().punch.probes_per_second,
-                          .resolve_timeout = config().network.resolve_timeout,
-                          .retain = config().network.retain,
-                          .overhead_max = config().link.overhead_max,
-                          .relay_rate = relay_rate_of(config()),
-                          .prefer = config().paths.prefer});
+  node_->change_settings(settings_of(config()));
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   if (network_) network_->schedule_scan();
