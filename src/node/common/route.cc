@@ -15,9 +15,8 @@ wireguard::PeerHandle relay_hub(PathId path) {
   return wireguard::PeerHandle(path.value() - kRelayPathBase);
 }
 
-NextHop to_next_hop(const wireguard::Route& route) {
-  if (!is_relay_path(route.path)) return DirectHop{route.path, route.endpoint};
-  return RelayHop{relay_hub(route.path), relay::Index(route.endpoint.address.v4_value())};
+relay::Index relay_destination(const wireguard::Route& route) {
+  return relay::Index(route.endpoint.address.v4_value());
 }
 
 wireguard::Route to_route(const RelayHop& relay) {

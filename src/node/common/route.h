@@ -6,29 +6,23 @@
 // The WireGuard and path layers see only a PathId and an endpoint. route.cc hides how relays are
 // encoded in them.
 #pragma once
-#include <variant>
 
 #include "proto/relay/wire.h"
 #include "proto/wireguard/device.h"
 
 namespace ginnel::node {
 
-struct DirectHop {
-  PathId socket;
-  Endpoint to;
-};
 struct RelayHop {
   wireguard::PeerHandle hub;  // session with the relaying hub
   relay::Index destination;   // index at that hub; 0 denotes the relay itself
 };
-using NextHop = std::variant<DirectHop, RelayHop>;
 // Maximum relay hops per packet.
 inline constexpr std::size_t kRelaysMax = 2;
 
-NextHop to_next_hop(const wireguard::Route& route);
 wireguard::Route to_route(const RelayHop& relay);
 bool is_relay_path(PathId path);
-// Requires is_relay_path(path).
+// These two require is_relay_path().
 wireguard::PeerHandle relay_hub(PathId path);
+relay::Index relay_destination(const wireguard::Route& route);
 
 }  // namespace ginnel::node

@@ -18,10 +18,7 @@ std::vector<directory::Key> keys_of(const PeerRecord& record) {
 bool Directory::set_record(const PeerRecord& record) {
   const auto it = peers_.find(record.id);
   if (it == peers_.end()) {
-    if (peers_.size() >= kPeersMax) {
-      ++rejected_;
-      return false;
-    }
+    if (peers_.size() >= kPeersMax) return false;
     peers_.emplace(record.id, Peer{record, {}, {}, directory::hash_of(record.chain)});
   } else {
     Peer& peer = it->second;
@@ -96,11 +93,6 @@ const Peer* Directory::find(const Id& id) const {
   return it == peers_.end() ? nullptr : &it->second;
 }
 
-const Peer* Directory::find_successor(const Id& id) const {
-  const auto it = successors_.find(id);
-  return it == successors_.end() ? nullptr : find(it->second);
-}
-
 const Peer* Directory::find_session_key(const crypto::SessionPublic& key) const {
   if (const auto owner = key_owner(key)) return find(*owner);
   const auto first = by_session_key_.lower_bound({key, Id()});
@@ -148,18 +140,15 @@ const Peer* Directory::find_name(std::string_view name) const {
 void Directory::index(const PeerRecord& record) {
   by_session_key_.emplace(record.session_key, record.id);
   for (const Address& address : record.addresses) by_address_[address] = record.id;
-  for (const Id& former : record.former_ids) successors_[former] = record.id;
   if (!record.name.empty()) by_name_.emplace(record.name, record.id);
 }
 
 void Directory::unindex(const PeerRecord& record) {
-  const auto erase_if_owned = [&](auto& map, const auto& key) {
-    const auto it = map.find(key);
-    if (it != map.end() && it->second == record.id) map.erase(it);
-  };
   by_session_key_.erase({record.session_key, record.id});
-  for (const Address& address : record.addresses) erase_if_owned(by_address_, address);
-  for (const Id& former : record.former_ids) erase_if_owned(successors_, former);
+  for (const Address& address : record.addresses) {
+    const auto it = by_address_.find(address);
+    if (it != by_address_.end() && it->second == record.id) by_address_.erase(it);
+  }
   const auto [first, last] = by_name_.equal_range(record.name);
   const auto name =
       std::find_if(first, last, [&](const auto& entry) { return entry.second == record.id; });

@@ -1,6 +1,6 @@
 // All known peers: those that the hubs list for this node's watches, and those with a session. Hubs
 // supply online state and relay indices; peer records come from verified certificates. Peers beyond
-// kPeersMax are rejected and counted.
+// kPeersMax are rejected.
 #pragma once
 #include <map>
 #include <optional>
@@ -59,8 +59,6 @@ class Directory {
   void remove(const Id& peer);
 
   const Peer* find(const Id& id) const;
-  // Returns the node that replaced `id`, or null.
-  const Peer* find_successor(const Id& id) const;
   // Returns the key's proven owner, or else its sole claimant.
   const Peer* find_session_key(const crypto::SessionPublic& key) const;
   // Returns true if any certificate contains `key`.
@@ -83,7 +81,6 @@ class Directory {
   const std::map<Id, Peer>& peers() const { return peers_; }
   // The peers that offered to relay when they were last listed.
   const std::set<Id>& relays() const { return relays_; }
-  std::size_t rejected() const { return rejected_; }
 
  private:
   void index(const PeerRecord& record);
@@ -95,9 +92,7 @@ class Directory {
   std::set<Id> relays_;
   std::set<std::pair<crypto::SessionPublic, Id>> by_session_key_;
   std::map<Address, Id> by_address_;
-  std::map<Id, Id> successors_;  // by former Id
   std::multimap<std::string, Id, std::less<>> by_name_;
-  std::size_t rejected_ = 0;
 };
 
 }  // namespace ginnel::node

@@ -75,15 +75,14 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
     return out;
   out.to = session.route->endpoint;
   out.path = sessions_.egresses_over_tcp(session) ? kTcp : kSocket;
-  const NextHop next_hop = to_next_hop(*session.route);
-  if (const auto* relay = std::get_if<RelayHop>(&next_hop)) {
-    const Session* hub = find(relay->hub);
+  if (is_relay_path(session.route->path)) {
+    const Session* hub = find(relay_hub(session.route->path));
     if (!hub || !hub->can_relay()) return out;
     // The control thread adds the second relay header, or holds the packets.
     out.slow_path = out.slow_path || !hub->is_direct() || sessions_.is_signaling_only(session);
     const RelaySlot slot = *hub->relay_slot();
     out.to = hub->default_route()->endpoint;
-    out.relay = dataplane::RelayVia{slot.index, relay->destination, slot.key};
+    out.relay = dataplane::RelayVia{slot.index, relay_destination(*session.route), slot.key};
   }
   out.source = sources_.for_data(out.to);
   out.key_pair = device_.current_key_pair(session.handle);

@@ -5,6 +5,9 @@ namespace {
 
 // Minimum interval between warnings about the same session.
 constexpr Nanoseconds kDuplicateWarningInterval = 300s;
+constexpr Nanoseconds kChallengeTimeout = 1s;
+// Within this time, a new incarnation sends HELLO and a node that has roamed contacts its hub.
+constexpr Nanoseconds kCandidateHelloTimeout = 3s;
 
 // Returns the epoch if the packet starts with a HELLO.
 std::optional<std::uint64_t> hello_epoch(ConstBytes packet) {
@@ -20,16 +23,16 @@ std::optional<std::uint64_t> hello_epoch(ConstBytes packet) {
 
 void DuplicateDetector::handle_quarantined(Instant now, Session& session,
                                            const wireguard::Route& from, ConstBytes packet) {
-  const DuplicateIdentity* candidate = find_candidate(session);
-  const bool is_challenging = candidate && !candidate->packet().empty();
-  if (is_challenging && candidate->from() == from) return;  // a retransmitted HELLO
+  const Candidate* candidate = find_candidate(session);
+  const bool is_challenging = candidate && !candidate->packet.empty();
+  if (is_challenging && candidate->from == from) return;  // a retransmitted HELLO
   const bool is_keepalive = wire::inner_kind(packet) == wire::InnerKind::kKeepalive;
   const auto epoch = hello_epoch(packet);
   const std::uint64_t known_epoch = session.hello.peer_epoch();
   const bool is_other_incarnation = epoch && known_epoch != 0 && *epoch != known_epoch;
-  candidates_.insert_or_assign(
-      session.handle,
-      DuplicateIdentity(now, from, is_other_incarnation ? to_vector(packet) : ByteVector()));
+  candidates_[session.handle] = is_other_incarnation
+                                    ? Candidate{from, to_vector(packet), now + kChallengeTimeout}
+                                    : Candidate{from, {}, now + kCandidateHelloTimeout};
   // The known incarnation has moved to a new address.
   if (!is_other_incarnation && !is_keepalive) return accept_candidate(now, session, packet);
   if (is_other_incarnation) session.hello.challenge(now);
@@ -37,17 +40,17 @@ void DuplicateDetector::handle_quarantined(Instant now, Session& session,
 }
 
 void DuplicateDetector::poll_duplicate(Instant now, Session& session) {
-  const DuplicateIdentity* candidate = find_candidate(session);
-  if (!candidate || !candidate->has_timed_out(now)) return;
-  const ByteVector packet = candidate->packet();
+  const Candidate* candidate = find_candidate(session);
+  if (!candidate || now < candidate->deadline) return;
+  const ByteVector packet = candidate->packet;
   accept_candidate(now, session, packet);
 }
 
 // A restarted peer may reach us over two paths at once. Equal epochs show that it is one machine.
 void DuplicateDetector::resolve_duplicate(Instant now, Session& session) {
-  const DuplicateIdentity* candidate = find_candidate(session);
+  const Candidate* candidate = find_candidate(session);
   if (!candidate) return;
-  const ByteVector packet = candidate->packet();
+  const ByteVector packet = candidate->packet;
   const auto epoch = hello_epoch(packet);
   if (!epoch) return;  // the candidate has not sent a HELLO yet
   if (*epoch != session.hello.peer_epoch()) return reject_duplicate(now, session);
@@ -56,7 +59,7 @@ void DuplicateDetector::resolve_duplicate(Instant now, Session& session) {
 
 void DuplicateDetector::accept_candidate(Instant now, Session& session, ConstBytes packet) {
   const wireguard::PeerHandle handle = session.handle;
-  const wireguard::Route from = candidates_.at(handle).from();
+  const wireguard::Route from = candidates_.at(handle).from;
   candidates_.erase(handle);
   const auto epoch = hello_epoch(packet);
   const bool is_other_incarnation = epoch && *epoch != session.hello.peer_epoch();
@@ -69,7 +72,7 @@ void DuplicateDetector::accept_candidate(Instant now, Session& session, ConstByt
 }
 
 void DuplicateDetector::reject_duplicate(Instant now, Session& session) {
-  const wireguard::Route from = candidates_.at(session.handle).from();
+  const wireguard::Route from = candidates_.at(session.handle).from;
   const std::string source = from.endpoint.text();
   const auto make_rejection = [](std::string_view text) {
     return wire::Rejected{wire::FrameType::kHello, wire::RejectCode::kDuplicateIdentity, text};
@@ -119,11 +122,12 @@ void DuplicateDetector::forget(wireguard::PeerHandle handle) {
 }
 
 std::optional<Instant> DuplicateDetector::next_deadline(const Session& session) const {
-  const DuplicateIdentity* candidate = find_candidate(session);
-  return candidate ? std::optional(candidate->next_timeout()) : std::nullopt;
+  const Candidate* candidate = find_candidate(session);
+  return candidate ? std::optional(candidate->deadline) : std::nullopt;
 }
 
-const DuplicateIdentity* DuplicateDetector::find_candidate(const Session& session) const {
+const DuplicateDetector::Candidate* DuplicateDetector::find_candidate(
+    const Session& session) const {
   const auto it = candidates_.find(session.handle);
   return it == candidates_.end() ? nullptr : &it->second;
 }

@@ -8,7 +8,6 @@
 #include <map>
 
 #include "node/master/election_manager.h"
-#include "node/session/duplicate_identity.h"
 #include "node/session/session_manager.h"
 
 namespace ginnel::node {
@@ -48,16 +47,23 @@ class DuplicateDetector : Component {
   std::optional<Instant> next_deadline(const Session& session) const;
 
  private:
+  // A connected peer's key in use from a new address.
+  struct Candidate {
+    wireguard::Route from;
+    ByteVector packet;  // the deferred HELLO, or empty if none has arrived
+    Instant deadline;
+  };
+
   void accept_candidate(Instant now, Session& session, ConstBytes packet);
   void reject_duplicate(Instant now, Session& session);
   void reply_to_duplicate(Session& session, const wireguard::Route& to,
                           const wire::Rejected& reason);
-  const DuplicateIdentity* find_candidate(const Session& session) const;
+  const Candidate* find_candidate(const Session& session) const;
 
   Delegate& delegate_;
   SessionManager& session_manager_;
   ElectionManager& election_manager_;
-  std::map<wireguard::PeerHandle, DuplicateIdentity> candidates_;
+  std::map<wireguard::PeerHandle, Candidate> candidates_;
   std::map<wireguard::PeerHandle, Instant> next_warnings_;
 };
 

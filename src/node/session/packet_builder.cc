@@ -76,9 +76,8 @@ std::optional<Transmit> PacketBuilder::add_relay_headers(wireguard::Route route,
     const RelaySlot own = *hub->relay_slot();
     front -= relay::kHeaderBytes;
     size += relay::kHeaderBytes;
-    relay::write_header(
-        {.source = own.index, .destination = std::get<RelayHop>(to_next_hop(route)).destination},
-        own.key, slot.subspan(front, size));
+    relay::write_header({.source = own.index, .destination = relay_destination(route)}, own.key,
+                        slot.subspan(front, size));
     route = *hub->default_route();
   }
   if (is_relay_path(route.path)) return std::nullopt;

@@ -61,9 +61,10 @@ TEST_F(IncarnationTest, DeferredPacketMayCloseItsSession) {
   start_impostor(alice_identity_, *hub_, {at_.address, 4001})->send_packet(packet);
 
   const Id id = alice_identity_.id();
-  run_for(DuplicateIdentity::kChallengeTimeout / 2);
+  constexpr Nanoseconds kChallengeTimeout = 1s;  // see DuplicateDetector
+  run_for(kChallengeTimeout / 2);
   ASSERT_TRUE(hub_->node->hub().is_registered(id));
-  run_for(DuplicateIdentity::kChallengeTimeout);
+  run_for(kChallengeTimeout);
   EXPECT_FALSE(hub_->node->hub().is_registered(id));
   EXPECT_FALSE(hub_->node->sessions().find(id));
 
