@@ -254,13 +254,6 @@ Instant Channels::last_progress(std::string_view channel) const {
   return out;
 }
 
-std::optional<Channels::Event> Channels::poll_event() {
-  if (events_.empty()) return std::nullopt;
-  Event out = std::move(events_.front());
-  events_.pop_front();
-  return out;
-}
-
 std::size_t Channels::outstanding_messages() const {
   if (outstanding_) return *outstanding_;
   std::size_t out = 0;

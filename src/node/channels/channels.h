@@ -21,6 +21,7 @@
 #include <set>
 #include <variant>
 
+#include "base/pop_front.h"
 #include "node/channels/kcp_receive_stream.h"
 #include "node/channels/kcp_send_stream.h"
 #include "node/channels/seen_kcp_streams.h"
@@ -176,7 +177,7 @@ class Channels {
   std::optional<Instant> next_timeout() const;
   // Writes one frame and returns its size, or 0 if there is nothing to send or it does not fit.
   std::size_t poll_frame(Instant now, Packet& packet, Bytes buffer);
-  std::optional<Event> poll_event();
+  std::optional<Event> poll_event() { return pop_front(events_); }
 
   // Returns true if a complete message is ready to take().
   bool has_message(const KcpStreamKey& key) const;

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/per_peer_quota.h"
+#include "base/pop_front.h"
 #include "node/core/drop_reason.h"
 #include "node/core/events.h"
 
@@ -100,8 +101,8 @@ class Outputs {
   }
   std::span<const std::uint64_t> drops() const { return drops_; }
 
-  std::optional<Event> poll_event() { return pop(events_); }
-  std::optional<Event> poll_kv_event() { return pop(kv_events_); }
+  std::optional<Event> poll_event() { return pop_front(events_); }
+  std::optional<Event> poll_kv_event() { return pop_front(kv_events_); }
   // Returns the oldest StoreRequest, ahead of any other events.
   std::optional<StoreRequest> poll_store_request() {
     const auto found = std::ranges::find_if(
@@ -113,16 +114,14 @@ class Outputs {
   }
   // A datagram that is larger than the slot is dropped.
   std::optional<Transmit> poll_datagram(Bytes slot) {
-    while (!datagrams_.empty()) {
-      const Datagram datagram = std::move(datagrams_.front());
-      datagrams_.pop_front();
-      quota_.remove(datagram.sender);
-      if (datagram.bytes.size() > slot.size()) {
+    while (const auto datagram = pop_front(datagrams_)) {
+      quota_.remove(datagram->sender);
+      if (datagram->bytes.size() > slot.size()) {
         count_drop(DropReason::kTooBig);
         continue;
       }
-      std::ranges::copy(datagram.bytes, slot.begin());
-      return datagram.transmit;
+      std::ranges::copy(datagram->bytes, slot.begin());
+      return datagram->transmit;
     }
     return std::nullopt;
   }
@@ -134,12 +133,6 @@ class Outputs {
     std::uint32_t sender = kLocalSender;
   };
 
-  static std::optional<Event> pop(std::deque<Event>& queue) {
-    if (queue.empty()) return std::nullopt;
-    Event out = std::move(queue.front());
-    queue.pop_front();
-    return out;
-  }
   ForwardingChanges& table_changes() {
     if (table_changes_.empty()) events_.emplace_back(ForwardingChanged{});
     return table_changes_;

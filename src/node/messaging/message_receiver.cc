@@ -273,13 +273,6 @@ void MessageReceiver::announce(const IncomingRecord& record) {
   send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kStarted});
 }
 
-std::optional<ControlArrived> MessageReceiver::poll_local_ack() {
-  if (local_acks_.empty()) return std::nullopt;
-  ControlArrived out = std::move(local_acks_.front());
-  local_acks_.pop_front();
-  return out;
-}
-
 // --- Shutdown
 
 std::size_t MessageReceiver::stop(Instant now) {

@@ -14,6 +14,7 @@
 #include <set>
 
 #include "base/per_peer_quota.h"
+#include "base/pop_front.h"
 #include "base/timers.h"
 #include "node/messaging/subscriptions.h"
 #include "node/messaging/suspended_channels.h"
@@ -107,7 +108,7 @@ class MessageReceiver : Component {
   void pump(Instant now);
   std::optional<Instant> next_timeout() const { return earlier(review_at_, expiries_.next()); }
   // Returns the next acknowledgment for a record that this node sent to itself.
-  std::optional<ControlArrived> poll_local_ack();
+  std::optional<ControlArrived> poll_local_ack() { return pop_front(local_acks_); }
 
  private:
   static constexpr Nanoseconds kReviewInterval = 1s;

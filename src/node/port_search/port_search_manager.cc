@@ -200,13 +200,6 @@ std::optional<Instant> PortSearchManager::next_timeout() const {
   return punched_.empty() ? out : earlier(out, next_expiry_);
 }
 
-std::optional<SocketCommand> PortSearchManager::poll_command() {
-  if (commands_.empty()) return std::nullopt;
-  SocketCommand out = std::move(commands_.front());
-  commands_.pop_front();
-  return out;
-}
-
 void PortSearchManager::advance(Instant now) {
   Session* session = find(search_->options().peer);
   if (!session || !PathManager::has_agent(*session)) return finish(now);

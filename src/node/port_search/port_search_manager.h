@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 
+#include "base/pop_front.h"
 #include "node/paths/path_manager.h"
 #include "node/port_search/socket_command.h"
 #include "node/session/packet_builder.h"
@@ -47,7 +48,7 @@ class PortSearchManager : Component {
   // Handles a datagram that arrived on a search socket.
   void handle_datagram(Instant now, const port_search::Flow& flow, ConstBytes bytes);
   // Drain this before Node::poll_transmit().
-  std::optional<SocketCommand> poll_command();
+  std::optional<SocketCommand> poll_command() { return pop_front(commands_); }
 
  private:
   struct Backoff {

@@ -104,13 +104,6 @@ void TransportManager::set_socket_load(Instant now, std::uint32_t drops,
     overloaded_at_ = now;
 }
 
-std::optional<tcp_fallback::TcpCommand> TransportManager::poll_command() {
-  if (commands_.empty()) return std::nullopt;
-  const Command out = commands_.front();
-  commands_.pop_front();
-  return out;
-}
-
 std::optional<Transmit> TransportManager::poll(const Session& session, Bytes plaintext) {
   const auto queue = pending_.find(session.handle);
   if (queue == pending_.end()) return std::nullopt;

@@ -9,6 +9,7 @@
 //
 // The driver owns the connections. It executes poll_command() and calls handle_report().
 #pragma once
+#include "base/pop_front.h"
 #include "node/hub_client/hub_client.h"
 #include "proto/tcp_fallback/transport_selector.h"
 
@@ -26,7 +27,7 @@ class TransportManager : Component {
         hub_client_(hub_client) {}
 
   // --- Driver API
-  std::optional<tcp_fallback::TcpCommand> poll_command();
+  std::optional<tcp_fallback::TcpCommand> poll_command() { return pop_front(commands_); }
   void handle_report(Instant now, const tcp_fallback::TcpEvent& report);
   // Takes the UDP socket's drop count and backlog, which show whether this host keeps up.
   void set_socket_load(Instant now, std::uint32_t drops, std::size_t backlog_bytes);
