@@ -73,11 +73,10 @@ void StreamTraffic::write(const Pair& pair, Client& client) {
 
 void StreamTraffic::read_echo(const Pair& pair, Client& client) {
   node::Node* node = network_->node(pair.first);
-  std::array<std::byte, kChunkBytes> buffer;
   for (;;) {
-    const auto got = node->streams().read(*client.stream, buffer);
-    if (got && *got > 0) {
-      verify_echo(pair, client, ConstBytes(buffer).first(*got));
+    const auto got = node->streams().take(*client.stream);
+    if (got && !got->empty()) {
+      verify_echo(pair, client, *got);
       continue;
     }
     if (!got && got.error().code == Errc::kWouldBlock) return;
@@ -118,11 +117,10 @@ void StreamTraffic::serve(const ServerKey& key) {
   if (it == servers_.end()) return;
   const auto& [at, stream] = key;
   node::Node* node = network_->node(at);
-  std::array<std::byte, kChunkBytes> buffer;
   while (flush(*node, stream, it->second)) {
-    const auto got = node->streams().read(stream, buffer);
-    if (got && *got > 0) {
-      for (const std::byte b : ConstBytes(buffer).first(*got)) {
+    const auto got = node->streams().take(stream);
+    if (got && !got->empty()) {
+      for (const std::byte b : *got) {
         it->second.unsent.push_back(echo_byte(b));
       }
       it->second.last_received = world_.now();

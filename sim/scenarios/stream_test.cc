@@ -49,13 +49,13 @@ struct StreamPeer {
     if (!finished) finished = node.streams().finish(*stream).has_value();
   }
   void read_all(node::Node& node) {
-    std::array<std::byte, 8192> buffer;
     while (!saw_eof && !error) {
-      const auto got = node.streams().read(*stream, buffer);
+      const auto got = node.streams().take(*stream);
       if (!got) return record_error(got.error());
-      saw_eof = *got == 0;
-      for (std::size_t i = 0; i < *got; ++i) corrupted |= buffer[i] != byte_at(read + i, other);
-      read += *got;
+      saw_eof = got->empty();
+      for (std::size_t i = 0; i < got->size(); ++i)
+        corrupted |= (*got)[i] != byte_at(read + i, other);
+      read += got->size();
     }
   }
   void record_error(const Error& failure) {

@@ -52,7 +52,7 @@ ginnel_module(node_coordination
 
 # Carries messages, streams and repaired packets over a session.
 ginnel_module(node_messaging
-  SOURCES link/link_repair_manager.cc link/relay_shaper.cc messaging/acl_enforcement.cc
+  SOURCES link/link_repair_manager.cc link/relay_shaper.cc
     messaging/message_receiver.cc messaging/message_sender.cc messaging/messaging.cc
     messaging/outcomes.cc messaging/pings.cc messaging/publishing.cc messaging/record_table.cc
     messaging/streams.cc messaging/subscriptions.cc

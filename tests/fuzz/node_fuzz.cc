@@ -483,10 +483,9 @@ class Scenario {
     if (streams_.empty() || in.a >= 224)
       return streams.open(now_, ++calls_, peer_name(in.b), "chat", 3s);
     const StreamId id = pick(streams_, in.b);
-    ByteVector buffer(16u * in.c);
     switch (in.a % 6) {
-      case 0: (void)streams.write(id, buffer); break;
-      case 1: (void)streams.read(id, buffer); break;
+      case 0: (void)streams.write(id, ByteVector(16u * in.c)); break;
+      case 1: (void)streams.take(id); break;
       case 2: (void)streams.finish(id); break;
       case 3: streams.stop_reading(id); break;
       case 4: streams.reset(id); break;

@@ -107,9 +107,7 @@ void Channels::close_stream(const KcpStreamKey& key) {
   KcpSendStream* kcp_stream = find_stream(key);
   if (!kcp_stream) return;
   kcp_stream->close();
-  if (!kcp_stream->is_drained()) return;
-  events_.push_back(KcpStreamDrained{key});
-  reset_stream(kcp_stream->number());
+  if (kcp_stream->is_drained()) reset_stream(kcp_stream->number());
 }
 
 // The receiver releases its end too, but keeps complete messages that are still unread.
@@ -187,10 +185,7 @@ void Channels::after_ack(KcpSendStream& kcp_stream) {
   if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
   if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
-  if (kcp_stream.is_drained()) {
-    events_.push_back(KcpStreamDrained{kcp_stream.key()});
-    reset_stream(kcp_stream.number());
-  }
+  if (kcp_stream.is_drained()) reset_stream(kcp_stream.number());
 }
 
 std::vector<std::uint64_t> Channels::abandon_unacked() {

@@ -74,10 +74,6 @@ struct KcpStreamWritable {
 struct KcpStreamOpened {
   KcpStreamKey kcp_stream;
 };
-// A closed stream was fully acknowledged and has been removed.
-struct KcpStreamDrained {
-  KcpStreamKey kcp_stream;
-};
 struct ControlArrived {
   wire::ControlType type{};
   ByteVector body;
@@ -90,8 +86,7 @@ struct ReceivedMessage {
 
 class Channels {
  public:
-  using Event = std::variant<MessageArrived, KcpStreamWritable, KcpStreamOpened, KcpStreamDrained,
-                             ControlArrived>;
+  using Event = std::variant<MessageArrived, KcpStreamWritable, KcpStreamOpened, ControlArrived>;
   struct Options {
     std::uint64_t own_epoch = 0;
     std::uint64_t peer_epoch = 0;
@@ -142,7 +137,7 @@ class Channels {
                                const Payload& payload);
   // Opens our direction of a byte stream. Returns false at kStreamsMax.
   bool open_stream(const KcpStreamKey& key);
-  // Emits KcpStreamDrained once all data is acknowledged.
+  // Removes the stream once all data is acknowledged.
   void close_stream(const KcpStreamKey& key);
   // Returns false once an outgoing stream was drained or reset.
   bool has_outgoing(const KcpStreamKey& key) const { return out_by_key_.contains(key); }

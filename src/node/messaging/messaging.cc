@@ -135,6 +135,12 @@ void Messaging::resume(Instant now) {
   sender_.resume(now);
 }
 
+void Messaging::enforce_acl() {
+  streams_.enforce_acl();
+  receiver_.schedule_review();
+  emit(AccessReduced{});
+}
+
 void Messaging::handle_arrived(Instant now, Session& session, const KcpStreamKey& kcp_stream) {
   if (!session.id) return;
   if (kcp_stream.is_stream()) return streams_.handle_ready(session, kcp_stream, true);

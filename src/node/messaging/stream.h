@@ -33,12 +33,11 @@ struct Stream : StreamProgress {
   explicit Stream(std::string name) : channel(std::move(name)) {}
 
   std::string channel;
-  ByteVector head;              // the message being read; after a failure, all unread data
-  std::size_t read_offset = 0;  // into `head`
-  std::size_t salvaged = 0;     // bytes of `head` that count toward kSalvagedBytesMax
+  ByteVector salvaged;          // the data that was unread at a failure; see kSalvagedBytesMax
+  std::size_t read_offset = 0;  // into `salvaged`
   std::uint64_t bytes_read = 0;
   std::uint64_t bytes_written = 0;
-  bool eof = false;           // the peer's FIN follows `head`
+  bool eof = false;           // the peer's FIN follows `salvaged`
   bool stopped = false;       // closed for reading
   bool finished = false;      // closed for writing
   bool fin_pending = false;   // the FIN is waiting for window space

@@ -58,10 +58,7 @@ Error stream_closed_error() { return {Errc::kClosed, "the stream was reset", ""}
 
 void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
                    Nanoseconds timeout, std::set<Id> avoided) {
-  if (!wire::is_valid_channel(channel)) {
-    return emit(
-        StreamOpened{call, Fail(Error{Errc::kUsage, "channel name must be 1 to 64 bytes", ""})});
-  }
+  if (!wire::is_valid_channel(channel)) return emit(StreamOpened{call, Fail(bad_channel_error())});
   const auto to_peer = std::ranges::count_if(
       pending_opens_, [&](const auto& entry) { return entry.second.peer_text == peer; });
   const bool peer_limit_reached = to_peer >= std::ptrdiff_t{kPendingOpensPerPeerMax};
@@ -257,11 +254,8 @@ void Streams::unsubscribe(std::string_view channel) {
 
 bool Streams::accept(const StreamId& id) {
   const auto it = streams_.find(id);
-  Session* session = find(id.peer);
-  if (it != streams_.end() && !it->second.peer_read && session && session->messages.channels) {
-    wake(*session);
-    if (session->messages.channels->open_stream(outgoing_key(id, it->second.channel))) return true;
-  }
+  Channels* channels = it != streams_.end() && !it->second.peer_read ? use_channels(id) : nullptr;
+  if (channels && channels->open_stream(outgoing_key(id, it->second.channel))) return true;
   reject(id, Code::kRejected);
   return false;
 }
@@ -270,7 +264,7 @@ void Streams::reject(const StreamId& id, Code code) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   if (!it->second.error) send_reset(id, it->second.channel, code);
-  discard_head(id, it->second);
+  discard_salvaged(id, it->second);
   retire(id);
 }
 
@@ -297,6 +291,14 @@ std::optional<Instant> Streams::next_timeout() const {
 
 // --- Application interface
 
+// Returns null without a session. Otherwise wakes it, since the caller may give it output.
+Channels* Streams::use_channels(const StreamId& id) {
+  Session* session = find(id.peer);
+  if (!session || !session->has_streams()) return nullptr;
+  wake(*session);
+  return session->messages.channels.get();
+}
+
 Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
                                           const Payload& owner) {
   const auto it = streams_.find(id);
@@ -305,82 +307,53 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
   if (stream.error) return Fail(*stream.error);
   if (stream.finished) return Fail(Error{Errc::kClosed, "the stream is closed for writing", ""});
   if (stream.peer_read) return Fail(reset_error(Code::kStopped, stream.channel));
-  Session* session = find(id.peer);
-  if (!session || !session->messages.channels) return Fail(stream_closed_error());
+  Channels* channels = use_channels(id);
+  if (!channels) return Fail(stream_closed_error());
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
   const std::size_t total = data.size();
   while (!data.empty()) {
-    const std::size_t capacity =
-        std::max<std::size_t>(session->messages.channels->send_capacity(kcp_stream), 1);
+    const std::size_t capacity = std::max<std::size_t>(channels->send_capacity(kcp_stream), 1);
     const ConstBytes chunk = data.first(std::min({data.size(), kStreamChunkBytes, capacity}));
     const auto sent = owner && owner->size() == chunk.size()
-                          ? session->messages.channels->send(kcp_stream, 0, {}, owner)
-                          : session->messages.channels->send(kcp_stream, 0, chunk);
+                          ? channels->send(kcp_stream, 0, {}, owner)
+                          : channels->send(kcp_stream, 0, chunk);
     if (!sent) break;
     data = data.subspan(chunk.size());
   }
-  wake(*session);
   if (total > 0 && data.size() == total) return Fail(would_block());
   stream.bytes_written += total - data.size();
   return total - data.size();
-}
-
-// Returns the unread part of `head`, first loading the next message if necessary.
-Result<ConstBytes, Error> Streams::peek(const StreamId& id, Stream& stream) {
-  if (stream.read_offset < stream.head.size())
-    return ConstBytes(stream.head).subspan(stream.read_offset);
-  discard_head(id, stream);
-  if (stream.eof) return ConstBytes();
-  if (stream.error) return Fail(*stream.error);
-  if (stream.stopped) return Fail(stream_closed_error());
-  std::optional<ReceivedMessage> next;
-  if (Session* session = find(id.peer); session && session->messages.channels) {
-    next = session->messages.channels->take(incoming_key(id, stream.channel));
-    wake(*session);  // the receive window may have opened
-  }
-  if (!next) {
-    stream.notify_reader = true;
-    return Fail(would_block());
-  }
-  if (next->data.size() > kStreamChunkBytes) {  // enforced because no memory budget covers `head`
-    const Error error{Errc::kTooLarge, "the peer sent an oversized stream chunk", ""};
-    reset(id, stream.bytes_read, error);
-    return Fail(error);
-  }
-  stream.eof = next->data.empty();
-  stream.head = std::move(next->data);
-  return ConstBytes(stream.head);
-}
-
-Result<std::size_t, Error> Streams::read(const StreamId& id, Bytes buffer) {
-  const auto it = streams_.find(id);
-  if (it == streams_.end()) return Fail(stream_closed_error());
-  Stream& stream = it->second;
-  std::size_t read = 0;
-  while (read < buffer.size()) {
-    const auto rest = peek(id, stream);
-    if (!rest && read == 0) return Fail(rest.error());
-    if (!rest || rest->empty()) break;
-    const std::size_t n = std::min(rest->size(), buffer.size() - read);
-    std::copy_n(rest->begin(), n, buffer.subspan(read).begin());
-    stream.read_offset += n;
-    stream.bytes_read += n;
-    read += n;
-  }
-  return read;
 }
 
 Result<ByteVector, Error> Streams::take(const StreamId& id) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   Stream& stream = it->second;
-  const auto rest = peek(id, stream);
-  if (!rest) return Fail(rest.error());
-  const std::size_t size = std::min(rest->size(), kStreamChunkBytes);
-  stream.bytes_read += size;
-  if (size == stream.head.size()) return std::exchange(stream.head, {});
-  stream.read_offset += size;
-  return to_vector(rest->first(size));
+  if (const ConstBytes rest = ConstBytes(stream.salvaged).subspan(stream.read_offset);
+      !rest.empty()) {
+    const ConstBytes chunk = rest.first(std::min(rest.size(), kStreamChunkBytes));
+    stream.read_offset += chunk.size();
+    stream.bytes_read += chunk.size();
+    return to_vector(chunk);
+  }
+  discard_salvaged(id, stream);
+  if (stream.eof) return ByteVector();
+  if (stream.error) return Fail(*stream.error);
+  if (stream.stopped) return Fail(stream_closed_error());
+  Channels* channels = use_channels(id);  // the receive window may open
+  auto next = channels ? channels->take(incoming_key(id, stream.channel)) : std::nullopt;
+  if (!next) {
+    stream.notify_reader = true;
+    return Fail(would_block());
+  }
+  if (next->data.size() > kStreamChunkBytes) {  // no memory budget covers it from here on
+    const Error error{Errc::kTooLarge, "the peer sent an oversized stream chunk", ""};
+    reset(id, stream.bytes_read, error);
+    return Fail(error);
+  }
+  stream.eof = next->data.empty();
+  stream.bytes_read += next->data.size();
+  return std::move(next->data);
 }
 
 Result<void, Error> Streams::finish(const StreamId& id) {
@@ -394,19 +367,18 @@ Result<void, Error> Streams::finish(const StreamId& id) {
 }
 
 void Streams::send_fin(const StreamId& id, Stream& stream) {
-  Session* session = find(id.peer);
-  if (!session || !session->messages.channels) return;
+  Channels* channels = use_channels(id);
+  if (!channels) return;
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
-  stream.fin_pending = !session->messages.channels->send(kcp_stream, 0, {});
-  if (!stream.fin_pending) session->messages.channels->close_stream(kcp_stream);
-  wake(*session);
+  stream.fin_pending = !channels->send(kcp_stream, 0, {});
+  if (!stream.fin_pending) channels->close_stream(kcp_stream);
 }
 
 void Streams::stop_reading(const StreamId& id, std::uint64_t unread) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   Stream& stream = it->second;
-  discard_head(id, stream);
+  discard_salvaged(id, stream);
   if (!std::exchange(stream.stopped, true) && !stream.error)
     send_reset(id, stream.channel, Code::kStopped, stream.bytes_read - unread);
 }
@@ -415,7 +387,7 @@ void Streams::reset(const StreamId& id, std::uint64_t unread, const std::optiona
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   Stream& stream = it->second;
-  discard_head(id, stream);
+  discard_salvaged(id, stream);
   stream.eof = false;
   if (stream.error) return;
   const std::uint64_t bytes_read = stream.stopped ? 0 : stream.bytes_read - unread;
@@ -504,6 +476,30 @@ void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
   fail_stream(id, stream, reason);
 }
 
+// --- Access rules
+
+std::optional<Error> Streams::reset_if_denied(const StreamId& id, const std::string& channel) {
+  const KcpStreamKey kcp_stream{KcpStreamKind::kStream, channel};
+  auto rejection = id.locally_initiated ? acl_->check_stream(self_.id, id.peer, kcp_stream)
+                                        : acl_->check_stream(id.peer, self_.id, kcp_stream);
+  if (rejection && find(id.peer)) send_reset(id, channel, wire::StreamReset::Code::kDenied);
+  return rejection;
+}
+
+void Streams::enforce_acl() {
+  for (auto next = streams_.begin(); next != streams_.end();) {
+    const StreamId id = next->first;
+    Stream& stream = (next++)->second;
+    const auto rejection = stream.is_open() ? reset_if_denied(id, stream.channel) : std::nullopt;
+    if (!rejection) continue;
+    if (const auto opening = find_pending_open(id); opening != pending_opens_.end()) {
+      complete_open(opening->first, Fail(*rejection));
+    } else {
+      fail_stream(id, stream, *rejection);
+    }
+  }
+}
+
 // --- Teardown
 
 // References to the stream and its key stay valid for the rest of the call into the node.
@@ -513,14 +509,13 @@ void Streams::retire(const StreamId& id) {
 
 void Streams::send_reset(const StreamId& id, const std::string& channel, Code code,
                          std::uint64_t bytes_read) {
-  Session* session = find(id.peer);
-  if (!session || !session->messages.channels) return;
-  if (code != Code::kStopped) session->messages.channels->abort_stream(outgoing_key(id, channel));
-  session->messages.channels->discard_stream(incoming_key(id, channel));
-  (void)session->messages.channels->send_control(
+  Channels* channels = use_channels(id);
+  if (!channels) return;
+  if (code != Code::kStopped) channels->abort_stream(outgoing_key(id, channel));
+  channels->discard_stream(incoming_key(id, channel));
+  (void)channels->send_control(
       wire::ControlType::kStreamReset,
       wire::to_bytes(wire::StreamReset{id.number, !id.locally_initiated, code, bytes_read}));
-  wake(*session);
 }
 
 // Moves the received data out of a KCP stream that is about to be destroyed. The writer has seen it
@@ -530,16 +525,15 @@ void Streams::salvage(Channels& channels, const StreamId& id, Stream& stream) {
     const auto next = channels.take(incoming_key(id, stream.channel));
     if (!next || !salvaged_.has_capacity(id.peer, next->data.size())) break;
     salvaged_.add(id.peer, next->data.size());
-    stream.salvaged += next->data.size();
-    stream.head.insert(stream.head.end(), next->data.begin(), next->data.end());
+    stream.salvaged.insert(stream.salvaged.end(), next->data.begin(), next->data.end());
     stream.eof = next->data.empty();
   }
-  stream.head.shrink_to_fit();
+  stream.salvaged.shrink_to_fit();
 }
 
-void Streams::discard_head(const StreamId& id, Stream& stream) {
-  salvaged_.remove(id.peer, std::exchange(stream.salvaged, 0));
-  stream.head = ByteVector();
+void Streams::discard_salvaged(const StreamId& id, Stream& stream) {
+  salvaged_.remove(id.peer, stream.salvaged.size());
+  stream.salvaged = ByteVector();
   stream.read_offset = 0;
 }
 

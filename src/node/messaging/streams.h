@@ -39,8 +39,7 @@ class Streams : Component {
   // Same semantics as ginnel::Stream. After kWouldBlock, wait for StreamWritable or StreamReadable.
   // `owner` may hold `data`, which is then shared rather than copied if it makes up one chunk.
   Result<std::size_t, Error> write(const StreamId& id, ConstBytes data, const Payload& owner = {});
-  Result<std::size_t, Error> read(const StreamId& id, Bytes buffer);
-  // Like read(), but avoids the copy. Returns up to kStreamChunkBytes, or nothing at the end.
+  // Returns up to kStreamChunkBytes, or nothing at the end.
   Result<ByteVector, Error> take(const StreamId& id);
   Result<void, Error> finish(const StreamId& id);
   // The next three notify the peer of how much the application has read. `unread` is the number of
@@ -83,7 +82,7 @@ class Streams : Component {
   void fail_attempt(std::uint64_t call, const Error& reason);
   PendingOpens::iterator find_pending_open(const StreamId& id);
   void handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream);
-  Result<ConstBytes, Error> peek(const StreamId& id, Stream& stream);
+  Channels* use_channels(const StreamId& id);
   void send_fin(const StreamId& id, Stream& stream);
   void handle_data(const StreamId& id);
   void handle_writable(const Channels& channels, const StreamId& id);
@@ -92,7 +91,7 @@ class Streams : Component {
   void send_reset(const StreamId& id, const std::string& channel, wire::StreamReset::Code code,
                   std::uint64_t bytes_read = 0);
   void salvage(Channels& channels, const StreamId& id, Stream& stream);
-  void discard_head(const StreamId& id, Stream& stream);
+  void discard_salvaged(const StreamId& id, Stream& stream);
   std::optional<Error> reset_if_denied(const StreamId& id, const std::string& channel);
   void fail_stream(const StreamId& id, Stream& stream, const Error& reason);
 

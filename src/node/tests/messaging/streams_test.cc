@@ -72,17 +72,14 @@ class StreamsTest : public NodeTest {
   }
   static ByteVector read_all(Node& node, const StreamId& id) {
     ByteVector out;
-    std::array<std::byte, 5000> buffer{};
-    for (auto n = node.streams().read(id, buffer); n && *n > 0;
-         n = node.streams().read(id, buffer)) {
-      out.insert(out.end(), buffer.begin(), buffer.begin() + static_cast<std::ptrdiff_t>(*n));
-    }
+    for (auto chunk = node.streams().take(id); chunk && !chunk->empty();
+         chunk = node.streams().take(id))
+      out.insert(out.end(), chunk->begin(), chunk->end());
     return out;
   }
   static bool at_eof(Node& node, const StreamId& id) {
-    std::array<std::byte, 1> buffer{};
-    const auto n = node.streams().read(id, buffer);
-    return n && *n == 0;
+    const auto n = node.streams().take(id);
+    return n && n->empty();
   }
   // Returns true if `size` bytes arrive intact, followed by EOF.
   bool transfer(TestNode& from, const StreamId& out, TestNode& to, const StreamId& in,
@@ -104,8 +101,7 @@ class StreamsTest : public NodeTest {
     return done && got == data;
   }
   Errc read_error(Node& node, const StreamId& id) {
-    std::array<std::byte, 1> buffer{};
-    const auto n = node.streams().read(id, buffer);
+    const auto n = node.streams().take(id);
     return n ? Errc::kInternal : n.error().code;
   }
 
@@ -322,8 +318,7 @@ TEST_F(StreamsTest, OversizedChunkResetsStream) {
                                     pattern(0, kStreamChunkBytes + 1)));
   ASSERT_TRUE(alice_->node->streams().finish(a_));
   run(2s);
-  std::array<std::byte, 1> buffer{};
-  const auto got = bob_->node->streams().read(b_, buffer);
+  const auto got = bob_->node->streams().take(b_);
   ASSERT_FALSE(got);
   EXPECT_EQ(got.error().code, Errc::kTooLarge);
   EXPECT_TRUE(run(2s, [&] { return alice_->node->streams().is_terminated(a_); }));
