@@ -179,13 +179,10 @@ void Distributor::count_outcome(Instant now, const Subscriber& responder,
   const node::Flow key = outlier_key(responder.serial, record.flow);
   if (outcome == Outcome::kHandled || outcome == Outcome::kRejected)
     return outliers_.handle_answer(now, key);
-  const auto is_alternative = [&](const Subscriber* other) {
-    return other != &responder && !outliers_.is_ejected(now, outlier_key(other->serial, key));
-  };
-  if (outcome == Outcome::kFailed && record.durable.deliveries == 0 &&
-      outliers_.handle_failure(now, key, Errc::kReplyFailed) &&
-      std::ranges::any_of(subscribers_of(record.flow.key).consumers, is_alternative))
-    outliers_.eject(now, key);
+  if (outcome != Outcome::kFailed || record.durable.deliveries > 0) return;
+  outliers_.handle_failure(
+      now, key, Errc::kReplyFailed, subscribers_of(record.flow.key).consumers,
+      [&](const Subscriber* other) { return outlier_key(other->serial, key); });
 }
 
 void Distributor::resume(Instant now, const node::Flow& flow) {

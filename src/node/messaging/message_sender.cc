@@ -30,8 +30,6 @@ bool should_shed(Instant now, const OutgoingRecord& record, const Session* sessi
 
 }  // namespace
 
-Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""}; }
-
 void MessageSender::submit(Instant now, Outgoing outgoing) {
   std::shared_ptr<void> settlement;
   if (!outgoing.is_call() && outgoing.call != 0) {
@@ -176,26 +174,17 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     back_off(now, record);
     return true;
   }
-  if (last_choices_.size() > directory_.peers().size() + 1) last_choices_.clear();
-  const auto rank = [&](const ChannelDirectory::Listener& node) {
-    const auto* flow = table_.find_flow(node.id, key);
-    return std::tuple(is_unresponsive(node.id, record), node.is_suspect,
-                      outliers_.is_ejected(now, {node.id, key}),
-                      flow ? flow->queued.size() + flow->sent.size() : 0, last_choices_[node.id]);
+  const auto is_not_ready = [&](const Id& id) {
+    return record.needs_ready_peer && id != self_.id && !(find(id) && find(id)->is_ready());
   };
-  const Id best = std::ranges::min_element(candidates, {}, rank)->id;
-  last_choices_[best] = ids_.allocate();
+  const Id best = subscriptions_.choose(key, candidates, is_not_ready, [&](const Id& id) {
+    const auto* flow = table_.find_flow(id, key);
+    return std::pair(outliers_.is_ejected(now, {id, key}),
+                     flow ? flow->queued.size() + flow->sent.size() : 0);
+  });
   if (best != self_.id) opener_->ensure_session(now, best);
   enqueue(now, record, best);
   return true;
-}
-
-// Our own unacknowledged data may reveal a failure before the hubs do.
-bool MessageSender::is_unresponsive(const Id& id, const Record& record) const {
-  if (id == self_.id) return false;
-  const Session* session = find(id);
-  if (record.needs_ready_peer && !(session && session->is_ready())) return true;
-  return session && (session->messages.is_peer_stopping || session->messages.is_peer_silent());
 }
 
 // A reply that is dropped here makes its request fail or time out.

@@ -18,7 +18,7 @@ inline constexpr std::size_t kQueuedRepliesMax = 16'384;
 
 class MessageSender : Component {
  public:
-  MessageSender(const NodeContext& node, MessageIds& ids, const Subscriptions& subscriptions,
+  MessageSender(const NodeContext& node, MessageIds& ids, Subscriptions& subscriptions,
                 MessageReceiver& receiver, const SuspendedChannels& suspended, MemoryBudget& budget)
       : Component(node),
         names_(node.services.names),
@@ -100,7 +100,6 @@ class MessageSender : Component {
   void route(Instant now, Record& record);
   bool try_route(Instant now, Record& record);
   bool try_route_to_any(Instant now, Record& record);
-  bool is_unresponsive(const Id& id, const Record& record) const;
   void queue_reply(Instant now, Record& record);
   void enqueue(Instant now, Record& record, const Id& peer);
   Result<void, Channels::SendError> transmit(Instant now, Record& record);
@@ -135,7 +134,7 @@ class MessageSender : Component {
   Service<SessionOpener> opener_;
   Service<ChannelAcl> acl_;
   MessageIds& ids_;
-  const Subscriptions& subscriptions_;
+  Subscriptions& subscriptions_;
   MessageReceiver& receiver_;
   const SuspendedChannels& suspended_;
   MemoryBudget& budget_;
@@ -147,13 +146,11 @@ class MessageSender : Component {
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
   std::map<Flow, SubscriberProgress> durable_flows_;
-  std::map<Id, std::uint64_t> last_choices_;  // of kAnyAlias, for round-robin
   OutlierDetector outliers_;
   std::optional<Instant> check_at_;
   bool should_resume_ = false;
 };
 
-Error bad_channel_error();
 Error no_listener_error(const std::string& peer, const KcpStreamKey& key);
 
 }  // namespace ginnel::node

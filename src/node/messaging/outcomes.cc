@@ -40,17 +40,14 @@ void MessageSender::count_answer(Instant now, const Record& record) {
   if (record.is_to_any()) outliers_.handle_answer(now, {record.peer, record.key()});
 }
 
-// Fails a record through the fault of its listener. The last listener is never ejected.
+// Fails a record through the fault of its listener.
 void MessageSender::fail_listener(Instant now, Record& record, const Error& reason) {
-  const Flow flow{record.peer, record.key()};
-  const auto is_alternative = [&](const ChannelDirectory::Listener& node) {
-    return node.id != flow.peer && !outliers_.is_ejected(now, {node.id, flow.key});
-  };
+  const auto flow_to = [&](const auto& listener) { return Flow{listener.id, record.key()}; };
   // A durable message that has failed before is more likely at fault than its listener.
-  if (record.is_to_any() && record.durable.deliveries == 0 &&
-      outliers_.handle_failure(now, flow, reason.code) &&
-      std::ranges::any_of(subscriptions_.consumers(flow.key), is_alternative))
-    outliers_.eject(now, flow);
+  if (record.is_to_any() && record.durable.deliveries == 0) {
+    outliers_.handle_failure(now, {record.peer, record.key()}, reason.code,
+                             subscriptions_.consumers(record.key()), flow_to);
+  }
   fail(record, reason);
 }
 

@@ -21,17 +21,17 @@ class OutlierDetector {
     return it != listeners_.end() && now < it->second.ejected_until;
   }
 
-  // Returns true if the listener should be ejected.
+  // `all` are the channel's listeners, and `key_of` converts them. The last one is never ejected.
   // Deviation: one timeout is enough, since each costs a caller all of its time.
-  bool handle_failure(Instant now, const Flow& listener, Errc code) {
+  void handle_failure(Instant now, const Flow& listener, Errc code, const auto& all,
+                      const auto& key_of) {
     if (listeners_.size() == kListenersMax && !listeners_.contains(listener)) listeners_.clear();
-    const std::uint32_t failures = ++listeners_[listener].failures;
-    if (is_ejected(now, listener)) return false;
-    return code == Errc::kTimeout || failures >= kConsecutiveFailuresMax;
-  }
-
-  void eject(Instant now, const Flow& listener) {
     Health& health = listeners_[listener];
+    if (++health.failures < kConsecutiveFailuresMax && code != Errc::kTimeout) return;
+    const auto is_alternative = [&](const Flow& other) {
+      return other != listener && !is_ejected(now, other);
+    };
+    if (is_ejected(now, listener) || std::ranges::none_of(all, is_alternative, key_of)) return;
     if (now >= health.ejected_until + kEjectionTimeMax) health.ejections = 0;
     health.ejected_until = now + std::min(++health.ejections * kEjectionTime, kEjectionTimeMax);
   }

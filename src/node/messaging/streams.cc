@@ -97,24 +97,21 @@ void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
 // Fewest open streams, with round-robin among equals. A node that may be dead comes last.
 std::optional<Id> Streams::best_listener(const PendingOpen& pending) {
   const ListenerSearch& search = *pending.search;
-  auto candidates = subscriptions_.listeners({KcpStreamKind::kStream, pending.channel});
+  const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
+  auto candidates = subscriptions_.listeners(key);
   std::erase_if(candidates, [&](const auto& node) {
     return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
   });
   if (candidates.empty()) return std::nullopt;
-  if (last_choices_.size() > directory_.peers().size()) last_choices_.clear();
-  const auto rank = [&](const ChannelDirectory::Listener& node) {
-    const Session* session = find(node.id);
-    const bool is_unresponsive =
-        session && (session->messages.is_peer_stopping || session->messages.is_peer_silent());
-    const auto open = std::ranges::count_if(entries_for_peer(streams_, node.id), [&](auto& entry) {
+  const auto penalty = [&](const Id& id) {
+    return std::pair(search.timeouts.contains(id) ? search.timeouts.at(id) : 0,
+                     search.avoided.contains(id));
+  };
+  return subscriptions_.choose(key, candidates, penalty, [&](const Id& id) {
+    return std::ranges::count_if(entries_for_peer(streams_, id), [&](const auto& entry) {
       return entry.second.channel == pending.channel && entry.second.is_open();
     });
-    return std::tuple(search.timeouts.contains(node.id) ? search.timeouts.at(node.id) : 0,
-                      search.avoided.contains(node.id), is_unresponsive, node.is_suspect, open,
-                      last_choices_[node.id]);
-  };
-  return std::ranges::min_element(candidates, {}, rank)->id;
+  });
 }
 
 // Chooses a listener, or replaces one that has not responded. Returns an error to give up.
@@ -128,7 +125,6 @@ std::optional<Error> Streams::review_listener(Instant now, PendingOpen& pending)
       retire(*std::exchange(pending.id, std::nullopt));
     }
     search.choice = best;
-    last_choices_[*best] = ids_.allocate();
   }
   if (search.choice) {
     search.review_at = now + kStreamAttemptTimeout * (1 + search.timeouts[*search.choice]);

@@ -100,9 +100,8 @@ class Streams : Component {
   Service<ChannelAcl> acl_;
   MessageIds& ids_;
   Subscriptions& subscriptions_;
-  std::map<StreamId, Stream> streams_;        // kStreamsMax per peer, plus unreleased ones
-  PendingOpens pending_opens_;                // by call
-  std::map<Id, std::uint64_t> last_choices_;  // of kAnyAlias, for round-robin
+  std::map<StreamId, Stream> streams_;  // kStreamsMax per peer, plus unreleased ones
+  PendingOpens pending_opens_;          // by call
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

@@ -11,6 +11,8 @@ bool is_advertised(const KcpStreamKey& key) {
 
 }  // namespace
 
+Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""}; }
+
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
           "ginnel doctor"};

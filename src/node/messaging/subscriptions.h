@@ -36,6 +36,22 @@ class Subscriptions : Component {
   ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
     return channels_->coverage(now, kcp_stream);
   }
+  // Chooses one of `candidates` for kAnyAlias, by the lowest `penalty`, then by liveness, then by
+  // the lowest `load`. Equals take turns.
+  Id choose(const KcpStreamKey& key, const std::vector<ChannelDirectory::Listener>& candidates,
+            const auto& penalty, const auto& load) {
+    auto& turns = last_turns_[key.is_stream() ? 1 : 0];
+    if (turns.size() > directory_.peers().size() + 1) turns.clear();
+    const auto rank = [&](const ChannelDirectory::Listener& node) {
+      const Session* session = find(node.id);
+      return std::tuple(penalty(node.id), session && session->messages.is_peer_unresponsive(),
+                        node.is_suspect, load(node.id), turns[node.id]);
+    };
+    const Id best = std::ranges::min_element(candidates, {}, rank)->id;
+    turns[best] = ++turn_;
+    return best;
+  }
+
   // Advertises changed subscriptions, at a limited rate.
   void advertise(Instant now);
   std::optional<Instant> next_timeout() const { return quiet_until_; }
@@ -50,8 +66,11 @@ class Subscriptions : Component {
   bool has_changed_ = false;  // since the last advertisement
   std::optional<Instant> quiet_until_;
   PatternMap<std::uint32_t> counts_;
+  std::array<std::map<Id, std::uint64_t>, 2> last_turns_;  // for calls and for streams
+  std::uint64_t turn_ = 0;
 };
 
+Error bad_channel_error();
 Error clock_conflict_error(const Id& listener);
 Error unknown_listeners_error(const std::string& channel);
 

@@ -46,8 +46,10 @@ struct SessionMessages {
 
   bool peer_accepts_requests() const { return !is_peer_stopping; }
   bool has_unacknowledged() const { return channels && channels->outstanding_messages() > 0; }
-  bool is_peer_silent() const {
-    return has_unacknowledged() && peer_timeout.elapsed() >= PeerTimeout::kTickInterval;
+  // Our own unacknowledged data may reveal a failure before the hubs do.
+  bool is_peer_unresponsive() const {
+    return is_peer_stopping ||
+           (has_unacknowledged() && peer_timeout.elapsed() >= PeerTimeout::kTickInterval);
   }
 };
 
