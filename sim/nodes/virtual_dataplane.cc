@@ -71,7 +71,7 @@ void VirtualDataplane::process_output(Instant now) {
     GINNEL_ASSERT(dataplane::VnetHeader::parse(write).gso_type == dataplane::VnetHeader::kGsoNone);
     tun_.push_back(to_vector(ConstBytes(write).subspan(dataplane::kVnetHeaderBytes)));
   }
-  for (const dataplane::RelayedBatch& relayed : output_.relayed) {
+  for (const dataplane::SealedMessage& relayed : output_.relayed) {
     send(relayed.to, relayed.source, relayed.bytes, relayed.segment_size);
   }
   for (const dataplane::RxEvent& item : output_.control)

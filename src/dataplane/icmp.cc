@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/token_bucket.h"
 #include "base/writer.h"
 #include "dataplane/checksum.h"
 
@@ -11,6 +12,7 @@ namespace {
 constexpr std::size_t kIcmpHeaderBytes = 8;
 constexpr std::size_t kIcmpChecksumOffset = 2;
 constexpr std::uint8_t kHopLimit = 64;
+constexpr TokenBucket kIcmpLimit{kIcmpBurst, Nanoseconds(1s) / kIcmpPerSecond};
 
 constexpr std::uint8_t kV4Unreachable = 3;
 constexpr std::uint8_t kV4HostUnreachable = 1;
@@ -43,36 +45,21 @@ bool may_send_icmp_error(ConstBytes packet, const IpPacket& ip) {
   return ip.is_v4 ? !is_v4_error(type) : type >= kV6InformationalTypes;
 }
 
-bool IcmpErrorGenerator::take_token(Instant now) {
-  constexpr Nanoseconds kRefillInterval = Nanoseconds(1s) / kIcmpPerSecond;
-  if (now - last_refill_ >= kRefillInterval * kIcmpBurst) {
-    tokens_ = kIcmpBurst;
-    last_refill_ = now;
-  } else if (now > last_refill_) {
-    const auto refill = static_cast<std::uint64_t>((now - last_refill_) / kRefillInterval);
-    tokens_ = std::min(kIcmpBurst, tokens_ + refill);
-    last_refill_ = last_refill_ + kRefillInterval * refill;
-  }
-  if (tokens_ == 0) return false;
-  --tokens_;
-  return true;
-}
-
 ConstBytes IcmpErrorGenerator::unreachable(Instant now, ConstBytes packet, const IpPacket& ip) {
-  if (!may_send_icmp_error(packet, ip) || !take_token(now)) return {};
+  if (!may_send_icmp_error(packet, ip) || !kIcmpLimit.try_consume(now, full_at_)) return {};
   if (ip.is_v4) return build_v4({kV4Unreachable, kV4HostUnreachable, 0}, packet, ip);
   return build_v6({kV6Unreachable, kV6AddressUnreachable, 0}, packet, ip);
 }
 
 ConstBytes IcmpErrorGenerator::prohibited(Instant now, ConstBytes packet, const IpPacket& ip) {
-  if (!may_send_icmp_error(packet, ip) || !take_token(now)) return {};
+  if (!may_send_icmp_error(packet, ip) || !kIcmpLimit.try_consume(now, full_at_)) return {};
   if (ip.is_v4) return build_v4({kV4Unreachable, kV4Prohibited, 0}, packet, ip);
   return build_v6({kV6Unreachable, kV6Prohibited, 0}, packet, ip);
 }
 
 ConstBytes IcmpErrorGenerator::too_big(Instant now, ConstBytes packet, const IpPacket& ip,
                                        std::size_t mtu_bytes) {
-  if (!may_send_icmp_error(packet, ip) || !take_token(now)) return {};
+  if (!may_send_icmp_error(packet, ip) || !kIcmpLimit.try_consume(now, full_at_)) return {};
   const auto mtu = static_cast<std::uint32_t>(mtu_bytes);
   // The next-hop MTU is in the second word: in its low half (RFC 1191 section 4), or in all of it
   // (RFC 4443 section 3.2).

@@ -37,13 +37,11 @@ class IcmpErrorGenerator {
     std::uint8_t code = 0;
     std::uint32_t rest = 0;  // the second word of the ICMP header
   };
-  bool take_token(Instant now);
   ConstBytes build_v4(const IcmpHeader& icmp, ConstBytes packet, const IpPacket& ip);
   ConstBytes build_v6(const IcmpHeader& icmp, ConstBytes packet, const IpPacket& ip);
 
   std::array<std::byte, kVnetHeaderBytes + kErrorBytesMax> buffer_{};
-  std::uint64_t tokens_ = kIcmpBurst;
-  Instant last_refill_;
+  Instant full_at_;  // of the rate limit
 };
 
 }  // namespace ginnel::dataplane

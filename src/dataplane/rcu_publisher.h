@@ -71,10 +71,9 @@ class RcuPublisher {
   }
   // Defers destruction until no reader can hold `object`. The list stays short because readers
   // leave after each batch and before blocking.
-  template <class U>
-  void retire(std::unique_ptr<U> object) {
+  void retire(std::shared_ptr<const void> object) {
     const std::uint64_t epoch = epoch_.fetch_add(1) + 1;
-    retired_.push_back({epoch, std::make_unique<Holder<U>>(std::move(object))});
+    retired_.push_back({epoch, std::move(object)});
   }
   // Returns the number of freed objects.
   std::size_t collect() {
@@ -91,17 +90,9 @@ class RcuPublisher {
   std::size_t retired() const { return retired_.size(); }
 
  private:
-  struct HolderBase {
-    virtual ~HolderBase() = default;
-  };
-  template <class U>
-  struct Holder : HolderBase {
-    explicit Holder(std::unique_ptr<U> o) : object(std::move(o)) {}
-    std::unique_ptr<U> object;
-  };
   struct Retired {
     std::uint64_t epoch;
-    std::unique_ptr<HolderBase> object;
+    std::shared_ptr<const void> object;  // only erases the type
   };
 
   std::atomic<const T*> current_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/reader.h"
-#include "dataplane/sealed_batch.h"
 #include "proto/wire/frame.h"
 
 namespace ginnel::dataplane {
@@ -74,20 +73,10 @@ void Receiver::forward(const RxContext& rx, const Transmit& transmit, Bytes byte
     return;
   }
   // Batch consecutive datagrams to the same node into one send.
-  if (!out.relayed.empty()) {
-    RelayedBatch& last = out.relayed.back();
-    const bool is_contiguous = last.bytes.data() + last.bytes.size() == bytes.data() &&
-                               last.bytes.size() == last.segments * last.segment_size;
-    const bool same_route = last.to == transmit.to && last.path == transmit.path;
-    if (is_contiguous && same_route && bytes.size() <= last.segment_size &&
-        last.segments < kSegmentsMax && last.bytes.size() + bytes.size() <= kMessageBytesMax) {
-      last.bytes = Bytes(last.bytes.data(), last.bytes.size() + bytes.size());
-      ++last.segments;
-      return;
-    }
-  }
+  if (!out.relayed.empty() && out.relayed.back().try_append(transmit.path, transmit.to, bytes))
+    return;
   out.relayed.push_back(
-      {transmit.to, bytes, bytes.size(), 1, transmit.path, rx.table.source_for(transmit.to)});
+      {transmit.to, rx.table.source_for(transmit.to), bytes, bytes.size(), 1, transmit.path});
 }
 
 // Several hubs may have assigned us the same index; the tag identifies the right one.
@@ -221,7 +210,7 @@ void Receiver::handle_ip(const RxContext& rx, const Origin& origin, Bytes plaint
     if (!error.empty()) out.icmp_error = error.subspan(kVnetHeaderBytes);
     return;
   }
-  origin.traffic->record_received(rx.now, 1, ip->size);
+  origin.traffic->record_received(rx.now, ip->size);
   out.tun.add(plaintext.first(ip->size), *ip);
 }
 

@@ -18,6 +18,7 @@
 #pragma once
 #include "dataplane/coalescer.h"
 #include "dataplane/icmp.h"
+#include "dataplane/sealed_batch.h"
 #include "dataplane/shared_relay.h"
 #include "dataplane/table.h"
 
@@ -54,16 +55,6 @@ struct RxEvent {
   Bytes bytes;
 };
 
-// Datagrams that a hub forwards in one send.
-struct RelayedBatch {
-  Endpoint to;
-  Bytes bytes;
-  std::size_t segment_size = 0;  // of each datagram but the last
-  std::size_t segments = 1;
-  PathId path = kSocket;  // kSocket or kTcp
-  Address source{};
-};
-
 class ReceiveOutput {
  public:
   static constexpr std::size_t kControlMax = 256;
@@ -86,7 +77,7 @@ class ReceiveOutput {
 
   Coalescer tun;
   std::vector<RxEvent> control;
-  std::vector<RelayedBatch> relayed;
+  std::vector<SealedMessage> relayed;
   ConstBytes icmp_error;  // to send back through the tunnel; at most one per batch
 };
 

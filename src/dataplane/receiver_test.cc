@@ -291,7 +291,7 @@ struct HubTest : ::testing::Test {
 TEST_F(HubTest, RelaysBatchAsSingleSend) {
   hub.receive(make_batch(11, 5), 100);
   ASSERT_EQ(hub.out.relayed.size(), 1u);
-  const RelayedBatch& relayed = hub.out.relayed[0];
+  const SealedMessage& relayed = hub.out.relayed[0];
   EXPECT_EQ(relayed.to, testing::endpoint_of(1));
   EXPECT_EQ(relayed.segments, 5u);
   EXPECT_EQ(relayed.segment_size, 100u);

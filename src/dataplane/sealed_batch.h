@@ -25,6 +25,17 @@ struct SealedMessage {
   std::size_t segment_size = 0;  // of each datagram except the last
   std::size_t segments = 0;
   PathId path = kSocket;
+
+  // Adds a datagram that follows `bytes` in memory. Returns false if it needs a message of its own.
+  bool try_append(PathId via, const Endpoint& destination, ConstBytes next) {
+    if (next.data() != bytes.data() + bytes.size() || next.size() > segment_size) return false;
+    if (bytes.size() != segments * segment_size || segments == kSegmentsMax) return false;
+    if (bytes.size() + next.size() > kMessageBytesMax || via != path || destination != to)
+      return false;
+    bytes = Bytes(bytes.data(), bytes.size() + next.size());
+    ++segments;
+    return true;
+  }
 };
 
 class SealedBatch {
@@ -42,15 +53,10 @@ class SealedBatch {
   Bytes allocate(PathId path, const Endpoint& to, const Address& source, std::size_t size) {
     if (size > buffer_.size() - used_) return {};
     const Bytes slot = Bytes(buffer_).subspan(used_, size);
-    if (!messages_.empty() && messages_.back().path == path &&
-        can_append(messages_.back(), to, source, size)) {
-      SealedMessage& last = messages_.back();
-      last.bytes = Bytes(last.bytes.data(), last.bytes.size() + size);
-      ++last.segments;
-    } else if (messages_.size() < messages_max_) {
+    if (messages_.empty() || messages_.back().source != source ||
+        !messages_.back().try_append(path, to, slot)) {
+      if (messages_.size() == messages_max_) return {};
       messages_.push_back({to, source, slot, size, 1, path});
-    } else {
-      return {};
     }
     used_ += size;
     return slot;
@@ -71,13 +77,6 @@ class SealedBatch {
   }
 
  private:
-  static bool can_append(const SealedMessage& last, const Endpoint& to, const Address& source,
-                         std::size_t size) {
-    return size <= last.segment_size && last.bytes.size() == last.segments * last.segment_size &&
-           last.segments < kSegmentsMax && last.bytes.size() + size <= kMessageBytesMax &&
-           last.to == to && last.source == source;
-  }
-
   ByteVector buffer_;
   std::size_t messages_max_;
   std::size_t used_ = 0;  // of buffer_

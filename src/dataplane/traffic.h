@@ -54,8 +54,7 @@ struct PeerCounters {
   std::atomic<std::uint64_t> tx_dropped{0};  // dropped without an ICMP error
   std::atomic<bool> is_sender_listed{false};
   // Written by the receive threads.
-  alignas(64) std::atomic<std::uint64_t> received_packets{0};
-  std::atomic<std::uint64_t> received_bytes{0};
+  alignas(64) std::atomic<std::uint64_t> received_bytes{0};
   std::atomic<std::int64_t> last_received_ns{kNever};
   std::atomic<std::uint64_t> rx_dropped{0};  // dropped after decryption
   std::atomic<std::int64_t> source_reported_ns{kNever};
@@ -68,8 +67,7 @@ struct PeerCounters {
     add(sent_bytes, bytes);
     last_sent_ns.store(now.ns, std::memory_order_relaxed);
   }
-  void record_received(Instant now, std::uint64_t packets, std::uint64_t bytes) {
-    add(received_packets, packets);
+  void record_received(Instant now, std::uint64_t bytes) {
     add(received_bytes, bytes);
     last_received_ns.store(now.ns, std::memory_order_relaxed);
   }

@@ -80,12 +80,7 @@ void ReceiveLoop::handle(Instant now, const dataplane::ForwardingTable& table,
 
 void ReceiveLoop::flush(Instant now) {
   write_tun();
-  for (const dataplane::RelayedBatch& relayed : out_.relayed) {
-    sender_.add(relayed.path, {.to = relayed.to,
-                               .source = relayed.source,
-                               .bytes = relayed.bytes,
-                               .segment_size = relayed.segments > 1 ? relayed.segment_size : 0});
-  }
+  for (const dataplane::SealedMessage& relayed : out_.relayed) sender_.add(relayed);
   sender_.flush();
   for (const dataplane::RxEvent& entry : out_.control) {
     // After a pause, the socket holds more than the queue does. Other peers wait too, so be brief.

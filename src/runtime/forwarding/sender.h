@@ -28,8 +28,12 @@ class Sender {
   }
 
   // The bytes must remain valid until flush().
-  void add(PathId path, const io::Outgoing& message) {
-    if (path == kTcp) return tcp_messages_.push_back(message);
+  void add(const dataplane::SealedMessage& sealed) {
+    const io::Outgoing message{.to = sealed.to,
+                               .source = sealed.source,
+                               .bytes = sealed.bytes,
+                               .segment_size = sealed.segments > 1 ? sealed.segment_size : 0};
+    if (sealed.path == kTcp) return tcp_messages_.push_back(message);
     auto socket = punched_ ? punched_->find(message.to) : nullptr;
     if (batch_.full() || socket != batch_socket_) flush();
     batch_socket_ = std::move(socket);

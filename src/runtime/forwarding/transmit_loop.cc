@@ -91,12 +91,7 @@ void TransmitLoop::punt_to_control(ControlItem::Kind kind, ConstBytes read,
 }
 
 void TransmitLoop::send() {
-  for (const dataplane::SealedMessage& message : batch_.messages()) {
-    sender_.add(message.path, {.to = message.to,
-                               .source = message.source,
-                               .bytes = message.bytes,
-                               .segment_size = message.segments > 1 ? message.segment_size : 0});
-  }
+  for (const dataplane::SealedMessage& message : batch_.messages()) sender_.add(message);
   sender_.flush();
   batch_.clear();
 }
