@@ -107,9 +107,7 @@ void Channels::close_stream(const KcpStreamKey& key) {
   KcpSendStream* kcp_stream = find_stream(key);
   if (!kcp_stream) return;
   kcp_stream->close();
-  if (!kcp_stream->is_drained()) return;
-  events_.push_back(KcpStreamDrained{key});
-  reset_stream(kcp_stream->number());
+  if (kcp_stream->is_drained()) reset_stream(kcp_stream->number());
 }
 
 // The receiver releases its end too, but keeps complete messages that are still unread.
@@ -151,15 +149,15 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
   Reader r(body);
   const std::uint16_t sender = r.u16le();
   const std::uint16_t receiver = r.u16le();
-  const auto packet = wire::parse_kcp_packet(r.rest());
-  if (!packet) return Fail(Drop::kMalformed);
+  if (r.remaining() < kcp::kHeaderBytes) return Fail(Drop::kMalformed);
   if (sender != low16(options_.peer_epoch) || receiver != low16(options_.own_epoch)) {
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
-  for (Reader segments(packet->segments); segments.remaining() > 0;) {
-    const auto segment = kcp::parse_segment(segments);
-    if (!segment || segment->conv.value() != packet->kcp_stream) return Fail(Drop::kRejected);
+  const std::uint32_t number = Reader(r).u32le();  // all segments belong to one KCP stream
+  while (r.remaining() > 0) {
+    const auto segment = kcp::parse_segment(r);
+    if (!segment || segment->conv.value() != number) return Fail(Drop::kRejected);
     const auto handled = type == FrameType::kKcpWindow ? handle_window_segment(*segment)
                                                        : handle_data_segment(now, *segment);
     if (!handled) return handled;
@@ -187,10 +185,7 @@ void Channels::after_ack(KcpSendStream& kcp_stream) {
   if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
   if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
-  if (kcp_stream.is_drained()) {
-    events_.push_back(KcpStreamDrained{kcp_stream.key()});
-    reset_stream(kcp_stream.number());
-  }
+  if (kcp_stream.is_drained()) reset_stream(kcp_stream.number());
 }
 
 std::vector<std::uint64_t> Channels::abandon_unacked() {
@@ -251,13 +246,6 @@ Instant Channels::last_progress(std::string_view channel) const {
   for (const auto& [number, kcp_stream] : out_) {
     if (kcp_stream->key().channel == channel) out = std::max(out, kcp_stream->progressed_at());
   }
-  return out;
-}
-
-std::optional<Channels::Event> Channels::poll_event() {
-  if (events_.empty()) return std::nullopt;
-  Event out = std::move(events_.front());
-  events_.pop_front();
   return out;
 }
 

@@ -21,6 +21,7 @@
 #include <set>
 #include <variant>
 
+#include "base/pop_front.h"
 #include "node/channels/kcp_receive_stream.h"
 #include "node/channels/kcp_send_stream.h"
 #include "node/channels/seen_kcp_streams.h"
@@ -73,10 +74,6 @@ struct KcpStreamWritable {
 struct KcpStreamOpened {
   KcpStreamKey kcp_stream;
 };
-// A closed stream was fully acknowledged and has been removed.
-struct KcpStreamDrained {
-  KcpStreamKey kcp_stream;
-};
 struct ControlArrived {
   wire::ControlType type{};
   ByteVector body;
@@ -89,8 +86,7 @@ struct ReceivedMessage {
 
 class Channels {
  public:
-  using Event = std::variant<MessageArrived, KcpStreamWritable, KcpStreamOpened, KcpStreamDrained,
-                             ControlArrived>;
+  using Event = std::variant<MessageArrived, KcpStreamWritable, KcpStreamOpened, ControlArrived>;
   struct Options {
     std::uint64_t own_epoch = 0;
     std::uint64_t peer_epoch = 0;
@@ -141,7 +137,7 @@ class Channels {
                                const Payload& payload);
   // Opens our direction of a byte stream. Returns false at kStreamsMax.
   bool open_stream(const KcpStreamKey& key);
-  // Emits KcpStreamDrained once all data is acknowledged.
+  // Removes the stream once all data is acknowledged.
   void close_stream(const KcpStreamKey& key);
   // Returns false once an outgoing stream was drained or reset.
   bool has_outgoing(const KcpStreamKey& key) const { return out_by_key_.contains(key); }
@@ -176,7 +172,7 @@ class Channels {
   std::optional<Instant> next_timeout() const;
   // Writes one frame and returns its size, or 0 if there is nothing to send or it does not fit.
   std::size_t poll_frame(Instant now, Packet& packet, Bytes buffer);
-  std::optional<Event> poll_event();
+  std::optional<Event> poll_event() { return pop_front(events_); }
 
   // Returns true if a complete message is ready to take().
   bool has_message(const KcpStreamKey& key) const;

@@ -96,7 +96,7 @@ void MessageReceiver::set_aside(Instant now, IncomingRecord record) {
 }
 
 void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
-  const auto datagram = out_.parsed(wire::parse_datagram(body));
+  const auto datagram = out_.parsed(wire::parse<wire::Datagram>(body));
   if (!datagram) return;
   const KcpStreamKey key{KcpStreamKind::kMessages, std::string(datagram->channel)};
   if (acl_->check_stream(*session.id, self_.id, key))
@@ -271,13 +271,6 @@ void MessageReceiver::reject(const IncomingRecord& record, Code code) {
 
 void MessageReceiver::announce(const IncomingRecord& record) {
   send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kStarted});
-}
-
-std::optional<ControlArrived> MessageReceiver::poll_local_ack() {
-  if (local_acks_.empty()) return std::nullopt;
-  ControlArrived out = std::move(local_acks_.front());
-  local_acks_.pop_front();
-  return out;
 }
 
 // --- Shutdown

@@ -125,9 +125,7 @@ void PathManager::refresh(Instant now, Session& session) {
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
-      // Both candidate kind enums use the same wire values.
-      for (const auto& [kind, endpoint] : directory_.network_info(*peer, hub).candidates)
-        remote.push_back({static_cast<path::CandidateKind>(kind), endpoint});
+      std::ranges::copy(directory_.network_info(*peer, hub).candidates, std::back_inserter(remote));
     }
   }
   agent.set_remote_candidates(now, remote);
@@ -242,7 +240,7 @@ void PathManager::handle_link_reports(Session& session,
 }
 
 void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes body) {
-  const auto advice = wire::parse_relay_rate(body);
+  const auto advice = wire::parse<wire::RelayRate>(body);
   if (!advice) return;
   double rate = advice->is_limited() ? static_cast<double>(advice->max_rate) : path::kUnlimitedRate;
   if (*advice == wire::kRelayOff && relay.is_to_hub()) rate = 0;

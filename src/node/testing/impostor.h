@@ -49,10 +49,10 @@ class Impostor {
     frames_.push_back(std::move(frame));
   }
   void send_packet(ByteVector frames) { frames_.push_back(std::move(frames)); }
-  template <wire::ControlBody Body>
+  template <class Body>
+    requires requires { Body::kControlType; }
   void send(const Body& body) {
-    const ByteVector bytes = wire::encode_control_message(body);
-    send(Body::kControlType, ConstBytes(bytes).subspan(wire::kControlHeaderBytes));
+    send(Body::kControlType, wire::to_bytes(body));
   }
   void send(wire::ControlType type, ConstBytes body) {
     messages_.emplace_back(type, to_vector(body));
@@ -138,7 +138,7 @@ class Impostor {
     received_.insert(frame.type);
     if (on_frame) on_frame(frame);
     if (frame.type == FrameType::kFragment) return handle_fragment(now, frame.body);
-    if (const auto rejected = wire::parse_rejected(frame.body);
+    if (const auto rejected = wire::parse<wire::Rejected>(frame.body);
         rejected && frame.type == FrameType::kRejected) {
       rejections_.push_back(rejected->code);
     }
@@ -166,7 +166,7 @@ class Impostor {
       send(wire::ControlType::kRecords, records::encode(Message(Have{{}, true})));
   }
   void handle_fragment(Instant now, ConstBytes body) {
-    const auto fragment = wire::parse_fragment(body);
+    const auto fragment = wire::parse<wire::Fragment>(body);
     const auto reassembled = fragment ? fragments_.add(now, *fragment) : std::nullopt;
     if (!reassembled) return;
     wire::FrameReader frames(*reassembled);
@@ -186,11 +186,11 @@ class Impostor {
       const auto remote = wire::parse_hello(frame.body);
       if (remote && remote->reply_requested) send(hello(true));
     } else if (frame.type == FrameType::kRegister) {
-      const auto message = wire::parse_register(frame.body);
+      const auto message = wire::parse<wire::Register>(frame.body);
       if (message)
         send(wire::Registered{message->sequence, 5, {}, target_.endpoint, 1000, epoch_, 0});
     } else if (frame.type == FrameType::kHeartbeat) {
-      const auto heartbeat = wire::parse_heartbeat(frame.body);
+      const auto heartbeat = wire::parse<wire::Heartbeat>(frame.body);
       if (heartbeat) send(wire::HeartbeatAck{*heartbeat, target_.endpoint, 0});
     }
   }

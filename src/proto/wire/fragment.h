@@ -25,24 +25,18 @@ struct Fragment {
   std::uint8_t index = 0;
   std::uint8_t count = 2;
   ConstBytes payload;
-};
-// Errors: kBadField (bad index or count, empty payload), kTooLong.
-Result<Fragment, Drop> parse_fragment(ConstBytes body);
-void encode(const Fragment& fragment, Writer& w);
 
-// The fragments of one packet, in order. Never allocates.
-class Fragments {
- public:
-  void add(const Fragment& fragment) { parts_[size_++] = fragment; }
-  std::size_t size() const { return size_; }
-  const Fragment& operator[](std::size_t i) const { return parts_[i]; }
-  const Fragment* begin() const { return parts_.data(); }
-  const Fragment* end() const { return parts_.data() + size_; }
-
- private:
-  std::array<Fragment, kFragmentsMax> parts_;
-  std::size_t size_ = 0;
+  static void layout(auto& codec, auto& x) {
+    codec(x.packet_id, x.index, x.count);
+    codec.rest(x.payload);
+    codec.require(x.count >= 2 && x.count <= kFragmentsMax && x.index < x.count);
+    codec.require(!x.payload.empty());
+    codec.require(x.payload.size() <= kFragmentPayloadBytesMax, Drop::kTooLong);
+  }
 };
+
+using Fragments = std::vector<Fragment>;  // of one packet, in order
+
 // Splits `packet` into two or more frames of at most `frame_bytes_max` bytes, including headers.
 // Returns nullopt if it needs more than kFragmentsMax or is shorter than two bytes.
 std::optional<Fragments> split(ConstBytes packet, std::uint32_t packet_id,
