@@ -1,8 +1,8 @@
 ginnel_module(swim
   SOURCES agent.cc agent_api.cc authenticator.cc broadcast_queue.cc compound.cc config.cc drop.cc
-    event_queue.cc events.cc frame.cc key_mismatch.cc key_ring.cc lzw.cc member_table.cc
-    membership.cc msgpack.cc push_pull_wire.cc scaling.cc stream_reader.cc suspicion.cc swim.cc
-    swim_gossip.cc swim_probe.cc swim_push_pull.cc swim_receive.cc swim_star.cc
+    event_queue.cc events.cc frame.cc go_struct.cc key_mismatch.cc key_ring.cc lzw.cc
+    member_table.cc membership.cc msgpack.cc push_pull_wire.cc scaling.cc stream_reader.cc
+    suspicion.cc swim.cc swim_gossip.cc swim_probe.cc swim_push_pull.cc swim_receive.cc swim_star.cc
     queries.cc swim_stream.cc vsn.cc wire.cc
     metadata/anti_entropy.cc metadata/key.cc metadata/metadata.cc metadata/skew_detector.cc
     metadata/store.cc metadata/watch.cc

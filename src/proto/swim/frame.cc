@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/writer.h"
 #include "proto/fec/crc32.h"
+#include "proto/swim/go_struct.h"
 #include "proto/swim/limits.h"
 #include "proto/swim/lzw.h"
 
@@ -15,7 +16,13 @@ constexpr std::byte kEncryptByte{static_cast<std::uint8_t>(MessageType::kEncrypt
 constexpr std::size_t kLabelHeaderBytes = 2;
 constexpr std::size_t kCrcBytes = 5;
 constexpr std::uint64_t kLzw = 0;
-constexpr std::array<std::string_view, 2> kCompressFields{"Algo", "Buf"};
+
+struct Compressed {
+  std::uint64_t algorithm = kLzw;
+  ConstBytes bytes;
+};
+
+Fields fields(Compressed& m) { return {{"Algo", m.algorithm}, {"Buf", m.bytes}}; }
 
 void append(ConstBytes bytes, ByteVector& out) {
   out.insert(out.end(), bytes.begin(), bytes.end());
@@ -54,23 +61,14 @@ Result<ConstBytes, Drop> strip_crc(ConstBytes message) {
 }  // namespace
 
 void write_compressed(ConstBytes message, ByteVector& out) {
-  out.push_back(static_cast<std::byte>(MessageType::kCompress));
-  MsgpackWriter(out).map(2).key("Algo").number(kLzw).key("Buf").bytes(lzw_compress(message));
+  write_struct(MessageType::kCompress, Compressed{kLzw, lzw_compress(message)}, out);
 }
 
 Result<ByteVector, Drop> parse_compressed(ConstBytes body, std::size_t plain_bytes_max) {
-  MsgpackReader r(body);
-  std::uint64_t algorithm = 0;
-  ConstBytes compressed;
-  r.read_struct(kCompressFields, [&](std::size_t field) {
-    if (field == 0)
-      algorithm = r.number<std::uint64_t>();
-    else
-      compressed = r.raw();
-  });
-  if (r.error()) return Fail(*r.error());
-  if (algorithm != kLzw) return Fail(Drop::kBadCompression);
-  auto plain = lzw_decompress(compressed, plain_bytes_max);
+  const auto compressed = parse_struct<Compressed>(body);
+  if (!compressed) return Fail(compressed.error());
+  if (compressed->algorithm != kLzw) return Fail(Drop::kBadCompression);
+  auto plain = lzw_decompress(compressed->bytes, plain_bytes_max);
   if (plain && plain->empty()) return Fail(Drop::kEmpty);
   return plain;
 }

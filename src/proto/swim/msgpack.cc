@@ -10,10 +10,6 @@ constexpr std::uint8_t kFalse = 0xc2;
 constexpr std::uint8_t kTrue = 0xc3;
 constexpr int kSkipDepthMax = 16;
 
-constexpr bool within(std::uint8_t tag, std::uint8_t low, std::uint8_t high) {
-  return low <= tag && tag <= high;
-}
-
 }  // namespace
 
 MsgpackWriter& MsgpackWriter::put_tagged(std::uint8_t tag, std::uint64_t value, int bytes) {
@@ -95,10 +91,49 @@ std::uint64_t MsgpackReader::u64() {
   return high << 32 | length(4);
 }
 
+ConstBytes MsgpackReader::take(std::size_t size) {
+  const ConstBytes out = in_.take(size);
+  if (!in_.ok()) fail(Drop::kTooShort);
+  return out;
+}
+
+// See "Formats" in the MessagePack specification. Each tag of a range doubles the width.
+MsgpackReader::Header MsgpackReader::header() {
+  const std::uint8_t t = tag();
+  if (t <= 0x7f || t >= 0xe0) return {};  // fixint
+  if (t <= 0x8f) return {Family::kMap, t & 0x0fu};
+  if (t <= 0x9f) return {Family::kArray, t & 0x0fu};
+  if (t <= 0xbf) return {Family::kRaw, t & 0x1fu};
+  if (t == 0xc1) fail(Drop::kMalformed);  // never used
+  if (t <= kTrue) return {};
+  if (t <= 0xc6) return {Family::kRaw, length(1 << (t - 0xc4))};  // bin
+  if (t <= 0xc9) {
+    const std::size_t size = length(1 << (t - 0xc7));
+    tag();  // the extension type
+    return {Family::kOther, size};
+  }
+  if (t <= 0xcb) return {Family::kOther, 4u << (t - 0xca)};        // float
+  if (t <= 0xd3) return {Family::kOther, 1u << (t - 0xcc) % 4};    // uint, int
+  if (t <= 0xd8) return {Family::kOther, (1u << (t - 0xd4)) + 1};  // fixext
+  if (t <= 0xdb) return {Family::kRaw, length(1 << (t - 0xd9))};   // str
+  if (t <= 0xdd) return {Family::kArray, length(2 << (t - 0xdc))};
+  return {Family::kMap, length(2 << (t - 0xde))};
+}
+
+std::size_t MsgpackReader::size_of(Family family) {
+  const Header next = header();
+  if (next.family != family) fail(Drop::kMalformed);
+  return error_ ? 0 : next.size;
+}
+
 bool MsgpackReader::next_is_array() const {
-  Reader peek = in_;
-  const std::uint8_t tag = peek.u8();
-  return peek.ok() && (within(tag, 0x90, 0x9f) || tag == 0xdc || tag == 0xdd);
+  return MsgpackReader(*this).header().family == Family::kArray;
+}
+
+void MsgpackReader::check_limit(std::uint64_t max) {
+  const Header next = MsgpackReader(*this).header();
+  const bool is_number = next.family == Family::kOther;
+  if ((is_number ? MsgpackReader(*this).integer() : next.size) > max) fail(Drop::kTooLarge);
 }
 
 bool MsgpackReader::take_nil() {
@@ -108,44 +143,11 @@ bool MsgpackReader::take_nil() {
   return true;
 }
 
-std::size_t MsgpackReader::map_size() {
-  const std::uint8_t t = tag();
-  if (error_) return 0;
-  if (within(t, 0x80, 0x8f)) return t & 0x0f;
-  if (t == 0xde) return length(2);
-  if (t == 0xdf) return length(4);
-  fail(Drop::kMalformed);
-  return 0;
-}
+std::size_t MsgpackReader::map_size() { return size_of(Family::kMap); }
 
-std::size_t MsgpackReader::array_size() {
-  const std::uint8_t t = tag();
-  if (error_) return 0;
-  if (within(t, 0x90, 0x9f)) return t & 0x0f;
-  if (t == 0xdc) return length(2);
-  if (t == 0xdd) return length(4);
-  fail(Drop::kMalformed);
-  return 0;
-}
+std::size_t MsgpackReader::array_size() { return size_of(Family::kArray); }
 
-ConstBytes MsgpackReader::raw() {
-  const std::uint8_t t = tag();
-  if (error_) return {};
-  std::size_t size = 0;
-  if (within(t, 0xa0, 0xbf))
-    size = t & 0x1f;
-  else if (t == 0xd9 || t == 0xc4)
-    size = length(1);
-  else if (t == 0xda || t == 0xc5)
-    size = length(2);
-  else if (t == 0xdb || t == 0xc6)
-    size = length(4);
-  else
-    fail(Drop::kMalformed);
-  const ConstBytes out = in_.take(size);
-  if (!in_.ok()) fail(Drop::kTooShort);
-  return out;
-}
+ConstBytes MsgpackReader::raw() { return take(size_of(Family::kRaw)); }
 
 bool MsgpackReader::boolean() {
   const std::uint8_t t = tag();
@@ -186,60 +188,13 @@ std::uint64_t MsgpackReader::integer() {
   }
 }
 
-void MsgpackReader::skip_many(std::uint64_t values, int depth) {
-  // Each value takes a byte at least, so the input bounds the loop.
-  for (std::uint64_t i = 0; i < values && !error_; ++i) skip(depth);
-}
-
 void MsgpackReader::skip(int depth) {
   if (depth > kSkipDepthMax) return fail(Drop::kTooDeep);
-  const Reader before = in_;
-  const std::uint8_t t = tag();
-  if (error_) return;
-  std::size_t size = 0;  // bytes that follow
-  if (t <= 0x7f || t >= 0xe0 || t == kNil || t == kFalse || t == kTrue) return;
-  if (within(t, 0x80, 0x8f)) return skip_many(2u * (t & 0x0f), depth + 1);
-  if (within(t, 0x90, 0x9f)) return skip_many(t & 0x0f, depth + 1);
-  switch (t) {
-    case 0xdc: return skip_many(length(2), depth + 1);
-    case 0xdd: return skip_many(length(4), depth + 1);
-    case 0xde: return skip_many(2 * length(2), depth + 1);
-    case 0xdf: return skip_many(std::uint64_t{2} * length(4), depth + 1);
-    case 0xc7:  // ext8, ext16 and ext32
-    case 0xc8:
-    case 0xc9:
-      size = length(1 << (t - 0xc7));
-      tag();  // the extension type
-      break;
-    case 0xcc:
-    case 0xd0: size = 1; break;
-    case 0xcd:
-    case 0xd1: size = 2; break;
-    case 0xca:
-    case 0xce:
-    case 0xd2: size = 4; break;
-    case 0xcb:
-    case 0xcf:
-    case 0xd3: size = 8; break;
-    case 0xd4:
-    case 0xd5:
-    case 0xd6:
-    case 0xd7:
-    case 0xd8:
-      size = (1u << (t - 0xd4)) + 1u;  // fixext
-      break;
-    default:
-      in_ = before;
-      raw();
-      return;
-  }
-  in_.take(size);
-  if (!in_.ok()) fail(Drop::kTooShort);
-}
-
-std::size_t MsgpackReader::field_index(std::string_view name,
-                                       std::span<const std::string_view> names) {
-  return static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());
+  const auto [family, size] = header();
+  if (family == Family::kRaw || family == Family::kOther) return void(take(size));
+  // Each value takes a byte at least, so the input bounds the loop.
+  const std::uint64_t values = std::uint64_t{size} * (family == Family::kMap ? 2 : 1);
+  for (std::uint64_t i = 0; i < values && !error_; ++i) skip(depth + 1);
 }
 
 }  // namespace ginnel::swim

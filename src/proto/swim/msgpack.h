@@ -4,11 +4,11 @@
 //   MsgpackWriter(out).map(2).key("Node").text("a").key("SeqNo").number(7);
 //
 //   MsgpackReader r(bytes);
-//   r.read_struct(kFields, [&](std::size_t field) { ... r.text() ... });
+//   const std::string_view name = r.text();
 //   if (r.error()) ...
 //
 // The reader is safe on any input, borrows from it and never allocates. After an error it returns
-// zeros and empty spans.
+// zeros and empty spans. See go_struct.h for whole messages.
 #pragma once
 #include <limits>
 
@@ -43,22 +43,7 @@ class MsgpackReader {
  public:
   explicit MsgpackReader(ConstBytes bytes) : in_(bytes) {}
 
-  // Reads a struct encoded as a map or, as Go also accepts, as an array in the order of `names`.
-  // `read(i)` must consume the value of names[i]. Unknown keys and nil values are skipped.
-  template <class Read>
-  void read_struct(std::span<const std::string_view> names, Read&& read) {
-    const bool is_array = next_is_array();
-    const std::size_t count = is_array ? array_size() : map_size();
-    for (std::size_t i = 0; i < count && !error_; ++i) {
-      const std::size_t field = is_array ? i : field_index(text(), names);
-      if (error_ || take_nil()) continue;
-      if (field < names.size())
-        read(field);
-      else
-        skip(0);
-    }
-  }
-
+  bool next_is_array() const;
   std::size_t map_size();
   std::size_t array_size();
   // Consumes the next value and returns true if it is nil.
@@ -76,23 +61,33 @@ class MsgpackReader {
   }
 
   void skip_value() { skip(0); }
+  // Fails with kTooLarge if the next value is a number above `max`, or announces more than `max`
+  // bytes or elements. Consumes nothing.
+  void check_limit(std::uint64_t max);
+  // The first error is the one that is reported.
+  void fail(Drop drop);
 
   // kTooShort means that more input could complete the value.
   std::optional<Drop> error() const { return error_; }
   std::size_t remaining() const { return in_.remaining(); }
+  ConstBytes take(std::size_t size);  // bytes that are not msgpack
   ConstBytes rest() { return in_.rest(); }
 
  private:
-  static std::size_t field_index(std::string_view name, std::span<const std::string_view> names);
+  enum class Family { kMap, kArray, kRaw, kOther };
+  struct Header {
+    Family family = Family::kOther;
+    std::size_t size = 0;  // the entries, elements or bytes that follow
+  };
+
+  Header header();
+  std::size_t size_of(Family family);
   std::uint64_t integer();
   std::uint64_t non_negative(std::int64_t value);
-  bool next_is_array() const;
   void skip(int depth);
-  void skip_many(std::uint64_t values, int depth);
   std::uint8_t tag();
   std::size_t length(int bytes);  // at most 4 bytes, so that it fits on 32-bit targets
   std::uint64_t u64();
-  void fail(Drop drop);
 
   Reader in_;
   std::optional<Drop> error_;

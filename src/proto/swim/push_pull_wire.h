@@ -11,7 +11,7 @@
 //   auto reader = PushPullReader::parse(body);
 //   while (auto node = reader->next()) ...
 //
-// The reader borrows from the message and never allocates.
+// The reader borrows from the message.
 #pragma once
 #include "proto/swim/msgpack.h"
 #include "proto/swim/wire.h"

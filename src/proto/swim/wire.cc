@@ -2,214 +2,74 @@
 
 #include "base/reader.h"
 #include "base/writer.h"
+#include "proto/swim/go_struct.h"
 #include "proto/swim/limits.h"
-#include "proto/swim/msgpack.h"
 
 namespace ginnel::swim {
-namespace {
 
-// Field names in the order of Go's structs, which only the array form of a message depends on.
-constexpr std::array<std::string_view, 5> kPingFields{"SeqNo", "Node", "SourceAddr", "SourcePort",
-                                                      "SourceNode"};
-constexpr std::array<std::string_view, 8> kIndirectPingFields{
-    "SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"};
-constexpr std::array<std::string_view, 2> kAckFields{"SeqNo", "Payload"};
-constexpr std::array<std::string_view, 1> kNackFields{"SeqNo"};
-constexpr std::array<std::string_view, 1> kErrorFields{"Error"};
-constexpr std::array<std::string_view, 3> kSuspectFields{"Incarnation", "Node", "From"};
-constexpr std::array<std::string_view, 6> kAliveFields{"Incarnation", "Node", "Addr",
-                                                       "Port",        "Meta", "Vsn"};
-
-std::string_view name(MsgpackReader& r) { return r.text().substr(0, kNameBytesMax + 1); }
-// Encode absent versions as nil, since other members would reject six zeros.
-void write_vsn(const Vsn& vsn, MsgpackWriter& w) {
-  w.key("Vsn");
-  if (vsn == kNoVsn)
-    w.bytes({});
-  else
-    w.bytes(vsn.wire());
+static Fields with_source(Fields out, Endpoint& source, std::string_view& node) {
+  out.push_back(omit_if(source.address.is_unspecified(), {"SourceAddr", source.address}));
+  out.push_back(omit_if(source.port == 0, {"SourcePort", source.port}));
+  out.push_back(omit_if(node.empty(), {"SourceNode", node, kNameBytesMax}));
+  return out;
 }
 
-Address address(MsgpackReader& r) { return Address::from_wire(r.raw()); }
-
-// Checks for decoding errors and overlong names.
-template <class Message, class... Names>
-Result<Message, Drop> finish(const MsgpackReader& r, const Message& message, Names... names) {
-  if (r.error()) return Fail(*r.error());
-  if (((names.size() > kNameBytesMax) || ...)) return Fail(Drop::kTooLarge);
-  return message;
+static Fields fields(Ping& m) {
+  return with_source({{"SeqNo", m.seq}, {"Node", m.node, kNameBytesMax}}, m.source, m.source_node);
 }
 
-MsgpackWriter start(MessageType type, std::size_t fields, ByteVector& out) {
-  out.push_back(static_cast<std::byte>(type));
-  MsgpackWriter w(out);
-  w.map(fields);
-  return w;
+static Fields fields(IndirectPing& m) {
+  return with_source({{"SeqNo", m.seq},
+                      {"Target", m.target.address},
+                      {"Port", m.target.port},
+                      {"Node", m.node, kNameBytesMax},
+                      {"Nack", m.nack}},
+                     m.source, m.source_node);
 }
 
-// Each of these three fields is omitempty in Go.
-struct SourceFields {
-  const Endpoint& source;
-  std::string_view node;
+static Fields fields(Ack& m) { return {{"SeqNo", m.seq}, {"Payload", m.payload}}; }
 
-  bool has_address() const { return !source.address.is_unspecified(); }
-  std::size_t count() const {
-    return std::size_t{has_address()} + std::size_t{!node.empty()} + std::size_t{source.port != 0};
-  }
-  void write(MsgpackWriter& w) const {
-    if (has_address()) w.key("SourceAddr").bytes(source.address.wire());
-    if (!node.empty()) w.key("SourceNode").text(node);
-    if (source.port != 0) w.key("SourcePort").number(source.port);
-  }
-};
+static Fields fields(Nack& m) { return {{"SeqNo", m.seq}}; }
 
-}  // namespace
+static Fields fields(ErrorReply& m) { return {{"Error", m.text}}; }
 
-Result<Ping, Drop> Ping::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  Ping out;
-  r.read_struct(kPingFields, [&](std::size_t field) {
-    switch (field) {
-      case 0: out.seq = SequenceNumber(r.number<std::uint32_t>()); break;
-      case 1: out.node = name(r); break;
-      case 2: out.source.address = address(r); break;
-      case 3: out.source.port = r.number<std::uint16_t>(); break;
-      default: out.source_node = name(r); break;
-    }
-  });
-  return finish(r, out, out.node, out.source_node);
+template <class Accusation>
+  requires std::same_as<Accusation, Suspect> || std::same_as<Accusation, Dead>
+static Fields fields(Accusation& m) {
+  return {{"Incarnation", m.incarnation},
+          {"Node", m.node, kNameBytesMax},
+          {"From", m.from, kNameBytesMax}};
 }
 
+static Fields fields(Alive& m) {
+  return {{"Incarnation", m.incarnation},  {"Node", m.node, kNameBytesMax},
+          {"Addr", m.endpoint.address},    {"Port", m.endpoint.port},
+          {"Meta", m.meta, kMetaBytesMax}, {"Vsn", m.vsn}};
+}
+
+Result<Ping, Drop> Ping::parse(ConstBytes body) { return parse_struct<Ping>(body); }
 Result<IndirectPing, Drop> IndirectPing::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  IndirectPing out;
-  r.read_struct(kIndirectPingFields, [&](std::size_t field) {
-    switch (field) {
-      case 0: out.seq = SequenceNumber(r.number<std::uint32_t>()); break;
-      case 1: out.target.address = address(r); break;
-      case 2: out.target.port = r.number<std::uint16_t>(); break;
-      case 3: out.node = name(r); break;
-      case 4: out.nack = r.boolean(); break;
-      case 5: out.source.address = address(r); break;
-      case 6: out.source.port = r.number<std::uint16_t>(); break;
-      default: out.source_node = name(r); break;
-    }
-  });
-  return finish(r, out, out.node, out.source_node);
+  return parse_struct<IndirectPing>(body);
 }
-
-Result<Ack, Drop> Ack::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  Ack out;
-  r.read_struct(kAckFields, [&](std::size_t field) {
-    if (field == 0)
-      out.seq = SequenceNumber(r.number<std::uint32_t>());
-    else
-      out.payload = r.raw();
-  });
-  return finish(r, out);
-}
-
-Result<Nack, Drop> Nack::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  Nack out;
-  r.read_struct(kNackFields,
-                [&](std::size_t) { out.seq = SequenceNumber(r.number<std::uint32_t>()); });
-  return finish(r, out);
-}
-
+Result<Ack, Drop> Ack::parse(ConstBytes body) { return parse_struct<Ack>(body); }
+Result<Nack, Drop> Nack::parse(ConstBytes body) { return parse_struct<Nack>(body); }
 Result<ErrorReply, Drop> ErrorReply::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  ErrorReply out;
-  r.read_struct(kErrorFields, [&](std::size_t) { out.text = r.text(); });
-  return finish(r, out);
+  return parse_struct<ErrorReply>(body);
 }
+Result<Suspect, Drop> Suspect::parse(ConstBytes body) { return parse_struct<Suspect>(body); }
+Result<Alive, Drop> Alive::parse(ConstBytes body) { return parse_struct<Alive>(body); }
+Result<Dead, Drop> Dead::parse(ConstBytes body) { return parse_struct<Dead>(body); }
 
-Result<Suspect, Drop> Suspect::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  Suspect out;
-  r.read_struct(kSuspectFields, [&](std::size_t field) {
-    switch (field) {
-      case 0: out.incarnation = Incarnation(r.number<std::uint32_t>()); break;
-      case 1: out.node = name(r); break;
-      default: out.from = name(r); break;
-    }
-  });
-  return finish(r, out, out.node, out.from);
+void write(const Ping& m, ByteVector& out) { write_struct(MessageType::kPing, m, out); }
+void write(const IndirectPing& m, ByteVector& out) {
+  write_struct(MessageType::kIndirectPing, m, out);
 }
-
-// Dead has the same fields as Suspect.
-Result<Dead, Drop> Dead::parse(ConstBytes body) {
-  const auto same = Suspect::parse(body);
-  if (!same) return Fail(same.error());
-  return Dead{same->incarnation, same->node, same->from};
-}
-
-Result<Alive, Drop> Alive::parse(ConstBytes body) {
-  MsgpackReader r(body);
-  Alive out;
-  r.read_struct(kAliveFields, [&](std::size_t field) {
-    switch (field) {
-      case 0: out.incarnation = Incarnation(r.number<std::uint32_t>()); break;
-      case 1: out.node = name(r); break;
-      case 2: out.endpoint.address = address(r); break;
-      case 3: out.endpoint.port = r.number<std::uint16_t>(); break;
-      case 4: out.meta = r.raw(); break;
-      default: out.vsn = Vsn::from_wire(r.raw()).value_or(kNoVsn); break;
-    }
-  });
-  if (out.meta.size() > kMetaBytesMax) return Fail(Drop::kTooLarge);
-  return finish(r, out, out.node);
-}
-
-void write(const Ping& message, ByteVector& out) {
-  const SourceFields source{message.source, message.source_node};
-  MsgpackWriter w = start(MessageType::kPing, 2 + source.count(), out);
-  w.key("Node").text(message.node).key("SeqNo").number(message.seq.value());
-  source.write(w);
-}
-
-void write(const IndirectPing& message, ByteVector& out) {
-  const SourceFields source{message.source, message.source_node};
-  MsgpackWriter w = start(MessageType::kIndirectPing, 5 + source.count(), out);
-  w.key("Nack").boolean(message.nack).key("Node").text(message.node);
-  w.key("Port").number(message.target.port).key("SeqNo").number(message.seq.value());
-  source.write(w);
-  w.key("Target").bytes(message.target.address.wire());
-}
-
-void write(const Ack& message, ByteVector& out) {
-  MsgpackWriter w = start(MessageType::kAck, 2, out);
-  w.key("Payload").bytes(message.payload).key("SeqNo").number(message.seq.value());
-}
-
-void write(const Nack& message, ByteVector& out) {
-  start(MessageType::kNack, 1, out).key("SeqNo").number(message.seq.value());
-}
-
-void write(const ErrorReply& message, ByteVector& out) {
-  start(MessageType::kError, 1, out).key("Error").text(message.text);
-}
-
-void write(const Suspect& message, ByteVector& out) {
-  MsgpackWriter w = start(MessageType::kSuspect, 3, out);
-  w.key("From").text(message.from).key("Incarnation").number(message.incarnation.value());
-  w.key("Node").text(message.node);
-}
-
-void write(const Dead& message, ByteVector& out) {
-  MsgpackWriter w = start(MessageType::kDead, 3, out);
-  w.key("From").text(message.from).key("Incarnation").number(message.incarnation.value());
-  w.key("Node").text(message.node);
-}
-
-void write(const Alive& message, ByteVector& out) {
-  MsgpackWriter w = start(MessageType::kAlive, 6, out);
-  w.key("Addr").bytes(message.endpoint.address.wire());
-  w.key("Incarnation").number(message.incarnation.value()).key("Meta").bytes(message.meta);
-  w.key("Node").text(message.node).key("Port").number(message.endpoint.port);
-  write_vsn(message.vsn, w);
-}
+void write(const Ack& m, ByteVector& out) { write_struct(MessageType::kAck, m, out); }
+void write(const Nack& m, ByteVector& out) { write_struct(MessageType::kNack, m, out); }
+void write(const ErrorReply& m, ByteVector& out) { write_struct(MessageType::kError, m, out); }
+void write(const Suspect& m, ByteVector& out) { write_struct(MessageType::kSuspect, m, out); }
+void write(const Alive& m, ByteVector& out) { write_struct(MessageType::kAlive, m, out); }
+void write(const Dead& m, ByteVector& out) { write_struct(MessageType::kDead, m, out); }
 
 Result<StateDigest, Drop> StateDigest::parse(ConstBytes body) {
   Reader r(body);

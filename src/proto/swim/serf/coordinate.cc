@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "proto/swim/msgpack.h"
+#include "proto/swim/go_struct.h"
 
 namespace ginnel::swim::serf {
 namespace {
@@ -16,7 +16,6 @@ constexpr double kGravityRho = 150.0;
 constexpr double kZero = 1.0e-6;
 constexpr double kRttMax = 10.0;  // seconds
 constexpr std::byte kVersion{1};
-constexpr std::array<std::string_view, 4> kCoordinateFields{"Vec", "Error", "Adjustment", "Height"};
 
 using Vec = std::array<double, Coordinate::kDimensions>;
 
@@ -36,6 +35,14 @@ double raw_distance(const Coordinate& a, const Coordinate& b) {
   return magnitude(difference(a.vec, b.vec)) + a.height + b.height;
 }
 
+// `vec` stands in for the array, since a peer may send any number of dimensions.
+Fields coordinate_fields(Coordinate& m, std::vector<double>& vec) {
+  return {{"Vec", vec, Coordinate::kDimensions},
+          {"Error", m.error},
+          {"Adjustment", m.adjustment},
+          {"Height", m.height}};
+}
+
 }  // namespace
 
 bool Coordinate::is_finite() const {
@@ -49,15 +56,11 @@ double Coordinate::distance_to(const Coordinate& other) const {
   return adjusted > 0 ? adjusted : raw;
 }
 
-ByteVector to_payload(const Coordinate& coordinate) {
+ByteVector to_payload(Coordinate coordinate) {
   ByteVector out{kVersion};
   MsgpackWriter w(out);
-  w.map(4);
-  w.key("Adjustment").real(coordinate.adjustment);
-  w.key("Error").real(coordinate.error);
-  w.key("Height").real(coordinate.height);
-  w.key("Vec").array(coordinate.vec.size());
-  for (const double x : coordinate.vec) w.real(x);
+  std::vector<double> vec(coordinate.vec.begin(), coordinate.vec.end());
+  write_fields(w, coordinate_fields(coordinate, vec));
   return out;
 }
 
@@ -65,21 +68,11 @@ std::optional<Coordinate> from_payload(ConstBytes payload) {
   if (payload.empty() || payload[0] != kVersion) return std::nullopt;
   MsgpackReader r(payload.subspan(1));
   Coordinate out;
-  bool has_vec = false;
-  const auto read_vec = [&] {
-    has_vec = r.array_size() == out.vec.size();
-    for (std::size_t i = 0; has_vec && i < out.vec.size(); ++i) out.vec[i] = r.real();
-  };
-  r.read_struct(kCoordinateFields, [&](std::size_t field) {
-    switch (field) {
-      case 0: read_vec(); break;
-      case 1: out.error = r.real(); break;
-      case 2: out.adjustment = r.real(); break;
-      default: out.height = r.real();
-    }
-  });
-  if (r.error() || !has_vec || !out.is_finite()) return std::nullopt;
-  return out;
+  std::vector<double> vec;
+  read_fields(r, coordinate_fields(out, vec));
+  if (r.error() || vec.size() != out.vec.size()) return std::nullopt;
+  std::ranges::copy(vec, out.vec.begin());
+  return out.is_finite() ? std::optional(out) : std::nullopt;
 }
 
 void CoordinateClient::update(const std::string& name, const Coordinate& other, Nanoseconds rtt) {

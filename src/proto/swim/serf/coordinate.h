@@ -32,7 +32,7 @@ struct Coordinate {
 };
 
 // An ack's payload: 01, then a msgpack map.
-ByteVector to_payload(const Coordinate& coordinate);
+ByteVector to_payload(Coordinate coordinate);
 // Returns nullopt for a wrong version or dimension count, or non-finite values.
 std::optional<Coordinate> from_payload(ConstBytes payload);
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/swim/msgpack.h"
+#include "proto/swim/go_struct.h"
 #include "proto/swim/serf/pattern.h"
 
 namespace ginnel::swim::serf {
@@ -10,7 +10,13 @@ namespace {
 
 constexpr std::byte kNamesFilter{0};
 constexpr std::byte kTag{1};
-constexpr std::array<std::string_view, 2> kTagFields{"Tag", "Expr"};
+
+struct TagFilter {
+  std::string_view tag;
+  std::string_view expression;
+};
+
+Fields fields(TagFilter& m) { return {{"Tag", m.tag}, {"Expr", m.expression}}; }
 
 bool matches_names(MsgpackReader& r, std::string_view name) {
   const std::size_t count = r.array_size();
@@ -19,16 +25,8 @@ bool matches_names(MsgpackReader& r, std::string_view name) {
   return found && !r.error();
 }
 
-// Returns the tag and the expression.
-std::pair<std::string_view, std::string_view> read_tag_filter(MsgpackReader& r) {
-  std::string_view tag;
-  std::string_view expression;
-  r.read_struct(kTagFields, [&](std::size_t field) { (field == 0 ? tag : expression) = r.text(); });
-  return {tag, expression};
-}
-
 bool matches_tag(MsgpackReader& r, const Tags& tags) {
-  const auto [tag, expression] = read_tag_filter(r);
+  const auto [tag, expression] = read_struct<TagFilter>(r);
   if (r.error()) return false;
   const auto pattern = Pattern::parse(expression);
   const auto value = tags.find(std::string(tag));
@@ -46,7 +44,7 @@ bool within_filter_limits(std::span<const ConstBytes> filters) {
     ++count;
     bytes += filter.size();
     MsgpackReader r(filter.subspan(1));
-    const Pattern::Cost cost = Pattern::estimate_cost(read_tag_filter(r).second);
+    const Pattern::Cost cost = Pattern::estimate_cost(read_struct<TagFilter>(r).expression);
     total.unicode_classes += cost.unicode_classes;
     total.repeats += cost.repeats;
   }
@@ -76,8 +74,8 @@ ByteVector name_filter(std::span<const std::string> names) {
 }
 
 ByteVector tag_filter(std::string_view tag, std::string_view pattern) {
-  ByteVector out{kTag};
-  MsgpackWriter(out).map(2).key("Expr").text(pattern).key("Tag").text(tag);
+  ByteVector out;
+  write_struct(kTag, TagFilter{tag, pattern}, out);
   return out;
 }
 

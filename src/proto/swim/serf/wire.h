@@ -78,7 +78,7 @@ struct Query {
   std::vector<ConstBytes> filters;  // see filter.h
   std::uint32_t flags = 0;
   std::uint8_t relay_factor = 0;
-  Nanoseconds timeout{};
+  Nanoseconds timeout{};  // unbounded
   std::string_view name;
   ConstBytes payload;
   std::uint64_t signed_at = 0;  // Unix seconds; an extension that is omitted if 0
@@ -121,6 +121,7 @@ struct ConflictResponse {
   Endpoint endpoint;
   std::vector<std::pair<std::string, std::string>> tags;
   Vsn vsn;
+  std::uint8_t status = 1;  // serf's StatusAlive
 };
 
 // Each appends the whole message, type byte first.
