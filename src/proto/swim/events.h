@@ -41,6 +41,10 @@ struct MemberInfo {
   Instant since;                                    // time of the last state change
   std::vector<std::string> suspected_by;            // in order of accusation; retained when dead
   SuspicionSource reason = SuspicionSource::kNone;  // of the last suspicion
+
+  static MemberInfo from(const Alive& alive, State state, Instant since);
+  // Borrows from this object.
+  Alive alive() const { return {incarnation, name, endpoint, meta, vsn}; }
 };
 
 // --- Application events: memberlist's EventDelegate, ConflictDelegate and Delegate.

@@ -5,22 +5,12 @@
 namespace ginnel::swim {
 
 MemberInfo Member::info() const {
-  return {.name = name,
-          .endpoint = endpoint,
-          .state = state,
-          .incarnation = incarnation,
-          .meta = meta,
-          .vsn = vsn,
-          .since = since,
-          .suspected_by = suspicion ? suspicion->accusers() : accusers,
-          .reason = reason};
+  MemberInfo out = *this;
+  if (suspicion) out.suspected_by = suspicion->accusers();
+  return out;
 }
 
-Member* MemberTable::find(std::string_view name) {
-  const auto it = by_hash_.find(name);
-  return it == by_hash_.end() ? nullptr : it->second;
-}
-const Member* MemberTable::find(std::string_view name) const {
+Member* MemberTable::find(std::string_view name) const {
   const auto it = by_hash_.find(name);
   return it == by_hash_.end() ? nullptr : it->second;
 }
@@ -28,6 +18,7 @@ const Member* MemberTable::find(std::string_view name) const {
 Member& MemberTable::insert(std::string_view name) {
   auto member = std::make_unique<Member>();
   member->name = name;
+  member->state = State::kDead;
   Member& out = *member;
   const bool inserted = by_name_.emplace(out.name, std::move(member)).second;
   GINNEL_ASSERT(inserted);

@@ -16,21 +16,13 @@
 
 namespace ginnel::swim {
 
-struct Member {
-  std::string name;
-  ByteVector meta;
-  Endpoint endpoint;
-  Incarnation incarnation;
-  Vsn vsn = kNoVsn;
-  State state = State::kDead;
-  SuspicionSource reason = SuspicionSource::kNone;
+// `suspected_by` is that of the last suspicion that ended in death; info() also has a current one.
+struct Member : MemberInfo {
   bool retired = false;
   bool is_presumed = false;  // revived without an alive message, so `incarnation` may be obsolete
   std::uint8_t reconnect_attempts = 0;
-  Instant since;
   Instant next_reconnect;
   std::unique_ptr<Suspicion> suspicion;  // set if and only if state is kSuspect
-  std::vector<std::string> accusers;     // of the last suspicion that ended in death
 
   bool is_dead_or_left() const { return state == State::kDead || state == State::kLeft; }
   MemberInfo info() const;
@@ -40,8 +32,7 @@ class MemberTable {
  public:
   explicit MemberTable(Rng rng) : rng_(std::move(rng)), by_hash_(0, NameHash{rng_.hash_key()}) {}
 
-  Member* find(std::string_view name);
-  const Member* find(std::string_view name) const;
+  Member* find(std::string_view name) const;
   // Adds a dead member with incarnation 0 at a random position in the probe order.
   Member& insert(std::string_view name);
   void retire(Member& member);

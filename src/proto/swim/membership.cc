@@ -14,13 +14,7 @@ Membership::Membership(const Config& config, Rng rng, EventQueue& events)
 void Membership::start(Instant now) {
   GINNEL_ASSERT(self_ == nullptr);
   self_ = &table_.insert(config_.name);
-  self_->incarnation = Incarnation(1);
-  self_->state = State::kAlive;
-  self_->since = now;
-  self_->endpoint = config_.advertise;
-  self_->meta = config_.meta;
-  self_->vsn = config_.vsn;
-  broadcast(self_alive());
+  announce_self(now);
 }
 
 bool Membership::is_newer(Incarnation a, Incarnation b) const {
@@ -34,10 +28,6 @@ Incarnation Membership::next_incarnation(Incarnation last) const {
   return is_newer(next, last) ? next : last;
 }
 
-Alive Membership::self_alive() const {
-  return {self_->incarnation, self_->name, self_->endpoint, self_->meta, self_->vsn};
-}
-
 void Membership::announce_self(Instant now) {
   leaving_ = false;
   self_->incarnation = next_incarnation(newest(self_->incarnation, accused_));
@@ -46,7 +36,7 @@ void Membership::announce_self(Instant now) {
   self_->vsn = config_.vsn;
   if (self_->state != State::kAlive) self_->since = now;
   self_->state = State::kAlive;
-  broadcast(self_alive());
+  broadcast(self_->alive());
 }
 
 void Membership::announce_above(Instant now, Incarnation incarnation) {
@@ -81,10 +71,6 @@ Membership::AddressCheck Membership::check_address(Instant now, const Member& me
   return AddressCheck::kConflict;
 }
 
-void Membership::report_conflict(const Member& member, const Alive& alive) {
-  events_.push_back(Conflict{member.info(), alive.endpoint});
-}
-
 Membership::Outcome Membership::apply(Instant now, const Alive& alive, AliveOptions options) {
   Member* member = table_.find(alive.node);
   // A delayed alive message of ours must not bring us back after we announced that we leave.
@@ -105,7 +91,7 @@ Membership::Outcome Membership::apply(Instant now, const Alive& alive, AliveOpti
   const AddressCheck address = check_address(now, *member, alive, options);
   if (address == AddressCheck::kDisputed) return Outcome::kDisputed;
   if (address == AddressCheck::kConflict) {
-    report_conflict(*member, alive);
+    events_.push_back(Conflict{member->info(), alive.endpoint});
     return Outcome::kDropped;
   }
   // memberlist would have removed a retired member, and so would accept any incarnation.
@@ -150,15 +136,14 @@ void Membership::presume_alive(Instant now, Member& member) {
     return events_.push_back(SuspicionCleared{member.info()});
   }
   const bool was_retired = member.retired;
-  accept_alive(now, member,
-               {member.incarnation, member.name, member.endpoint, member.meta, member.vsn});
+  accept_alive(now, member, member.alive());
   member.is_presumed = was_retired;
 }
 
 void Membership::mark_alive(Instant now, Member& member) {
   suspicions_.stop(member.name);
   member.suspicion.reset();
-  member.accusers.clear();
+  member.suspected_by.clear();
   member.reason = SuspicionSource::kNone;
   member.reconnect_attempts = 0;
   if (member.state == State::kAlive) return;
@@ -210,7 +195,7 @@ void Membership::suspect_member(Instant now, Member& member) {
 
 void Membership::mark_dead_or_left(Instant now, Member& member, State state) {
   suspicions_.stop(member.name);
-  if (member.suspicion) member.accusers = member.suspicion->accusers();
+  if (member.suspicion) member.suspected_by = member.suspicion->accusers();
   member.suspicion.reset();
   member.state = state;
   member.since = now;
@@ -234,9 +219,7 @@ void Membership::apply(Instant now, const Dead& dead) {
 
 Membership::Outcome Membership::apply(Instant now, const NodeState& state) {
   switch (state.state) {
-    case State::kAlive:
-      return apply(now,
-                   Alive{state.incarnation, state.name, state.endpoint, state.meta, state.vsn});
+    case State::kAlive: return apply(now, state.alive());
     case State::kLeft: apply(now, Dead{state.incarnation, state.name, state.name}); break;
     case State::kDead:
     case State::kSuspect:
@@ -253,7 +236,7 @@ void Membership::refute(Incarnation accused, std::string_view by) {
   }
   self_->incarnation = next_incarnation(newest(self_->incarnation, accused));
   awareness_.apply(+1);
-  broadcast(self_alive());
+  broadcast(self_->alive());
   // A push/pull does not identify the accuser, so apply() substitutes the local name.
   events_.push_back(Refuted{self_->incarnation, std::string(by == self_->name ? "" : by)});
 }

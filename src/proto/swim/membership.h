@@ -29,7 +29,6 @@ class Membership {
     kDropped,
   };
   struct AliveOptions {
-    bool is_local = false;
     bool move_verified = false;  // the old address no longer responds
   };
 
@@ -96,7 +95,6 @@ class Membership {
   std::optional<Drop> validate(const Alive& alive) const;
   AddressCheck check_address(Instant now, const Member& member, const Alive& alive,
                              const AliveOptions& options) const;
-  void report_conflict(const Member& member, const Alive& alive);
   void accept_alive(Instant now, Member& member, const Alive& alive);
   void mark_alive(Instant now, Member& member);
   void mark_suspect(Instant now, Member& member, std::string_view from, SuspicionSource reason);
@@ -110,7 +108,6 @@ class Membership {
     if (forwards_updates() || message.node == self_->name)
       broadcasts_.add(message.node, encode(message));
   }
-  Alive self_alive() const;
   SuspicionOptions suspicion_options() const;
   void reap(Member& member);
 

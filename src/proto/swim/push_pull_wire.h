@@ -34,6 +34,8 @@ struct NodeState {
   Incarnation incarnation;
   State state = State::kAlive;
   Vsn vsn = kNoVsn;
+
+  Alive alive() const { return {incarnation, name, endpoint, meta, vsn}; }
 };
 
 void write(const PushPullHeader& header, ByteVector& out);  // with the type byte

@@ -203,21 +203,6 @@ class Swim {
     std::size_t nacks = 0;
     bool tcp_acked = false;
   };
-  // An Alive that owns its data.
-  struct OwnedAlive {
-    std::string node;
-    ByteVector meta;
-    Incarnation incarnation;
-    Endpoint endpoint;
-    Vsn vsn;
-    explicit OwnedAlive(const Alive& a)
-        : node(a.node),
-          meta(to_vector(a.meta)),
-          incarnation(a.incarnation),
-          endpoint(a.endpoint),
-          vsn(a.vsn) {}
-    Alive view() const { return {incarnation, node, endpoint, meta, vsn}; }
-  };
   // The purposes of pings outside the probe round.
   struct Relay {  // an indirect ping
     PathId path;
@@ -227,7 +212,7 @@ class Swim {
   };
   // Checks whether a member that claims a new address still responds at its old one.
   struct MoveCheck {
-    OwnedAlive claim;
+    MemberInfo claim;
   };
   struct AppPing {
     std::string name;
@@ -413,7 +398,7 @@ class Swim {
   std::array<std::optional<Instant>, 2> mismatch_emitted_at_;  // inbound, outbound
   std::uint32_t last_stream_id_ = 0;
   std::uint32_t last_approval_id_ = 0;
-  std::map<ApprovalId, OwnedAlive> pending_alives_;
+  std::map<ApprovalId, MemberInfo> pending_alives_;
   std::map<ApprovalId, PendingMerge> pending_merges_;
 };
 

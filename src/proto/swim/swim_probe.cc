@@ -123,7 +123,7 @@ void Swim::on_ping_acked(Instant now, const PendingPing& pending_pings, const Ac
   if (const auto* relay = std::get_if<Relay>(&pending_pings.purpose)) {
     send(relay->path, relay->requester, encode(Ack{relay->requester_seq, {}}));
   } else if (const auto* check = std::get_if<MoveCheck>(&pending_pings.purpose)) {
-    const Member* member = members_.table().find(check->claim.node);
+    const Member* member = members_.table().find(check->claim.name);
     if (member != nullptr) events_.push_back(Conflict{member->info(), check->claim.endpoint});
   } else if (const auto* ping = std::get_if<AppPing>(&pending_pings.purpose)) {
     if (!ack.payload.empty()) {
@@ -137,7 +137,7 @@ void Swim::on_ping_timeout(Instant now, SequenceNumber, const PendingPing& pendi
   if (const auto* relay = std::get_if<Relay>(&pending_pings.purpose)) {
     if (relay->nack) send(relay->path, relay->requester, encode(Nack{relay->requester_seq}));
   } else if (const auto* check = std::get_if<MoveCheck>(&pending_pings.purpose)) {
-    members_.apply(now, check->claim.view(), {.move_verified = true});
+    members_.apply(now, check->claim.alive(), {.move_verified = true});
   } else if (const auto* ping = std::get_if<AppPing>(&pending_pings.purpose)) {
     events_.push_back(PingDone{ping->name, std::nullopt});
   }

@@ -168,15 +168,8 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
   const ApprovalId id(++last_approval_id_);
   MergeApprovalRequest request{.id = id};
   PushPullReader reader = remote;
-  while (const auto node = reader.next()) {
-    request.members.push_back({.name = std::string(node->name),
-                               .endpoint = node->endpoint,
-                               .state = node->state,
-                               .incarnation = node->incarnation,
-                               .meta = to_vector(node->meta),
-                               .vsn = node->vsn,
-                               .since = now});
-  }
+  while (const auto node = reader.next())
+    request.members.push_back(MemberInfo::from(node->alive(), node->state, now));
   pending_merges_.emplace(id, PendingMerge{to_vector(body), origin});
   events_.push_back(std::move(request));
 }
@@ -234,13 +227,7 @@ std::optional<MemberInfo> Swim::find_name_conflict(Instant now,
     const bool is_live = node->state == State::kAlive || node->state == State::kSuspect;
     if (!is_live || node->name != config_.name || node->endpoint == config_.advertise) continue;
     if (node->endpoint == vacated_) continue;
-    return MemberInfo{.name = std::string(node->name),
-                      .endpoint = node->endpoint,
-                      .state = node->state,
-                      .incarnation = node->incarnation,
-                      .meta = to_vector(node->meta),
-                      .vsn = node->vsn,
-                      .since = now};
+    return MemberInfo::from(node->alive(), node->state, now);
   }
   return std::nullopt;
 }
@@ -281,8 +268,7 @@ void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {
   const ConstBytes user_state = remote.user_state();
   while (const auto node = remote.next()) {
     if (node->state == State::kAlive) {
-      handle_alive(now, from,
-                   {node->incarnation, node->name, node->endpoint, node->meta, node->vsn});
+      handle_alive(now, from, node->alive());
     } else if (!admits(node->name, node->endpoint)) {
       count_drop(Drop::kNotAdmitted);
     } else if (accepts_update(from, node->name)) {

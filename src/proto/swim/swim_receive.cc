@@ -167,22 +167,14 @@ void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
   if (stale) return;
   if (pending_alives_.size() == kPendingApprovalsMax) return count_drop(Drop::kQueueFull);
   const ApprovalId id(++last_approval_id_);
-  pending_alives_.emplace(id, OwnedAlive(alive));
-  MemberInfo info{.name = std::string(alive.node),
-                  .endpoint = alive.endpoint,
-                  .incarnation = alive.incarnation,
-                  .meta = to_vector(alive.meta),
-                  .vsn = alive.vsn,
-                  .since = now};
-  events_.push_back(AliveApprovalRequest{id, std::move(info)});
+  pending_alives_.emplace(id, MemberInfo::from(alive, State::kAlive, now));
+  events_.push_back(AliveApprovalRequest{id, pending_alives_.at(id)});
 }
 
 void Swim::resolve_alive(Instant now, ApprovalId id, bool accept) {
-  const auto it = pending_alives_.find(id);
-  if (it == pending_alives_.end()) return;
-  const OwnedAlive alive = std::move(it->second);
-  pending_alives_.erase(it);
-  if (accept) apply_alive(now, alive.view());
+  const auto pending = pending_alives_.extract(id);
+  if (!pending) return;
+  if (accept) apply_alive(now, pending.mapped().alive());
   arm_gossip(now);
 }
 
@@ -194,12 +186,13 @@ void Swim::apply_alive(Instant now, const Alive& alive) {
 // Accepts an address change unless the old address still responds to that name.
 void Swim::check_move(Instant now, const Alive& alive) {
   for (const auto& [seq, pending] : pending_pings_) {
-    const auto* check = std::get_if<MoveCheck>(&pending.purpose);
-    if (check != nullptr && check->claim.node == alive.node) return;
+    const auto* other = std::get_if<MoveCheck>(&pending.purpose);
+    if (other != nullptr && other->claim.name == alive.node) return;
   }
   const SequenceNumber seq = next_seq();
   const Member* member = members_.table().find(alive.node);
-  if (!track_ping(now, seq, config_.probe_timeout, {now, MoveCheck{OwnedAlive(alive)}})) return;
+  const MoveCheck check{MemberInfo::from(alive, State::kAlive, now)};
+  if (!track_ping(now, seq, config_.probe_timeout, {now, check})) return;
   send(kSocket, member->endpoint, encode(make_ping(seq, alive.node)));
 }
 
