@@ -225,12 +225,9 @@ void GossipApi::change_local_keys(KeyOp op, ConstBytes key, const Responder& res
 
 void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
                                     const swim::serf::QueryResponseReceived& received) {
-  using swim::serf::KeyResponse;
+  using namespace swim::serf;
   ++change.responded;
-  const bool typed = !received.payload.empty() &&
-                     received.payload[0] == static_cast<std::byte>(swim::serf::Type::kKeyResponse);
-  const auto response = typed ? KeyResponse::parse(ConstBytes(received.payload).subspan(1))
-                              : Result<KeyResponse, swim::Drop>(Fail(swim::Drop::kMalformed));
+  const auto response = parse_payload<KeyResponse>(Type::kKeyResponse, received.payload);
   if (!response || !response->result) {
     const std::string reason = response ? response->message : "malformed response";
     change.failed.push_back({received.from, {Errc::kRefused, reason, ""}});

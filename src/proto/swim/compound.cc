@@ -19,24 +19,4 @@ void write_compound(std::span<const ByteVector> messages, ByteVector& out) {
   for (const ByteVector& message : messages) out.insert(out.end(), message.begin(), message.end());
 }
 
-Result<CompoundReader, Drop> CompoundReader::parse(ConstBytes body) {
-  Reader r(body);
-  const std::size_t count = r.u8();
-  const ConstBytes lengths = r.take(2 * count);
-  if (!r.ok()) return Fail(Drop::kTooShort);
-  return CompoundReader(count, lengths, r.rest());
-}
-
-std::optional<ConstBytes> CompoundReader::next() {
-  if (remaining_ == 0) return std::nullopt;
-  const ConstBytes out = messages_.take(lengths_.u16be());
-  if (!messages_.ok()) {
-    truncated_ = remaining_;
-    remaining_ = 0;
-    return std::nullopt;
-  }
-  --remaining_;
-  return out;
-}
-
 }  // namespace ginnel::swim

@@ -127,10 +127,9 @@ Result<std::optional<std::size_t>, Drop> Framer::label_bytes(ConstBytes stream) 
   if (stream.empty()) return Size();
   const ConstBytes expected = label();
   if (stream[0] != kLabelByte) {
-    const bool ok = expected.empty() || options_.skip_inbound_label_check;
-    return ok ? Result<Size, Drop>(Size(0)) : Fail(Drop::kWrongLabel);
+    if (!expected.empty()) return Fail(Drop::kWrongLabel);
+    return Size(0);
   }
-  if (options_.skip_inbound_label_check) return Fail(Drop::kWrongLabel);
   if (stream.size() < kLabelHeaderBytes) return Size();
   const auto size = std::to_integer<std::size_t>(stream[1]);
   if (size == 0 || size != expected.size()) return Fail(Drop::kWrongLabel);

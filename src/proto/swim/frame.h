@@ -17,8 +17,6 @@ namespace ginnel::swim {
 
 struct FrameOptions {
   std::string label;  // optional; at most 255 bytes
-  // Set if an outer layer strips the label. A remaining label is then an error.
-  bool skip_inbound_label_check = false;
   // To encrypt a running cluster, step through (false, false), (false, true) and (true, true).
   bool verify_incoming = true;  // reject plaintext if keys are installed
   bool verify_outgoing = true;  // encrypt if keys are installed

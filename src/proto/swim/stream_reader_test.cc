@@ -87,8 +87,6 @@ TEST(StreamReader, OnlyDialerSendsLabel) {
   EXPECT_TRUE(*listener.feed(request, blue));
   EXPECT_TRUE(*dialer.feed(response, blue));
   EXPECT_EQ(drop_reason(response, Framer({.label = "blue"})), Drop::kWrongLabel);
-  EXPECT_EQ(drop_reason(response, Framer({.label = "blue", .skip_inbound_label_check = true})),
-            Drop::kCount);
 }
 
 TEST(StreamReader, RejectsDecompressionBomb) {

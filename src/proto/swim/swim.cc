@@ -46,7 +46,7 @@ void Swim::leave(Instant now, Nanoseconds timeout) {
   if (members_.has_left()) return;
   members_.leave(now);
   timers_.set(Timer::kLeave, now + timeout);
-  check_leave(now);
+  check_leave();
   arm_gossip(now);
 }
 
@@ -56,18 +56,6 @@ Result<void, Drop> Swim::set_meta(Instant now, ConstBytes meta) {
   members_.announce_self(now);
   arm_gossip(now);
   return {};
-}
-
-void Swim::set_advertise(Instant now, const Endpoint& advertise) {
-  config_.advertise = advertise;
-  members_.announce_self(now);
-  arm_gossip(now);
-}
-
-void Swim::set_versions(Instant now, const Vsn& vsn) {
-  config_.vsn = vsn;
-  members_.announce_self(now);
-  arm_gossip(now);
 }
 
 void Swim::set_heartbeats(Instant now, bool on) {
@@ -96,24 +84,23 @@ Result<void, Drop> Swim::broadcast(Instant now, std::string_view key, ConstBytes
   return {};
 }
 
+Result<void, Drop> Swim::check_user_datagram(ConstBytes message) const {
+  if (message.empty()) return Fail(Drop::kEmpty);
+  if (message.size() + 1 + framer_.datagram_overhead_bytes() > kDatagramBytesMax)
+    return Fail(Drop::kTooLarge);
+  return {};
+}
+
 Result<void, Drop> Swim::send_best_effort(std::string_view name, ConstBytes message) {
   const Member* member = members_.table().find(name);
   if (member == nullptr) return Fail(Drop::kUnknownMember);
-  if (message.empty()) return Fail(Drop::kEmpty);
-  if (message.size() + 1 + framer_.datagram_overhead_bytes() > kDatagramBytesMax) {
-    return Fail(Drop::kTooLarge);
-  }
-  std::vector<ByteVector> messages;
-  messages.push_back(user_message(message));
-  send_packet(kSocket, member->endpoint, std::move(messages), seal_options_for(*member));
+  if (auto valid = check_user_datagram(message); !valid) return valid;
+  send_packet(kSocket, member->endpoint, {user_message(message)}, seal_options_for(*member));
   return {};
 }
 
 Result<void, Drop> Swim::send_to(const Endpoint& to, ConstBytes message) {
-  if (message.empty()) return Fail(Drop::kEmpty);
-  if (message.size() + 1 + framer_.datagram_overhead_bytes() > kDatagramBytesMax) {
-    return Fail(Drop::kTooLarge);
-  }
+  if (auto valid = check_user_datagram(message); !valid) return valid;
   send(kSocket, to, user_message(message));
   return {};
 }
@@ -122,12 +109,8 @@ void Swim::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kReconcile, now)) reconcile(now);
   while (const auto name = reviews_.take_expired(now)) review_member(now, *name);
   members_.handle_timeout(now);
-  while (const auto seq = ping_deadlines_.take_expired(now)) {
-    const auto it = pending_pings_.find(*seq);
-    const PendingPing pending_pings = std::move(it->second);
-    pending_pings_.erase(it);
-    on_ping_timeout(now, SequenceNumber(*seq), pending_pings);
-  }
+  while (const auto seq = ping_deadlines_.take_expired(now))
+    on_ping_timeout(now, pending_pings_.extract(*seq).mapped());
   while (const auto stream = stream_deadlines_.take_expired(now))
     handle_stream_timeout(now, *stream);
   if (timers_.take_expired(Timer::kAckTimeout, now)) send_indirect_probes(now);
@@ -201,14 +184,10 @@ void Swim::forget(Instant now, std::string_view name) {
 }
 
 void Swim::evict_unadmitted(Instant now) {
-  std::vector<std::pair<std::string, Incarnation>> evicted;
   for (const auto& [name, member] : members_.table().all()) {
-    if (member->is_dead_or_left() || members_.is_self(*member) || admits(name, member->endpoint))
-      continue;
-    evicted.emplace_back(name, member->incarnation);
+    if (!members_.is_self(*member) && !admits(name, member->endpoint))
+      members_.apply(now, Dead{member->incarnation, name, name});
   }
-  for (const auto& [name, incarnation] : evicted)
-    members_.apply(now, Dead{incarnation, name, name});
 }
 
 }  // namespace ginnel::swim

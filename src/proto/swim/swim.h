@@ -83,10 +83,8 @@ class Swim {
   // Marks another member as left if necessary, and reaps it.
   void forget(Instant now, std::string_view name);
 
-  // Each of these increments our incarnation. set_meta() fails with kTooLarge.
+  // Increments our incarnation. Fails with kTooLarge.
   Result<void, Drop> set_meta(Instant now, ConstBytes meta);
-  void set_advertise(Instant now, const Endpoint& advertise);
-  void set_versions(Instant now, const Vsn& vsn);
   // memberlist's PingDelegate payload. nullopt is distinct from an empty payload.
   void set_ack_payload(std::optional<ByteVector> payload) { ack_payload_ = std::move(payload); }
   // memberlist's LocalState. State larger than kStreamBytesMax is discarded.
@@ -125,8 +123,8 @@ class Swim {
   bool is_open(StreamId id) const { return streams_.contains(id); }
   // Whether a message from `peer` is arriving on a stream.
   bool is_receiving_from(const Endpoint& peer) const;
-  // Returns a random live, reachable member, if any.
-  std::optional<std::string> pick_sync_peer();
+  // Returns a random live, reachable member, or null. Valid until the next input.
+  const Member* pick_live_member();
   // Emits PingDone. Errors: kUnknownMember, kQueueFull.
   Result<void, Drop> ping(Instant now, std::string_view name);
 
@@ -167,7 +165,6 @@ class Swim {
   const Config& config() const { return config_; }
   Framer& framer() { return framer_; }
   const Framer& framer() const { return framer_; }
-  bool has_left() const { return members_.has_left(); }
   std::size_t stream_count() const { return streams_.size(); }
   std::uint64_t events_dropped() const { return events_.dropped(); }
 
@@ -282,9 +279,9 @@ class Swim {
   void fail_probe(Instant now);
   Ping make_ping(SequenceNumber seq, std::string_view node) const;
   SequenceNumber next_seq() { return SequenceNumber(++seq_); }
-  bool track_ping(Instant now, SequenceNumber seq, Nanoseconds wait, PendingPing pending_pings);
-  void on_ping_acked(Instant now, const PendingPing& pending_pings, const Ack& ack);
-  void on_ping_timeout(Instant now, SequenceNumber seq, const PendingPing& pending_pings);
+  bool track_ping(Instant now, SequenceNumber seq, Nanoseconds wait, PendingPing ping);
+  void on_ping_acked(Instant now, const PendingPing& ping, const Ack& ack);
+  void on_ping_timeout(Instant now, const PendingPing& ping);
 
   // swim_gossip.cc
   void gossip(Instant now);
@@ -292,12 +289,13 @@ class Swim {
   std::vector<ByteVector> take_broadcasts(std::size_t budget_bytes);
   std::size_t packet_bytes() const;
   static ByteVector user_message(ConstBytes message);
+  Result<void, Drop> check_user_datagram(ConstBytes message) const;
   void send(PathId path, const Endpoint& to, ByteVector message);
   void send(PathId path, const Endpoint& to, std::vector<ByteVector> messages);
   void send_packet(PathId path, const Endpoint& to, std::vector<ByteVector> messages,
                    Framer::SealOptions seal);
   static Framer::SealOptions seal_options_for(const Member& member);
-  void check_leave(Instant now);
+  void check_leave();
 
   // swim_push_pull.cc
   void start_push_pull(Instant now);

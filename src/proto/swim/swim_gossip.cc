@@ -80,7 +80,7 @@ void Swim::gossip(Instant now) {
   const auto limit = retransmit_limit(config_.retransmit_mult, members_.table().active_count());
   members_.broadcasts().prune(limit);
   user_broadcasts_.prune(limit);
-  check_leave(now);
+  check_leave();
 }
 
 // Ticks follow a fixed schedule, but the timer is armed only when there is work.
@@ -95,7 +95,7 @@ void Swim::arm_gossip(Instant now) {
 }
 
 // As in memberlist, a leave completes when its broadcast is exhausted or has no recipients.
-void Swim::check_leave(Instant) {
+void Swim::check_leave() {
   if (!timers_.is_set(Timer::kLeave)) return;
   const auto can_receive = [&](const Member* m) {
     return !members_.is_self(*m) && !m->is_dead_or_left() && is_reachable(*m);

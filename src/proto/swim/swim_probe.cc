@@ -108,38 +108,37 @@ void Swim::end_probe(Instant now, bool acked) {
   tick_missed_ = false;
 }
 
-bool Swim::track_ping(Instant now, SequenceNumber seq, Nanoseconds wait,
-                      PendingPing pending_pings) {
+bool Swim::track_ping(Instant now, SequenceNumber seq, Nanoseconds wait, PendingPing ping) {
   if (pending_pings_.size() == kPendingPingsMax) {
     count_drop(Drop::kQueueFull);
     return false;
   }
-  pending_pings_.insert_or_assign(seq.value(), std::move(pending_pings));
+  pending_pings_.insert_or_assign(seq.value(), std::move(ping));
   ping_deadlines_.set(seq.value(), now + wait);
   return true;
 }
 
-void Swim::on_ping_acked(Instant now, const PendingPing& pending_pings, const Ack& ack) {
-  if (const auto* relay = std::get_if<Relay>(&pending_pings.purpose)) {
+void Swim::on_ping_acked(Instant now, const PendingPing& ping, const Ack& ack) {
+  if (const auto* relay = std::get_if<Relay>(&ping.purpose)) {
     send(relay->path, relay->requester, encode(Ack{relay->requester_seq, {}}));
-  } else if (const auto* check = std::get_if<MoveCheck>(&pending_pings.purpose)) {
+  } else if (const auto* check = std::get_if<MoveCheck>(&ping.purpose)) {
     const Member* member = members_.table().find(check->claim.name);
     if (member != nullptr) events_.push_back(Conflict{member->info(), check->claim.endpoint});
-  } else if (const auto* ping = std::get_if<AppPing>(&pending_pings.purpose)) {
+  } else if (const auto* app = std::get_if<AppPing>(&ping.purpose)) {
     if (!ack.payload.empty()) {
-      events_.push_back(AckPayload{ping->name, now - pending_pings.start, to_vector(ack.payload)});
+      events_.push_back(AckPayload{app->name, now - ping.start, to_vector(ack.payload)});
     }
-    events_.push_back(PingDone{ping->name, now - pending_pings.start});
+    events_.push_back(PingDone{app->name, now - ping.start});
   }
 }
 
-void Swim::on_ping_timeout(Instant now, SequenceNumber, const PendingPing& pending_pings) {
-  if (const auto* relay = std::get_if<Relay>(&pending_pings.purpose)) {
+void Swim::on_ping_timeout(Instant now, const PendingPing& ping) {
+  if (const auto* relay = std::get_if<Relay>(&ping.purpose)) {
     if (relay->nack) send(relay->path, relay->requester, encode(Nack{relay->requester_seq}));
-  } else if (const auto* check = std::get_if<MoveCheck>(&pending_pings.purpose)) {
+  } else if (const auto* check = std::get_if<MoveCheck>(&ping.purpose)) {
     members_.apply(now, check->claim.alive(), {.move_verified = true});
-  } else if (const auto* ping = std::get_if<AppPing>(&pending_pings.purpose)) {
-    events_.push_back(PingDone{ping->name, std::nullopt});
+  } else if (const auto* app = std::get_if<AppPing>(&ping.purpose)) {
+    events_.push_back(PingDone{app->name, std::nullopt});
   }
 }
 

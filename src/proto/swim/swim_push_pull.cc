@@ -48,17 +48,14 @@ void Swim::start_push_pull(Instant now) {
   arm_push_pull(now);
   if (const auto hub = std::exchange(push_pull_hub_, {})) return push_pull_with(now, *hub, {});
   if (star()) return;
-  const auto target = members_.table().pick_random(1, [&](const Member& m) {
-    return !members_.is_self(m) && m.state == State::kAlive && is_reachable(m);
-  });
-  if (!target.empty()) push_pull_with(now, target[0]->endpoint, {});
+  if (const Member* target = pick_live_member()) push_pull_with(now, target->endpoint, {});
 }
 
-std::optional<std::string> Swim::pick_sync_peer() {
-  const auto target = members_.table().pick_random(1, [&](const Member& m) {
+const Member* Swim::pick_live_member() {
+  const auto picked = members_.table().pick_random(1, [&](const Member& m) {
     return !members_.is_self(m) && m.state == State::kAlive && is_reachable(m);
   });
-  return target.empty() ? std::nullopt : std::optional(target[0]->name);
+  return picked.empty() ? nullptr : picked[0];
 }
 
 // Heals partitions by redialing dead members, as serf does. Left members are included, since a
@@ -216,7 +213,9 @@ void Swim::adopt_versions(Instant now, const Vsn& theirs) {
   vsn.d_max = theirs.d_max;
   vsn.d_cur = theirs.d_cur;
   if (vsn == config_.vsn) return;
-  set_versions(now, vsn);
+  config_.vsn = vsn;
+  members_.announce_self(now);
+  arm_gossip(now);
   events_.push_back(VersionsAdopted{vsn});
 }
 

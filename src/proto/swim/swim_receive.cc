@@ -113,12 +113,10 @@ void Swim::handle_ack(Instant now, const Ack& ack) {
     }
     return end_probe(now, true);
   }
-  const auto it = pending_pings_.find(ack.seq.value());
-  if (it == pending_pings_.end()) return count_drop(Drop::kUnmatched);
-  const PendingPing pending = std::move(it->second);
-  pending_pings_.erase(it);
+  const auto pending = pending_pings_.extract(ack.seq.value());
+  if (!pending) return count_drop(Drop::kUnmatched);
   ping_deadlines_.stop(ack.seq.value());
-  on_ping_acked(now, pending, ack);
+  on_ping_acked(now, pending.mapped(), ack);
 }
 
 void Swim::handle_nack(const Nack& nack) {

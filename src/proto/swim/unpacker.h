@@ -35,11 +35,14 @@ class Unpacker {
 
  private:
   void unpack_compound(ConstBytes body, int depth) {
-    auto parts = CompoundReader::parse(body);
-    if (!parts) return visitor_.on_drop(parts.error());
-    while (const auto part = parts->next()) unpack(*part, depth);
+    Reader r(body);
+    Reader lengths(r.take(kCompoundPartBytes * r.u8()));
     // As in memberlist, the complete parts of a truncated compound are used.
-    if (parts->truncated() > 0) visitor_.on_drop(Drop::kTooShort);
+    while (r.ok() && lengths.remaining() > 0) {
+      const ConstBytes part = r.take(lengths.u16be());
+      if (r.ok()) unpack(part, depth);
+    }
+    if (!r.ok()) visitor_.on_drop(Drop::kTooShort);
   }
 
   void unpack_compressed(ConstBytes body, int depth) {

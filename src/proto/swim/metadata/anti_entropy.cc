@@ -150,9 +150,9 @@ void Metadata::on_joined(Instant now, const Endpoint& via) {
 void Metadata::catch_up(Instant now) {
   catch_up_backoff_ = std::clamp(catch_up_backoff_ * 2, kCatchUpRetry, kCatchUpRetryMax);
   timers_.set(Timer::kCatchUp, now + catch_up_backoff_);
-  const auto peer = swim_.pick_sync_peer();
+  const Member* peer = swim_.pick_live_member();
   if (!peer && (is_synced() || swim_.alive_count() <= 1)) timers_.stop(Timer::kCatchUp);
-  if (peer) send(now, *peer, encode_root(now, true));
+  if (peer) send(now, peer->name, encode_root(now, true));
 }
 
 // Otherwise a deletion would be forgotten once all members that saw it have been replaced.

@@ -78,7 +78,6 @@ std::optional<Changed> Metadata::poll_event() {
 
 void Metadata::emit_changed(const Change& change) {
   if (events_.size() == kEventsMax) {
-    ++events_dropped_;
     resynced_ = true;
     return;
   }

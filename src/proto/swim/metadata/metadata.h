@@ -107,7 +107,6 @@ class Metadata {
   }
   std::uint64_t malformed() const { return malformed_; }
   std::uint64_t root_mismatches() const { return root_mismatches_; }
-  std::uint64_t events_dropped() const { return events_dropped_; }
 
  private:
   // kCatchUp starts or retries a sync over streams.
@@ -187,7 +186,6 @@ class Metadata {
   std::array<std::uint64_t, static_cast<std::size_t>(MergeResult::kCount)> rejected_{};
   std::uint64_t malformed_ = 0;
   std::uint64_t root_mismatches_ = 0;
-  std::uint64_t events_dropped_ = 0;
 };
 
 }  // namespace ginnel::swim::metadata

@@ -22,11 +22,8 @@ constexpr std::size_t kBitmapBytes = Store::kBranches / 8;
 
 class MessageBuilder {
  public:
-  MessageBuilder(Kind kind, std::size_t expected) {
-    bytes_.reserve(expected);
-    bytes_.push_back(kEnvelope);
-    number<std::uint8_t>(static_cast<std::uint8_t>(kind));
-  }
+  explicit MessageBuilder(Kind kind) : bytes_{kEnvelope, static_cast<std::byte>(kind)} {}
+
   template <std::unsigned_integral Int>
   MessageBuilder& number(Int value) {
     for (std::size_t i = 0; i < sizeof(Int); ++i) {
@@ -34,6 +31,7 @@ class MessageBuilder {
     }
     return *this;
   }
+  MessageBuilder& flag(bool value) { return number<std::uint8_t>(value ? 1 : 0); }
   MessageBuilder& put(ConstBytes bytes) {
     bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
     return *this;
@@ -209,48 +207,42 @@ Result<Message, Drop> parse(ConstBytes message) {
 }
 
 ByteVector encode(const Update& message) {
-  if (!message.change.signature.empty()) {
-    return MessageBuilder(Kind::kSignedUpdate, 2 + wire_bytes(message.change))
-        .signature(message.change)
-        .change(message.change)
-        .take();
-  }
-  return MessageBuilder(Kind::kUpdate, 2 + wire_bytes(message.change))
-      .change(message.change)
-      .take();
+  const Change& change = message.change;
+  if (change.signature.empty()) return signed_content(change);
+  return MessageBuilder(Kind::kSignedUpdate).signature(change).change(change).take();
 }
 
 ByteVector encode(const Announce& message) {
   Change change = message.change;
   change.value = {};
-  return MessageBuilder(Kind::kAnnounce, 64).change(change).name(message.from).take();
+  return MessageBuilder(Kind::kAnnounce).change(change).name(message.from).take();
 }
 
 ByteVector encode(const Root& message) {
-  return MessageBuilder(Kind::kRoot, 64)
+  return MessageBuilder(Kind::kRoot)
       .number(message.hash)
-      .number<std::uint8_t>(message.wants_response ? 1 : 0)
+      .flag(message.wants_response)
       .name(message.from)
       .clock(message.clock)
       .take();
 }
 
 ByteVector encode(const InSync& message) {
-  return MessageBuilder(Kind::kInSync, 64)
+  return MessageBuilder(Kind::kInSync)
       .name(message.from)
       .clock(message.clock)
-      .number<std::uint8_t>(message.synced ? 1 : 0)
+      .flag(message.synced)
       .take();
 }
 
 ByteVector encode(const Branches& message) {
-  MessageBuilder out(Kind::kBranches, 8 * Store::kBranches + 64);
+  MessageBuilder out(Kind::kBranches);
   for (const std::uint64_t hash : message.hashes) out.number(hash);
   return out.name(message.from).clock(message.clock).take();
 }
 
 ByteVector encode(const Leaves& message) {
-  MessageBuilder out(Kind::kLeaves, kBitmapBytes + kLeafBytes * message.entries.size() + 64);
+  MessageBuilder out(Kind::kLeaves);
   for (std::size_t at = 0; at < Store::kBranches; at += 8) {
     unsigned bits = 0;
     for (std::size_t i = 0; i < 8; ++i) bits |= (message.branches[at + i] ? 1u : 0u) << i;
@@ -263,16 +255,14 @@ ByteVector encode(const Leaves& message) {
 }
 
 ByteVector encode(const Want& message) {
-  MessageBuilder out(Kind::kWant, 8 * message.keys.size() + 64);
+  MessageBuilder out(Kind::kWant);
   out.number(static_cast<std::uint32_t>(message.keys.size()));
   for (const std::uint64_t key : message.keys) out.number(key);
   return out.name(message.from).take();
 }
 
 ByteVector encode(const Entries& message) {
-  std::size_t size = 64;
-  for (const Change& change : message.changes) size += wire_bytes(change);
-  MessageBuilder out(message.with_signatures ? Kind::kSignedEntries : Kind::kEntries, size);
+  MessageBuilder out(message.with_signatures ? Kind::kSignedEntries : Kind::kEntries);
   out.number<std::uint8_t>(message.more       ? kEntriesTruncated
                            : message.complete ? kEntriesComplete
                                               : std::uint8_t{0});
@@ -285,10 +275,10 @@ ByteVector encode(const Entries& message) {
 }
 
 ByteVector encode(const Row& row) {
-  return MessageBuilder(Kind::kSignedUpdate, 64 + wire_bytes(row.change))
+  return MessageBuilder(Kind::kSignedUpdate)
       .signature(row.change)
       .change(row.change)
-      .number<std::uint8_t>(row.is_archived ? 1 : 0)
+      .flag(row.is_archived)
       .name(row.quota_owner)
       .take();
 }
@@ -302,7 +292,7 @@ std::optional<Row> parse_row(ConstBytes bytes) {
 }
 
 ByteVector signed_content(const Change& change) {
-  return MessageBuilder(Kind::kUpdate, 2 + wire_bytes(change)).change(change).take();
+  return MessageBuilder(Kind::kUpdate).change(change).take();
 }
 
 Change to_change(const Entry& entry) {

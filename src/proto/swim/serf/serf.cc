@@ -31,10 +31,8 @@ void Serf::start(Instant now) {
 }
 
 void Serf::emit(SerfEvent event) {
-  if (events_.size() >= kEventsMax && !std::holds_alternative<QueryDone>(event)) {
-    ++dropped_;
-    return;
-  }
+  if (events_.size() >= kEventsMax && !std::holds_alternative<QueryDone>(event))
+    return count_drop();
   events_.push_back(std::move(event));
 }
 
@@ -46,7 +44,7 @@ std::optional<SerfEvent> Serf::poll_event() {
 }
 
 void Serf::broadcast(Instant now, ConstBytes message) {
-  if (!swim_.broadcast(now, "", message)) ++dropped_;
+  if (!swim_.broadcast(now, "", message)) count_drop();
 }
 
 // memberlist does not forward user broadcasts, so serf rebroadcasts every new message.
@@ -66,7 +64,7 @@ bool Serf::handle(Instant now, const swim::Event& event) {
   if (const auto* ack = std::get_if<AckPayload>(&event)) {
     const auto other = from_payload(ack->bytes);
     if (!other) {
-      ++dropped_;
+      count_drop();
       return true;
     }
     coordinates_.update(ack->name, *other, ack->rtt);
@@ -94,16 +92,13 @@ bool Serf::handle(Instant now, const swim::Event& event) {
 }
 
 void Serf::handle_message(Instant now, const Endpoint& from, ConstBytes message) {
-  if (message.empty()) {
-    ++dropped_;
-    return;
-  }
+  if (message.empty()) return count_drop();
   const ConstBytes body = message.subspan(1);
   const auto dispatch = [&](const auto& parsed, auto&& handler) {
     if (parsed && limit_.allows(now, parsed->ltime))
       handler(*parsed);
     else
-      ++dropped_;
+      count_drop();
   };
   switch (static_cast<Type>(message[0])) {
     case Type::kJoin:
@@ -113,8 +108,9 @@ void Serf::handle_message(Instant now, const Endpoint& from, ConstBytes message)
       return dispatch(LeaveIntent::parse(body),
                       [&](const auto& m) { receive_leave(now, from, m, message); });
     case Type::kUserEvent:
-      return dispatch(UserEvent::parse(body),
-                      [&](const auto& m) { handle_event(now, from, m, message); });
+      return dispatch(UserEvent::parse(body), [&](const auto& m) {
+        if (apply_event(now, from, m)) rebroadcast(now, message);
+      });
     case Type::kQuery:
       return dispatch(Query::parse(body),
                       [&](const auto& m) { receive_query(now, from, m, message); });
@@ -122,7 +118,7 @@ void Serf::handle_message(Instant now, const Endpoint& from, ConstBytes message)
       return dispatch(QueryResponse::parse(body),
                       [&](const auto& m) { receive_response(now, from, m); });
     case Type::kRelay: return handle_relay(body);
-    default: ++dropped_;
+    default: count_drop();
   }
 }
 
@@ -166,7 +162,7 @@ void Serf::receive_leave(Instant now, const Endpoint& from, const LeaveIntent& i
                                                         .from = from,
                                                         .content = part.content,
                                                         .signature = part.signature});
-  if (!verified) return void(++dropped_);
+  if (!verified) return count_drop();
   if (apply_leave(now, intent) && swim_.forwards_updates()) broadcast(now, message);
 }
 
@@ -269,11 +265,6 @@ std::optional<SignedEvent> Serf::verify_event(Instant now, const Endpoint& from,
   return verified ? std::optional(*envelope) : std::nullopt;
 }
 
-void Serf::handle_event(Instant now, const Endpoint& from, const UserEvent& event,
-                        ConstBytes message) {
-  if (apply_event(now, from, event)) rebroadcast(now, message);
-}
-
 // Returns true if the event should be passed on, even though the rules may deny it to this member.
 bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event) {
   if (events_seen_.contains(event)) return false;
@@ -284,7 +275,7 @@ bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event
   };
   const auto envelope = verify_event(now, from, event);
   if (!envelope) {
-    ++dropped_;
+    count_drop();
     return look_up_sender();
   }
   const bool is_allowed = may_deliver(
@@ -329,10 +320,7 @@ void Serf::witness_remote(Instant now, LamportClock& clock, Ltime remote_time) {
 // implausible times are skipped.
 void Serf::merge_remote_state(Instant now, const RemoteState& remote) {
   auto state = UserState::parse(remote.bytes);
-  if (!state) {
-    ++dropped_;
-    return;
-  }
+  if (!state) return count_drop();
   std::erase_if(state->status_ltimes, [&](const auto& s) { return !limit_.allows(now, s.second); });
   std::erase_if(state->events, [&](const auto& s) { return !limit_.allows(now, s.ltime); });
   witness_remote(now, intents_.clock(), state->ltime);

@@ -158,6 +158,7 @@ class Serf {
   };
 
   // serf.cc
+  void count_drop() { ++dropped_; }
   void emit(SerfEvent event);
   void broadcast(Instant now, ConstBytes message);
   void rebroadcast(Instant now, ConstBytes message);
@@ -170,7 +171,6 @@ class Serf {
   void merge_status(Instant now, const JoinIntent& intent);
   void await_leave_intent(Instant now, const std::string& name);
   void force_leave(Instant now, const std::string& name);
-  void handle_event(Instant now, const Endpoint& from, const UserEvent& event, ConstBytes message);
   bool apply_event(Instant now, const Endpoint& from, const UserEvent& event);
   ByteVector sign_event(Instant now, const UserEvent& event) const;
   std::optional<SignedEvent> verify_event(Instant now, const Endpoint& from,

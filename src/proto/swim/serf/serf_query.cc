@@ -60,7 +60,7 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
   if (authenticator() != nullptr && !part.signature.empty()) {
     const Instant earliest =
         std::max(started_, now - std::clamp(query.timeout, 0ns, kQueryTimeoutMax));
-    if (query.signed_at < unix_seconds(earliest - kQuerySkewMax)) return void(++dropped_);
+    if (query.signed_at < unix_seconds(earliest - kQuerySkewMax)) return count_drop();
   }
   const bool verified = swim_.admits(query.source_node, query.source) &&
                         swim_.verify(now, {.type = ClaimType::kQuery,
@@ -69,7 +69,7 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
                                            .content = part.content,
                                            .signature = part.signature});
   if (verified) return handle_query(now, query, message);
-  ++dropped_;
+  count_drop();
   if (authenticator() != nullptr) authenticator()->look_up(query.source_node);
 }
 
@@ -88,7 +88,7 @@ void Serf::receive_response(Instant now, const Endpoint& from, const QueryRespon
       was_asked(pending->second))
     handle_response(response);
   else
-    ++dropped_;
+    count_drop();
 }
 
 void Serf::handle_query(Instant now, const Query& query, ConstBytes message) {
@@ -115,7 +115,7 @@ void Serf::execute_query(Instant now, const Query& query) {
   if (query.name == kPing) return;  // the ack is the response
   if (query.name == kConflict) return respond_to_conflict(query);
   if (const auto op = parse_key_op(query.name)) return respond_to_key_query(query, *op);
-  ++dropped_;
+  count_drop();
 }
 
 // Tickets are random, so that a late response cannot answer another query after a restart.
@@ -154,11 +154,9 @@ void Serf::respond(const Query& query, std::uint32_t flags, ConstBytes payload) 
   const QueryResponse response{query.ltime, query.id, local_name(), flags, payload};
   if (pending_.contains({query.ltime, query.id})) return handle_response(response);
   const ByteVector message = encode(response);
-  if (message.size() > kResponseBytesMax || query.source.address.is_unspecified()) {
-    ++dropped_;
-    return;
-  }
-  if (!swim_.send_to(query.source, message)) ++dropped_;
+  if (message.size() > kResponseBytesMax || query.source.address.is_unspecified())
+    return count_drop();
+  if (!swim_.send_to(query.source, message)) count_drop();
   // Do not relay responses when there is an Authenticator: they cannot be authenticated, and would
   // let one query cause all-to-all traffic.
   if (query.relay_factor > 0 && authenticator() == nullptr) relay(query, message);
@@ -176,7 +174,7 @@ void Serf::relay(const Query& query, ConstBytes response) {
   write(Relay{query.source, response}, message);
   for (std::size_t i = 0; i < query.relay_factor; ++i) {
     std::swap(members[i], members[i + rng_.index(members.size() - i)]);
-    if (!swim_.send_to(members[i].endpoint, message)) ++dropped_;
+    if (!swim_.send_to(members[i].endpoint, message)) count_drop();
   }
 }
 
@@ -195,16 +193,8 @@ void Serf::respond_to_conflict(const Query& query) {
 }
 
 void Serf::respond_to_key_query(const Query& query, KeyOp op) {
-  // The payload is a message with a type of its own.
-  if (query.payload.empty() || query.payload[0] != static_cast<std::byte>(Type::kKeyRequest)) {
-    ++dropped_;
-    return;
-  }
-  const auto request = KeyRequest::parse(query.payload.subspan(1));
-  if (!request) {
-    ++dropped_;
-    return;
-  }
+  const auto request = parse_payload<KeyRequest>(Type::kKeyRequest, query.payload);
+  if (!request) return count_drop();
   const ByteVector key = to_vector(request->key);
   const KeyOutcome outcome = apply(op, key, swim_.framer().keys());
   if (outcome.changed) emit(KeyChanged{op, key_fingerprint(key)});
@@ -213,10 +203,7 @@ void Serf::respond_to_key_query(const Query& query, KeyOp op) {
 
 void Serf::handle_response(const QueryResponse& response) {
   const auto it = pending_.find({response.ltime, response.id});
-  if (it == pending_.end()) {
-    ++dropped_;
-    return;
-  }
+  if (it == pending_.end()) return count_drop();
   PendingQuery& pending = it->second;
   // Bounds the memory used by forged names.
   if (pending.acked.size() + pending.responded.size() > 2 * swim_.config().members_max) return;
@@ -240,12 +227,9 @@ void Serf::end_queries() {
 }
 
 void Serf::handle_relay(ConstBytes body) {
-  if (authenticator() != nullptr) {
-    ++dropped_;
-    return;
-  }
+  if (authenticator() != nullptr) return count_drop();
   const auto relay = Relay::parse(body);
-  if (!relay || !swim_.send_to(relay->to, relay->message)) ++dropped_;
+  if (!relay || !swim_.send_to(relay->to, relay->message)) count_drop();
 }
 
 }  // namespace ginnel::swim::serf

@@ -135,11 +135,13 @@ void write(const KeyRequest& message, ByteVector& out);
 void write(const KeyResponse& message, ByteVector& out);
 void write(const ConflictResponse& message, ByteVector& out);
 
+// Parses the payload of a query or response that is a message with a type byte of its own.
 template <class Message>
-ByteVector encode(const Message& message) {
-  ByteVector out;
-  write(message, out);
-  return out;
+Result<Message, Drop> parse_payload(Type type, ConstBytes payload) {
+  if (payload.empty() || payload[0] != static_cast<std::byte>(type)) return Fail(Drop::kMalformed);
+  return Message::parse(payload.subspan(1));
 }
+
+using swim::encode;
 
 }  // namespace ginnel::swim::serf
