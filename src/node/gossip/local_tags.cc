@@ -2,22 +2,11 @@
 
 #include <algorithm>
 
-#include "base/reader.h"
-#include "base/writer.h"
-
 namespace ginnel::node {
 namespace {
 
 constexpr std::string_view kRole = "role";
-constexpr std::uint8_t kTagsVersion = 2;
-constexpr std::uint8_t kSet = 1;
-constexpr std::uint8_t kDel = 0;
-
-std::size_t stored_size(std::string_view text) { return sizeof(std::uint32_t) + text.size(); }
-void write_string(Writer& w, std::string_view text) {
-  w.u32le(static_cast<std::uint32_t>(text.size())).put(bytes_of(text));
-}
-std::string read_string(Reader& r) { return std::string(as_string_view(r.take(r.u32le()))); }
+constexpr char kSet = '+', kDeleted = '-';
 
 }  // namespace
 
@@ -48,42 +37,21 @@ LocalTags::Tags LocalTags::all() const {
   return out;
 }
 
-// Format: version u8; per change: 1, key, value (set) or 0, key (deleted); each text has a u32
-// length before it.
+// The changes are stored as a tag map, in which each key has the prefix kSet or kDeleted.
 ByteVector LocalTags::serialize() const {
-  std::size_t size = 1;
-  for (const auto& [key, value] : set_) size += 1 + stored_size(key) + stored_size(value);
-  for (const std::string& key : del_) size += 1 + stored_size(key);
-  ByteVector out(size);
-  Writer w(out);
-  w.u8(kTagsVersion);
-  for (const auto& [key, value] : set_) {
-    w.u8(kSet);
-    write_string(w, key);
-    write_string(w, value);
-  }
-  for (const std::string& key : del_) {
-    w.u8(kDel);
-    write_string(w, key);
-  }
-  return out;
+  Tags changes;
+  for (const auto& [key, value] : set_) changes.emplace(kSet + key, value);
+  for (const std::string& key : del_) changes.emplace(kDeleted + key, "");
+  return swim::serf::encode_tags(changes);
 }
 
 void LocalTags::load(ConstBytes stored) {
   set_.clear();
   del_.clear();
-  Reader r(stored);
-  if (r.u8() != kTagsVersion) return;
-  while (r.ok() && r.remaining() > 0) {
-    const bool is_set = r.u8() == kSet;
-    std::string key = read_string(r);
-    std::string value = is_set ? read_string(r) : "";
-    if (!r.ok() || key == kRole) continue;
-    if (is_set) {
-      set_.insert_or_assign(std::move(key), std::move(value));
-    } else {
-      del_.insert(std::move(key));
-    }
+  for (const auto& [change, value] : swim::serf::decode_tags(stored).value_or(Tags())) {
+    if (change.empty() || change.substr(1) == kRole) continue;
+    if (change[0] == kSet) set_.emplace(change.substr(1), value);
+    if (change[0] == kDeleted) del_.insert(change.substr(1));
   }
 }
 
