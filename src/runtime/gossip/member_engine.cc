@@ -112,7 +112,7 @@ void MemberEngine::accept() {
 void MemberEngine::accept(io::TcpStream stream, ConstBytes first) {
   const auto id = agent().accept_stream(io::now(), stream.peer());
   if (!id) return;
-  streams_->accepted(*id, std::move(stream));
+  streams_->add(*id, std::move(stream), /*dialed=*/false);
   if (first.empty()) return;
   agent().handle_stream_data(io::now(), *id, first);
   pump();

@@ -18,42 +18,35 @@ StreamTable::StreamTable(io::EventLoop& loop, Handlers handlers)
       buffer_(kReadBytes) {}
 
 StreamTable::~StreamTable() {
-  for (const auto& [id, connection] : connections_) loop_.unwatch(connection->stream.fd());
+  for (const auto& [id, connection] : connections_) loop_.unwatch(connection.stream.fd());
   loop_.remove(alarm_);
 }
 
 bool StreamTable::open(swim::StreamId id, const Endpoint& to) {
   auto stream = io::TcpStream::dial(to);
-  if (!stream) return false;
-  add(id, *std::move(stream), true);
-  return true;
+  return stream && add(id, *std::move(stream), true);
 }
 
-void StreamTable::accepted(swim::StreamId id, io::TcpStream stream) {
-  add(id, std::move(stream), false);
-}
-
-void StreamTable::add(swim::StreamId id, io::TcpStream stream, bool dialed) {
-  auto connection = std::make_unique<Connection>(std::move(stream), dialed);
-  const int fd = connection->stream.fd();
-  connections_.insert_or_assign(id, std::move(connection));
-  const auto watched = loop_.watch(fd, {.read = true, .write = dialed},
+bool StreamTable::add(swim::StreamId id, io::TcpStream stream, bool dialed) {
+  const auto watched = loop_.watch(stream.fd(), {.read = true, .write = dialed},
                                    [this, id](io::Ready ready) { handle(id, ready); });
-  if (!watched) connections_.erase(id);
+  if (watched) connections_.emplace(id, Connection{.stream = std::move(stream), .dialed = dialed});
+  return watched.has_value();
 }
 
 void StreamTable::write(swim::StreamId id, ByteVector bytes) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  Connection& connection = *it->second;
+  Connection& connection = it->second;
   if (pending_bytes_ + bytes.size() > kPendingBytesMax) {
     return handle_end(id, swim::StreamEnd::kFailed);
   }
   pending_bytes_ += bytes.size();
-  if (connection.pending.empty())
-    connection.pending = std::move(bytes);
-  else
-    connection.pending.insert(connection.pending.end(), bytes.begin(), bytes.end());
+  // Drop what was sent, since a busy connection may never drain.
+  const ConstBytes unsent = ConstBytes(connection.pending).subspan(connection.sent);
+  bytes.insert(bytes.begin(), unsent.begin(), unsent.end());
+  connection.pending = std::move(bytes);
+  connection.sent = 0;
   if (!flush(connection)) return handle_end(id, swim::StreamEnd::kFailed);
   set_interest(connection);
 }
@@ -61,7 +54,7 @@ void StreamTable::write(swim::StreamId id, ByteVector bytes) {
 void StreamTable::close(swim::StreamId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  it->second->closing = true;
+  it->second.closing = true;
   lingering_.set(id, io::now() + kLingerTime);
   loop_.set(alarm_, lingering_.next());
   finish(id);
@@ -86,20 +79,20 @@ bool StreamTable::flush(Connection& connection) {
 void StreamTable::handle(swim::StreamId id, io::Ready ready) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  if (ready.write && !flush(*it->second)) return handle_end(id, swim::StreamEnd::kFailed);
+  if (ready.write && !flush(it->second)) return handle_end(id, swim::StreamEnd::kFailed);
   if (ready.read) read(id);
   const auto current = connections_.find(id);
   if (current == connections_.end()) return;
-  if (current->second->closing) return finish(id);
-  set_interest(*current->second);
+  if (current->second.closing) return finish(id);
+  set_interest(current->second);
 }
 
 void StreamTable::read(swim::StreamId id) {
   using Status = io::TcpStream::Status;
   for (int turn = 0; turn < kReadsPerTurn; ++turn) {
     const auto it = connections_.find(id);  // a handler may have closed it
-    if (it == connections_.end() || it->second->read_ended) return;
-    Connection& connection = *it->second;
+    if (it == connections_.end() || it->second.read_ended) return;
+    Connection& connection = it->second;
     const auto result = connection.stream.read(buffer_);
     if (result.status == Status::kWouldBlock) return;
     if (result.status == Status::kOk) {
@@ -117,9 +110,9 @@ void StreamTable::read(swim::StreamId id) {
 void StreamTable::finish(swim::StreamId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  Connection& connection = *it->second;
+  Connection& connection = it->second;
   if (!connection.pending.empty()) return set_interest(connection);
-  if (connection.dialed || connection.read_ended) return erase(id);
+  if (connection.dialed || connection.read_ended) return abort(id);
   if (!std::exchange(connection.write_shut_down, true)) connection.stream.shutdown_write();
   set_interest(connection);
 }
@@ -128,28 +121,35 @@ void StreamTable::finish(swim::StreamId id) {
 void StreamTable::handle_end(swim::StreamId id, swim::StreamEnd end) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  const bool half_closed = end == swim::StreamEnd::kClosed && !it->second->pending.empty();
-  if (it->second->closing) {
+  const bool half_closed = end == swim::StreamEnd::kClosed && !it->second.pending.empty();
+  if (it->second.closing) {
     if (half_closed)
-      set_interest(*it->second);
+      set_interest(it->second);
     else
-      erase(id);
+      abort(id);
     return;
   }
   if (end == swim::StreamEnd::kFailed)
-    erase(id);
+    abort(id);
   else
-    set_interest(*it->second);
+    set_interest(it->second);
   handlers_.on_closed(id, end);
 }
 
-void StreamTable::erase(swim::StreamId id) {
+void StreamTable::abort(swim::StreamId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  pending_bytes_ -= it->second->pending.size() - it->second->sent;
-  loop_.unwatch(it->second->stream.fd());
+  pending_bytes_ -= it->second.unsent_bytes();
+  loop_.unwatch(it->second.stream.fd());
   connections_.erase(it);
   lingering_.stop(id);
+}
+
+io::TcpStream StreamTable::release(swim::StreamId id) {
+  io::TcpStream stream = std::move(connections_.at(id).stream);
+  loop_.unwatch(stream.fd());
+  abort(id);
+  return stream;
 }
 
 void StreamTable::set_interest(const Connection& connection) {
@@ -159,7 +159,7 @@ void StreamTable::set_interest(const Connection& connection) {
 
 void StreamTable::expire() {
   const Instant now = io::now();
-  while (const auto id = lingering_.take_expired(now)) erase(*id);
+  while (const auto id = lingering_.take_expired(now)) abort(*id);
   loop_.set(alarm_, lingering_.next());
 }
 

@@ -1,4 +1,5 @@
-// Executes Swim's StreamOpen, StreamWrite and StreamClose events on TCP sockets.
+// A member's TCP connections. Executes Swim's StreamOpen, StreamWrite and StreamClose events, and
+// carries the data of TcpDatagrams.
 //
 // Writes are buffered. A closed stream lingers until it is flushed, or for at most kLingerTime.
 // Loop thread only.
@@ -17,7 +18,7 @@ class StreamTable {
  public:
   struct Handlers {
     std::function<void(swim::StreamId, ConstBytes)> on_data;
-    // Called once for a stream, unless close() was called before.
+    // Called once for a stream, unless close(), abort() or release() was called before.
     std::function<void(swim::StreamId, swim::StreamEnd)> on_closed;
   };
 
@@ -32,14 +33,19 @@ class StreamTable {
 
   // Returns false if dialing fails immediately.
   bool open(swim::StreamId id, const Endpoint& to);
-  void accepted(swim::StreamId id, io::TcpStream stream);
+  // Returns false, closing the stream, if the event loop cannot watch it.
+  bool add(swim::StreamId id, io::TcpStream stream, bool dialed);
   void write(swim::StreamId id, ByteVector bytes);
   void close(swim::StreamId id);
+  // Closes the stream at once, discarding unsent data.
+  void abort(swim::StreamId id);
+  // These two require a stream that is in the table.
+  io::TcpStream release(swim::StreamId id);
+  std::size_t unsent_bytes(swim::StreamId id) const { return connections_.at(id).unsent_bytes(); }
   std::size_t size() const { return connections_.size(); }
 
  private:
   struct Connection {
-    Connection(io::TcpStream s, bool is_outbound) : stream(std::move(s)), dialed(is_outbound) {}
     io::TcpStream stream;
     bool dialed;
     ByteVector pending;
@@ -47,20 +53,20 @@ class StreamTable {
     bool closing = false;  // the agent has closed it
     bool write_shut_down = false;
     bool read_ended = false;  // the other side has finished sending
+
+    std::size_t unsent_bytes() const { return pending.size() - sent; }
   };
-  void add(swim::StreamId id, io::TcpStream stream, bool dialed);
   void handle(swim::StreamId id, io::Ready ready);
   bool flush(Connection& connection);
   void read(swim::StreamId id);
   void finish(swim::StreamId id);
   void handle_end(swim::StreamId id, swim::StreamEnd end);
-  void erase(swim::StreamId id);
   void set_interest(const Connection& connection);
   void expire();
 
   io::EventLoop& loop_;
   Handlers handlers_;
-  std::map<swim::StreamId, std::unique_ptr<Connection>> connections_;
+  std::map<swim::StreamId, Connection> connections_;
   std::size_t pending_bytes_ = 0;            // unsent, across all streams
   DeadlineQueue<swim::StreamId> lingering_;  // closed streams
   io::Alarm alarm_;

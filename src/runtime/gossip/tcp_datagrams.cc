@@ -6,9 +6,6 @@
 namespace ginnel::gossip {
 namespace {
 
-constexpr std::size_t kInBytes = 64 << 10;
-// Limits reads per event loop iteration, for fairness between connections.
-constexpr int kInReadsPerTurn = 16;
 // Detects crashed peers, which never close their connections. The next datagram redials.
 constexpr Nanoseconds kUnacknowledgedMax = 10s;
 
@@ -18,14 +15,12 @@ TcpDatagrams::TcpDatagrams(io::EventLoop& loop, std::uint16_t port, Handlers han
     : loop_(loop),
       port_(port),
       handlers_(std::move(handlers)),
+      sockets_(loop, {.on_data = std::bind_front(&TcpDatagrams::handle_data, this),
+                      .on_closed = [this](ConnectionId id, swim::StreamEnd) { close(id); }}),
       alarm_(loop.add_alarm([this] { expire(); })),
-      out_(swim::kDatagramBytesMax),
-      in_(kInBytes) {}
+      out_(swim::kDatagramBytesMax) {}
 
-TcpDatagrams::~TcpDatagrams() {
-  for (const auto& [id, connection] : connections_) loop_.unwatch(connection->stream.fd());
-  loop_.remove(alarm_);
-}
+TcpDatagrams::~TcpDatagrams() { loop_.remove(alarm_); }
 
 // ---- sending ----
 
@@ -46,10 +41,7 @@ std::optional<TcpDatagrams::ConnectionId> TcpDatagrams::find_or_dial(const Endpo
   auto stream = io::TcpStream::dial(to);
   if (!stream) return std::nullopt;
   const auto id = add(*std::move(stream), true);
-  if (!id) return std::nullopt;
-  Connection& connection = *find(*id);
-  bind_peer(*id, connection, to);
-  write_datagram_hello(port_, connection.pending);
+  if (id) bind_peer(*id, *find(*id), to);
   return id;
 }
 
@@ -57,11 +49,10 @@ std::optional<TcpDatagrams::ConnectionId> TcpDatagrams::add(io::TcpStream stream
   auto& deadlines = deadlines_of(dialed);
   if (deadlines.size() >= kConnectionsMax) close(*deadlines.take_expired(*deadlines.next()));
   stream.set_user_timeout(kUnacknowledgedMax);
-  const ConnectionId id = ++last_id_;
-  const auto watched = loop_.watch(stream.fd(), {.read = true, .write = dialed},
-                                   [this, id](io::Ready ready) { handle(id, ready); });
-  if (!watched) return std::nullopt;
-  connections_.emplace(id, std::make_unique<Connection>(std::move(stream), dialed));
+  const ConnectionId id(++last_id_);
+  const Endpoint remote = stream.peer();
+  if (!sockets_.add(id, std::move(stream), dialed)) return std::nullopt;
+  connections_.emplace(id, Connection{.dialed = dialed, .remote = remote});
   deadlines.set(id, io::now() + kConnectTimeout);
   set_alarm();
   return id;
@@ -70,80 +61,38 @@ std::optional<TcpDatagrams::ConnectionId> TcpDatagrams::add(io::TcpStream stream
 // Returns false if the buffer is full or the connection has failed.
 bool TcpDatagrams::enqueue(ConnectionId id, ConstBytes datagram) {
   Connection& connection = *find(id);
-  const std::size_t waiting = connection.pending.size() - connection.sent;
-  if (waiting + kFrameHeaderBytes + datagram.size() > kPendingBytesMax) return false;
-  auto& pending = connection.pending;
-  pending.erase(pending.begin(), pending.begin() + static_cast<std::ptrdiff_t>(connection.sent));
-  connection.sent = 0;
-  write_framed(datagram, pending);
-  touch(id, connection);
-  if (send_pending(connection)) return true;
-  close(id);
-  return false;
-}
-
-// Returns false if the connection has failed.
-bool TcpDatagrams::send_pending(Connection& connection) {
-  using Status = io::TcpStream::Status;
-  while (connection.sent < connection.pending.size()) {
-    const auto result =
-        connection.stream.write(ConstBytes(connection.pending).subspan(connection.sent));
-    if (result.status == Status::kFailed || result.status == Status::kEof) return false;
-    if (result.status == Status::kWouldBlock) break;
-    connection.sent += result.size;
+  const std::size_t unsent = sockets_.unsent_bytes(id);
+  if (unsent + kFrameHeaderBytes + datagram.size() > kPendingBytesMax) return false;
+  ByteVector bytes;
+  if (!std::exchange(connection.has_begun, true)) {
+    write_datagram_hello(port_, bytes);
+  } else if (unsent == 0) {
     connection.open = true;
   }
-  const bool drained = connection.sent == connection.pending.size();
-  if (drained) ByteVector().swap(connection.pending);
-  if (drained) connection.sent = 0;
-  loop_.set_interest(connection.stream.fd(), {.read = true, .write = !drained});
-  return true;
+  write_framed(datagram, bytes);
+  touch(id, connection);
+  sockets_.write(id, std::move(bytes));
+  return connections_.contains(id);
 }
 
 // ---- receiving ----
 
 void TcpDatagrams::accepted(io::TcpStream stream) { (void)add(std::move(stream), false); }
 
-void TcpDatagrams::handle(ConnectionId id, io::Ready ready) {
-  Connection* connection = find(id);
-  if (connection == nullptr) return;
-  if (ready.write && !send_pending(*connection)) return close(id);
-  if (ready.read) read(id);
-}
-
-void TcpDatagrams::read(ConnectionId id) {
-  using Status = io::TcpStream::Status;
-  for (int turn = 0; turn < kInReadsPerTurn; ++turn) {
-    Connection* connection = find(id);  // a handler may have closed it
-    if (connection == nullptr) return;
-    const auto result = connection->stream.read(in_);
-    if (result.status == Status::kWouldBlock) return;
-    if (result.status != Status::kOk) return close(id);
-    const ConstBytes bytes = ConstBytes(in_).first(result.size);
-    const bool first = !connection->dialed && !std::exchange(connection->sniffed, true);
-    if (first && std::to_integer<std::uint8_t>(bytes[0]) != kDatagramStreamByte) {
-      return hand_over(id, bytes);
-    }
-    handle_data(id, bytes);
-  }
-}
-
-void TcpDatagrams::hand_over(ConnectionId id, ConstBytes bytes) {
-  const auto it = connections_.find(id);
-  io::TcpStream stream = std::move(it->second->stream);
-  loop_.unwatch(stream.fd());
-  accepted_.stop(id);
-  connections_.erase(it);
-  handlers_.on_stream(std::move(stream), bytes);
-}
-
 void TcpDatagrams::handle_data(ConnectionId id, ConstBytes bytes) {
+  const bool is_first = !std::exchange(find(id)->has_begun, true);
+  if (is_first && std::to_integer<std::uint8_t>(bytes[0]) != kDatagramStreamByte) {
+    io::TcpStream stream = sockets_.release(id);
+    close(id);
+    return handlers_.on_stream(std::move(stream), bytes);
+  }
   find(id)->reader.feed(bytes);
   while (Connection* connection = find(id)) {
     const auto datagram = connection->reader.next();
     if (connection->reader.failed()) return close(id);
     if (!connection->peer && connection->reader.port()) bind_inbound_peer(id, *connection);
     if (!datagram) return;
+    connection->open = true;
     ++stats_.received;
     stats_.received_bytes += datagram->size();
     touch(id, *connection);
@@ -153,16 +102,15 @@ void TcpDatagrams::handle_data(ConnectionId id, ConstBytes bytes) {
 }
 
 void TcpDatagrams::bind_inbound_peer(ConnectionId id, Connection& connection) {
-  connection.open = true;
-  const Endpoint claimed{connection.stream.peer().address, *connection.reader.port()};
-  bind_peer(id, connection, by_peer_.contains(claimed) ? connection.stream.peer() : claimed);
+  const Endpoint claimed{connection.remote.address, *connection.reader.port()};
+  bind_peer(id, connection, by_peer_.contains(claimed) ? connection.remote : claimed);
 }
 
 // ---- connection lifecycle ----
 
 TcpDatagrams::Connection* TcpDatagrams::find(ConnectionId id) {
   const auto it = connections_.find(id);
-  return it == connections_.end() ? nullptr : it->second.get();
+  return it == connections_.end() ? nullptr : &it->second;
 }
 
 void TcpDatagrams::bind_peer(ConnectionId id, Connection& connection, const Endpoint& peer) {
@@ -181,11 +129,11 @@ void TcpDatagrams::touch(ConnectionId id, const Connection& connection) {
 void TcpDatagrams::close(ConnectionId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  const Connection& connection = *it->second;
+  const Connection& connection = it->second;
   const auto known = connection.peer ? by_peer_.find(*connection.peer) : by_peer_.end();
   if (known != by_peer_.end() && known->second == id) by_peer_.erase(known);
   deadlines_of(connection.dialed).stop(id);
-  loop_.unwatch(connection.stream.fd());
+  sockets_.abort(id);
   connections_.erase(it);
 }
 

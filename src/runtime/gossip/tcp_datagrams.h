@@ -15,6 +15,7 @@
 #include "io/event_loop.h"
 #include "runtime/gossip/datagram_framing.h"
 #include "runtime/gossip/datagram_transport.h"
+#include "runtime/gossip/stream_table.h"
 
 namespace ginnel::gossip {
 
@@ -44,27 +45,19 @@ class TcpDatagrams final : public DatagramTransport {
   std::size_t connection_count() const override { return connections_.size(); }
 
  private:
-  using ConnectionId = std::uint64_t;  // never reused
+  using ConnectionId = swim::StreamId;
   struct Connection {
-    Connection(io::TcpStream s, bool is_outbound)
-        : stream(std::move(s)), dialed(is_outbound), reader(!is_outbound) {}
-    io::TcpStream stream;
     bool dialed;
+    Endpoint remote;               // of the socket
     std::optional<Endpoint> peer;  // the endpoint whose datagrams use this connection
-    DatagramReader reader;
-    bool sniffed = false;  // the first byte of an accepted connection was checked
-    bool open = false;     // both sides are ready for datagrams
-    ByteVector pending;
-    std::size_t sent = 0;  // bytes of `pending` that were sent
+    DatagramReader reader{!dialed};
+    bool has_begun = false;  // the hello is queued, or the first byte received was checked
+    bool open = false;       // the hello was sent or received
   };
   Connection* find(ConnectionId id);
   std::optional<ConnectionId> find_or_dial(const Endpoint& to);
   std::optional<ConnectionId> add(io::TcpStream stream, bool dialed);
   bool enqueue(ConnectionId id, ConstBytes datagram);
-  bool send_pending(Connection& connection);
-  void handle(ConnectionId id, io::Ready ready);
-  void read(ConnectionId id);
-  void hand_over(ConnectionId id, ConstBytes bytes);
   void handle_data(ConnectionId id, ConstBytes bytes);
   void bind_peer(ConnectionId id, Connection& connection, const Endpoint& peer);
   void bind_inbound_peer(ConnectionId id, Connection& connection);
@@ -77,14 +70,14 @@ class TcpDatagrams final : public DatagramTransport {
   io::EventLoop& loop_;
   std::uint16_t port_;
   Handlers handlers_;
-  std::map<ConnectionId, std::unique_ptr<Connection>> connections_;
+  StreamTable sockets_;
+  std::map<ConnectionId, Connection> connections_;
   std::map<Endpoint, ConnectionId> by_peer_;
   DeadlineQueue<ConnectionId> dialed_;  // least recently used first
   DeadlineQueue<ConnectionId> accepted_;
-  ConnectionId last_id_ = 0;
+  std::uint32_t last_id_ = 0;
   io::Alarm alarm_;
   ByteVector out_;
-  ByteVector in_;
 };
 
 }  // namespace ginnel::gossip
