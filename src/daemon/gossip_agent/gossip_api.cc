@@ -121,67 +121,44 @@ void GossipApi::message(const doc::MessageRequest& request, const Responder& res
   if (!require_raw("msg", responder)) return;
   if (!request.payload.bytes) return responder.fail(local_api::malformed_request_error());
   const ByteVector data = to_vector(bytes_of(*request.payload.bytes));
-  if (!request.all) {
-    return request.udp ? send_best_effort(request, data, responder)
-                       : send_reliable(request, data, responder);
+  swim::Agent& agent = member_.agent();
+  if (request.all) {
+    const auto sent = agent.broadcast(io::now(), data);
+    if (!sent) return responder.fail(drop_error(sent.error(), "msg --all"));
+    return responder.ok(doc::encode(doc::MessageResult()));
   }
-  const auto sent = member_.agent().broadcast(io::now(), data);
-  if (!sent) return responder.fail(drop_error(sent.error(), "msg --all"));
-  responder.ok(doc::encode(doc::MessageResult()));
-}
-
-void GossipApi::send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
-                                 const Responder& responder) {
-  std::vector<Failed> failed;
+  PendingSend& pending = pending_.emplace_back(PendingSend{responder});
   for (const std::string& peer : request.peers) {
-    const auto sent = member_.agent().send_best_effort(io::now(), peer, data);
-    if (!sent) failed.push_back({peer, drop_error(sent.error(), "")});
-  }
-  responder.ok(doc::encode(doc::MessageResult{.failed = failed}));
-}
-
-void GossipApi::send_reliable(const doc::MessageRequest& request, const ByteVector& data,
-                              const Responder& responder) {
-  const std::uint64_t id = next_id_++;
-  PendingSend& pending = pending_.emplace(id, PendingSend{responder, {}}).first->second;
-  for (const std::string& peer : request.peers) {
-    const auto stream = member_.agent().send_reliable(io::now(), peer, data);
-    if (stream)
+    if (request.udp) {
+      const auto sent = agent.send_best_effort(io::now(), peer, data);
+      if (!sent) pending.failed.push_back({peer, drop_error(sent.error(), "")});
+    } else if (const auto stream = agent.send_reliable(io::now(), peer, data)) {
       pending.open.emplace(*stream, peer);
-    else
+    } else {
       pending.failed.push_back({peer, drop_error(stream.error(), "")});
+    }
   }
-  if (!pending.open.empty()) return;
-  responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
-  pending_.erase(id);
+  finish_sends();
 }
 
-void GossipApi::complete_send(swim::StreamId stream, bool sent) {
-  for (auto it = pending_.begin(); it != pending_.end(); ++it) {
-    PendingSend& pending = it->second;
-    const auto found = pending.open.find(stream);
-    if (found == pending.open.end()) continue;
-    if (!sent) {
-      pending.failed.push_back({found->second, {Errc::kUnreachable, "no response", ""}});
-    }
-    pending.open.erase(found);
-    if (!pending.open.empty()) return;
-    pending.responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
-    pending_.erase(it);
-    return;
+void GossipApi::complete_send(const swim::SendDone& done) {
+  for (PendingSend& pending : pending_) {
+    const auto peer = pending.open.extract(done.stream);
+    if (peer && !done.sent)
+      pending.failed.push_back({peer.mapped(), {Errc::kUnreachable, "no response", ""}});
   }
+  finish_sends();
+}
+
+void GossipApi::finish_sends() {
+  pending_.remove_if([](const PendingSend& pending) {
+    if (!pending.open.empty()) return false;
+    pending.responder.ok(doc::encode(doc::MessageResult{.failed = pending.failed}));
+    return true;
+  });
 }
 
 // ---- keys ----
-
-void GossipApi::handle_serf(const swim::serf::SerfEvent& event) {
-  if (const auto* received = std::get_if<swim::serf::QueryResponseReceived>(&event)) {
-    const auto change = key_changes_.find(received->query);
-    if (change != key_changes_.end()) handle_key_response(change->first, change->second, *received);
-  } else if (const auto* done = std::get_if<swim::serf::QueryDone>(&event)) {
-    if (key_changes_.contains(done->query)) finish_key_change(done->query);
-  }
-}
 
 void GossipApi::run_key_op(KeyOp op, const doc::KeyringRequest& request,
                            const Responder& responder) {
@@ -200,9 +177,7 @@ void GossipApi::run_key_op(KeyOp op, const doc::KeyringRequest& request,
   if (!swim::uses_serf(member_.agent().app())) return change_local_keys(op, bytes, responder);
   const auto id = member_.agent().key_query(io::now(), op, bytes);
   if (!id) return responder.fail(drop_error(id.error(), "key " + command));
-  key_changes_.emplace(
-      *id,
-      KeyChange{.responder = responder, .op = op, .members = member_.agent().swim().alive_count()});
+  key_changes_.emplace(*id, KeyChange{responder, member_.agent().swim().alive_count()});
 }
 
 // Plain memberlist has no key management protocol, so only the local keyring can change.
@@ -223,9 +198,10 @@ void GossipApi::change_local_keys(KeyOp op, ConstBytes key, const Responder& res
       doc::Keyring{.scope = "member", .members = 1, .answered = 1, .keys = std::move(keys)}));
 }
 
-void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                                    const swim::serf::QueryResponseReceived& received) {
+void GossipApi::handle_key_response(const swim::serf::QueryResponseReceived& received) {
   using namespace swim::serf;
+  if (!key_changes_.contains(received.query)) return;
+  KeyChange& change = key_changes_.at(received.query);
   ++change.responded;
   const auto response = parse_payload<KeyResponse>(Type::kKeyResponse, received.payload);
   if (!response || !response->result) {
@@ -240,13 +216,13 @@ void GossipApi::handle_key_response(swim::serf::QueryNumber id, KeyChange& chang
     }
   }
   // Finish early once all members have responded, as serf's key_manager.go does.
-  if (change.responded >= change.members) finish_key_change(id);
+  if (change.responded >= change.members) finish_key_change(received.query);
 }
 
 void GossipApi::finish_key_change(swim::serf::QueryNumber id) {
-  const auto it = key_changes_.find(id);
-  KeyChange change = std::move(it->second);
-  key_changes_.erase(it);
+  const auto entry = key_changes_.extract(id);
+  if (!entry) return;
+  KeyChange& change = entry.mapped();
   std::vector<doc::KeyringKey> keys;
   for (const auto& [fingerprint, members] : change.holders) {
     keys.push_back({.fingerprint = fingerprint,
@@ -262,17 +238,17 @@ void GossipApi::finish_key_change(swim::serf::QueryNumber id) {
 
 void GossipApi::handle(const swim::AgentEvent& event) {
   cluster_.handle(event);
-  if (const auto* serf_event = std::get_if<swim::serf::SerfEvent>(&event)) {
-    return handle_serf(*serf_event);
-  }
+  const auto* serf_event = std::get_if<swim::serf::SerfEvent>(&event);
+  if (const auto* received = std::get_if<swim::serf::QueryResponseReceived>(serf_event))
+    handle_key_response(*received);
+  if (const auto* done = std::get_if<swim::serf::QueryDone>(serf_event))
+    finish_key_change(done->query);
   if (std::holds_alternative<swim::LeaveCompleted>(event)) {
     for (const Responder& responder : pending_leaves_) responder.ok(kOk);
     pending_leaves_.clear();
   }
-  const auto* swim_event = std::get_if<swim::Event>(&event);
-  if (swim_event == nullptr) return;
-  if (const auto* done = std::get_if<swim::SendDone>(swim_event))
-    complete_send(done->stream, done->sent);
+  if (const auto* done = std::get_if<swim::SendDone>(std::get_if<swim::Event>(&event)))
+    complete_send(*done);
 }
 
 }  // namespace ginnel::gossip

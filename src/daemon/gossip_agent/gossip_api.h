@@ -1,6 +1,7 @@
 // Local API and HTTP endpoints of a standalone gossip agent: messages, keys and leave. Delegates
 // the rest to ClusterApi. Event loop thread only.
 #pragma once
+#include <list>
 #include <map>
 #include <set>
 
@@ -28,7 +29,7 @@ class GossipApi {
  private:
   using Responder = local_api::Responder;
 
-  // A `ginnel msg` over TCP, waiting for its streams to finish.
+  // A `ginnel msg`, waiting for its streams to finish.
   struct PendingSend {
     Responder responder;
     std::map<swim::StreamId, std::string> open;  // values are member names
@@ -37,7 +38,6 @@ class GossipApi {
   // A cluster-wide keyring operation.
   struct KeyChange {
     Responder responder;
-    swim::serf::KeyOp op = swim::serf::KeyOp::kList;
     std::size_t members = 0;  // expected responses
     std::size_t responded = 0;
     std::vector<Failed> failed;
@@ -62,11 +62,8 @@ class GossipApi {
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);
   void message(const doc::MessageRequest& request, const Responder& responder);
-  void send_reliable(const doc::MessageRequest& request, const ByteVector& data,
-                     const Responder& responder);
-  void send_best_effort(const doc::MessageRequest& request, const ByteVector& data,
-                        const Responder& responder);
-  void complete_send(swim::StreamId stream, bool sent);
+  void complete_send(const swim::SendDone& done);
+  void finish_sends();
   template <swim::serf::KeyOp kOp>
   void key(const doc::KeyringRequest& request, const Responder& responder) {
     run_key_op(kOp, request, responder);
@@ -74,17 +71,14 @@ class GossipApi {
   void run_key_op(swim::serf::KeyOp op, const doc::KeyringRequest& request,
                   const Responder& responder);
   void change_local_keys(swim::serf::KeyOp op, ConstBytes key, const Responder& responder);
-  void handle_serf(const swim::serf::SerfEvent& event);
-  void handle_key_response(swim::serf::QueryNumber id, KeyChange& change,
-                           const swim::serf::QueryResponseReceived& received);
+  void handle_key_response(const swim::serf::QueryResponseReceived& received);
   void finish_key_change(swim::serf::QueryNumber id);
   bool require_raw(std::string_view command, const Responder& responder) const;
 
   Member& member_;
   ClusterApi cluster_;
-  std::uint64_t next_id_ = 1;
   std::vector<Responder> pending_leaves_;  // completed once the member has left
-  std::map<std::uint64_t, PendingSend> pending_;
+  std::list<PendingSend> pending_;
   std::map<swim::serf::QueryNumber, KeyChange> key_changes_;
 };
 
