@@ -25,6 +25,8 @@ Error file_changed_error(const Source& source) {
           "retry when it is not being written to"};
 }
 
+Error interrupted_error() { return {Errc::kCancelled, "interrupted", ""}; }
+
 // Returns true for errors that retrying cannot fix.
 bool is_permanent(const Error& error, bool has_connected) {
   switch (error.code) {
@@ -55,7 +57,7 @@ Result<void, Error> OutgoingFiles::open() {
     const Nanoseconds remaining = deadline() - io::now();
     const Nanoseconds timeout = wait_reported_ ? remaining : std::min(remaining, kFirstOpenTimeout);
     auto stream = open_(std::max(Nanoseconds(1ms), timeout));
-    if (options_.interrupted()) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+    if (options_.interrupted()) return Fail(interrupted_error());
     if (stream) {
       stream_.emplace(*std::move(stream));
       return {};
@@ -92,7 +94,7 @@ Result<void, Error> OutgoingFiles::back_off(const Error& reason) {
   }
   notify_waiting(reason);
   std::this_thread::sleep_for(kReconnectDelay);
-  if (options_.interrupted()) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  if (options_.interrupted()) return Fail(interrupted_error());
   return {};
 }
 
@@ -108,13 +110,11 @@ file_transfer::Offer OutgoingFiles::make_offer(const Source& source) const {
 void OutgoingFiles::post(Source source, OnDone on_done) {
   // With --force, wait for the receiver's response so that identical content is not resent.
   const bool needs_round_trip = options_.replace && source.offer().tree.empty();
-  if (!source.is_small() || needs_round_trip) {
-    flush();
-    return on_done(send(source));
-  }
+  const bool is_pipelined = source.is_small() && !needs_round_trip;
+  if (!is_pipelined) flush();
   if (in_flight_.empty()) last_received_ = io::now();
-  in_flight_.push_back({std::move(source), std::move(on_done)});
-  drain_in_flight(kInFlightMax);
+  in_flight_.push_back({std::move(source), std::move(on_done), is_pipelined});
+  drain_in_flight(is_pipelined ? kInFlightMax : 0);
 }
 
 void OutgoingFiles::drain_in_flight(std::size_t max_pending) {
@@ -122,6 +122,7 @@ void OutgoingFiles::drain_in_flight(std::size_t max_pending) {
     if (in_flight_.empty()) return;
     const auto done = step_in_flight(in_flight_.size() > max_pending);
     if (done) continue;
+    if (stream_) stream_->bytes->reset();  // the receiver keeps the partial file
     stream_.reset();
     while (!in_flight_.empty()) complete_front(Fail(done.error()));
   } while (in_flight_.size() > max_pending);
@@ -137,7 +138,9 @@ void OutgoingFiles::complete_front(const Result<SentFile, Error>& sent) {
 
 void OutgoingFiles::handle_front_rejected(const file_transfer::Rejection& rejection) {
   InFlight& first = in_flight_.front();
-  const bool may_replace = make_offer(first.source).replace && !first.replaces;
+  // Sender itself repeats an offer that is not pipelined.
+  const bool may_replace =
+      first.is_pipelined && make_offer(first.source).replace && !first.replaces;
   if (rejection.code != file_transfer::RejectCode::kExists || !may_replace)
     return complete_front(Fail(rejection_error(rejection, first.source)));
   InFlight retry = std::move(first);
@@ -156,20 +159,33 @@ Result<void, Error> OutgoingFiles::step_in_flight(bool wait) {
   for (; offered_ < in_flight_.size(); ++offered_) {
     const InFlight& next = in_flight_[offered_];
     file_transfer::Offer offer = make_offer(next.source);
-    offer.replace = next.replaces;
-    stream_->core.offer_whole(std::move(offer), next.source.content());
-  }
-  const PumpResult pumped = pump_once();
-  while (const auto event = stream_->core.poll_event()) {
-    if (const auto* done = std::get_if<Sender::Done>(&*event)) {
-      complete_front(SentFile{done->digest, done->already_present, 0});
-    } else if (const auto* rejected = std::get_if<Sender::Rejected>(&*event)) {
-      handle_front_rejected(rejected->rejection);
+    if (next.is_pipelined) {
+      offer.replace = next.replaces;
+      stream_->core.offer_whole(std::move(offer), next.source.content());
+    } else {
+      stream_->core.offer(std::move(offer));
     }
   }
+  const PumpResult pumped = stream_->pump.step(stream_->core);
+  if (stream_->pump.received_data()) {
+    last_received_ = io::now();
+    has_connected_ = true;
+    wait_reported_ = false;
+  }
+  while (const auto event = stream_->core.poll_event()) {
+    if (const auto handled = handle(*event); !handled) return handled;
+  }
   if (in_flight_.empty()) return {};
-  if (pumped == PumpResult::kProtocolError) return Fail(protocol_error());
-  if (auto error = check_abort()) return Fail(*std::move(error));
+  if (pumped == PumpResult::kProtocolError) {
+    return Fail(
+        Error{Errc::kDenied, options_.peer + " uses an incompatible file transfer protocol", ""});
+  }
+  if (const InFlight& first = in_flight_.front(); !first.is_pipelined) {
+    if (const auto filled = fill(first.source); !filled) return filled;
+    on_progress_(first.source, stream_->core.acknowledged());
+  }
+  if (options_.interrupted()) return Fail(interrupted_error());
+  if (io::now() > deadline()) return Fail(timeout_error("no response"));
   if (pumped == PumpResult::kBroken || pumped == PumpResult::kEof) {
     stream_.reset();
     return back_off({Errc::kUnreachable, "connection lost", ""});
@@ -178,113 +194,48 @@ Result<void, Error> OutgoingFiles::step_in_flight(bool wait) {
   return {};
 }
 
-PumpResult OutgoingFiles::pump_once() {
-  const PumpResult pumped = stream_->pump.step(stream_->core);
-  if (stream_->pump.received_data()) {
-    last_received_ = io::now();
-    has_connected_ = true;
-    wait_reported_ = false;
-  }
-  return pumped;
-}
-
-std::optional<Error> OutgoingFiles::check_abort() const {
-  if (options_.interrupted()) return Error{Errc::kCancelled, "interrupted", ""};
-  if (io::now() > deadline()) return timeout_error("no response");
-  return std::nullopt;
-}
-
-Error OutgoingFiles::protocol_error() const {
-  return {Errc::kDenied, options_.peer + " uses an incompatible file transfer protocol", ""};
-}
-
-Result<SentFile, Error> OutgoingFiles::send(const Source& source) {
-  resumed_.reset();
-  last_received_ = io::now();
-  for (;;) {
-    if (!stream_) {
-      if (const auto opened = open(); !opened) return Fail(opened.error());
-    }
-    if (auto result = offer(source)) return *std::move(result);
-    stream_.reset();
-    const Error lost{Errc::kUnreachable, "connection lost", ""};
-    if (const auto paused = back_off(lost); !paused) return Fail(paused.error());
-  }
-}
-
-OutgoingFiles::StepResult OutgoingFiles::offer(const Source& source) {
-  stream_->core.offer(make_offer(source));
-  for (;;) {
-    const PumpResult pumped = pump_once();
-    if (pumped == PumpResult::kProtocolError) return Fail(protocol_error());
-    if (auto result = step(source)) return result;
-    on_progress_(source, stream_->core.acknowledged());
-    if (pumped == PumpResult::kBroken || pumped == PumpResult::kEof) return std::nullopt;
-    if (pumped == PumpResult::kIdle) stream_->bytes->wait(kStepPeriod);
-  }
-}
-
-OutgoingFiles::StepResult OutgoingFiles::step(const Source& source) {
-  while (const auto event = stream_->core.poll_event()) {
-    if (auto result = handle(*event, source)) return result;
-  }
-  std::optional<Error> error = fill(source);
-  if (!error) error = check_abort();
-  if (!error) return std::nullopt;
-  // The receiver keeps the partial file.
-  stream_->bytes->reset();
-  stream_.reset();
-  return Fail(*std::move(error));
-}
-
-OutgoingFiles::StepResult OutgoingFiles::handle(const Sender::Event& event, const Source& source) {
+// Each event concerns the first source in flight.
+Result<void, Error> OutgoingFiles::handle(const Sender::Event& event) {
+  InFlight& first = in_flight_.front();
   if (const auto* wanted = std::get_if<Sender::HashRequest>(&event)) {
-    if (hash(source, wanted->size)) return std::nullopt;
-    stream_->bytes->reset();
-    stream_.reset();
-    if (options_.interrupted()) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-    return Fail(file_changed_error(source));
-  }
-  if (const auto* started = std::get_if<Sender::Started>(&event)) {
+    auto hashed = hash(first.source, wanted->size);
+    if (!hashed)
+      return Fail(options_.interrupted() ? interrupted_error() : file_changed_error(first.source));
+    stream_->core.handle_hashed(*std::move(hashed));
+  } else if (const auto* started = std::get_if<Sender::Started>(&event)) {
     read_offset_ = started->offset;
-    if (!resumed_) resumed_ = read_offset_;
-    return std::nullopt;
+    if (!first.resumed) first.resumed = read_offset_;
+  } else if (const auto* done = std::get_if<Sender::Done>(&event)) {
+    complete_front(SentFile{done->digest, done->already_present, first.resumed.value_or(0)});
+  } else {
+    handle_front_rejected(std::get<Sender::Rejected>(event).rejection);
   }
-  if (const auto* done = std::get_if<Sender::Done>(&event)) {
-    on_progress_(source, source.size());
-    return SentFile{done->digest, done->already_present, resumed_.value_or(0)};
-  }
-  return Fail(rejection_error(std::get<Sender::Rejected>(event).rejection, source));
+  return {};
 }
 
 // Hashing can take a long time, so restart the idle timeout afterwards.
-bool OutgoingFiles::hash(const Source& source, std::uint64_t size) {
+std::optional<crypto::Sha256> OutgoingFiles::hash(const Source& source, std::uint64_t size) {
   auto out = source.hash(size, [&] { return !options_.interrupted(); });
   last_received_ = io::now();
-  if (!out) return false;
-  stream_->core.handle_hashed(*std::move(out));
-  return true;
+  return out;
 }
 
-// Returns true if the bytes that were sent are still the start of the file. A file that was only
-// appended to, such as a log, therefore counts as unchanged.
-bool OutgoingFiles::is_prefix_unchanged(const Source& source) {
-  const auto rehashed = source.hash(source.size(), [&] { return !options_.interrupted(); });
-  last_received_ = io::now();
-  return rehashed && rehashed->digest() == stream_->core.pushed_digest();
-}
-
-std::optional<Error> OutgoingFiles::fill(const Source& source) {
+Result<void, Error> OutgoingFiles::fill(const Source& source) {
   if (const std::size_t wanted = stream_->core.send_capacity()) {
     chunk_.resize(wanted);
-    if (!source.read(read_offset_, chunk_)) return file_changed_error(source);
+    if (!source.read(read_offset_, chunk_)) return Fail(file_changed_error(source));
     stream_->core.push(chunk_);
     read_offset_ += wanted;
   }
-  if (!stream_->core.all_pushed()) return std::nullopt;
-  if (source.changed() && !is_prefix_unchanged(source)) return file_changed_error(source);
+  if (!stream_->core.all_pushed()) return {};
+  // A file that was only appended to, such as a log, counts as unchanged.
+  if (source.changed()) {
+    const auto prefix = hash(source, source.size());
+    if (!prefix || prefix->digest() != stream_->core.pushed_digest())
+      return Fail(file_changed_error(source));
+  }
   stream_->core.end();
-  return std::nullopt;
+  return {};
 }
 
 Error OutgoingFiles::rejection_error(const file_transfer::Rejection& rejection,

@@ -63,40 +63,31 @@ class OutgoingFiles {
     StreamPump<file_transfer::Sender> pump;
     file_transfer::Sender core;
   };
-  // nullopt if there is no result yet or the stream failed.
-  using StepResult = std::optional<Result<SentFile, Error>>;
-
-  // A pipelined source awaiting its result.
+  // A source awaiting its result. One that is not pipelined is the only one in flight.
   struct InFlight {
     Source source;
     OnDone on_done;
-    bool replaces = false;  // the receiver reported different content
+    bool is_pipelined = false;
+    bool replaces = false;                 // the receiver reported different content
+    std::optional<std::uint64_t> resumed;  // the initial start offset
   };
   // Pipeline depth; enough for a 100 ms RTT.
   static constexpr std::size_t kInFlightMax = 128;
 
-  Result<SentFile, Error> send(const Source& source);
   // Runs until at most `max_pending` sources are in flight.
   void drain_in_flight(std::size_t max_pending);
   Result<void, Error> step_in_flight(bool wait);
   void complete_front(const Result<SentFile, Error>& sent);
   void handle_front_rejected(const file_transfer::Rejection& rejection);
-  PumpResult pump_once();
-  // Returns an error if interrupted or timed out.
-  std::optional<Error> check_abort() const;
   file_transfer::Offer make_offer(const Source& source) const;
 
   Result<void, Error> open();
   // Sleeps before reconnecting. Fails if interrupted or timed out.
   Result<void, Error> back_off(const Error& reason);
   Instant deadline() const;
-  StepResult offer(const Source& source);
-  StepResult step(const Source& source);
-  StepResult handle(const file_transfer::Sender::Event& event, const Source& source);
-  std::optional<Error> fill(const Source& source);
-  bool hash(const Source& source, std::uint64_t size);
-  bool is_prefix_unchanged(const Source& source);
-  Error protocol_error() const;
+  Result<void, Error> handle(const file_transfer::Sender::Event& event);
+  Result<void, Error> fill(const Source& source);
+  std::optional<crypto::Sha256> hash(const Source& source, std::uint64_t size);
   Error rejection_error(const file_transfer::Rejection& rejection, const Source& source);
   Error timeout_error(const std::string& reason) const;
   void notify_waiting(const Error& reason);
@@ -113,7 +104,6 @@ class OutgoingFiles {
   bool silence_reported_ = false;  // its reason was only a timeout
   Instant last_received_;
   std::uint64_t read_offset_ = 0;
-  std::optional<std::uint64_t> resumed_;  // the file's initial start offset
   ByteVector chunk_;
 };
 
