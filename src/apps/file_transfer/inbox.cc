@@ -4,34 +4,24 @@
 
 namespace ginnel::apps {
 
-bool Inbox::begin_stream(const std::string& from) {
-  const std::lock_guard lock(mutex_);
-  Sender& sender = senders_[from];
-  if (full_ || streams_ == kStreamsMax || sender.streams == kStreamsPerSenderMax) return false;
-  ++streams_;
-  ++sender.streams;
-  return true;
+void Inbox::serve(const SenderInfo& from, ByteStream& stream) {
+  std::unique_lock lock(mutex_);
+  if (full_ || !streams_.has_capacity(from.id)) {
+    lock.unlock();
+    return stream.reset();
+  }
+  streams_.add(from.id);
+  const std::uint64_t stream_id = next_stream_++;
+  lock.unlock();
+  IncomingStream(*this, from, stream, stream_id).run();
+  lock.lock();
+  streams_.remove(from.id);
+  changed_.notify_all();
 }
 
 bool Inbox::count_offer(const std::string& from) {
   const std::lock_guard lock(mutex_);
-  Sender& sender = senders_[from];
-  if (sender.offers == kOffersPerSenderMax) return false;
-  ++sender.offers;
-  return true;
-}
-
-void Inbox::end_stream(const std::string& from) {
-  const std::lock_guard lock(mutex_);
-  --senders_[from].streams;
-  --streams_;
-  changed_.notify_all();
-}
-
-void Inbox::serve(const SenderInfo& from, ByteStream& stream) {
-  if (!begin_stream(from.id)) return stream.reset();
-  IncomingStream(*this, from, stream).run();
-  end_stream(from.id);
+  return ++offers_[from] <= kOffersPerSenderMax;
 }
 
 void Inbox::mark_committed(const TransferKey& key, std::uint64_t transfer) {
@@ -54,11 +44,6 @@ bool Inbox::has_changed(const TransferKey& directory, std::uint64_t transfer) {
   const std::lock_guard lock(mutex_);
   const auto found = changed_directories_.find(directory);
   return found != changed_directories_.end() && found->second == transfer;
-}
-
-std::uint64_t Inbox::next_stream_id() {
-  const std::lock_guard lock(mutex_);
-  return next_stream_++;
 }
 
 void Inbox::claim(const TransferKey& key, const Claim& claim) {
@@ -112,9 +97,9 @@ bool Inbox::wait_full(Nanoseconds timeout) {
 void Inbox::close(Nanoseconds linger) {
   std::unique_lock lock(mutex_);
   full_ = true;
-  changed_.wait_for(lock, linger, [&] { return streams_ == 0; });
+  changed_.wait_for(lock, linger, [&] { return streams_.total_usage() == 0; });
   closed_ = true;
-  changed_.wait(lock, [&] { return streams_ == 0; });
+  changed_.wait(lock, [&] { return streams_.total_usage() == 0; });
 }
 
 }  // namespace ginnel::apps

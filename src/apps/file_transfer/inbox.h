@@ -11,6 +11,7 @@
 
 #include "apps/file_transfer/byte_stream.h"
 #include "apps/file_transfer/protocol/wire.h"
+#include "base/per_peer_quota.h"
 #include "io/fd.h"
 
 namespace ginnel::apps {
@@ -70,11 +71,8 @@ class Inbox {
 
   using RenameFn = std::function<Result<void, file_transfer::Rejection>()>;
 
-  bool begin_stream(const std::string& from);
-  void end_stream(const std::string& from);
   // Returns false once the sender reaches kOffersPerSenderMax.
   bool count_offer(const std::string& from);
-  std::uint64_t next_stream_id();
   void claim(const TransferKey& key, const Claim& claim);
   bool is_superseded(const TransferKey& key, const Claim& claim);
   void release(const TransferKey& key, const Claim& claim);
@@ -97,14 +95,10 @@ class Inbox {
   std::condition_variable changed_;
   std::uint64_t files_ = 0;
   std::uint64_t next_stream_ = 1;
-  struct Sender {
-    std::size_t streams = 0;
-    std::uint64_t offers = 0;
-  };
-  std::size_t streams_ = 0;
-  std::map<std::string, Sender> senders_;  // bounded by the network size
-  bool full_ = false;                      // accepting no more files
-  bool closed_ = false;                    // all streams must end
+  PerPeerQuota<std::string> streams_{{.total = kStreamsMax, .per_owner = kStreamsPerSenderMax}};
+  std::map<std::string, std::uint64_t> offers_;  // by sender; bounded by the network size
+  bool full_ = false;                            // accepting no more files
+  bool closed_ = false;                          // all streams must end
   std::map<TransferKey, Claim> claims_;
   // The last transfer ID for each directory on disk.
   std::map<TransferKey, std::uint64_t> committed_;

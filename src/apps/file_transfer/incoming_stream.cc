@@ -48,8 +48,6 @@ bool IncomingStream::should_stop() {
   return inbox_.is_closed() || superseded;
 }
 
-void IncomingStream::stop() { stopped_ = true; }
-
 void IncomingStream::release_offer() {
   if (writer_) inbox_.release(key_, {offer_.transfer, stream_id_});
   writer_.reset();
@@ -69,25 +67,17 @@ bool IncomingStream::tick() {
   return pump_.step(core_) != PumpResult::kBroken;
 }
 
-bool IncomingStream::admit_offer() {
-  if (!from_.allowed) {
-    reject({RejectCode::kSender, "not in the receiver's --allow list"});
-  } else if (!inbox_.count_offer(from_.id)) {
-    reject({RejectCode::kDenied, "the receiver's limit of " +
-                                     std::to_string(Inbox::kOffersPerSenderMax) +
-                                     " files per sender was reached; restart recv to reset it"});
-  } else {
-    return true;
-  }
-  return false;
-}
-
 void IncomingStream::on(file_transfer::Receiver::Offered& offered) {
   release_offer();
   if (inbox_.is_full()) return stop();
   offer_ = std::move(offered.offer);
   last_keepalive_ = {};  // send a keepalive right away
-  if (!admit_offer()) return;
+  if (!from_.allowed) return reject({RejectCode::kSender, "not in the receiver's --allow list"});
+  if (!inbox_.count_offer(from_.id)) {
+    return reject({RejectCode::kDenied,
+                   "the receiver's limit of " + std::to_string(Inbox::kOffersPerSenderMax) +
+                       " files per sender was reached; restart recv to reset it"});
+  }
   auto writer = FileWriter::create(
       inbox_.directory_, offer_,
       {.mask = inbox_.limits_.mask, .replace = inbox_.limits_.replace, .sender = from_.id});
@@ -108,7 +98,10 @@ bool IncomingStream::compare_existing() {
   const auto existing = writer_->existing();
   if (existing == FileWriter::Existing::kNone) return true;
   if (offer_.kind == Kind::kTree && writer_->merges()) return true;
-  if (existing == FileWriter::Existing::kSameSize && !offer_.replace) return compare_content();
+  if (existing == FileWriter::Existing::kSameSize && !offer_.replace) {
+    compare_content();
+    return false;
+  }
   if (writer_->may_replace(existing)) return true;
   writer_->close_part();
   if (existing == FileWriter::Existing::kDirectory) {
@@ -123,20 +116,13 @@ bool IncomingStream::compare_existing() {
   return false;
 }
 
-bool IncomingStream::compare_content() {
+void IncomingStream::compare_content() {
   const auto hash = writer_->hash_existing([&] { return tick(); });
-  if (should_stop()) {
-    stop();
-    return false;
-  }
+  if (should_stop()) return stop();
   writer_->close_part();
-  if (hash) {
-    core_.report_existing(hash->digest());
-    release_offer();
-  } else {
-    reject({RejectCode::kExists, "the existing file cannot be read"});
-  }
-  return false;
+  if (!hash) return reject({RejectCode::kExists, "the existing file cannot be read"});
+  core_.report_existing(hash->digest());
+  release_offer();
 }
 
 bool IncomingStream::wait_for_part() {
@@ -164,11 +150,8 @@ void IncomingStream::propose_resume() {
     return reject(*no_space);
   }
   // Start from 0 if the partial file is unreadable.
-  if (hash) {
-    core_.accept(size, *std::move(hash));
-  } else {
-    core_.accept(0, crypto::Sha256());
-  }
+  if (!hash) return core_.accept(0, crypto::Sha256());
+  core_.accept(size, *std::move(hash));
 }
 
 void IncomingStream::on(file_transfer::Receiver::Started& started) {
@@ -181,14 +164,10 @@ void IncomingStream::on(file_transfer::Receiver::Started& started) {
 void IncomingStream::on(file_transfer::Receiver::Content& content) {
   if (offer_.kind != Kind::kFile) {
     content_.insert(content_.end(), content.bytes.begin(), content.bytes.end());
-    return core_.on_written();
+  } else if (const auto wrote = writer_->write(content.bytes); !wrote) {
+    return reject(wrote.error());
   }
-  const auto wrote = writer_->write(content.bytes);
-  if (wrote) {
-    core_.on_written();
-  } else {
-    reject(wrote.error());
-  }
+  core_.on_written();
 }
 
 void IncomingStream::on(file_transfer::Receiver::Complete& complete) {

@@ -10,12 +10,8 @@ namespace ginnel::apps {
 
 class IncomingStream {
  public:
-  IncomingStream(Inbox& inbox, Inbox::SenderInfo from, ByteStream& stream)
-      : inbox_(inbox),
-        from_(std::move(from)),
-        stream_(stream),
-        pump_(stream),
-        stream_id_(inbox.next_stream_id()) {}
+  IncomingStream(Inbox& inbox, Inbox::SenderInfo from, ByteStream& stream, std::uint64_t id)
+      : inbox_(inbox), from_(std::move(from)), stream_(stream), pump_(stream), stream_id_(id) {}
 
   // Runs until the stream ends, the inbox closes or a newer stream supersedes this one.
   void run();
@@ -30,10 +26,10 @@ class IncomingStream {
   void on(file_transfer::Receiver::ChecksumFailed& failed);
 
   // Steps in handling an offer. Each returns false if it has fully handled the offer.
-  bool admit_offer();
   bool compare_existing();
-  bool compare_content();
   bool wait_for_part();
+
+  void compare_content();
   void propose_resume();
   Result<bool, Rejection> commit_file(const crypto::Digest& digest);
   Result<bool, Rejection> complete(const crypto::Digest& digest);
@@ -42,7 +38,7 @@ class IncomingStream {
   // Sends keepalives during long operations. Returns false if the operation should be abandoned.
   bool tick();
   bool should_stop();
-  void stop();
+  void stop() { stopped_ = true; }
   void reject(const Rejection& rejection);
   void release_offer();
 
