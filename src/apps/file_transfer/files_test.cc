@@ -275,6 +275,27 @@ TEST_F(FileTransferTest, TimesOutIfReceiverDisappears) {
   EXPECT_EQ(code(send("a", impatient)), Errc::kTimeout);
 }
 
+TEST_F(FileTransferTest, ProtocolErrorDoesNotAffectNextFile) {
+  receive();
+  source_dir_.write("a", patterned_content(300'000));
+  source_dir_.write("b", patterned_content(300'000));
+  bool is_first_stream = true;
+  const OpenStream open_garbled_first = [&](Nanoseconds timeout) {
+    if (!std::exchange(is_first_stream, false)) return open()(timeout);
+    const auto pipe = std::make_shared<MemoryPipe>();
+    pipe->queues[0].assign(file_transfer::MessageHeader::kBytes, std::byte{0xff});
+    return Result<std::unique_ptr<ByteStream>, Error>(std::make_unique<MemoryPipeEnd>(pipe, 0));
+  };
+  OutgoingFiles files(open_garbled_first, options(), [](const Source&, std::uint64_t) {});
+  SendJob job(files, [](const SendJob::Delivery&) {});
+  job.send((source_dir_ / "a").string());
+  job.send((source_dir_ / "b").string());
+  job.finish();
+  ASSERT_EQ(job.failures().size(), 1u);
+  EXPECT_EQ(job.failures()[0].code, Errc::kDenied);
+  EXPECT_EQ(dest_dir_.read("b"), patterned_content(300'000));
+}
+
 TEST_F(FileTransferTest, OverwriteRequiresBothSides) {
   receive();
   source_dir_.write("a", "new content");
