@@ -11,7 +11,7 @@
 //   auto reader = PushPullReader::parse(body);
 //   while (auto node = reader->next()) ...
 //
-// The reader borrows from the message and never allocates.
+// The reader borrows from the message.
 #pragma once
 #include "proto/swim/msgpack.h"
 #include "proto/swim/wire.h"
@@ -34,6 +34,8 @@ struct NodeState {
   Incarnation incarnation;
   State state = State::kAlive;
   Vsn vsn = kNoVsn;
+
+  Alive alive() const { return {incarnation, name, endpoint, meta, vsn}; }
 };
 
 void write(const PushPullHeader& header, ByteVector& out);  // with the type byte

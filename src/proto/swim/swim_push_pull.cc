@@ -48,17 +48,14 @@ void Swim::start_push_pull(Instant now) {
   arm_push_pull(now);
   if (const auto hub = std::exchange(push_pull_hub_, {})) return push_pull_with(now, *hub, {});
   if (star()) return;
-  const auto target = members_.table().pick_random(1, [&](const Member& m) {
-    return !members_.is_self(m) && m.state == State::kAlive && is_reachable(m);
-  });
-  if (!target.empty()) push_pull_with(now, target[0]->endpoint, {});
+  if (const Member* target = pick_live_member()) push_pull_with(now, target->endpoint, {});
 }
 
-std::optional<std::string> Swim::pick_sync_peer() {
-  const auto target = members_.table().pick_random(1, [&](const Member& m) {
+const Member* Swim::pick_live_member() {
+  const auto picked = members_.table().pick_random(1, [&](const Member& m) {
     return !members_.is_self(m) && m.state == State::kAlive && is_reachable(m);
   });
-  return target.empty() ? std::nullopt : std::optional(target[0]->name);
+  return picked.empty() ? nullptr : picked[0];
 }
 
 // Heals partitions by redialing dead members, as serf does. Left members are included, since a
@@ -168,15 +165,8 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
   const ApprovalId id(++last_approval_id_);
   MergeApprovalRequest request{.id = id};
   PushPullReader reader = remote;
-  while (const auto node = reader.next()) {
-    request.members.push_back({.name = std::string(node->name),
-                               .endpoint = node->endpoint,
-                               .state = node->state,
-                               .incarnation = node->incarnation,
-                               .meta = to_vector(node->meta),
-                               .vsn = node->vsn,
-                               .since = now});
-  }
+  while (const auto node = reader.next())
+    request.members.push_back(MemberInfo::from(node->alive(), node->state, now));
   pending_merges_.emplace(id, PendingMerge{to_vector(body), origin});
   events_.push_back(std::move(request));
 }
@@ -223,7 +213,9 @@ void Swim::adopt_versions(Instant now, const Vsn& theirs) {
   vsn.d_max = theirs.d_max;
   vsn.d_cur = theirs.d_cur;
   if (vsn == config_.vsn) return;
-  set_versions(now, vsn);
+  config_.vsn = vsn;
+  members_.announce_self(now);
+  arm_gossip(now);
   events_.push_back(VersionsAdopted{vsn});
 }
 
@@ -234,13 +226,7 @@ std::optional<MemberInfo> Swim::find_name_conflict(Instant now,
     const bool is_live = node->state == State::kAlive || node->state == State::kSuspect;
     if (!is_live || node->name != config_.name || node->endpoint == config_.advertise) continue;
     if (node->endpoint == vacated_) continue;
-    return MemberInfo{.name = std::string(node->name),
-                      .endpoint = node->endpoint,
-                      .state = node->state,
-                      .incarnation = node->incarnation,
-                      .meta = to_vector(node->meta),
-                      .vsn = node->vsn,
-                      .since = now};
+    return MemberInfo::from(node->alive(), node->state, now);
   }
   return std::nullopt;
 }
@@ -281,8 +267,7 @@ void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {
   const ConstBytes user_state = remote.user_state();
   while (const auto node = remote.next()) {
     if (node->state == State::kAlive) {
-      handle_alive(now, from,
-                   {node->incarnation, node->name, node->endpoint, node->meta, node->vsn});
+      handle_alive(now, from, node->alive());
     } else if (!admits(node->name, node->endpoint)) {
       count_drop(Drop::kNotAdmitted);
     } else if (accepts_update(from, node->name)) {

@@ -78,7 +78,7 @@ struct Query {
   std::vector<ConstBytes> filters;  // see filter.h
   std::uint32_t flags = 0;
   std::uint8_t relay_factor = 0;
-  Nanoseconds timeout{};
+  Nanoseconds timeout{};  // unbounded
   std::string_view name;
   ConstBytes payload;
   std::uint64_t signed_at = 0;  // Unix seconds; an extension that is omitted if 0
@@ -121,6 +121,7 @@ struct ConflictResponse {
   Endpoint endpoint;
   std::vector<std::pair<std::string, std::string>> tags;
   Vsn vsn;
+  std::uint8_t status = 1;  // serf's StatusAlive
 };
 
 // Each appends the whole message, type byte first.
@@ -134,11 +135,13 @@ void write(const KeyRequest& message, ByteVector& out);
 void write(const KeyResponse& message, ByteVector& out);
 void write(const ConflictResponse& message, ByteVector& out);
 
+// Parses the payload of a query or response that is a message with a type byte of its own.
 template <class Message>
-ByteVector encode(const Message& message) {
-  ByteVector out;
-  write(message, out);
-  return out;
+Result<Message, Drop> parse_payload(Type type, ConstBytes payload) {
+  if (payload.empty() || payload[0] != static_cast<std::byte>(type)) return Fail(Drop::kMalformed);
+  return Message::parse(payload.subspan(1));
 }
+
+using swim::encode;
 
 }  // namespace ginnel::swim::serf
