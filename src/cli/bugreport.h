@@ -3,14 +3,10 @@
 #include <string>
 #include <string_view>
 
-#include "cli/command.h"
-
 namespace ginnel::cli {
 
 // Replaces join tokens and keys with "(hidden)". Any base64-encoded 32 bytes count as a key,
 // including public keys.
 std::string redacted(std::string_view text);
-
-std::vector<Command> bugreport_commands();
 
 }  // namespace ginnel::cli

@@ -5,12 +5,9 @@
 namespace ginnel::cli {
 namespace {
 
-std::vector<Command> collect_commands() {
+std::vector<Command> concatenate(std::initializer_list<std::vector<Command>> lists) {
   std::vector<Command> out;
-  for (auto group : {setup_commands(), status_commands(), master_commands(),
-                     connectivity_commands(), diagnostic_commands(), messaging_commands(),
-                     admin_commands(), kv_commands(), gossip_commands(), metadata_commands()})
-    std::ranges::move(group, std::back_inserter(out));
+  for (const auto& list : lists) out.insert(out.end(), list.begin(), list.end());
   return out;
 }
 
@@ -26,8 +23,30 @@ std::vector<std::string> Arguments::all(std::string_view flag) const {
   return found == flags.end() ? std::vector<std::string>{} : found->second;
 }
 
+std::span<const CommandGroup> command_groups() {
+  static const std::vector<CommandGroup> kGroups = {
+      {"Setup", concatenate({setup_commands(), hub_moved_commands(), shutdown_commands()})},
+      {"Status", status_commands()},
+      {"Election", concatenate({master_commands(), lock_commands()})},
+      {"Connectivity", concatenate({connectivity_commands(), policy_commands()})},
+      {"Diagnostics", concatenate({diagnostic_commands(), bugreport_commands()})},
+      {"Messaging", concatenate({messaging_commands(), pubsub_commands(), request_commands(),
+                                 forward_commands(), file_commands()})},
+      {"Administration", concatenate({revoke_commands(), admin_key_commands(), nodes_commands(),
+                                      backup_commands(), node_key_commands(), route_commands(),
+                                      wg_commands(), config_commands(), help_commands()})},
+      {"Stores", concatenate({kv_commands(), metadata_commands()})},
+      {"Gossip", concatenate({gossip_commands(), cluster_commands(), cluster_key_commands()})}};
+  return kGroups;
+}
+
 std::span<const Command> all_commands() {
-  static const std::vector<Command> kCommands = collect_commands();
+  static const std::vector<Command> kCommands = [] {
+    std::vector<Command> out;
+    for (const CommandGroup& group : command_groups())
+      std::ranges::copy(group.commands, std::back_inserter(out));
+    return out;
+  }();
   return kCommands;
 }
 

@@ -69,6 +69,13 @@ struct Command {
   std::vector<std::string_view> standalone = {};
 };
 
+// A section of `ginnel help`.
+struct CommandGroup {
+  std::string_view title;
+  std::vector<Command> commands;
+};
+
+std::span<const CommandGroup> command_groups();
 std::span<const Command> all_commands();
 const Command* find_command(std::string_view name);
 
@@ -82,34 +89,40 @@ store::StatePaths state_paths(const Context& context, const Arguments& arguments
 // The user's own daemon, or the system daemon if the user has no node.
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments);
 
-// Command groups.
+// The commands of each source file. See command_groups().
 std::vector<Command> setup_commands();
-std::vector<Command> shutdown_commands();   // in setup_commands()
-std::vector<Command> hub_moved_commands();  // in setup_commands()
+std::vector<Command> hub_moved_commands();
+std::vector<Command> shutdown_commands();
 std::vector<Command> status_commands();
-Command audit_command();  // in status_commands()
-Command map_command();    // in status_commands()
-Command top_command();    // in status_commands()
-Command ip_command();     // in status_commands()
 std::vector<Command> master_commands();
-std::vector<Command> lock_commands();  // in master_commands()
+std::vector<Command> lock_commands();
 std::vector<Command> connectivity_commands();
-std::vector<Command> policy_commands();  // in connectivity_commands()
+std::vector<Command> policy_commands();
 std::vector<Command> diagnostic_commands();
+std::vector<Command> bugreport_commands();
 std::vector<Command> messaging_commands();
 std::vector<Command> pubsub_commands();
 std::vector<Command> request_commands();
 std::vector<Command> forward_commands();
 std::vector<Command> file_commands();
-std::vector<Command> admin_commands();
-std::vector<Command> admin_key_commands();  // in admin_commands()
+std::vector<Command> revoke_commands();
+std::vector<Command> admin_key_commands();
 std::vector<Command> nodes_commands();
-Command nodes_set_command();            // in admin_commands()
-std::vector<Command> route_commands();  // in admin_commands()
+std::vector<Command> backup_commands();
+std::vector<Command> node_key_commands();
+std::vector<Command> route_commands();
+std::vector<Command> wg_commands();
+std::vector<Command> config_commands();
+std::vector<Command> help_commands();
+std::vector<Command> kv_commands();
+std::vector<Command> metadata_commands();
 std::vector<Command> gossip_commands();
 std::vector<Command> cluster_commands();
 std::vector<Command> cluster_key_commands();
-std::vector<Command> kv_commands();
-std::vector<Command> metadata_commands();
+Command audit_command();      // in status_commands()
+Command map_command();        // in status_commands()
+Command top_command();        // in status_commands()
+Command ip_command();         // in status_commands()
+Command nodes_set_command();  // in nodes_commands()
 
 }  // namespace ginnel::cli

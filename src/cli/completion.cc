@@ -31,7 +31,7 @@ void add_flags(const Command& command, std::vector<Candidate>& out) {
 
 CandidateMap all_candidates() {
   CandidateMap out;
-  std::set<std::string> command_groups;
+  std::set<std::string> parents;
   for (const Command& command : all_commands()) {
     const std::string name(command.name);
     const std::size_t space = name.find(' ');
@@ -39,7 +39,7 @@ CandidateMap all_candidates() {
       out[""].push_back({name, std::string(command.summary)});
     } else {
       const std::string parent = name.substr(0, space);
-      if (command_groups.insert(parent).second) {
+      if (parents.insert(parent).second) {
         // `nodes` is both a command and a group.
         std::erase_if(out[""],
                       [&](const Candidate& candidate) { return candidate.word == parent; });
@@ -80,11 +80,11 @@ std::string shell_quoted(std::string_view text) {
 }
 
 std::string command_group_pattern(const CandidateMap& candidates) {
-  std::set<std::string> command_groups;
+  std::set<std::string> parents;
   for (const Candidate& first : candidates.at("")) {
-    if (first.description == kCommandGroupDescription) command_groups.insert(first.word);
+    if (first.description == kCommandGroupDescription) parents.insert(first.word);
   }
-  return joined(command_groups, "|");
+  return joined(parents, "|");
 }
 
 // A loop, shared by bash and zsh, that finds the command before the cursor.

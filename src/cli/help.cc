@@ -70,26 +70,6 @@ constexpr std::array kGlobalFlags = {
     Flag{.name = "--help", .description = "show this help", .letter = 'h'},
 };
 
-std::vector<Command> store_commands() {
-  std::vector<Command> out = kv_commands();
-  std::ranges::move(metadata_commands(), std::back_inserter(out));
-  return out;
-}
-
-struct Group {
-  std::string_view title;
-  std::vector<Command> (*commands)();
-};
-constexpr std::array kGroups = {Group{"Setup", setup_commands},
-                                Group{"Status", status_commands},
-                                Group{"Election", master_commands},
-                                Group{"Connectivity", connectivity_commands},
-                                Group{"Diagnostics", diagnostic_commands},
-                                Group{"Messaging", messaging_commands},
-                                Group{"Administration", admin_commands},
-                                Group{"Stores", store_commands},
-                                Group{"Gossip", gossip_commands}};
-
 constexpr std::array kEverydayCommands = {"init",   "invite", "join", "up",    "down",
                                           "status", "ping",   "why",  "doctor"};
 
@@ -100,9 +80,9 @@ std::string summary_line(const Command& command) {
 }
 
 // The first word of each command that is not yet in `listed`.
-std::string other_command_names(const Group& group, std::vector<std::string_view>& listed) {
+std::string other_command_names(const CommandGroup& group, std::vector<std::string_view>& listed) {
   std::string names;
-  for (const Command& command : group.commands()) {
+  for (const Command& command : group.commands) {
     const std::string_view name = command.name.substr(0, command.name.find(' '));
     if (std::ranges::count(listed, name) > 0) continue;
     listed.push_back(name);
@@ -113,9 +93,9 @@ std::string other_command_names(const Group& group, std::vector<std::string_view
 
 std::string full_command_list() {
   std::string out;
-  for (const Group& group : kGroups) {
+  for (const CommandGroup& group : command_groups()) {
     out += std::string(group.title) + ":\n";
-    for (const Command& command : group.commands()) out += summary_line(command);
+    for (const Command& command : group.commands) out += summary_line(command);
     out += "\n";
   }
   std::string names;
@@ -192,7 +172,7 @@ std::string overview() {
   out += "More commands:\n";
   std::vector<std::string_view> listed(kEverydayCommands.begin(), kEverydayCommands.end());
   listed.emplace_back("help");  // named in the last line of the overview
-  for (const Group& group : kGroups) {
+  for (const CommandGroup& group : command_groups()) {
     std::string line = "  " + std::string(group.title);
     pad(line, kSummaryColumn);
     out += line + other_command_names(group, listed) + "\n";

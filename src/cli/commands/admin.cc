@@ -1,10 +1,6 @@
 // revoke, completion, version, help.
 #include "cli/admin_call.h"
-#include "cli/commands/backup.h"
-#include "cli/commands/config.h"
-#include "cli/commands/key.h"
 #include "cli/commands/kv_move.h"
-#include "cli/commands/wg.h"
 #include "cli/completion.h"
 #include "cli/help.h"
 #include "cli/render.h"
@@ -161,8 +157,8 @@ Outcome run_help(Context& context, const Arguments& arguments) {
 
 }  // namespace
 
-std::vector<Command> admin_commands() {
-  std::vector<Command> out = {
+std::vector<Command> revoke_commands() {
+  return {
       {.name = "revoke",
        .synopsis = "PEER…",
        .summary = "Permanently revoke a node, client or owner (admin)",
@@ -190,34 +186,29 @@ std::vector<Command> admin_commands() {
            "unconfirmed. In a shared-secret network, a gateway revokes its own WireGuard clients.",
        .standalone = {"--owner"}},
   };
-  for (Command& command : admin_key_commands()) out.push_back(std::move(command));
-  for (Command& command : nodes_commands()) out.push_back(std::move(command));
-  out.push_back(nodes_set_command());
-  for (Command& command : backup_commands()) out.push_back(std::move(command));
-  for (Command& command : node_key_commands()) out.push_back(std::move(command));
-  for (Command& command : route_commands()) out.push_back(std::move(command));
-  for (Command& command : wg_commands()) out.push_back(std::move(command));
-  for (Command& command : config_commands()) out.push_back(std::move(command));
-  out.push_back({.name = "completion",
-                 .synopsis = "bash|zsh|fish",
-                 .summary = "Generate a shell completion script",
-                 .examples = {"source <(ginnel completion bash)",
-                              "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
-                 .args_min = 1,
-                 .args_max = 1,
-                 .run = run_completion});
-  out.push_back({.name = "version",
-                 .summary = "Print the version and commit",
-                 .examples = {"ginnel version", "ginnel version --json"},
-                 .run = run_version});
-  out.push_back(
+}
+
+std::vector<Command> help_commands() {
+  return {
+      {.name = "completion",
+       .synopsis = "bash|zsh|fish",
+       .summary = "Generate a shell completion script",
+       .examples = {"source <(ginnel completion bash)",
+                    "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_completion},
+      {.name = "version",
+       .summary = "Print the version and commit",
+       .examples = {"ginnel version", "ginnel version --json"},
+       .run = run_version},
       {.name = "help",
        .synopsis = "[COMMAND|E_CODE|TOPIC]",
        .summary = "Show help for a command, error code or topic",
        .examples = {"ginnel help ping", "ginnel help E_HUB_UNREACHABLE", "ginnel help config"},
        .args_max = 2,
-       .run = run_help});
-  return out;
+       .run = run_help},
+  };
 }
 
 }  // namespace ginnel::cli

@@ -1,10 +1,9 @@
-// Hub backup and restore commands.
+// The notes that `hub backup`, `hub restore` and `init --from` print.
 #pragma once
 #include "cli/command.h"
 
 namespace ginnel::cli {
 
-std::vector<Command> backup_commands();
 // Says that `holder` contains the root key or an admin key, if the node does.
 void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder);
 

@@ -1,5 +1,4 @@
-#include "cli/commands/config.h"
-
+// config check, get, set and reload. Only reload needs a daemon.
 #include <algorithm>
 
 #include "cli/daemon.h"

@@ -158,7 +158,7 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> connectivity_commands() {
-  std::vector<Command> out = {
+  return {
       {.name = "ping",
        .synopsis = "PEER",
        .summary = "Ping a peer and show the path used",
@@ -214,8 +214,6 @@ std::vector<Command> connectivity_commands() {
        .notes = "With --peer, also waits until the peer's name resolves on this host, unless the "
                 "node has no TUN device or dns.names is \"off\"."},
   };
-  for (Command& command : policy_commands()) out.push_back(std::move(command));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -3,7 +3,6 @@
 #include <chrono>
 
 #include "base/hub_errors.h"
-#include "cli/bugreport.h"
 #include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render_host.h"
@@ -162,7 +161,7 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> diagnostic_commands() {
-  std::vector<Command> out = {
+  return {
       {.name = "netcheck",
        .summary = "Check network conditions: NAT, UDP, MTU, RTT and clock",
        .examples = {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
@@ -178,8 +177,6 @@ std::vector<Command> diagnostic_commands() {
        .exits = {1, 8},
        .run = run_doctor},
   };
-  for (Command& command : bugreport_commands()) out.push_back(std::move(command));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -142,7 +142,7 @@ Outcome run_gossip(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> gossip_commands() {
-  std::vector<Command> out{
+  return {
       {.name = "gossip",
        .summary = "Run a standalone member of a memberlist or serf cluster",
        .examples = {"ginnel gossip --bind 10.0.0.5 --join 10.0.0.2",
@@ -201,9 +201,6 @@ std::vector<Command> gossip_commands() {
        .exits = {1, 4, 6, 130},
        .run = run_gossip,
        .conflicts = {{"--tag", "--meta"}}}};
-  std::ranges::move(cluster_commands(), std::back_inserter(out));
-  std::ranges::move(cluster_key_commands(), std::back_inserter(out));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -1,4 +1,4 @@
-// Commands that manage this node's keys.
+// The part of `key ls` that concerns a node.
 #pragma once
 #include <optional>
 
@@ -6,7 +6,6 @@
 
 namespace ginnel::cli {
 
-std::vector<Command> node_key_commands();
 // Runs `key ls` for a node. Returns nullopt if the directory has none, as with a gossip agent.
 std::optional<Outcome> show_node_keys(Context& context, const Arguments& arguments);
 

@@ -169,7 +169,7 @@ Outcome run_demote(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> master_commands() {
-  std::vector<Command> out = {
+  return {
       {.name = "master",
        .summary = "Show the Master, its fencing token and the voters",
        .examples = {"ginnel master", "ginnel master --watch --json | jq .fence",
@@ -230,8 +230,6 @@ std::vector<Command> master_commands() {
        .notes = "HUB defaults to this node, or to the only hub that is online. Refuses while a "
                 "healthy majority of the voters is reachable."},
   };
-  std::ranges::move(lock_commands(), std::back_inserter(out));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -271,7 +271,9 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
   return data == "-" ? sender.send_lines() : sender.send_one(data);
 }
 
-std::vector<Command> message_commands() {
+}  // namespace
+
+std::vector<Command> messaging_commands() {
   const Flag channel = {.name = "--channel",
                         .value = "C",
                         .description = "channel to send on",
@@ -301,17 +303,6 @@ std::vector<Command> message_commands() {
        .run = run_msg,
        .argument_flag = "--all"},
   };
-}
-
-}  // namespace
-
-std::vector<Command> messaging_commands() {
-  std::vector<Command> out = message_commands();
-  std::ranges::move(pubsub_commands(), std::back_inserter(out));
-  std::ranges::move(request_commands(), std::back_inserter(out));
-  std::ranges::move(forward_commands(), std::back_inserter(out));
-  std::ranges::move(file_commands(), std::back_inserter(out));
-  return out;
 }
 
 }  // namespace ginnel::cli

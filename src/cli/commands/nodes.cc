@@ -91,6 +91,7 @@ std::vector<Command> nodes_commands() {
        .run = run_nodes_readmit,
        .notes = "Works before and after the certificate expires. The node reconnects without a "
                 "token, and keeps its Id, name, addresses and tags."},
+      nodes_set_command(),
   };
 }
 

@@ -471,7 +471,7 @@ std::vector<Command> setup_commands() {
   const FlagGroup hub = {
       .title = "Hub",
       .flags = {{.name = "--hub", .description = "join as a hub"}, listen, public_address}};
-  std::vector<Command> out{
+  return {
       {.name = "init",
        .summary = "Create a network and its first hub",
        .examples = {"ginnel init --hub --name hub-a --public 203.0.113.9:7700",
@@ -585,9 +585,6 @@ std::vector<Command> setup_commands() {
                 "redeemed only if the node has no identity or its certificate has expired. "
                 "If a systemd unit is installed for this node, root starts the unit."},
   };
-  for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
-  for (Command& command : shutdown_commands()) out.push_back(std::move(command));
-  return out;
 }
 
 }  // namespace ginnel::cli
