@@ -1,6 +1,8 @@
 #include "cli/command.h"
 
 #include <algorithm>
+#include <iterator>
+#include <sstream>
 
 namespace ginnel::cli {
 namespace {
@@ -11,7 +13,30 @@ std::vector<Command> concatenate(std::initializer_list<std::vector<Command>> lis
   return out;
 }
 
+std::vector<std::string> argument_names(std::string_view synopsis) {
+  std::istringstream words{std::string(synopsis)};
+  std::vector<std::string> out(std::istream_iterator<std::string>(words), {});
+  std::erase(out, "--");
+  return out;
+}
+
 }  // namespace
+
+std::size_t Command::args_min() const {
+  const auto is_required = [](const std::string& word) { return !word.starts_with('['); };
+  return static_cast<std::size_t>(std::ranges::count_if(argument_names(synopsis), is_required));
+}
+
+std::size_t Command::args_max() const {
+  const bool repeats = synopsis.find("…") != synopsis.npos;
+  return args_limit.value_or(repeats ? SIZE_MAX : argument_names(synopsis).size());
+}
+
+std::vector<Flag> Command::flags() const {
+  std::vector<Flag> out;
+  for (const FlagGroup& group : groups) std::ranges::copy(group.flags, std::back_inserter(out));
+  return out;
+}
 
 std::string Arguments::get(std::string_view flag) const {
   const auto found = flags.find(flag);

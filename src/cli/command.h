@@ -54,9 +54,8 @@ struct Command {
   std::string_view summary;   // one line, no trailing period
   std::vector<std::string_view> examples;
   std::vector<FlagGroup> groups;
-  std::vector<int> exits;  // exit codes other than 0 and 2
-  std::size_t args_min = 0;
-  std::size_t args_max = 0;
+  std::vector<int> exits;                      // exit codes other than 0 and 2
+  std::optional<std::size_t> args_limit = {};  // replaces the maximum that the synopsis implies
   Outcome (*run)(Context&, const Arguments&) = nullptr;
   std::string_view argument_flag = {};  // flag that replaces one argument
   // Shown if one-time output, such as a token, could not be written.
@@ -67,6 +66,12 @@ struct Command {
   std::vector<std::pair<std::string_view, std::string_view>> conflicts = {};
   // Flags that select another action, to which no other flag or argument of the command applies.
   std::vector<std::string_view> standalone = {};
+
+  // The number of arguments follows from the synopsis: [A] is optional, and A… may be repeated.
+  std::size_t args_min() const;
+  std::size_t args_max() const;
+  // Those of all groups.
+  std::vector<Flag> flags() const;
 };
 
 // A section of `ginnel help`.

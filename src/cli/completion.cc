@@ -20,10 +20,8 @@ using CandidateMap = std::map<std::string, std::vector<Candidate>>;
 constexpr std::string_view kCommandGroupDescription = "command group";
 
 void add_flags(const Command& command, std::vector<Candidate>& out) {
-  for (const FlagGroup& group : command.groups) {
-    for (const Flag& flag : group.flags)
-      out.push_back({std::string(flag.name), std::string(flag.description)});
-  }
+  for (const Flag& flag : command.flags())
+    out.push_back({std::string(flag.name), std::string(flag.description)});
   out.push_back({"--dir", "node directory"});
   out.push_back({"--json", "output JSON"});
   out.push_back({"--help", "show help"});
@@ -56,12 +54,10 @@ CandidateMap all_candidates() {
 std::set<std::string> flags_with_value() {
   std::set<std::string> out = {"--dir"};
   for (const Command& command : all_commands()) {
-    for (const FlagGroup& group : command.groups) {
-      for (const Flag& flag : group.flags) {
-        if (flag.value.empty()) continue;
-        out.insert(std::string(flag.name));
-        if (flag.letter != 0) out.insert("-" + std::string(1, flag.letter));
-      }
+    for (const Flag& flag : command.flags()) {
+      if (flag.value.empty()) continue;
+      out.insert(std::string(flag.name));
+      if (flag.letter != 0) out.insert("-" + std::string(1, flag.letter));
     }
   }
   return out;
@@ -170,9 +166,7 @@ std::string fish_script() {
              shell_quoted(command.summary) + "\n";
       condition += "; and __fish_seen_subcommand_from " + second;
     }
-    for (const FlagGroup& group : command.groups) {
-      for (const Flag& flag : group.flags) out += fish_flag(condition, flag);
-    }
+    for (const Flag& flag : command.flags()) out += fish_flag(condition, flag);
   }
   return out;
 }

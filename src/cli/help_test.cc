@@ -173,7 +173,7 @@ TEST(Help, AllDocumentedFlagsParse) {
         std::vector<std::string> args;
         for (std::string arg; name >> arg;) args.push_back(arg);
         const std::size_t replaced = flag.name == command.argument_flag ? 1 : 0;
-        for (std::size_t i = replaced; i < command.args_min; ++i) args.push_back("word");
+        for (std::size_t i = replaced; i < command.args_min(); ++i) args.push_back("word");
         args.emplace_back(flag.name);
         if (!flag.value.empty()) args.emplace_back("value");
         EXPECT_TRUE(parse(args).value().arguments.has(flag.name)) << command.name << flag.name;

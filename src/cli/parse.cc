@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <CLI/CLI.hpp>
+#include <deque>
 
 #include "runtime/config/suggest.h"
 
@@ -38,12 +39,9 @@ std::string did_you_mean(std::string_view arg, std::span<const std::string_view>
 Error unknown_command(const std::string& name) {
   std::vector<std::string_view> known;
   for (const Command& command : all_commands()) known.push_back(command.name);
-  if (const auto space = name.find(' '); space != std::string::npos) {
-    std::string_view parent = std::string_view(name).substr(0, space);
-    return usage_error(name + ": unknown command" + did_you_mean(name, known),
-                       "ginnel help " + std::string(parent));
-  }
-  return usage_error(name + ": unknown command" + did_you_mean(name, known), "ginnel help");
+  const std::size_t space = name.find(' ');
+  return usage_error(name + ": unknown command" + did_you_mean(name, known),
+                     space == name.npos ? "ginnel help" : "ginnel help " + name.substr(0, space));
 }
 
 struct CommandMatch {
@@ -80,7 +78,7 @@ Result<CommandMatch, Error> match_command(const std::vector<std::string>& args) 
 constexpr Flag kDirFlag{.name = "--dir", .value = "DIR"};
 
 struct Slot {
-  const Flag* flag;
+  Flag flag;
   CLI::Option* option;
   std::vector<std::string> values{};
 };
@@ -91,13 +89,9 @@ std::string option_names(const Flag& flag) {
 
 Error unknown_flag(const Command& command, const std::string& arg) {
   std::vector<std::string_view> known = {"--dir", "--json", "--help"};
-  for (const FlagGroup& group : command.groups) {
-    for (const Flag& flag : group.flags) known.push_back(flag.name);
-  }
-  const std::string_view name = std::string_view(arg).substr(0, arg.find('='));
-  return usage_error(
-      std::string(command.name) + ": unknown flag " + std::string(name) + did_you_mean(name, known),
-      "ginnel " + std::string(command.name) + " --help");
+  for (const Flag& flag : command.flags()) known.push_back(flag.name);
+  const std::string name = arg.substr(0, arg.find('='));
+  return usage(command.name, "unknown flag " + name + did_you_mean(name, known));
 }
 
 class CommandParser {
@@ -107,21 +101,16 @@ class CommandParser {
     app_.set_help_flag();
     app_.add_flag("-h,--help", help_)->disable_flag_override();
     app_.add_flag("--json", json_)->disable_flag_override();
-    std::size_t count = 1;
-    for (const FlagGroup& group : command.groups) count += group.flags.size();
-    slots_.reserve(count);  // CLI11 keeps references to its elements
     add(kDirFlag);
-    for (const FlagGroup& group : command.groups) {
-      for (const Flag& flag : group.flags) add(flag);
-    }
+    for (const Flag& flag : command.flags()) add(flag);
   }
 
   Result<Parsed, Error> run(std::vector<std::string> args) {
     std::vector<std::string> tail = split_at_dashes(args);
     // CLI11 would take the value of "--name=" from the next argument.
     for (const Slot& slot : slots_) {
-      if (std::ranges::count(args, std::string(slot.flag->name) + "=") > 0)
-        return Fail(flag_value_error(slot.flag->name));
+      if (std::ranges::count(args, std::string(slot.flag.name) + "=") > 0)
+        return Fail(flag_value_error(slot.flag.name));
     }
     std::ranges::reverse(args);  // CLI11 expects reverse order
     try {
@@ -129,14 +118,14 @@ class CommandParser {
     } catch (const CLI::ArgumentMismatch& error) {
       return Fail(flag_value_error(error.what()));
     } catch (const CLI::ParseError& error) {
-      return Fail(usage_error(std::string(command_.name) + ": " + one_line(error.what()), hint()));
+      return Fail(usage(command_.name, one_line(error.what())));
     }
     return collect(std::move(tail));
   }
 
  private:
   void add(const Flag& flag) {
-    Slot& slot = slots_.emplace_back(Slot{&flag, nullptr});
+    Slot& slot = slots_.emplace_back(Slot{flag, nullptr});
     if (flag.value.empty()) {
       slot.option = app_.add_flag(option_names(flag))->disable_flag_override();
       return;
@@ -150,14 +139,12 @@ class CommandParser {
   Error flag_value_error(std::string_view message) const {
     message.remove_prefix(message.find_first_not_of('-'));
     const std::string name = "--" + std::string(message.substr(0, message.find_first_of(": ")));
-    std::string value;
     for (const Slot& slot : slots_) {
-      if (slot.flag->name == name) value = slot.flag->value;
+      if (slot.flag.name != name || slot.flag.value.empty()) continue;
+      return usage(command_.name,
+                   name + " requires a value: " + name + " " + std::string(slot.flag.value));
     }
-    const std::string problem = value.empty() ? " takes no value" : " requires a value: ";
-    return usage_error(std::string(command_.name) + ": " + name + problem +
-                           (value.empty() ? "" : name + " " + value),
-                       hint());
+    return usage(command_.name, name + " takes no value");
   }
 
   // Everything after "--" is positional.
@@ -181,19 +168,17 @@ class CommandParser {
     std::ranges::move(tail, std::back_inserter(out.arguments.positional));
     for (const Slot& slot : slots_) {
       if (slot.option->count() == 0) continue;
-      if (slot.values.size() > 1 && !slot.flag->repeatable) {
-        return Fail(usage_error(std::string(command_.name) + ": " + std::string(slot.flag->name) +
-                                    " was specified more than once",
-                                hint()));
+      if (slot.values.size() > 1 && !slot.flag.repeatable) {
+        return Fail(
+            usage(command_.name, std::string(slot.flag.name) + " was specified more than once"));
       }
       // An empty value is usually an unset shell variable, and must not select the default.
-      if (std::ranges::count(slot.option->results(), std::string()) > 0 &&
-          !slot.flag->value.empty())
-        return Fail(flag_value_error(slot.flag->name));
-      if (slot.flag == &kDirFlag) {
+      if (std::ranges::count(slot.option->results(), std::string()) > 0 && !slot.flag.value.empty())
+        return Fail(flag_value_error(slot.flag.name));
+      if (slot.flag.name == kDirFlag.name) {
         out.arguments.dir = slot.option->results().front();
       } else {
-        out.arguments.flags[std::string(slot.flag->name)] = slot.values;
+        out.arguments.flags[std::string(slot.flag.name)] = slot.values;
       }
     }
     if (!help_) {
@@ -205,21 +190,16 @@ class CommandParser {
   Result<void, Error> check_count(const Arguments& arguments) const {
     const std::string expected =
         command_.synopsis.empty() ? "no arguments" : std::string(command_.synopsis);
-    const bool one_omitted =
-        !command_.argument_flag.empty() && arguments.has(command_.argument_flag);
-    if (arguments.positional.size() + (one_omitted ? 1 : 0) < command_.args_min)
-      return Fail(usage_error(
-          std::string(command_.name) + ": missing arguments; expected " + expected, hint()));
-    const std::size_t args_max = command_.args_max - (one_omitted ? 1 : 0);
-    if (arguments.positional.size() > args_max) {
-      return Fail(usage_error(std::string(command_.name) + ": unexpected argument \"" +
-                                  arguments.positional[args_max] + "\"; expected " + expected,
-                              hint()));
-    }
-    return {};
+    const std::size_t omitted = arguments.has(command_.argument_flag) ? 1 : 0;
+    const bool is_standalone =
+        std::ranges::any_of(command_.standalone, std::bind_front(&Arguments::has, &arguments));
+    if (!is_standalone && arguments.positional.size() + omitted < command_.args_min())
+      return Fail(usage(command_.name, "missing arguments; expected " + expected));
+    const std::size_t args_max = command_.args_max() - omitted;
+    if (arguments.positional.size() <= args_max) return {};
+    return Fail(usage(command_.name, "unexpected argument \"" + arguments.positional[args_max] +
+                                         "\"; expected " + expected));
   }
-
-  std::string hint() const { return "ginnel " + std::string(command_.name) + " --help"; }
 
   static std::string one_line(std::string text) {
     std::ranges::replace(text, '\n', ' ');
@@ -230,7 +210,7 @@ class CommandParser {
   CLI::App app_;
   bool help_ = false;
   bool json_ = false;
-  std::vector<Slot> slots_;
+  std::deque<Slot> slots_;  // CLI11 keeps references to its elements
 };
 
 }  // namespace

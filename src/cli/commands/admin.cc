@@ -104,8 +104,6 @@ Outcome retire_peer(Context& context, const Arguments& arguments, AdminClient& a
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
-  if (arguments.positional.empty())
-    return Fail(usage("revoke", "missing arguments; expected PEER"));
   AdminClient admin(context, arguments);
   for (const std::string& peer : arguments.positional) {
     Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, admin, peer)
@@ -176,7 +174,6 @@ std::vector<Command> revoke_commands() {
                         .value = "NAME",
                         .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_max = SIZE_MAX,
        .run = run_revoke,
        .notes =
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
@@ -195,8 +192,6 @@ std::vector<Command> help_commands() {
        .summary = "Generate a shell completion script",
        .examples = {"source <(ginnel completion bash)",
                     "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_completion},
       {.name = "version",
        .summary = "Print the version and commit",
@@ -206,7 +201,7 @@ std::vector<Command> help_commands() {
        .synopsis = "[COMMAND|E_CODE|TOPIC]",
        .summary = "Show help for a command, error code or topic",
        .examples = {"ginnel help ping", "ginnel help E_HUB_UNREACHABLE", "ginnel help config"},
-       .args_max = 2,
+       .args_limit = 2,
        .run = run_help},
   };
 }

@@ -328,8 +328,6 @@ std::vector<Command> admin_key_commands() {
             {.title = "Confirmation",
              .flags = {root_key, {.name = "--yes", .description = "void the other records"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_admin_remove,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
@@ -345,8 +343,6 @@ std::vector<Command> admin_key_commands() {
        .summary = "Move the root key out of the state directory",
        .examples = {"ginnel admin move-root /media/usb/root.key"},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_move_root,
        .notes = "FILE must not exist. The root key is needed only to add and remove admin keys. It "
                 "cannot be replaced, so keep two copies offline."},

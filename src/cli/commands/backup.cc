@@ -86,8 +86,6 @@ std::vector<Command> backup_commands() {
        .summary = "Back up the keys and state of this hub or peer",
        .examples = {"ginnel hub backup /backup/hub-a"},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_backup,
        .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
                 "it. FILE is overwritten only if it is an earlier backup. It contains private "
@@ -102,8 +100,6 @@ std::vector<Command> backup_commands() {
                    .flags = {{.name = "--replace",
                               .description = "overwrite a different node in the directory"}}}},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_restore,
        .notes = "The hub must not be running, here or on any other machine. After a restore, it "
                 "resynchronizes from its nodes, and votes again once a majority of the voters has "

@@ -115,7 +115,7 @@ std::vector<Command> cluster_commands() {
                               .description = "remove a tag; may be repeated",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 130},
-       .args_max = kTagArgsMax,
+       .args_limit = kTagArgsMax,
        .run = run_tags},
       {.name = "event",
        .synopsis = "NAME [DATA|-]",
@@ -126,8 +126,6 @@ std::vector<Command> cluster_commands() {
                               .description =
                                   "deliver every event, not just the latest with this name"}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 1,
-       .args_max = 2,
        .run = run_event},
       {.name = "query",
        .synopsis = "NAME [DATA|-]",
@@ -149,8 +147,6 @@ std::vector<Command> cluster_commands() {
                                              "pattern; use '^web$' for an exact match",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 1,
-       .args_max = 2,
        .run = run_query},
   };
 }

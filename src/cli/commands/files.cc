@@ -338,8 +338,7 @@ std::vector<Command> file_commands() {
                               .description = "fail if the receiver is unreachable for S seconds",
                               .default_value = "60"}}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 2,
-       .args_max = kFilesMax,
+       .args_limit = kFilesMax,
        .run = run_send},
       {.name = "recv",
        .synopsis = "[DIR]",
@@ -361,7 +360,6 @@ std::vector<Command> file_commands() {
                         .description =
                             "allow `send --force` and resent directories to overwrite files"}}}},
        .exits = {1, 3, 4, 130},
-       .args_max = 1,
        .run = run_recv},
   };
 }

@@ -174,8 +174,6 @@ std::vector<Command> forward_commands() {
        .summary = "Forward a local TCP port to a peer",
        .examples = {"ginnel forward 8080 bob:80", "ginnel forward 127.0.0.1:2222 bob:22"},
        .exits = {1, 3, 4, 5, 130},
-       .args_min = 2,
-       .args_max = 2,
        .run = run_forward,
        .notes = "The peer must expose the port with `ginnel serve` or a program's listen(). PEER "
                 "may be @any."},
@@ -195,16 +193,12 @@ std::vector<Command> forward_commands() {
                               .description = "forward connections to this address",
                               .default_value = "127.0.0.1:PORT"}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_serve},
       {.name = "nc",
        .synopsis = "HOST PORT",
        .summary = "Connect standard input and output to a TCP port",
        .examples = {"ginnel nc bob 22", "ginnel nc 192.168.7.9 9100"},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 2,
-       .args_max = 2,
        .run = run_nc,
        .notes = "HOST is a member or a host behind an accepted route. Needs no TUN device, and "
                 "exits when the server stops sending and input from a file or pipe has ended. For "

@@ -76,7 +76,6 @@ Command ip_command() {
                              .description =
                                  "ask the node for its public and LAN endpoints instead"}}}},
       .exits = {1, 3, 4, 5, 6, 130},
-      .args_max = 1,
       .run = run_ip,
       .notes = "Prints one address, preferring IPv4. With --json, prints all of them.",
       .conflicts = {{"--ipv4", "--ipv6"}, {"--endpoints", "--ipv4"}, {"--endpoints", "--ipv6"}}};

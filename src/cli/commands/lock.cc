@@ -11,20 +11,6 @@ namespace {
 
 constexpr std::size_t kLockArgsMax = 1024;
 
-Outcome run_locked_command(Context& context, const Arguments& arguments) {
-  const auto timeout = timeout_flag(arguments);
-  if (!timeout) return Fail(timeout.error());
-  ::umask(context.file_mask);  // inherited by the command
-  return run_under_lock(
-      {.socket = control_socket_path(context, arguments),
-       .name = arguments.positional[0],
-       .should_wait = !arguments.has("--no-wait"),
-       .allow_provisional = arguments.has("--allow-provisional"),
-       .timeout = timeout->value_or(std::chrono::years(1)),
-       .command = {arguments.positional.begin() + 1, arguments.positional.end()},
-       .on_note = [&](std::string_view note) { print_note(context, arguments, note); }});
-}
-
 std::string render_locks(const doc::Locks& document) {
   Table table({"LOCK", "HOLDER", "FENCE", "WAITING"});
   for (const doc::LockRow& lock : document.locks) {
@@ -39,9 +25,17 @@ std::string render_locks(const doc::Locks& document) {
 Outcome run_lock(Context& context, const Arguments& arguments) {
   if (arguments.has("--list"))
     return show<doc::Locks>(context, arguments, {"GET", "/v1/locks"}, render_locks);
-  if (arguments.positional.size() < 2)
-    return Fail(usage("lock", "missing arguments; expected NAME -- CMD…"));
-  return run_locked_command(context, arguments);
+  const auto timeout = timeout_flag(arguments);
+  if (!timeout) return Fail(timeout.error());
+  ::umask(context.file_mask);  // inherited by the command
+  return run_under_lock(
+      {.socket = control_socket_path(context, arguments),
+       .name = arguments.positional[0],
+       .should_wait = !arguments.has("--no-wait"),
+       .allow_provisional = arguments.has("--allow-provisional"),
+       .timeout = timeout->value_or(std::chrono::years(1)),
+       .command = {arguments.positional.begin() + 1, arguments.positional.end()},
+       .on_note = [&](std::string_view note) { print_note(context, arguments, note); }});
 }
 
 }  // namespace
@@ -67,7 +61,7 @@ std::vector<Command> lock_commands() {
                    .default_value = "forever"},
                   {.name = "--list", .description = "list the locks and their holders instead"}}}},
        .exits = {1, 3, 4, 6, 9, 130},
-       .args_max = kLockArgsMax,
+       .args_limit = kLockArgsMax,
        .run = run_lock,
        .notes =
            "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "

@@ -194,8 +194,6 @@ std::vector<Command> master_commands() {
        .summary = "Exclude a hub or witness from elections",
        .examples = {"ginnel hub demote hub-b"},
        .exits = {1, 3, 4, 5, 6, 9},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_demote,
        .notes = "A demoted hub remains a hub. Use this before extended downtime. To remove a hub "
                 "from the network permanently, use `ginnel revoke --retire`. Only a hub's own vote "
@@ -205,8 +203,6 @@ std::vector<Command> master_commands() {
        .summary = "Let a demoted hub vote, or make a peer a witness",
        .examples = {"ginnel hub promote hub-b", "ginnel hub promote alice"},
        .exits = {1, 3, 4, 5, 6, 9},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_promote,
        .notes =
            "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a "
@@ -225,7 +221,6 @@ std::vector<Command> master_commands() {
                         .value = "N",
                         .description = "slot (0 to 31) to use if the hub does not know its own"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_max = 1,
        .run = run_recover,
        .notes = "HUB defaults to this node, or to the only hub that is online. Refuses while a "
                 "healthy majority of the voters is reachable."},

@@ -298,8 +298,7 @@ std::vector<Command> messaging_commands() {
                               .description =
                                   "broadcast to all members, best effort, without rebroadcast"}}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 2,
-       .args_max = kPeersMax,
+       .args_limit = kPeersMax,
        .run = run_msg,
        .argument_flag = "--all"},
   };

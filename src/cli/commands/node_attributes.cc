@@ -100,8 +100,6 @@ Command nodes_set_command() {
                             kOwnerFlag,
                             kUntilFlag}}},
       .exits = {1, 3, 4, 5, 6},
-      .args_min = 1,
-      .args_max = SIZE_MAX,
       .run = run_nodes_set,
       .notes =
           "Other tags are unchanged. The change applies network-wide immediately, even if the node "

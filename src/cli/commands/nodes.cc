@@ -86,8 +86,6 @@ std::vector<Command> nodes_commands() {
        .summary = "Confirm an expired or unconfirmed node (admin)",
        .examples = {"ginnel nodes readmit laptop", "ginnel nodes readmit laptop --json"},
        .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_nodes_readmit,
        .notes = "Works before and after the certificate expires. The node reconnects without a "
                 "token, and keeps its Id, name, addresses and tags."},

@@ -184,8 +184,6 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy check policy.toml",
                     "ginnel policy show | ginnel policy check -"},
        .exits = {1, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_check,
        .notes = "FILE (- for stdin) is TOML. It needs [[allow]] sections with the lists from, to "
                 "and what (see `ginnel help config`), or else allow = \"all\". It may have "
@@ -200,8 +198,6 @@ std::vector<Command> policy_commands() {
                    .flags = {{.name = "--exit-code",
                               .description = "exit with 1 if there are changes"}}}},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_diff,
        .notes = "Also runs the file's tests with the nodes' actual tags. Needs no admin key."},
       {.name = "policy apply",
@@ -217,8 +213,6 @@ std::vector<Command> policy_commands() {
                              {.name = "--confirm",
                               .description = "apply without rollback, even if it locks you out"}}}},
        .exits = {1, 3, 4, 6, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_apply,
        .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. "
                 "See `ginnel policy check --help` for the format.",
@@ -228,7 +222,6 @@ std::vector<Command> policy_commands() {
        .summary = "Confirm a pending policy (admin)",
        .examples = {"ginnel policy confirm", "ginnel policy confirm --json"},
        .exits = {1, 3, 4, 6},
-       .args_max = 1,
        .run = run_policy_confirm,
        .notes = "Another admin's change needs its ID from `ginnel policy show`."},
       {.name = "policy rollback",
@@ -240,7 +233,6 @@ std::vector<Command> policy_commands() {
                               .value = "TIME",
                               .description = "revert after this time unless confirmed"}}}},
        .exits = {1, 3, 4, 6},
-       .args_max = 1,
        .run = run_policy_rollback,
        .notes = "If the last change was not confirmed, only that change is canceled. `ginnel "
                 "audit` lists the IDs of earlier policies."},
@@ -257,8 +249,6 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy test alice db tcp/5432",
                     "ginnel policy test alice 192.168.7.20 icmp"},
        .exits = {1, 3, 4, 5},
-       .args_min = 3,
-       .args_max = 3,
        .run = run_policy_test,
        .notes = "FROM and TO are names, Ids or addresses. No traffic is sent. Exits with 1 if "
                 "denied. Local rules in other nodes' ginnel.toml are not considered."},

@@ -163,8 +163,6 @@ std::vector<Command> pubsub_commands() {
                               .description = "wait up to S seconds for a slow subscriber",
                               .default_value = "forever"}}}},
        .exits = {1, 3, 4, 6, 130},
-       .args_min = 2,
-       .args_max = 2,
        .run = run_pub,
        .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
                 "handled every message. With -, each line of standard input is one message."},
@@ -182,7 +180,6 @@ std::vector<Command> pubsub_commands() {
                               .description =
                                   "also take durable messages and those sent to @any"}}}},
        .exits = {1, 3, 4, 130},
-       .args_max = 1,
        .run = run_sub,
        .notes = "Without --consume, it only observes: it takes no work from the programs that "
                 "consume the channel, and a durable message stays in its outbox."},

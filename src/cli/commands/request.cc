@@ -190,8 +190,6 @@ std::vector<Command> request_commands() {
                               .description = "give up after S seconds",
                               .default_value = "10"}}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 3,
-       .args_max = 3,
        .run = run_req},
       {.name = "reply",
        .synopsis = "CHANNEL -- CMD…",
@@ -211,8 +209,7 @@ std::vector<Command> request_commands() {
                               .default_value = "all peers",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 2,
-       .args_max = kReplyArgsMax,
+       .args_limit = kReplyArgsMax,
        .run = run_reply,
        .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
                 "GINNEL_REMAINING, the seconds left to reply. If it fails, the requester gets its "

@@ -68,8 +68,6 @@ std::vector<Command> route_commands() {
                               .description = "preserve source addresses; the subnet needs a return "
                                              "route to this node"}}}},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_add,
        .notes = "Other nodes use it through the policy or `ginnel route accept`. 0.0.0.0/0 and "
                 "::/0 make this an exit node. Forwarding is limited to the advertised ranges and "
@@ -87,8 +85,6 @@ std::vector<Command> route_commands() {
                               .default_value = "the current advertiser",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 5, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_accept,
        .notes = "Replaces any routers previously accepted for this range, and also covers its "
                 "subnets. `any` matches all subnets but not exit nodes."},
@@ -97,8 +93,6 @@ std::vector<Command> route_commands() {
        .summary = "Stop advertising or using a route",
        .examples = {"ginnel route rm 192.168.7.0/24", "ginnel route rm 0.0.0.0/0"},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_rm,
        .notes = "A route that the policy assigns is refused until `ginnel route accept RANGE`."},
   };

@@ -566,7 +566,7 @@ std::vector<Command> setup_commands() {
                              no_tun}},
                   hub},
        .exits = {1, 4, 6, 7},
-       .args_max = 1,
+       .args_limit = 1,
        .run = run_join},
       {.name = "up",
        .summary = "Start the node, joining first if necessary",

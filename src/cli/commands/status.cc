@@ -202,7 +202,6 @@ std::vector<Command> status_commands() {
                   page_flags(),
                   kWatch},
        .exits = {1, 3, 4, 5, 8, 130},
-       .args_max = 1,
        .run = run_status,
        .conflicts = {{"--check", "--watch"}, {"--ui", "--check"}, {"--ui", "--watch"}}},
       {.name = "peers",

@@ -148,8 +148,6 @@ std::vector<Command> wg_commands() {
                               .description = "gateway address for the client",
                               .default_value = "its public address"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_wg_export,
        .lost_output_hint =
            "the private key was lost; `ginnel revoke` this client and export it again",
