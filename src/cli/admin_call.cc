@@ -44,7 +44,7 @@ AdminClient::AdminClient(const Context& context, const Arguments& arguments,
 Result<std::string, Error> AdminClient::post(const char* target, doc::Field request) {
   const auto send = [&] {
     const doc::WithCredentials<doc::Field> body{request, credentials_};
-    return call_daemon(context_, arguments_, {"POST", target, doc::encode_request(body)});
+    return call_daemon(context_, arguments_, post_request(target, body));
   };
   auto response = send();
   if (response || !context_.can_prompt || !store::is_passphrase_required(response.error()))
@@ -53,12 +53,6 @@ Result<std::string, Error> AdminClient::post(const char* target, doc::Field requ
   if (!entered) return Fail(entered.error());
   credentials_.passphrase = *entered;
   return send();
-}
-
-int print_either(Context& context, const Arguments& arguments, const std::string& json,
-                 const std::string& text) {
-  context.out << (arguments.json ? sanitize_text(context, json) + "\n" : text);
-  return 0;
 }
 
 std::string names_line(const std::vector<std::string>& names, const std::string& title) {

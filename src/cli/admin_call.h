@@ -35,30 +35,11 @@ inline constexpr Flag kUntilFlag{
 // Parses these two flags. Errors: kUsage.
 Result<doc::TenureChange, Error> tenure_flags(const Arguments& arguments);
 
-// Prints the line `json` with --json, otherwise `text`. Returns 0.
-int print_either(Context& context, const Arguments& arguments, const std::string& json,
-                 const std::string& text);
-
-// Prints a response: verbatim with --json, otherwise through `render`. Returns it as printed.
-template <class Document, class Render>
-Result<Document, Error> print_response(Context& context, const Arguments& arguments,
-                                       const Result<std::string, Error>& response,
-                                       const Render& render) {
-  auto document = doc::decode_response<Document>(response, for_display(context));
-  if (document) print_either(context, arguments, *response, render(*document));
-  return document;
-}
-
-Outcome to_outcome(const auto& result) {
-  if (!result) return Fail(result.error());
-  return 0;
-}
-
 template <class Document, class Render>
 Outcome show_as_admin(Context& context, const Arguments& arguments, const char* target,
                       doc::Field request, const Render& render) {
   const auto response = AdminClient(context, arguments).post(target, request);
-  return to_outcome(print_response<Document>(context, arguments, response, render));
+  return show_response<Document>(context, arguments, response, render);
 }
 
 // A line with `title` and the names, or nothing if there are none.

@@ -12,10 +12,9 @@ void warn_unknown_peer(Context& context, const Arguments& arguments, const doc::
   std::vector<std::string_view> known;
   for (const doc::Peer& peer : status.peers) known.push_back(peer.name);
   const std::string_view suggestion = config::closest_match(name, known);
-  context.err << "ginnel: " << arguments.command << ": no peer named " << name << " yet"
-              << (suggestion.empty() ? "" : "; did you mean " + std::string(suggestion) + "?")
-              << "\n"
-              << std::flush;
+  print_note(context, arguments,
+             "no peer named " + name + " yet" +
+                 (suggestion.empty() ? "" : "; did you mean " + std::string(suggestion) + "?"));
 }
 
 }  // namespace
@@ -31,8 +30,7 @@ Result<std::vector<PeerSpec>, Error> allowed_peers(Context& context, const Argum
   for (const std::string& name : arguments.all("--allow")) {
     out.push_back(PeerSpec::parse(name, network));
     if (out.back().has_foreign_domain()) return Fail(foreign_domain_error(name, network));
-    if (!arguments.json && find_peer(status, name) == nullptr)
-      warn_unknown_peer(context, arguments, status, name);
+    if (find_peer(status, name) == nullptr) warn_unknown_peer(context, arguments, status, name);
   }
   return out;
 }

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "base/bytes.h"
+#include "cli/daemon.h"
 #include "cli/document.h"
 #include "cli/run.h"
 #include "cli/tar.h"
@@ -99,8 +100,7 @@ Outcome run_bugreport(Context& context, const Arguments& arguments) {
     return Fail(written.error());
   context.err << "Keys and tokens are redacted; names and addresses are not. Nothing was uploaded. "
                  "Review the archive before sharing it.\n";
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : path) << "\n";
-  return 0;
+  return print_result(context, arguments, {{"path", path}}, path + "\n");
 }
 
 }  // namespace

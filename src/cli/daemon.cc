@@ -35,6 +35,10 @@ void print_missed(const Context& context, const Arguments& arguments, std::size_
              std::to_string(lines) + " lines were dropped because this command fell behind");
 }
 
+local_api::HttpRequest post_request(std::string target, doc::Field body) {
+  return {"POST", std::move(target), doc::encode_request(body)};
+}
+
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
                                        const local_api::HttpRequest& query) {
   auto client = connect(context, arguments);
@@ -43,7 +47,7 @@ Result<std::string, Error> call_daemon(const Context& context, const Arguments& 
 }
 
 local_api::HttpRequest wait_query(const doc::WaitRequest& request) {
-  return {"POST", "/v1/wait", doc::encode_request(request)};
+  return post_request("/v1/wait", request);
 }
 
 bool wait_for_first_hub(const Context& context, const Arguments& arguments) {
@@ -76,13 +80,12 @@ DaemonKind daemon_kind(local_api::Client& client) {
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
                     std::string_view what) {
   if (arguments.json) return;
-  const auto response = fetch<doc::Served>(
-      context, arguments, {"POST", "/v1/served", doc::encode_request(doc::ServedRequest{channel})});
+  const auto response = fetch<doc::Served>(context, arguments,
+                                           post_request("/v1/served", doc::ServedRequest{channel}));
   if (!response || !response->served) return;
-  context.err << "ginnel: " << arguments.command << ": another `ginnel " << arguments.command
-              << "` on this node is already receiving " << what
-              << "; this one takes over when it exits\n"
-              << std::flush;
+  print_note(context, arguments,
+             "another `ginnel " + arguments.command + "` on this node is already receiving " +
+                 std::string(what) + "; this one takes over when it exits");
 }
 
 std::string sanitize_text(const Context& context, std::string_view text) {
@@ -93,6 +96,17 @@ bool print_line(Context& context, std::string_view line) {
   context.out << (context.terminal ? ginnel::printable(line) : std::string(line)) << "\n"
               << std::flush;
   return static_cast<bool>(context.out);
+}
+
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text) {
+  context.out << (arguments.json ? sanitize_text(context, json) + "\n" : text);
+  return 0;
+}
+
+int print_result(Context& context, const Arguments& arguments, const doc::Object& document,
+                 const std::string& text) {
+  return print_either(context, arguments, doc::encode_output(document), text);
 }
 
 void print_changed(Context& context, const Arguments& arguments, bool changed) {

@@ -22,6 +22,8 @@ void print_note(const Context& context, const Arguments& arguments, std::string_
 // Reports a gap in the output of a streaming command.
 void print_missed(const Context& context, const Arguments& arguments, std::size_t lines);
 
+local_api::HttpRequest post_request(std::string target, doc::Field body);
+
 // Connects, sends one request and returns the response body.
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
                                        const local_api::HttpRequest& query);
@@ -100,20 +102,39 @@ bool print_line(Context& context, const Arguments& arguments, std::string_view t
   return true;
 }
 
-// Sends one request and prints the response: verbatim with --json, otherwise through `render`.
+// Prints the line `json` with --json, otherwise `text`. Returns 0.
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text);
+// The same for a document that the command has built itself.
+int print_result(Context& context, const Arguments& arguments, const doc::Object& document,
+                 const std::string& text = "");
+
+// Prints a response: verbatim with --json, otherwise through `render`. Returns it as printed.
+template <class Document, class Render>
+Result<Document, Error> print_response(Context& context, const Arguments& arguments,
+                                       const Result<std::string, Error>& response,
+                                       const Render& render) {
+  auto document = doc::decode_response<Document>(response, for_display(context));
+  if (document) print_either(context, arguments, *response, render(*document));
+  return document;
+}
+
+// The same for a command that has nothing else to do. With --json, any response is passed on.
+template <class Document, class Render>
+Outcome show_response(Context& context, const Arguments& arguments,
+                      const Result<std::string, Error>& response, const Render& render) {
+  if (response && arguments.json) return print_either(context, arguments, *response, "");
+  const auto printed = print_response<Document>(context, arguments, response, render);
+  if (!printed) return Fail(printed.error());
+  return 0;
+}
+
+// Sends one request and shows its response.
 template <class Document, class Render>
 Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
              const Render& render) {
-  const auto response = call_daemon(context, arguments, query);
-  if (!response) return Fail(response.error());
-  if (arguments.json) {
-    context.out << sanitize_text(context, *response) << "\n";
-    return 0;
-  }
-  const auto document = doc::decode<Document>(*response, for_display(context));
-  if (!document) return Fail(document.error());
-  context.out << render(*document);
-  return 0;
+  return show_response<Document>(context, arguments, call_daemon(context, arguments, query),
+                                 render);
 }
 
 // With --json, prints the result of an idempotent command.

@@ -80,7 +80,7 @@ Outcome offboard_owner(Context& context, const Arguments& arguments) {
 Outcome revoke_peer(Context& context, const Arguments& arguments, AdminClient& admin,
                     const std::string& peer) {
   const auto response = admin.post("/v1/revoke", doc::PeerRequest{peer});
-  return to_outcome(print_response<doc::Revoked>(context, arguments, response, revoked_text));
+  return show_response<doc::Revoked>(context, arguments, response, revoked_text);
 }
 
 std::string retired_text(const doc::Revoked& revoked) {
@@ -99,7 +99,7 @@ Outcome retire_peer(Context& context, const Arguments& arguments, AdminClient& a
     if (!moved) return Fail(moved.error());
     if (*moved) retired = admin.post("/v1/retire", request);
   }
-  return to_outcome(print_response<doc::Revoked>(context, arguments, retired, retired_text));
+  return show_response<doc::Revoked>(context, arguments, retired, retired_text);
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
@@ -114,31 +114,21 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_version(Context& context, const Arguments& arguments) {
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"version", kVersion}, {"commit", kCommit}})
-                << "\n";
-  } else {
-    context.out << "ginnel " << kVersion << " (" << kCommit << ")\n";
-  }
-  return 0;
+  return print_result(context, arguments, {{"version", kVersion}, {"commit", kCommit}},
+                      "ginnel " + std::string(kVersion) + " (" + std::string(kCommit) + ")\n");
+}
+
+int print_help(Context& context, const Arguments& arguments, const std::string& text) {
+  return print_result(context, arguments, {{"text", text}}, text);
 }
 
 Outcome run_completion(Context& context, const Arguments& arguments) {
   const auto script = completion_script(arguments.positional[0]);
-  if (!script) {
-    return Fail(
-        Error{Errc::kUsage,
-              "completion " + arguments.positional[0] + ": supported shells are bash, zsh and fish",
-              "ginnel completion --help"});
-  }
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", *script}}) + "\n"
-                                 : *script);
-  return 0;
-}
-
-int print_help(Context& context, const Arguments& arguments, const std::string& text) {
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", text}}) + "\n" : text);
-  return 0;
+  if (script) return print_help(context, arguments, *script);
+  return Fail(
+      Error{Errc::kUsage,
+            "completion " + arguments.positional[0] + ": supported shells are bash, zsh and fish",
+            "ginnel completion --help"});
 }
 
 Outcome run_help(Context& context, const Arguments& arguments) {

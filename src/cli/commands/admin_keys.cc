@@ -111,7 +111,7 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
       AdminClient(context, arguments, credentials).post(target, body));
   if (!request) return Fail(request.error());
   const auto added = sign_and_publish(context, arguments, *root, *request, intent);
-  return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
+  return show_response<doc::AdminKey>(context, arguments, added, new_admin_key_line);
 }
 
 std::string follow_up_text(const doc::KeyRemoval& removal) {
@@ -170,10 +170,9 @@ Outcome run_admin_remove(Context& context, const Arguments& arguments) {
     if (!removed) return Fail(removed.error());
     plan->key.state = "removed";
   }
-  const auto removal =
-      print_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
-  if (!removal || removal->done) return to_outcome(removal);
-  context.out << std::flush;
+  const Outcome shown =
+      show_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
+  if (!shown || plan->done) return shown;
   return Fail(Error{Errc::kUsage, "admin remove: nothing was changed",
                     "repeat with --yes to void these records, or keep some with --keep ID"});
 }
@@ -204,13 +203,7 @@ Outcome run_audit(Context& context, const Arguments& arguments) {
     return records_table(shown.records) +
            (shown.truncated ? "`ginnel audit --all` also shows the earlier entries\n" : "");
   };
-  return to_outcome(print_response<doc::AuditLog>(context, arguments, doc::encode(*log), render));
-}
-
-int report_key_file(Context& context, const Arguments& arguments, const std::string& path,
-                    const std::string& text) {
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : text) << "\n";
-  return 0;
+  return show_response<doc::AuditLog>(context, arguments, doc::encode(*log), render);
 }
 
 Outcome run_move_root(Context& context, const Arguments& arguments) {
@@ -219,10 +212,10 @@ Outcome run_move_root(Context& context, const Arguments& arguments) {
     return Fail(usage("admin move-root", "an output file is required for private keys"));
   if (auto moved = runtime::move_root_key(state_paths(context, arguments), path); !moved)
     return Fail(moved.error());
-  return report_key_file(
-      context, arguments, path,
+  return print_result(
+      context, arguments, {{"path", path}},
       "moved the root key to " + path +
-          "; take it off this machine\nearlier backups of this node still contain it");
+          "; take it off this machine\nearlier backups of this node still contain it\n");
 }
 
 Result<std::string, Error> choose_passphrase(const Context& context) {
@@ -257,8 +250,8 @@ Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
   if (!passphrase) return Fail(passphrase.error());
   if (auto written = SigningKeyFile::write(target, old->key, *passphrase, old->comment); !written)
     return Fail(written.error());
-  return report_key_file(context, arguments, path,
-                         path + (passphrase->empty() ? " has no passphrase" : " is encrypted"));
+  return print_result(context, arguments, {{"path", path}},
+                      path + (passphrase->empty() ? " has no passphrase\n" : " is encrypted\n"));
 }
 
 }  // namespace

@@ -27,9 +27,7 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
   note_held_keys(context, arguments, arguments.positional[0]);
-  if (arguments.json)
-    context.out << doc::encode_output(doc::Object{{"path", arguments.positional[0]}}) << "\n";
-  return 0;
+  return print_result(context, arguments, {{"path", arguments.positional[0]}});
 }
 
 Outcome run_restore(Context& context, const Arguments& arguments) {
@@ -44,15 +42,9 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
   if (!restored) return Fail(restored.error());
   if (restored->id.is_hub()) note_suspended_tokens(context, arguments);
   note_held_keys(context, arguments, "the state directory");
-  if (arguments.json) {
-    context.out << doc::encode_output(
-                       doc::Object{{"id", restored->id.text()}, {"name", restored->name}})
-                << "\n";
-  } else {
-    context.out << restored->id.text() << "\n";
-    context.err << "ginnel: hub restore: " << restored->name
-                << " was restored; start it with `ginnel up`\n";
-  }
+  const std::string id = restored->id.text();
+  print_result(context, arguments, {{"id", id}, {"name", restored->name}}, id + "\n");
+  print_note(context, arguments, restored->name + " was restored; start it with `ginnel up`");
   return 0;
 }
 

@@ -44,7 +44,7 @@ Outcome run_tags(Context& context, const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.positional, "tags");
   if (!tags) return Fail(tags.error());
   const doc::MemberTagsRequest body{.set = *tags, .del = arguments.all("--del")};
-  return call_quietly(context, arguments, {"POST", "/v1/tags", doc::encode_request(body)});
+  return call_quietly(context, arguments, post_request("/v1/tags", body));
 }
 
 // Reads DATA from the arguments NAME [DATA|-].
@@ -58,7 +58,7 @@ Outcome run_event(Context& context, const Arguments& arguments) {
   const doc::UserEventRequest body{.name = arguments.positional[0],
                                    .data = data_argument(context, arguments),
                                    .coalesce = !arguments.has("--no-coalesce")};
-  return call_quietly(context, arguments, {"POST", "/v1/event", doc::encode_request(body)});
+  return call_quietly(context, arguments, post_request("/v1/event", body));
 }
 
 std::string query_text(const doc::QueryProgress& line) {
@@ -87,10 +87,9 @@ Outcome run_query(Context& context, const Arguments& arguments) {
                                .timeout = timeout->value_or(0ns)};
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const auto done =
-      client->stream({"POST", "/v1/query", doc::encode_request(body)}, [&](std::string_view text) {
-        return print_line<doc::QueryProgress>(context, arguments, text, query_text);
-      });
+  const auto done = client->stream(post_request("/v1/query", body), [&](std::string_view text) {
+    return print_line<doc::QueryProgress>(context, arguments, text, query_text);
+  });
   if (!done) return Fail(done.error());
   return 0;
 }

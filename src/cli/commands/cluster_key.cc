@@ -48,8 +48,8 @@ Outcome run_keyring(Context& context, const Arguments& arguments) {
   const std::string op = flag == "--remove" ? "rm" : flag.substr(2);
   const auto key = read_input(context, arguments.get(flag), kKeyFileMax);
   if (!key) return Fail(key.error());
-  const std::string body = doc::encode_request(doc::KeyringRequest{*key});
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/key/" + op, body});
+  const auto response =
+      call_daemon(context, arguments, post_request("/v1/key/" + op, doc::KeyringRequest{*key}));
   return key_outcome(context, "keyring",
                      print_response<doc::Keyring>(context, arguments, response, failure_lines));
 }

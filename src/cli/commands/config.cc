@@ -25,14 +25,6 @@ doc::Object problem_json(std::string_view path, const Problem& problem) {
           {"suggestion", doc::or_null(problem.suggestion)}};
 }
 
-// Prints one line per problem. With --json, they go into the error document instead.
-void print_problems(Context& context, const Arguments& arguments, const std::string& path,
-                    const std::vector<Problem>& problems) {
-  if (arguments.json) return;
-  for (const Problem& problem : problems)
-    context.err << config::format_problem(path, problem) << "\n";
-}
-
 // An ephemeral node can run without a file. Otherwise a missing one suggests the wrong directory.
 Result<std::string, Error> read_config_or_empty(const store::StatePaths& paths) {
   std::error_code ignored;
@@ -49,12 +41,14 @@ Result<runtime::ConfigFile, Error> load_config(const Context& context, const Arg
   return runtime::parse_config_file(paths.config_file, *text, context.get_environment);
 }
 
+// Prints one line per problem. With --json, they go into the error document instead.
 Outcome report_invalid(Context& context, const Arguments& arguments, const std::string& path,
                        const std::vector<Problem>& problems) {
   Error error = config::as_error(path, problems);
   error.text = arguments.command + ": " + error.text;
   if (!arguments.json) {
-    print_problems(context, arguments, path, problems);
+    for (const Problem& problem : problems)
+      context.err << config::format_problem(path, problem) << "\n";
     return Fail(error);
   }
   doc::CallError details{error};
@@ -71,14 +65,9 @@ Outcome run_check(Context& context, const Arguments& arguments) {
   if (!file->loaded.problems.empty())
     return report_invalid(context, arguments, path, file->loaded.problems);
   if (auto checked = runtime::check_secret_files(*file); !checked) return Fail(checked.error());
-  if (arguments.json) {
-    context.out << doc::encode_output(
-                       doc::Object{{"path", path}, {"ok", true}, {"problems", doc::Raw{"[]"}}})
-                << "\n";
-  } else {
-    context.out << path << ": ok\n";
-  }
-  return 0;
+  return print_result(context, arguments,
+                      {{"path", path}, {"ok", true}, {"problems", doc::Raw{"[]"}}},
+                      path + ": ok\n");
 }
 
 doc::Raw setting_value(const config::Setting& setting) {
@@ -99,22 +88,14 @@ doc::Raw setting_value(const config::Setting& setting) {
   }
 }
 
-Outcome print_all_settings(Context& context, const Arguments& arguments) {
-  const auto file = load_config(context, arguments);
-  if (!file) return Fail(file.error());
-  if (!file->loaded.problems.empty())
-    return report_invalid(context, arguments, file->path.string(), file->loaded.problems);
-  if (!arguments.json) {
-    context.out << config::show(file->loaded.settings, {.origin = arguments.has("--origin")});
-    return 0;
-  }
+int print_all_settings(Context& context, const Arguments& arguments,
+                       const runtime::ConfigFile& file) {
   doc::Object values;
-  for (const config::Setting& setting : file->loaded.settings)
+  for (const config::Setting& setting : file.loaded.settings)
     values.push_back(
         {setting.path, doc::Object{{"value", setting_value(setting)}, {"origin", setting.origin}}});
-  context.out << doc::encode_output(doc::Object{{"path", file->path.string()}, {"values", values}})
-              << "\n";
-  return 0;
+  return print_result(context, arguments, {{"path", file.path.string()}, {"values", values}},
+                      config::show(file.loaded.settings, {.origin = arguments.has("--origin")}));
 }
 
 Error key_error(const std::string& command, const Problem& problem) {
@@ -124,27 +105,22 @@ Error key_error(const std::string& command, const Problem& problem) {
 }
 
 Outcome run_get(Context& context, const Arguments& arguments) {
-  if (arguments.positional.empty()) return print_all_settings(context, arguments);
-  const std::string& key = arguments.positional[0];
   const auto file = load_config(context, arguments);
   if (!file) return Fail(file.error());
   if (!file->loaded.problems.empty())
     return report_invalid(context, arguments, file->path.string(), file->loaded.problems);
+  if (arguments.positional.empty()) return print_all_settings(context, arguments, *file);
+  const std::string& key = arguments.positional[0];
   const auto& settings = file->loaded.settings;
   const auto found = std::ranges::find(settings, key, &config::Setting::path);
   if (found == settings.end() && config::find_key(key) == nullptr)
     return Fail(key_error("config get", config::unknown_key(key, {})));
   const config::Setting setting =
       found == settings.end() ? config::Setting{key, "", "default"} : *found;
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{
-                       {"key", key}, {"value", setting_value(setting)}, {"origin", setting.origin}})
-                << "\n";
-  } else {
-    context.out << config::plain_value(setting)
-                << (arguments.has("--origin") ? "  # " + setting.origin : "") << "\n";
-  }
-  return 0;
+  const std::string origin = arguments.has("--origin") ? "  # " + setting.origin : "";
+  return print_result(context, arguments,
+                      {{"key", key}, {"value", setting_value(setting)}, {"origin", setting.origin}},
+                      config::plain_value(setting) + origin + "\n");
 }
 
 // Explains how to apply the change to a running node.
@@ -199,10 +175,7 @@ Outcome save_edit(Context& context, const Arguments& arguments, const std::strin
     if (auto written = runtime::write_config_text(path, *edited); !written)
       return Fail(written.error());
   }
-  if (arguments.json)
-    context.out << doc::encode_output(
-                       doc::Object{{"changed", changed}, {"key", key}, {"path", path}})
-                << "\n";
+  print_result(context, arguments, {{"changed", changed}, {"key", key}, {"path", path}});
   if (connect(context, arguments)) context.err << apply_hint(text, *edited) << std::flush;
   return 0;
 }

@@ -82,7 +82,7 @@ Result<void, Error> ping_once(Context& context, const Arguments& arguments,
                               const doc::PingRequest& body, PingTotals& totals) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const local_api::HttpRequest query{"POST", "/v1/ping", doc::encode_request(body)};
+  const auto query = post_request("/v1/ping", body);
   const auto on_line = [&](std::string_view text) {
     const auto pong = doc::decode<doc::Pong>(text);
     if (!pong && !arguments.json) {
@@ -151,8 +151,7 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
   const auto response =
       client->call(wait_query({.peer = peer, .condition = condition, .timeout = *timeout}));
   if (!response) return Fail(response.error());
-  if (arguments.json) context.out << *response << "\n";
-  return 0;
+  return print_either(context, arguments, *response, "");
 }
 
 }  // namespace

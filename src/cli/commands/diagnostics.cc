@@ -77,7 +77,7 @@ std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<doc::Statu
   return out;
 }
 
-std::string diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
+doc::Object diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
   std::vector<doc::Object> checks;
   for (const diagnostics::Check& check : found.checks) {
     checks.push_back({{"code", check.code},
@@ -87,7 +87,7 @@ std::string diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes)
   }
   doc::Object out{{"checks", checks}};
   if (with_fixes) out.push_back({"fixed", found.fixes});
-  return doc::encode_output(out);
+  return out;
 }
 
 Outcome run_doctor(Context& context, const Arguments& arguments) {
@@ -99,8 +99,8 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
                                      .fix = fix,
                                      .daemon_hubs = hubs_in_status(status)};
   const diagnostics::Diagnosis found = diagnostics::diagnose(options);
-  context.out << (arguments.json ? diagnosis_json(found, fix) + "\n"
-                                 : render_checks(found, style_of(context)));
+  print_result(context, arguments, diagnosis_json(found, fix),
+               render_checks(found, style_of(context)));
   const bool healthy = std::ranges::all_of(found.checks, [](const diagnostics::Check& check) {
     return check.severity == diagnostics::Severity::kOk;
   });

@@ -232,8 +232,7 @@ Outcome run_send(Context& context, const Arguments& arguments) {
   if (!arguments.json) {
     options->on_wait = [&](const std::string& reason, Nanoseconds remaining) {
       bar.end();
-      context.err << "ginnel: send: " << daemon::waiting_text(printable(reason), remaining) << "\n"
-                  << std::flush;
+      print_note(context, arguments, daemon::waiting_text(reason, remaining));
     };
   }
   apps::OutgoingFiles files(

@@ -25,13 +25,11 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kHubName, "hub moved: " + target->host + " does not resolve",
                       "check the name, or use the hub's IP address"});
   }
-  const auto notified =
-      call_daemon(context, arguments,
-                  {"POST", "/v1/hub/moved", doc::encode_request(doc::HubMovedRequest{endpoints})});
+  const auto notified = call_daemon(context, arguments,
+                                    post_request("/v1/hub/moved", doc::HubMovedRequest{endpoints}));
   if (!notified) return Fail(notified.error());
   const doc::WaitRequest request{.condition = "hub", .at = endpoints, .timeout = kMovedHubTimeout};
-  const auto response = fetch<doc::WaitResult>(context, arguments,
-                                               {"POST", "/v1/wait", doc::encode_request(request)});
+  const auto response = fetch<doc::WaitResult>(context, arguments, wait_query(request));
   if (response) {
     const doc::Hub hub = response->hub.value_or(doc::Hub());
     return print_either(context, arguments, doc::encode(hub),

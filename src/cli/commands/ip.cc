@@ -34,15 +34,11 @@ Outcome print_endpoints(Context& context, const Arguments& arguments) {
   if (auto waited = attachment->await(reply); !waited) return Fail(waited.error());
   const auto found = reply.get();
   if (!found) return Fail(found.error());
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"public", found->public_addresses},
-                                                  {"lan", found->lan_addresses}})
-                << "\n";
-    return 0;
-  }
-  for (const auto& address : found->public_addresses) context.out << "public " << address << "\n";
-  for (const auto& address : found->lan_addresses) context.out << "lan " << address << "\n";
-  return 0;
+  std::string text;
+  for (const auto& address : found->public_addresses) text += "public " + address + "\n";
+  for (const auto& address : found->lan_addresses) text += "lan " + address + "\n";
+  return print_result(context, arguments,
+                      {{"public", found->public_addresses}, {"lan", found->lan_addresses}}, text);
 }
 
 Outcome run_ip(Context& context, const Arguments& arguments) {
@@ -55,10 +51,7 @@ Outcome run_ip(Context& context, const Arguments& arguments) {
   });
   if (addresses->empty())
     return Fail(Error{Errc::kUnknownPeer, "the node has no such address", "ginnel peers"});
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"addresses", *addresses}})
-                                 : addresses->front())
-              << "\n";
-  return 0;
+  return print_result(context, arguments, {{"addresses", *addresses}}, addresses->front() + "\n");
 }
 
 }  // namespace

@@ -10,11 +10,6 @@
 namespace ginnel::cli {
 namespace {
 
-int report_written(Context& context, const Arguments& arguments, const std::string& path) {
-  if (arguments.json) context.out << doc::encode_output(doc::Object{{"path", path}}) << "\n";
-  return 0;
-}
-
 // Like `wg genkey`, does not store the secret in the node's state.
 Outcome run_key_new(Context& context, const Arguments& arguments) {
   const auto secret = runtime::new_shared_secret();
@@ -22,20 +17,15 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
   if (const std::string path = arguments.get("--output"); !path.empty() && path != "-") {
     if (auto done = runtime::write_private_file(path, *secret + "\n"); !done)
       return Fail(done.error());
-    return report_written(context, arguments, path);
+    return print_result(context, arguments, {{"path", path}});
   }
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"secret", *secret}}) << "\n";
-  } else {
-    context.out << *secret << "\n";
-  }
-  return 0;
+  return print_result(context, arguments, {{"secret", *secret}}, *secret + "\n");
 }
 
 Outcome run_key_rotate(Context& context, const Arguments& arguments) {
   const doc::RotateKeyRequest request{arguments.has("--yes")};
   return show<doc::RotatedSessionKey>(
-      context, arguments, {"POST", "/v1/key/rotate", doc::encode_request(request)},
+      context, arguments, post_request("/v1/key/rotate", request),
       [](const auto& key) { return "session key " + key.fingerprint + " of " + key.id + "\n"; });
 }
 
@@ -73,9 +63,7 @@ std::optional<Outcome> show_node_keys(Context& context, const Arguments& argumen
   if (!runtime::has_identity(paths)) return std::nullopt;
   const auto info = runtime::key_info(paths);
   if (!info) return Outcome(Fail(info.error()));
-  context.out << (arguments.json ? doc::encode_output(key_info_json(*info)) + "\n"
-                                 : key_info_text(*info));
-  return Outcome(0);
+  return Outcome(print_result(context, arguments, key_info_json(*info), key_info_text(*info)));
 }
 
 std::vector<Command> node_key_commands() {

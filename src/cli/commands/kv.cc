@@ -67,8 +67,7 @@ Outcome get_key(Context& context, const Arguments& arguments) {
 
 int print_revision(Context& context, const Arguments& arguments, std::uint64_t revision) {
   const doc::Object document{{"key", arguments.positional[0]}, {"revision", revision}};
-  return print_either(context, arguments, doc::encode_output(document),
-                      std::to_string(revision) + "\n");
+  return print_result(context, arguments, document, std::to_string(revision) + "\n");
 }
 
 Outcome write_key(Context& context, const Arguments& arguments,
@@ -134,8 +133,7 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
     table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
   }
   const doc::Object document{{"revision", list->revision}, {"keys", rows}};
-  return print_either(context, arguments, doc::encode_output(document),
-                      sanitize_text(context, table.text()));
+  return print_result(context, arguments, document, sanitize_text(context, table.text()));
 }
 
 Outcome watch_prefix(Context& context, const Arguments& arguments) {
@@ -177,8 +175,7 @@ Outcome list_or_watch(Context& context, const Arguments& arguments) {
 Outcome print_request_id(Context& context, const Arguments& arguments) {
   const auto id = new_request_id(context, arguments);
   if (!id) return Fail(id.error());
-  return print_either(context, arguments, doc::encode_output(doc::Object{{"request_id", *id}}),
-                      *id + "\n");
+  return print_result(context, arguments, {{"request_id", *id}}, *id + "\n");
 }
 
 }  // namespace

@@ -64,8 +64,8 @@ Error interrupted_transfer_error(Error cause) {
 Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operation) {
   const ByteVector request = kv::encode(kv::Request{side.store, std::move(operation)});
   const doc::StoreMessage body{.hub = side.hub, .data = {std::string(as_string_view(request))}};
-  const auto reply = fetch<doc::StoreMessage>(
-      context_, arguments_, {"POST", "/v1/kv/transfer", doc::encode_request(body)});
+  const auto reply =
+      fetch<doc::StoreMessage>(context_, arguments_, post_request("/v1/kv/transfer", body));
   if (!reply)
     return Fail(
         Error{reply.error().code, side.name + ": " + reply.error().text, reply.error().hint});
@@ -172,7 +172,7 @@ Outcome StoreTransfer::report() {
                              {"generation", target_.store.generation},
                              {"keys", keys_},
                              {"previous", previous}};
-  return print_either(context_, arguments_, doc::encode_output(document),
+  return print_result(context_, arguments_, document,
                       "generation " + std::to_string(target_.store.generation) + " is on " +
                           target_.name + ", keys: " + std::to_string(keys_) + "\n" + previous +
                           " on " + source_.name + " is no longer used\n");

@@ -69,21 +69,21 @@ Outcome watch(Context& context, const Arguments& arguments) {
   if (!client) return Fail(client.error());
   client->set_output_fd(context.output_fd);
   // Only the JSON output includes the members.
-  const std::string body =
-      doc::encode_request(doc::MasterWatchRequest{.members = arguments.json && command.empty()});
-  const auto done = follow(*client, {"POST", "/v1/master/watch", body}, [&](std::string_view line) {
-    const auto status = with_provisional(arguments, std::string(line));
-    if (!command.empty()) {
-      const auto master = doc::decode_response<doc::Master>(status);
-      result = master ? run_exec_hook(command, *master) : Fail(master.error());
-      return result.has_value();
-    }
-    return print_line<doc::Master>(context, arguments, *status, [](const doc::Master& master) {
-      std::string text = master_line(master);
-      text.pop_back();
-      return text;
-    });
-  });
+  const doc::MasterWatchRequest body{.members = arguments.json && command.empty()};
+  const auto done =
+      follow(*client, post_request("/v1/master/watch", body), [&](std::string_view line) {
+        const auto status = with_provisional(arguments, std::string(line));
+        if (!command.empty()) {
+          const auto master = doc::decode_response<doc::Master>(status);
+          result = master ? run_exec_hook(command, *master) : Fail(master.error());
+          return result.has_value();
+        }
+        return print_line<doc::Master>(context, arguments, *status, [](const doc::Master& master) {
+          std::string text = master_line(master);
+          text.pop_back();
+          return text;
+        });
+      });
   if (!result) return Fail(result.error());
   if (!done) return Fail(done.error());
   return 0;
@@ -97,7 +97,8 @@ Outcome run_master(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/master"});
   const auto master = print_response<doc::Master>(
       context, arguments, with_provisional(arguments, response), render_master);
-  if (!master || has_master(*master)) return to_outcome(master);
+  if (!master) return Fail(master.error());
+  if (has_master(*master)) return 0;
   if (master->backend == "etcd") {
     return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
                       "check the etcd cluster, and run `ginnel status` on the hubs"});
@@ -135,8 +136,7 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
   const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30),
                                     [&] { return admin.post("/v1/hub/recover", body); });
   if (!response) return Fail(response.error());
-  if (arguments.json) context.out << *response << "\n";
-  return 0;
+  return print_either(context, arguments, *response, "");
 }
 
 // Describes the member's new role.

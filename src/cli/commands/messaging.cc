@@ -76,8 +76,8 @@ Outcome send_from_member(Context& context, const Arguments& arguments, local_api
                                     .udp = arguments.has("--udp"),
                                     .all = arguments.has("--all"),
                                     .payload = {std::move(data)}};
-  const auto result = doc::decode_response<doc::MessageResult>(
-      client.call({"POST", "/v1/msg", doc::encode_request(request)}));
+  const auto result =
+      doc::decode_response<doc::MessageResult>(client.call(post_request("/v1/msg", request)));
   if (!result) return Fail(result.error());
   return report_failures(context, arguments, *result);
 }

@@ -32,7 +32,7 @@ Result<void, Error> check_key_encoding(const Arguments& arguments,
 Outcome write_value(Context& context, const Arguments& arguments, const char* path,
                     const doc::MetadataRequest& body) {
   if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
-  return show<doc::MetadataEntry>(context, arguments, {"POST", path, doc::encode_request(body)},
+  return show<doc::MetadataEntry>(context, arguments, post_request(path, body),
                                   [](const auto& entry) { return entry.version + "\n"; });
 }
 
@@ -41,7 +41,7 @@ Outcome run_metadata_get(Context& context, const Arguments& arguments) {
   const doc::MetadataRequest body = metadata_request(arguments);
   if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
   const char* path = arguments.has("--published") ? "/v1/metadata/read" : "/v1/metadata/get";
-  const auto response = call_daemon(context, arguments, {"POST", path, doc::encode_request(body)});
+  const auto response = call_daemon(context, arguments, post_request(path, body));
   const auto entry = doc::decode_response<doc::MetadataEntry>(response);
   if (!entry) return Fail(entry.error());
   return print_either(context, arguments, *response,
@@ -116,9 +116,7 @@ Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataR
   if (!count) return Fail(count.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  if (context.terminal && !arguments.json)
-    context.err << "ginnel: " << arguments.command << ": current values, then changes\n"
-                << std::flush;
+  if (context.terminal) print_note(context, arguments, "current values, then changes");
   client->set_output_fd(context.output_fd);
   std::int64_t remaining = count->value_or(-1);
   const auto render = [](const doc::MetadataEntry& change) {
@@ -130,8 +128,7 @@ Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataR
   // The standalone gossip agent has no Broker.
   if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
-  const auto done =
-      follow(*client, {"POST", "/v1/metadata/watch", doc::encode_request(body)}, on_line);
+  const auto done = follow(*client, post_request("/v1/metadata/watch", body), on_line);
   if (!done) return Fail(done.error());
   return 0;
 }
@@ -152,8 +149,7 @@ Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   if (arguments.has("--number") || arguments.has("--published"))
     return Fail(usage("metadata ls", "--number or --published requires --watch"));
   const doc::MetadataRequest body = metadata_request(arguments);
-  return show<doc::MetadataKeys>(context, arguments,
-                                 {"POST", "/v1/metadata/ls", doc::encode_request(body)},
+  return show<doc::MetadataKeys>(context, arguments, post_request("/v1/metadata/ls", body),
                                  render_metadata_list);
 }
 

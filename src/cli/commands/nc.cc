@@ -142,8 +142,7 @@ Outcome run_netcat(Context& context, const Arguments& arguments, const std::stri
     auto client = local_api::Client::connect(control_socket_path(context, arguments));
     if (!client) return Fail(client.error());
     client->set_interrupt_fd(context.interrupt_fd);
-    return client->upgrade(
-        {"POST", "/v1/connect", doc::encode_request(doc::ConnectRequest{host, port})});
+    return client->upgrade(post_request("/v1/connect", doc::ConnectRequest{host, port}));
   });
   if (!socket) return Fail(socket.error());
   return relay_standard_streams(context, socket->get());

@@ -60,7 +60,7 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
   const auto response =
       admin.post("/v1/nodes/rename", doc::RenameRequest{request.peer, arguments.get("--name")});
   if (!changes_attributes)
-    return to_outcome(print_response<doc::Renamed>(context, arguments, response, render_renamed));
+    return show_response<doc::Renamed>(context, arguments, response, render_renamed);
 
   const auto renamed = doc::decode_response<doc::Renamed>(response);
   if (!renamed) return Fail(renamed.error());
@@ -77,7 +77,7 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
     return render_renamed(node.renamed) +
            render_attributes({.name = node.renamed.name, .tags = node.tags, .tenure = node.tenure});
   };
-  return to_outcome(print_response<RenamedAndTagged>(context, arguments, both, render));
+  return show_response<RenamedAndTagged>(context, arguments, both, render);
 }
 
 }  // namespace

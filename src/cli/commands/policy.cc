@@ -101,8 +101,10 @@ Outcome change_policy(Context& context, const Arguments& arguments, const char* 
   if (*trial || arguments.has("--confirm"))
     body.trial = std::chrono::ceil<Nanoseconds>(std::chrono::duration<double>(trial->value_or(0)));
   const auto response = AdminClient(context, arguments).post(target, body);
-  return to_outcome(
-      print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change));
+  const auto printed =
+      print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change);
+  if (!printed) return Fail(printed.error());
+  return 0;
 }
 
 Outcome run_policy_check(Context& context, const Arguments& arguments) {
@@ -112,7 +114,7 @@ Outcome run_policy_check(Context& context, const Arguments& arguments) {
   if (!policy) return Fail(policy.error());
   const std::size_t tests = policy->tests.size();
   const doc::Object result{{"rules", policy->rules.size()}, {"tests", tests}};
-  return print_either(context, arguments, doc::encode_output(result),
+  return print_result(context, arguments, result,
                       "the policy is valid; " + std::to_string(tests) +
                           (tests == 1 ? " test passed\n" : " tests passed\n"));
 }
@@ -120,8 +122,7 @@ Outcome run_policy_check(Context& context, const Arguments& arguments) {
 Outcome run_policy_diff(Context& context, const Arguments& arguments) {
   const auto body = policy_file_body(context, arguments);
   if (!body) return Fail(body.error());
-  const auto response =
-      call_daemon(context, arguments, {"POST", "/v1/policy/diff", doc::encode_request(*body)});
+  const auto response = call_daemon(context, arguments, post_request("/v1/policy/diff", *body));
   const auto result = print_policy<doc::PolicyDiff>(context, arguments, response,
                                                     std::mem_fn(&doc::PolicyDiff::diff));
   if (!result) return Fail(result.error());
@@ -149,7 +150,9 @@ Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
 
 Outcome run_policy_show(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/policy"});
-  return to_outcome(print_policy<doc::Policy>(context, arguments, response, render_policy));
+  const auto printed = print_policy<doc::Policy>(context, arguments, response, render_policy);
+  if (!printed) return Fail(printed.error());
+  return 0;
 }
 
 std::string render_policy_test(const doc::PolicyVerdict& verdict) {
@@ -166,8 +169,7 @@ std::string render_policy_test(const doc::PolicyVerdict& verdict) {
 Outcome run_policy_test(Context& context, const Arguments& arguments) {
   const std::vector<std::string>& args = arguments.positional;
   const doc::PolicyTestRequest body{.from = args[0], .to = args[1], .what = args[2]};
-  const auto response =
-      call_daemon(context, arguments, {"POST", "/v1/policy/test", doc::encode_request(body)});
+  const auto response = call_daemon(context, arguments, post_request("/v1/policy/test", body));
   const auto verdict =
       print_response<doc::PolicyVerdict>(context, arguments, response, render_policy_test);
   if (!verdict) return Fail(verdict.error());

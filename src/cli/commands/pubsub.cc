@@ -43,8 +43,7 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   if (!*is_settled)
     return Fail(
         Error{Errc::kTimeout, "delivery was not confirmed in time, but may still succeed", ""});
-  if (arguments.json && status == 0) context.out << doc::encode_output(doc::Object{}) << "\n";
-  return status;
+  return status == 0 ? print_result(context, arguments, {}) : status;
 }
 
 // Acknowledges a message only after its whole line has been written. When the command ends, the

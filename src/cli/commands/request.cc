@@ -114,8 +114,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
     const doc::RespondRequest body{std::to_string(response.ticket),
                                    {std::string(as_string_view(response.data))}};
-    const auto sent =
-        call_daemon(context, arguments, {"POST", "/v1/respond", doc::encode_request(body)});
+    const auto sent = call_daemon(context, arguments, post_request("/v1/respond", body));
     if (!sent) return Fail(sent.error());
     return {};
   };
@@ -130,7 +129,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
     return true;
   };
   const doc::LinesRequest request{.follow = true, .last = 0, .known_only = true};
-  const auto ended = client.stream({"POST", "/v1/events", doc::encode_request(request)}, handle);
+  const auto ended = client.stream(post_request("/v1/events", request), handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }
 

@@ -28,22 +28,22 @@ Outcome run_route_ls(Context& context, const Arguments& arguments) {
 Outcome run_route_add(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0],
                               .masquerade = !arguments.has("--no-masquerade")};
-  return show<doc::RouteList>(context, arguments,
-                              {"POST", "/v1/route/add", doc::encode_request(body)}, render_routes);
+  return show<doc::RouteList>(context, arguments, post_request("/v1/route/add", body),
+                              render_routes);
 }
 
 Outcome run_route_accept(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0], .via = arguments.all("--via")};
   return retry_if_unknown_peer(context, arguments, [&] {
-    return show<doc::RouteList>(
-        context, arguments, {"POST", "/v1/route/accept", doc::encode_request(body)}, render_routes);
+    return show<doc::RouteList>(context, arguments, post_request("/v1/route/accept", body),
+                                render_routes);
   });
 }
 
 Outcome run_route_rm(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0]};
-  return show<doc::RouteList>(context, arguments,
-                              {"POST", "/v1/route/rm", doc::encode_request(body)}, render_routes);
+  return show<doc::RouteList>(context, arguments, post_request("/v1/route/rm", body),
+                              render_routes);
 }
 
 }  // namespace

@@ -72,15 +72,14 @@ void print_next_step(Context& context, const Arguments& arguments, std::string_v
 // Scripts capture the Id from stdout; the description for people goes to stderr.
 int print_summary(Context& context, const Arguments& arguments, const runtime::NodeSummary& summary,
                   std::string_view action, std::string_view next_command) {
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"changed", summary.changed},
-                                                  {"id", summary.id.text()},
-                                                  {"name", summary.name},
-                                                  {"network", summary.network},
-                                                  {"addresses", summary.addresses}})
-                << "\n";
-  } else {
-    context.out << summary.id.text() << "\n" << std::flush;
+  const doc::Object document{{"changed", summary.changed},
+                             {"id", summary.id.text()},
+                             {"name", summary.name},
+                             {"network", summary.network},
+                             {"addresses", summary.addresses}};
+  print_result(context, arguments, document, summary.id.text() + "\n");
+  if (!arguments.json) {
+    context.out.flush();
     context.err << action << " " << printable(summary.name) << " (" << summary.addresses.front()
                 << ") in network " << printable(summary.network) << ".\n";
     print_next_step(context, arguments, next_command);
@@ -295,8 +294,7 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   const auto paths = state_paths(context, arguments);
   const auto wait = std::chrono::duration<double>(timeout->value_or(15));
   const auto on_note = [&context, &arguments](const std::string& text) {
-    if (arguments.json) return;
-    context.err << "ginnel: " << arguments.command << ": " << printable(text) << "\n" << std::flush;
+    print_note(context, arguments, text);
   };
   return runtime::JoinOptions{.paths = paths,
                               .token = read_token(context, arguments),

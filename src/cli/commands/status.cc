@@ -62,13 +62,8 @@ Outcome print_peer(Context& context, const Arguments& arguments, const doc::Stat
     return Fail(foreign_domain_error(name, network));
   if (peer == nullptr)
     return Fail(Error{Errc::kUnknownPeer, "status: no peer named " + name, "ginnel peers"});
-  if (arguments.json) {
-    const doc::Raw row = doc::decode<VerbatimPeers>(response)->peers[peer - status.peers.data()];
-    context.out << sanitize_text(context, doc::encode_output(doc::Object{{"peer", row}})) << "\n";
-  } else {
-    context.out << render_peer(*peer, style_of(context));
-  }
-  return 0;
+  const doc::Raw row = doc::decode<VerbatimPeers>(response)->peers[peer - status.peers.data()];
+  return print_result(context, arguments, {{"peer", row}}, render_peer(*peer, style_of(context)));
 }
 
 Outcome status_once(Context& context, const Arguments& arguments) {
@@ -82,10 +77,8 @@ Outcome status_once(Context& context, const Arguments& arguments) {
   if (!status) return Fail(status.error());
   if (!arguments.positional.empty()) {
     if (auto printed = print_peer(context, arguments, *status, *response); !printed) return printed;
-  } else if (arguments.json) {
-    context.out << sanitize_text(context, *response) << "\n";
   } else {
-    context.out << render_status(*status, style_of(context));
+    print_either(context, arguments, *response, render_status(*status, style_of(context)));
   }
   return arguments.has("--check") && is_degraded(*status) ? kDegraded : 0;
 }
@@ -149,7 +142,7 @@ Result<int, Error> print_lines(Context& context, const Arguments& arguments,
   if (!client) return Fail(client.error());
   if (arguments.has("--follow")) client->set_output_fd(context.output_fd);
   int lines = 0;
-  const local_api::HttpRequest query{"POST", target, doc::encode_request(request)};
+  const auto query = post_request(target, request);
   const auto print = [&](std::string_view text) {
     ++lines;
     return print_line<Line>(context, arguments, text, render);
@@ -169,10 +162,8 @@ Outcome run_events(Context& context, const Arguments& arguments) {
 Outcome run_log(Context& context, const Arguments& arguments) {
   const auto lines = print_lines(context, arguments, "/v1/log", log_line);
   if (!lines) return Fail(lines.error());
-  const bool suppress_hint = arguments.json || arguments.get("--last") == "0";
-  if (*lines == 0 && !suppress_hint) {
-    context.err << "ginnel: log: no entries at the current log.level; see `ginnel events`\n";
-  }
+  if (*lines == 0 && arguments.get("--last") != "0")
+    print_note(context, arguments, "no entries at the current log.level; see `ginnel events`");
   return 0;
 }
 
