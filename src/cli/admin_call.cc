@@ -11,11 +11,6 @@
 
 namespace ginnel::cli {
 
-std::string passphrase_variable(const Context& context, const char* name) {
-  const char* value = context.get_environment(name);
-  return value == nullptr ? "" : value;
-}
-
 // Standard input may be carrying a file, so this opens the terminal itself.
 Result<std::string, Error> prompt_passphrase(const Context& context, const std::string& prompt) {
   const io::Fd terminal(context.can_prompt ? ::open("/dev/tty", O_RDONLY | O_CLOEXEC) : -1);
@@ -38,7 +33,7 @@ AdminClient::AdminClient(const Context& context, const Arguments& arguments,
                          doc::Credentials credentials)
     : context_(context), arguments_(arguments), credentials_(std::move(credentials)) {
   if (credentials_.passphrase.empty())
-    credentials_.passphrase = passphrase_variable(context, "GINNEL_PASSPHRASE");
+    credentials_.passphrase = context.variable("GINNEL_PASSPHRASE");
 }
 
 Result<std::string, Error> AdminClient::post(const char* target, doc::Field request) {

@@ -5,8 +5,6 @@
 
 namespace ginnel::cli {
 
-// Returns an empty string if the variable is not set.
-std::string passphrase_variable(const Context& context, const char* name);
 // Reads a line from the terminal without echoing it. Returns an empty string if there is no
 // terminal. Errors: kCancelled.
 Result<std::string, Error> prompt_passphrase(const Context& context, const std::string& prompt);

@@ -7,6 +7,13 @@
 
 namespace ginnel::cli {
 
+inline constexpr Flag kAllowFlag{
+    .name = "--allow",
+    .value = "PEER",
+    .description = "allow only this peer (name or Id); may be repeated",
+    .default_value = "all peers",
+    .repeatable = true};
+
 // Parses `--allow`. Unknown names only produce a warning, since the peer may join later. Errors:
 // kUnknownPeer (a name in another network), and daemon call errors.
 Result<std::vector<PeerSpec>, Error> allowed_peers(Context& context, const Arguments& arguments);

@@ -43,12 +43,21 @@ Result<std::optional<std::size_t>, Error> Attachment::wait(
   const int timeout_ms = timeout ? static_cast<int>(*timeout / 1ms) : -1;
   while (::poll(all.data(), all.size(), timeout_ms) < 0 && errno == EINTR) {
   }
-  if (all[0].revents != 0) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  if (all[0].revents != 0) return Fail(interrupted_error());
   if (all[1].revents != 0) return Fail(daemon_exited_error());
   for (std::size_t i = 0; i < fds.size(); ++i) {
     if (all[first + i].revents != 0) return std::optional(i);
   }
   return std::optional<std::size_t>();
+}
+
+Result<void, Error> Attachment::poll_until(int output_fd, const std::function<bool()>& is_done) {
+  while (true) {
+    if (auto polled = node_.poll(); !polled || is_done()) return polled;
+    const auto ready = wait({{output_fd, 0, 0}, {node_.fd(), POLLIN, 0}}, 1s);
+    if (!ready) return Fail(ready.error());
+    if (*ready == 0u) return Fail(interrupted_error());
+  }
 }
 
 Result<void, Error> Attachment::check() const {

@@ -35,6 +35,9 @@ class Attachment {
                                                  std::optional<Nanoseconds> timeout = {}) const;
   // Returns the errors of wait() without blocking.
   Result<void, Error> check() const;
+  // Runs a node with Loop::kExternal until `is_done`. Errors: those of wait(), and kCancelled once
+  // the reader of `output_fd` has closed it.
+  Result<void, Error> poll_until(int output_fd, const std::function<bool()>& is_done);
   // Waits until `future` is ready or `timeout` has passed. Errors: those of wait().
   template <class T>
   Result<void, Error> await(const Future<T>& future,

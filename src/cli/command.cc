@@ -38,9 +38,9 @@ std::vector<Flag> Command::flags() const {
   return out;
 }
 
-std::string Arguments::get(std::string_view flag) const {
+std::string Arguments::get(std::string_view flag, const std::string& fallback) const {
   const auto found = flags.find(flag);
-  return found == flags.end() || found->second.empty() ? "" : found->second.back();
+  return found == flags.end() || found->second.empty() ? fallback : found->second.back();
 }
 
 std::vector<std::string> Arguments::all(std::string_view flag) const {
@@ -108,23 +108,18 @@ Result<void, Error> check_combination(const Command& command, const Arguments& a
   return {};
 }
 
-namespace {
-
-store::StatePathsOptions path_options(const Context& context, const Arguments& arguments) {
-  const char* from_environment = context.get_environment("GINNEL_DIR");
-  std::string dir = arguments.dir;
-  if (dir.empty() && from_environment != nullptr) dir = from_environment;
-  return {dir, context.root, context.get_environment};
+std::string chosen_directory(const Context& context, const Arguments& arguments) {
+  return arguments.dir.empty() ? context.variable("GINNEL_DIR") : arguments.dir;
 }
 
-}  // namespace
-
 store::StatePaths state_paths(const Context& context, const Arguments& arguments) {
-  return store::resolve_state_paths(path_options(context, arguments));
+  return store::resolve_state_paths(
+      {chosen_directory(context, arguments), context.root, context.get_environment});
 }
 
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments) {
-  return store::daemon_socket(path_options(context, arguments));
+  return store::daemon_socket(
+      {chosen_directory(context, arguments), context.root, context.get_environment});
 }
 
 }  // namespace ginnel::cli

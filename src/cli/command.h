@@ -40,9 +40,11 @@ class Arguments {
   bool json = false;
 
   bool has(std::string_view flag) const { return flags.find(flag) != flags.end(); }
-  // Returns the flag's last value, or an empty string.
-  std::string get(std::string_view flag) const;
+  // Returns the flag's last value, or else `fallback`.
+  std::string get(std::string_view flag, const std::string& fallback = "") const;
   std::vector<std::string> all(std::string_view flag) const;
+  // For a command with one optional argument.
+  std::string first_or_empty() const { return positional.empty() ? "" : positional.front(); }
 };
 
 // An exit code, or an error for run() to print.
@@ -90,6 +92,8 @@ Error usage(std::string_view command, std::string text);
 // Rejects a command line of which a part would have no effect. Errors: kUsage.
 Result<void, Error> check_combination(const Command& command, const Arguments& arguments);
 
+// The value of --dir or GINNEL_DIR, or an empty string.
+std::string chosen_directory(const Context& context, const Arguments& arguments);
 store::StatePaths state_paths(const Context& context, const Arguments& arguments);
 // The user's own daemon, or the system daemon if the user has no node.
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments);

@@ -3,6 +3,7 @@
 #include <functional>
 #include <istream>
 #include <ostream>
+#include <string>
 
 namespace ginnel::cli {
 
@@ -21,6 +22,12 @@ struct Context {
   unsigned file_mask = 077;
   int output_fd = -1;       // behind `out`, or -1
   bool can_prompt = false;  // `err` is a terminal
+
+  // Returns an empty string if the environment variable is not set.
+  std::string variable(const char* name) const {
+    const char* value = get_environment(name);
+    return value == nullptr ? "" : value;
+  }
 };
 
 }  // namespace ginnel::cli

@@ -1,5 +1,7 @@
 #include "cli/daemon.h"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -23,6 +25,13 @@ Result<local_api::Client, Error> connect(const Context& context, const Arguments
 }
 
 Error daemon_exited_error() { return {Errc::kNotRunning, "the daemon exited", "ginnel up"}; }
+
+Error interrupted_error() { return {Errc::kCancelled, "interrupted", ""}; }
+
+bool is_interrupted(const Context& context, std::chrono::milliseconds timeout) {
+  pollfd interrupt{context.interrupt_fd, POLLIN, 0};
+  return ::poll(&interrupt, 1, static_cast<int>(timeout.count())) != 0;
+}
 
 void print_note(const Context& context, const Arguments& arguments, std::string_view note) {
   if (arguments.json) return;
@@ -116,24 +125,20 @@ void print_changed(Context& context, const Arguments& arguments, bool changed) {
 
 Style style_of(const Context& context) { return {context.terminal, context.color, io::wall()}; }
 
-Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,
-                                                  std::string_view command) {
-  if (!arguments.has(flag)) return std::optional<double>();
+Result<std::optional<Nanoseconds>, Error> duration_flag(const Arguments& arguments,
+                                                        std::string_view flag) {
+  if (!arguments.has(flag)) return std::optional<Nanoseconds>();
   const std::string text = arguments.get(flag);
-  const auto duration = config::parse_seconds(text);
-  if (duration) return std::optional(std::chrono::duration<double>(*duration).count());
+  if (const auto duration = config::parse_seconds(text)) return duration;
   return Fail(Error{Errc::kUsage,
                     std::string(flag) + " " + text + ": must be seconds or a duration such as 10s",
-                    "ginnel " + std::string(command) + " --help"});
+                    "ginnel " + arguments.command + " --help"});
 }
 
 Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments) {
-  using Seconds = std::chrono::duration<double>;
-  const auto seconds = seconds_flag(arguments, "--timeout", arguments.command);
-  if (!seconds) return Fail(seconds.error());
-  if (!*seconds) return std::optional<Nanoseconds>();
-  const Seconds capped = std::min<Seconds>(Seconds(**seconds), std::chrono::years(1));
-  return std::optional(std::chrono::duration_cast<Nanoseconds>(capped));
+  const auto timeout = duration_flag(arguments, "--timeout");
+  if (!timeout || !*timeout) return timeout;
+  return std::optional(std::min<Nanoseconds>(**timeout, std::chrono::years(1)));
 }
 
 Result<std::optional<std::int64_t>, Error> integer_flag(const Arguments& arguments,

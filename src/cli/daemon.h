@@ -17,6 +17,10 @@ namespace ginnel::cli {
 Result<local_api::Client, Error> connect(const Context& context, const Arguments& arguments);
 
 Error daemon_exited_error();
+Error interrupted_error();
+
+// Waits up to `timeout` for Ctrl-C.
+bool is_interrupted(const Context& context, std::chrono::milliseconds timeout = {});
 // Explains a wait on stderr, except with --json, where scripts expect a single document.
 void print_note(const Context& context, const Arguments& arguments, std::string_view note);
 // Reports a gap in the output of a streaming command.
@@ -142,9 +146,10 @@ void print_changed(Context& context, const Arguments& arguments, bool changed);
 
 Style style_of(const Context& context);
 
-// Parses a duration flag ("15", "2m") into seconds. Errors: kUsage.
-Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,
-                                                  std::string_view command);
+// Parses a flag such as "15" (seconds) or "2m". Errors: kUsage.
+Result<std::optional<Nanoseconds>, Error> duration_flag(const Arguments& arguments,
+                                                        std::string_view flag);
+
 // Parses --timeout, and caps it at a year. Errors: kUsage.
 Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments);
 // Inclusive range for integer_flag(), which fails with kUsage outside it.

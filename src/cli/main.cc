@@ -33,11 +33,6 @@ bool needs_no_handler(const std::vector<std::string>& args) {
   return command == "up" || command == "gossip" || command == "join";
 }
 
-std::string_view variable(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -57,9 +52,10 @@ int main(int argc, char** argv) {
   context.output_fd = STDOUT_FILENO;
   context.terminal = isatty(STDOUT_FILENO) == 1;
   context.can_prompt = isatty(STDERR_FILENO) == 1;
-  context.color = context.terminal && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
   context.root = geteuid() == 0;
   context.get_environment = [](const char* name) -> const char* { return std::getenv(name); };
+  context.color = context.terminal && context.variable("NO_COLOR").empty() &&
+                  context.variable("TERM") != "dumb";
   if (!needs_no_handler(args) && pipe2(interrupt_pipe, O_CLOEXEC) == 0) {
     context.interrupt_fd = interrupt_pipe[0];
     struct sigaction action{};

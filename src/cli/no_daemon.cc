@@ -24,9 +24,8 @@ bool is_gossip_directory(const store::StatePaths& paths) {
 
 // Users without their own node implicitly use the system-wide one.
 bool targets_system_node(const Context& context, const Arguments& arguments) {
-  const char* dir = context.get_environment("GINNEL_DIR");
-  const bool has_dir = !arguments.dir.empty() || (dir != nullptr && *dir != '\0');
-  return !context.root && !has_dir && has_joined(store::resolve_state_paths({.root = true}));
+  return !context.root && chosen_directory(context, arguments).empty() &&
+         has_joined(store::resolve_state_paths({.root = true}));
 }
 
 }  // namespace

@@ -77,12 +77,6 @@ Outcome offboard_owner(Context& context, const Arguments& arguments) {
   return result->incomplete.empty() ? 0 : 1;
 }
 
-Outcome revoke_peer(Context& context, const Arguments& arguments, AdminClient& admin,
-                    const std::string& peer) {
-  const auto response = admin.post("/v1/revoke", doc::PeerRequest{peer});
-  return show_response<doc::Revoked>(context, arguments, response, revoked_text);
-}
-
 std::string retired_text(const doc::Revoked& revoked) {
   const std::string& name = revoked.name;
   std::string out = "retired " + name;
@@ -90,24 +84,25 @@ std::string retired_text(const doc::Revoked& revoked) {
   return out + "\n" + dependents_text(revoked);
 }
 
-Outcome retire_peer(Context& context, const Arguments& arguments, AdminClient& admin,
-                    const std::string& peer) {
+Result<std::string, Error> retire_peer(Context& context, const Arguments& arguments,
+                                       AdminClient& admin, const std::string& peer) {
   const doc::RetireRequest request{.peer = peer, .yes = arguments.has("--yes")};
-  auto retired = admin.post("/v1/retire", request);
-  if (!retired && retired.error().code == Errc::kConflict) {
-    const auto moved = move_empty_store(context, arguments, admin);
-    if (!moved) return Fail(moved.error());
-    if (*moved) retired = admin.post("/v1/retire", request);
-  }
-  return show_response<doc::Revoked>(context, arguments, retired, retired_text);
+  const auto retired = admin.post("/v1/retire", request);
+  if (retired || retired.error().code != Errc::kConflict) return retired;
+  const auto moved = move_empty_store(context, arguments, admin);
+  if (!moved) return Fail(moved.error());
+  return *moved ? admin.post("/v1/retire", request) : retired;
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
   AdminClient admin(context, arguments);
+  const bool retires = arguments.has("--retire");
   for (const std::string& peer : arguments.positional) {
-    Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, admin, peer)
-                                             : revoke_peer(context, arguments, admin, peer);
+    const auto response = retires ? retire_peer(context, arguments, admin, peer)
+                                  : admin.post("/v1/revoke", doc::PeerRequest{peer});
+    const Outcome done = show_response<doc::Revoked>(context, arguments, response,
+                                                     retires ? retired_text : revoked_text);
     if (!done) return done;
   }
   return 0;

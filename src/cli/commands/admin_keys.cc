@@ -24,7 +24,7 @@ Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string&
                                       const char* variable) {
   const auto file = SigningKeyFile::read(path);
   if (!file) return Fail(file.error());
-  Result<std::string, Error> passphrase = passphrase_variable(context, variable);
+  Result<std::string, Error> passphrase = context.variable(variable);
   if (file->is_encrypted() && passphrase->empty())
     passphrase = prompt_passphrase(context, "Passphrase of " + path);
   auto key = passphrase ? file->unlock(*passphrase) : Fail(passphrase.error());
@@ -97,7 +97,7 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
   const auto root = unlock_root_key(context, arguments);
   if (!root) return Fail(root.error());
   doc::Credentials credentials;
-  if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
+  if (const std::string given = context.variable(kNewPassphrase); !given.empty())
     credentials.new_passphrase = given;
   if (arguments.has("--replace")) {
     // The daemon can write the file, so only the private key proves which key this node holds.
@@ -219,7 +219,7 @@ Outcome run_move_root(Context& context, const Arguments& arguments) {
 }
 
 Result<std::string, Error> choose_passphrase(const Context& context) {
-  Result<std::string, Error> out = passphrase_variable(context, kNewPassphrase);
+  Result<std::string, Error> out = context.variable(kNewPassphrase);
   if (out->empty()) {
     out = prompt_passphrase(context, "New passphrase");
     const auto repeated = out ? prompt_passphrase(context, "Repeat it") : out;

@@ -26,7 +26,7 @@ std::string failure_lines(const doc::Keyring& keyring) {
 }
 
 // Succeeds only if all members applied the change.
-Outcome key_outcome(Context& context, const std::string& command,
+Outcome key_outcome(Context& context, const Arguments& arguments,
                     const Result<doc::Keyring, Error>& keyring) {
   if (!keyring) return Fail(keyring.error());
   if (keyring->scope == "member") {
@@ -36,7 +36,8 @@ Outcome key_outcome(Context& context, const std::string& command,
   if (!keyring->failed.empty()) return 1;
   if (keyring->answered >= keyring->members) return 0;
   return Fail(Error{Errc::kTimeout,
-                    command + ": " + std::to_string(keyring->members - keyring->answered) +
+                    arguments.command + ": " +
+                        std::to_string(keyring->members - keyring->answered) +
                         " of the members did not respond",
                     "ginnel key ls shows how many members have each key; then retry"});
 }
@@ -50,7 +51,7 @@ Outcome run_keyring(Context& context, const Arguments& arguments) {
   if (!key) return Fail(key.error());
   const auto response =
       call_daemon(context, arguments, post_request("/v1/key/" + op, doc::KeyringRequest{*key}));
-  return key_outcome(context, "keyring",
+  return key_outcome(context, arguments,
                      print_response<doc::Keyring>(context, arguments, response, failure_lines));
 }
 
@@ -65,7 +66,7 @@ Outcome run_key_ls(Context& context, const Arguments& arguments) {
   const auto render = [](const doc::Keyring& keyring) {
     return render_keys(keyring) + failure_lines(keyring);
   };
-  return key_outcome(context, "key ls",
+  return key_outcome(context, arguments,
                      print_response<doc::Keyring>(context, arguments, response, render));
 }
 

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 constexpr int kUnreachableExit = 6;
 // Protocol limit on PING padding.
 constexpr std::int64_t kPingBytesMax = 1440;
-constexpr double kPingSecondsMin = 0.01;  // the daemon's limit
+constexpr Nanoseconds kPingIntervalMin = 10ms;  // the daemon's limit
 
 bool is_direct_reply(const doc::Pong& pong) {
   return pong.rtt && (doc::is_direct(pong.path.kind) || pong.path.kind == PathKind::kDirectTcp);
@@ -25,16 +25,15 @@ constexpr std::uint32_t kNonInteractivePingCount = 4;
 
 Result<doc::PingRequest, Error> ping_body(const Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--count", {1, 1'000'000'000});
-  const auto interval = seconds_flag(arguments, "--interval", "ping");
+  const auto interval = duration_flag(arguments, "--interval");
   const auto size = integer_flag(arguments, "--size", {0, kPingBytesMax});
   if (!count) return Fail(count.error());
   if (!interval) return Fail(interval.error());
   if (!size) return Fail(size.error());
-  if (interval->value_or(1) < kPingSecondsMin)
+  if (interval->value_or(1s) < kPingIntervalMin)
     return Fail(usage("ping", "--interval must be at least 10ms"));
-  const std::chrono::duration<double> seconds(interval->value_or(1));
   doc::PingRequest body{.peer = arguments.positional[0],
-                        .interval = std::chrono::round<Nanoseconds>(seconds),
+                        .interval = interval->value_or(1s),
                         .until_direct = arguments.has("--until-direct"),
                         .size = *size};
   if (*count || body.until_direct) {
@@ -121,11 +120,6 @@ Outcome run_why(Context& context, const Arguments& arguments) {
 // the background.
 constexpr auto kDaemonGrace = 2s;
 
-Result<local_api::Client, Error> connect_with_retry(const Context& context,
-                                                    const Arguments& arguments) {
-  return retry_while(Errc::kNotRunning, kDaemonGrace, [&] { return connect(context, arguments); });
-}
-
 bool is_member_count(std::string_view condition) {
   constexpr std::string_view kPrefix = "members=";
   if (!condition.starts_with(kPrefix)) return false;
@@ -136,7 +130,7 @@ bool is_member_count(std::string_view condition) {
 
 Outcome run_wait(Context& context, const Arguments& arguments) {
   const std::string peer = arguments.get("--peer");
-  const std::string condition = arguments.has("--for") ? arguments.get("--for") : "online";
+  const std::string condition = arguments.get("--for", "online");
   if (condition != "online" && condition != "direct" && !is_member_count(condition)) {
     return Fail(Error{Errc::kUsage,
                       "wait --for " + condition + ": must be online, direct or members=N",
@@ -146,7 +140,8 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kUsage, "wait --for direct: a peer is required", "add --peer NAME"});
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  auto client = connect_with_retry(context, arguments);
+  auto client =
+      retry_while(Errc::kNotRunning, kDaemonGrace, [&] { return connect(context, arguments); });
   if (!client) return Fail(client.error());
   const auto response =
       client->call(wait_query({.peer = peer, .condition = condition, .timeout = *timeout}));

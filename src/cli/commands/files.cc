@@ -1,7 +1,6 @@
 // send, recv.
 #include <fcntl.h>
 #include <ginnel/node.h>
-#include <poll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -31,8 +30,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr double kReceiverTimeout = 10;       // seconds to wait for a receiver
-constexpr double kDefaultGiveUpSeconds = 60;  // without a response
+constexpr Nanoseconds kReceiverTimeout = 10s;
+constexpr Nanoseconds kDefaultGiveUp = 60s;  // without a response
 constexpr std::size_t kFilesMax = 100'000;
 constexpr Nanoseconds kRedrawPeriod = 100ms;
 constexpr std::size_t kColumnsDefault = 80;
@@ -42,15 +41,6 @@ constexpr Nanoseconds kLingerPeriod = 5s;
 // How long exiting waits for the peer to acknowledge the end of a stream. An interrupted transfer
 // resets its stream, and so does not wait.
 constexpr Nanoseconds kFinLinger = 5s;
-
-bool is_interrupted(const Context& context) {
-  pollfd wait{context.interrupt_fd, POLLIN, 0};
-  return context.interrupt_fd >= 0 && ::poll(&wait, 1, 0) > 0;
-}
-
-Nanoseconds nanoseconds(double seconds) {
-  return std::chrono::duration_cast<Nanoseconds>(std::chrono::duration<double>(seconds));
-}
 
 std::string hex(const crypto::Digest& digest) { return to_hex(digest); }
 
@@ -148,9 +138,9 @@ void print_sent(Context& context, const Arguments& arguments,
 
 Result<apps::OutgoingFiles::Options, Error> send_options(Context& context,
                                                          const Arguments& arguments) {
-  const auto timeout = seconds_flag(arguments, "--timeout", "send");
+  const auto timeout = duration_flag(arguments, "--timeout");
   if (!timeout) return Fail(timeout.error());
-  const auto give_up = seconds_flag(arguments, "--give-up", "send");
+  const auto give_up = duration_flag(arguments, "--give-up");
   if (!give_up) return Fail(give_up.error());
   const Destination to = parse_destination(arguments.positional.back());
   if (to.peer.empty()) return Fail(usage("send", "the last argument must be PEER or PEER:DIR"));
@@ -159,14 +149,13 @@ Result<apps::OutgoingFiles::Options, Error> send_options(Context& context,
   }
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
-  return apps::OutgoingFiles::Options{
-      .peer = to.peer,
-      .directory = to.directory,
-      .replace = arguments.has("--force"),
-      .transfer = Rng(*key).u64(),
-      .timeout = nanoseconds(timeout->value_or(kReceiverTimeout)),
-      .give_up = nanoseconds(give_up->value_or(kDefaultGiveUpSeconds)),
-      .interrupted = [&] { return is_interrupted(context); }};
+  return apps::OutgoingFiles::Options{.peer = to.peer,
+                                      .directory = to.directory,
+                                      .replace = arguments.has("--force"),
+                                      .transfer = Rng(*key).u64(),
+                                      .timeout = timeout->value_or(kReceiverTimeout),
+                                      .give_up = give_up->value_or(kDefaultGiveUp),
+                                      .interrupted = [&] { return is_interrupted(context); }};
 }
 
 // Prints a summary such as "3 sent, 10 unchanged, 1 rejected" if there were several files.
@@ -310,7 +299,7 @@ Outcome run_recv(Context& context, const Arguments& arguments) {
     interrupted = is_interrupted(context);
   }
   inbox.close(interrupted ? Nanoseconds{} : kLingerPeriod);
-  if (interrupted) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  if (interrupted) return Fail(interrupted_error());
   if (!context.out) return Fail(Error{Errc::kFile, "recv: standard output is closed", ""});
   return 0;
 }
@@ -350,11 +339,7 @@ std::vector<Command> file_commands() {
                         .description = "exit after N files or directories",
                         .default_value = "until interrupted",
                         .letter = 'n'},
-                       {.name = "--allow",
-                        .value = "PEER",
-                        .description = "allow only this peer (name or Id); may be repeated",
-                        .default_value = "all peers",
-                        .repeatable = true},
+                       kAllowFlag,
                        {.name = "--replace",
                         .description =
                             "allow `send --force` and resent directories to overwrite files"}}}},

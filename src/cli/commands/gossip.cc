@@ -1,5 +1,4 @@
 // gossip: runs a standalone cluster member.
-#include <unistd.h>
 
 #include <algorithm>
 #include <iterator>
@@ -8,6 +7,7 @@
 #include "cli/daemon.h"
 #include "cli/tag_args.h"
 #include "daemon/gossip_agent/member.h"
+#include "io/host.h"
 #include "proto/swim/limits.h"
 #include "runtime/config/load.h"
 
@@ -38,14 +38,9 @@ Result<std::vector<std::string>, Error> parse_seeds(const Arguments& arguments) 
   return Fail(usage("gossip", "--join: at most 256 addresses"));
 }
 
-std::string host_name() {
-  char name[256] = {};
-  return ::gethostname(name, sizeof name - 1) == 0 ? name : "";
-}
-
 // Parses the name, label, and tags or metadata.
 Result<void, Error> read_member_flags(const Arguments& arguments, gossip::Options& options) {
-  options.name = arguments.has("--name") ? arguments.get("--name") : host_name();
+  options.name = arguments.get("--name", io::host_name());
   if (options.name.empty() || options.name.size() > swim::kNameBytesMax) {
     return Fail(usage("gossip", "--name must be 1 to 256 bytes"));
   }
@@ -68,7 +63,7 @@ Result<void, Error> read_member_flags(const Arguments& arguments, gossip::Option
 }
 
 Result<void, Error> read_mode_flags(const Arguments& arguments, gossip::Options& options) {
-  const std::string preset = arguments.has("--preset") ? arguments.get("--preset") : "lan";
+  const std::string preset = arguments.get("--preset", "lan");
   if (preset == "wan")
     options.preset = gossip::Preset::kWan;
   else if (preset == "local")
@@ -76,7 +71,7 @@ Result<void, Error> read_mode_flags(const Arguments& arguments, gossip::Options&
   else if (preset != "lan") {
     return Fail(usage("gossip", "--preset " + preset + ": must be lan, wan or local"));
   }
-  const std::string app = arguments.has("--app") ? arguments.get("--app") : "auto";
+  const std::string app = arguments.get("--app", "auto");
   if (app == "serf")
     options.app = swim::AppProtocol::kSerf;
   else if (app == "none")
@@ -90,11 +85,11 @@ Result<void, Error> read_mode_flags(const Arguments& arguments, gossip::Options&
 }
 
 Result<void, Error> read_addresses(const Arguments& arguments, gossip::Options& options) {
-  const auto bind = parse_endpoint_flag(
-      arguments.has("--bind") ? arguments.get("--bind") : "0.0.0.0", "--bind", swim::kDefaultPort);
+  const auto bind =
+      parse_endpoint_flag(arguments.get("--bind", "0.0.0.0"), "--bind", swim::kDefaultPort);
   if (!bind) return Fail(bind.error());
   options.bind = *bind;
-  const std::string transport = arguments.has("--transport") ? arguments.get("--transport") : "udp";
+  const std::string transport = arguments.get("--transport", "udp");
   if (transport != "udp" && transport != "tcp") {
     return Fail(usage("gossip", "--transport " + transport + ": must be udp or tcp"));
   }
@@ -123,8 +118,7 @@ Result<void, Error> read_addresses(const Arguments& arguments, gossip::Options& 
 Outcome run_gossip(Context& context, const Arguments& arguments) {
   gossip::Options options;
   options.socket = state_paths(context, arguments).socket;
-  const char* const dir = context.get_environment("GINNEL_DIR");
-  options.saves_metadata = !arguments.dir.empty() || (dir != nullptr && *dir != 0);
+  options.saves_metadata = !chosen_directory(context, arguments).empty();
   options.key_file = arguments.get("--key-file");
   options.json = arguments.json;
   options.compress = !arguments.has("--no-compression");

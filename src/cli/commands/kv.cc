@@ -9,17 +9,6 @@
 namespace ginnel::cli {
 namespace {
 
-// Runs the node until `is_done`. Errors: those of Attachment::wait().
-Result<void, Error> poll_until(const Context& context, Attachment& attachment,
-                               const std::function<bool()>& is_done) {
-  for (Node& node = attachment.node();;) {
-    if (auto polled = node.poll(); !polled || is_done()) return polled;
-    const auto ready = attachment.wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}}, 1s);
-    if (!ready) return Fail(ready.error());
-    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-  }
-}
-
 // Polls for the result, so that Ctrl-C can interrupt it.
 template <class T>
 Result<T, Error> call_store(const Context& context, const Arguments& arguments,
@@ -29,15 +18,11 @@ Result<T, Error> call_store(const Context& context, const Arguments& arguments,
   auto attachment = Attachment::open(context, arguments, Loop::kExternal);
   if (!attachment) return Fail(attachment.error());
   auto call = start(attachment->node().kv(), timeout->value_or(kKvTimeout));
-  const auto waited = poll_until(context, *attachment, [&] { return call.is_ready(); });
+  const auto waited = attachment->poll_until(context.output_fd, [&] { return call.is_ready(); });
   call.cancel();  // ends an interrupted write with kOutcomeUnknown
   auto result = call.get();
   if (waited || result || result.error().code == Errc::kOutcomeUnknown) return result;
   return Fail(waited.error());
-}
-
-std::string prefix_argument(const Arguments& arguments) {
-  return arguments.positional.empty() ? "" : arguments.positional[0];
 }
 
 struct KvRow {
@@ -122,7 +107,7 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
   if (!limit) return Fail(limit.error());
   const auto list = call_store<KvEntries>(context, arguments, [&](Kv kv, Nanoseconds timeout) {
     return kv.list(
-        prefix_argument(arguments),
+        arguments.first_or_empty(),
         {arguments.get("--after"), static_cast<std::size_t>(limit->value_or(0)), timeout});
   });
   if (!list) return Fail(list.error());
@@ -160,9 +145,10 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
     }
   };
   const Subscription subscription =
-      attachment->node().kv().watch(prefix_argument(arguments), print, report);
+      attachment->node().kv().watch(arguments.first_or_empty(), print, report);
   if (!subscription.status()) return Fail(subscription.status().error());
-  const auto waited = poll_until(context, *attachment, [&] { return outcome.has_value(); });
+  const auto waited =
+      attachment->poll_until(context.output_fd, [&] { return outcome.has_value(); });
   return waited ? *outcome : Fail(waited.error());
 }
 

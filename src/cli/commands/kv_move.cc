@@ -181,7 +181,7 @@ Outcome StoreTransfer::report() {
 Outcome run_kv_move(Context& context, const Arguments& arguments) {
   AdminClient admin(context, arguments);
   StoreTransfer transfer(context, arguments, admin);
-  auto done = transfer.plan(arguments.positional.empty() ? "" : arguments.positional[0]);
+  auto done = transfer.plan(arguments.first_or_empty());
   if (done) done = transfer.move();
   return done ? transfer.report() : Fail(done.error());
 }

@@ -129,8 +129,7 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
   const auto slot = integer_flag(arguments, "--slot", {0, 31});
   if (!slot) return Fail(slot.error());
   AdminClient admin(context, arguments);
-  doc::RecoverRequest body;
-  if (!arguments.positional.empty()) body.peer = arguments.positional[0];
+  doc::RecoverRequest body{.peer = arguments.first_or_empty()};
   if (*slot) body.slot = static_cast<std::uint8_t>(**slot);
   // The hub first waits for the other nodes to respond.
   const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30),

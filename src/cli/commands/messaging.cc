@@ -223,8 +223,7 @@ class Sender {
   Attachment& attachment_;
   const std::optional<Nanoseconds> timeout_;
   const std::vector<std::string> peers_ = recipient_names(arguments_);
-  const std::string channel_ =
-      arguments_.has("--channel") ? arguments_.get("--channel") : "default";
+  const std::string channel_ = arguments_.get("--channel", "default");
   const bool wants_ack_ = arguments_.has("--ack");
   MessageWriter writer_;
   std::map<std::string, Resolution> resolutions_;

@@ -16,7 +16,7 @@ namespace {
 // Reads the key or prefix, and the flags that select its owner.
 doc::MetadataRequest metadata_request(const Arguments& arguments) {
   if (arguments.has("--published")) return {};
-  return {.key = arguments.positional.empty() ? "" : arguments.positional[0],
+  return {.key = arguments.first_or_empty(),
           .node = arguments.get("--node"),
           .own = arguments.has("--own")};
 }
@@ -102,13 +102,9 @@ Outcome watch_attached(Context& context, const Arguments& arguments,
     subscription = node.metadata().watch(body.key, handler);
   }
   if (!subscription.status()) return Fail(subscription.status().error());
-  while (true) {
-    if (const auto polled = node.poll(); !polled) return Fail(polled.error());
-    if (!is_wanted) return 0;
-    const auto ready = attachment->wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}});
-    if (!ready) return Fail(ready.error());
-    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-  }
+  const auto ended = attachment->poll_until(context.output_fd, [&] { return !is_wanted; });
+  if (!ended) return Fail(ended.error());
+  return 0;
 }
 
 Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataRequest& body) {

@@ -91,15 +91,10 @@ Result<doc::PolicyFileRequest, Error> policy_file_body(Context& context,
   return doc::PolicyFileRequest{.file = arguments.positional[0], .toml = *text};
 }
 
-doc::PolicyIdRequest policy_id_body(const Arguments& arguments) {
-  return {.id = arguments.positional.empty() ? "" : arguments.positional[0]};
-}
-
 Outcome change_policy(Context& context, const Arguments& arguments, const char* target, auto body) {
-  const auto trial = seconds_flag(arguments, "--trial", arguments.command);
+  const auto trial = duration_flag(arguments, "--trial");
   if (!trial) return Fail(trial.error());
-  if (*trial || arguments.has("--confirm"))
-    body.trial = std::chrono::ceil<Nanoseconds>(std::chrono::duration<double>(trial->value_or(0)));
+  if (*trial || arguments.has("--confirm")) body.trial = trial->value_or(0s);
   const auto response = AdminClient(context, arguments).post(target, body);
   const auto printed =
       print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change);
@@ -140,12 +135,13 @@ Outcome run_policy_apply(Context& context, const Arguments& arguments) {
 
 Outcome run_policy_confirm(Context& context, const Arguments& arguments) {
   return show_as_admin<doc::Policy>(
-      context, arguments, "/v1/policy/confirm", policy_id_body(arguments),
+      context, arguments, "/v1/policy/confirm", doc::PolicyIdRequest{arguments.first_or_empty()},
       [](const doc::Policy& policy) { return "confirmed: " + network_rules_line(policy); });
 }
 
 Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
-  return change_policy(context, arguments, "/v1/policy/rollback", policy_id_body(arguments));
+  return change_policy(context, arguments, "/v1/policy/rollback",
+                       doc::PolicyIdRequest{arguments.first_or_empty()});
 }
 
 Outcome run_policy_show(Context& context, const Arguments& arguments) {

@@ -110,7 +110,7 @@ class MessagePrinter {
     if (is_output && ::poll(&wanted, 1, 0) > 0) return true;
     const auto ready = attachment_.wait({terminated, output_closed, wanted});
     if (ready && *ready == 2u) return true;
-    finish(Fail(ready ? Error{Errc::kCancelled, "interrupted", ""} : ready.error()));
+    finish(Fail(ready ? interrupted_error() : ready.error()));
     return false;
   }
 

@@ -89,7 +89,7 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
   while (!jobs.is_drained()) {
     const auto signaled = attachment.wait({{signals.fd(), POLLIN, 0}}, kWaitSlice);
     if (!signaled) return Fail(signaled.error());
-    if (*signaled) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+    if (*signaled) return Fail(interrupted_error());
   }
   if (auto flushed = attachment.node().flush(kDefaultLinger).get(); !flushed)
     return Fail(flushed.error());
@@ -202,11 +202,7 @@ std::vector<Command> request_commands() {
                               .default_value = "8"},
                              {.name = "--query",
                               .description = "answer the gossip queries named CHANNEL instead"},
-                             {.name = "--allow",
-                              .value = "PEER",
-                              .description = "allow only this peer (name or Id); may be repeated",
-                              .default_value = "all peers",
-                              .repeatable = true}}}},
+                             kAllowFlag}}},
        .exits = {1, 3, 4, 130},
        .args_limit = kReplyArgsMax,
        .run = run_reply,

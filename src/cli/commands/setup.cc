@@ -179,13 +179,13 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   if (arguments.has("--cancel")) return cancel_invite(context, arguments);
   if (arguments.has("--revoke-nodes"))
     return Fail(usage("invite", "--revoke-nodes requires --cancel"));
-  const auto ttl = seconds_flag(arguments, "--ttl", "invite");
+  const auto ttl = duration_flag(arguments, "--ttl");
   const auto uses = integer_flag(arguments, "--uses", {1, 100'000});
   if (!ttl) return Fail(ttl.error());
   if (!uses) return Fail(uses.error());
   const auto tags = parse_tag_args(arguments.all("--tag"), "invite");
   if (!tags) return Fail(tags.error());
-  if (ttl->value_or(1) < 1) return Fail(usage("invite", "--ttl must be at least 1s"));
+  if (ttl->value_or(1s) < 1s) return Fail(usage("invite", "--ttl must be at least 1s"));
   const auto tenure = tenure_flags(arguments);
   if (!tenure) return Fail(tenure.error());
   doc::InviteRequest request{.hub = arguments.has("--hub"),
@@ -196,7 +196,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                              .ephemeral = arguments.has("--ephemeral"),
                              .replace = arguments.get("--replace"),
                              .tenure = *tenure};
-  if (*ttl) request.ttl = std::chrono::round<Nanoseconds>(std::chrono::duration<double>(**ttl));
+  if (*ttl) request.ttl = **ttl;
   const auto created = print_response<doc::NewToken>(
       context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
       [](const auto& shown) { return shown.token + "\n"; });
@@ -216,10 +216,7 @@ Error empty_token_error(const std::string& file) {
           "`ginnel invite` probably failed; run it again and check its output"};
 }
 
-std::string token_variable(const Context& context) {
-  const char* value = context.get_environment("GINNEL_TOKEN");
-  return value == nullptr ? "" : value;
-}
+std::string token_variable(const Context& context) { return context.variable("GINNEL_TOKEN"); }
 
 Result<std::string, Error> read_token(const Context& context, const Arguments& arguments) {
   const std::string file = arguments.get("--token-file");
@@ -284,7 +281,7 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   const auto name = name_flag(arguments, "--name", command);
   const auto listen = listen_flag(arguments, command);
   const auto public_address = public_flag(arguments, command);
-  const auto timeout = seconds_flag(arguments, "--timeout", command);
+  const auto timeout = duration_flag(arguments, "--timeout");
   if (!name) return Fail(name.error());
   if (!timeout) return Fail(timeout.error());
   if (arguments.has("--public") && !arguments.has("--hub"))
@@ -292,7 +289,6 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   if (!listen) return Fail(listen.error());
   if (!public_address) return Fail(public_address.error());
   const auto paths = state_paths(context, arguments);
-  const auto wait = std::chrono::duration<double>(timeout->value_or(15));
   const auto on_note = [&context, &arguments](const std::string& text) {
     print_note(context, arguments, text);
   };
@@ -300,7 +296,7 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
                               .token = read_token(context, arguments),
                               .name = *name,
                               .no_tun = arguments.has("--no-tun"),
-                              .timeout = std::chrono::duration_cast<Nanoseconds>(wait),
+                              .timeout = timeout->value_or(15s),
                               .hub = arguments.has("--hub"),
                               .listen = *listen,
                               .public_address = *public_address,

@@ -1,5 +1,4 @@
 // status, peers, hubs, events, log.
-#include <poll.h>
 #include <algorithm>
 
 #include "base/peer_spec.h"
@@ -20,12 +19,6 @@ const FlagGroup kWatch = {
     .title = "Watch",
     .flags = {{.name = "--watch", .description = "refresh every second until interrupted"}}};
 
-// Returns false if interrupted.
-bool sleep_one_second(const Context& context) {
-  pollfd fd{context.interrupt_fd, POLLIN, 0};
-  return ::poll(&fd, context.interrupt_fd < 0 ? 0 : 1, 1000) == 0;
-}
-
 // Runs `once`, repeating every second with --watch.
 Outcome run_or_watch(Context& context, const Arguments& arguments,
                      const std::function<Outcome()>& once) {
@@ -35,7 +28,7 @@ Outcome run_or_watch(Context& context, const Arguments& arguments,
     if (!outcome) return outcome;
     context.out << (arguments.json ? "" : "\n") << std::flush;
     if (!context.out) return outcome;  // run() reports the error
-    if (!sleep_one_second(context)) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+    if (is_interrupted(context, 1s)) return Fail(interrupted_error());
   }
 }
 

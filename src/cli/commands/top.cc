@@ -1,5 +1,4 @@
 // The `top` command.
-#include <poll.h>
 
 #include "cli/daemon.h"
 #include "cli/top/screen.h"
@@ -52,9 +51,8 @@ Outcome run_top_interactive(Context& context, const Arguments& arguments) {
 
 Outcome run_top_batch(Context& context, const Arguments& arguments, std::int64_t count) {
   TopView view;
-  pollfd interrupt{context.interrupt_fd, POLLIN};
   for (std::int64_t i = 0; i < count && context.out; ++i) {
-    if (i > 0 && poll(&interrupt, 1, kTopRefreshInterval.count()) != 0) break;
+    if (i > 0 && is_interrupted(context, kTopRefreshInterval)) break;
     const auto status = refresh_top(context, arguments, view);
     if (!status) return top_outcome(status.error());
     context.out << (arguments.json ? *status : view.text(style_of(context))) << '\n' << std::flush;
