@@ -4,6 +4,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/values.h"
@@ -51,9 +52,7 @@ Result<std::string, Error> AdminClient::post(const char* target, doc::Field requ
 }
 
 std::string names_line(const std::vector<std::string>& names, const std::string& title) {
-  std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + name;
-  return list.empty() ? "" : title + ": " + list + "\n";
+  return names.empty() ? "" : title + ": " + join_text(names, ", ") + "\n";
 }
 
 Result<doc::TenureChange, Error> tenure_flags(const Arguments& arguments) {

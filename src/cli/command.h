@@ -50,6 +50,11 @@ class Arguments {
 // An exit code, or an error for run() to print.
 using Outcome = Result<int, Error>;
 
+Outcome to_outcome(const auto& result) {
+  if (!result) return Fail(result.error());
+  return 0;
+}
+
 struct Command {
   std::string_view name;      // "status", "config set"
   std::string_view synopsis;  // "PEER… DATA"

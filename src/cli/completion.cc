@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "base/join_text.h"
 #include "cli/command.h"
 
 namespace ginnel::cli {
@@ -63,12 +64,6 @@ std::set<std::string> flags_with_value() {
   return out;
 }
 
-std::string joined(const std::set<std::string>& words, std::string_view separator) {
-  std::string out;
-  for (const std::string& word : words) out += (out.empty() ? "" : std::string(separator)) + word;
-  return out;
-}
-
 std::string shell_quoted(std::string_view text) {
   std::string out = "'";
   for (const char c : text) out += c == '\'' ? std::string("'\\''") : std::string(1, c);
@@ -80,7 +75,7 @@ std::string command_group_pattern(const CandidateMap& candidates) {
   for (const Candidate& first : candidates.at("")) {
     if (first.description == kCommandGroupDescription) parents.insert(first.word);
   }
-  return joined(parents, "|");
+  return join_text(parents, "|");
 }
 
 // A loop, shared by bash and zsh, that finds the command before the cursor.
@@ -88,7 +83,7 @@ std::string command_finder(const CandidateMap& candidates, std::string_view word
                            std::string_view cursor, std::string_view first) {
   const std::string at = "${" + std::string(words) + "[i]}";
   return "  local cmd='' i\n  for ((i = " + std::string(first) + "; i < " + std::string(cursor) +
-         "; i++)); do\n    case \"" + at + "\" in\n      " + joined(flags_with_value(), "|") +
+         "; i++)); do\n    case \"" + at + "\" in\n      " + join_text(flags_with_value(), "|") +
          ") ((i++)) ;;\n      -*) ;;\n      *)\n        cmd=\"${cmd:+$cmd }" + at +
          "\"\n        case \"$cmd\" in " + command_group_pattern(candidates) +
          ") ;; *) break ;; esac ;;\n    esac\n  done\n";

@@ -128,9 +128,7 @@ template <class Document, class Render>
 Outcome show_response(Context& context, const Arguments& arguments,
                       const Result<std::string, Error>& response, const Render& render) {
   if (response && arguments.json) return print_either(context, arguments, *response, "");
-  const auto printed = print_response<Document>(context, arguments, response, render);
-  if (!printed) return Fail(printed.error());
-  return 0;
+  return to_outcome(print_response<Document>(context, arguments, response, render));
 }
 
 // Sends one request and shows its response.

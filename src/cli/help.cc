@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/join_text.h"
 #include "cli/table.h"
 #include "runtime/config/schema.h"
 #include "runtime/config/suggest.h"
@@ -98,11 +99,8 @@ std::string full_command_list() {
     for (const Command& command : group.commands) out += summary_line(command);
     out += "\n";
   }
-  std::string names;
-  for (const std::string_view topic : topics())
-    names.append(names.empty() ? "" : ", ").append(topic);
   out += "Commands marked (admin) need an admin key on this node.\n";
-  return out + wrapped("Help topics: " + names, "") + "\n";
+  return out + wrapped("Help topics: " + join_text(topics(), ", "), "") + "\n";
 }
 
 std::string subcommand_help(std::string_view parent) {

@@ -17,9 +17,8 @@ constexpr std::size_t kLabelColumn = 10;
 std::string severity_cell(const std::string& severity, const Style& style) {
   std::string out = severity;
   out.resize(kLabelColumn, ' ');
-  if (!style.color) return out;
   const char* code = severity == "ok" ? "32" : severity == "warning" ? "33" : "31";
-  return std::string("\x1b[") + code + "m" + out + "\x1b[0m";
+  return colored(out, style, code);
 }
 
 std::string labeled(std::string label, const std::string& text) {

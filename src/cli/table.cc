@@ -25,6 +25,12 @@ void Table::add_optional_column(std::string title, const std::vector<std::string
   for (std::size_t i = 0; i < cells.size(); ++i) rows_.at(i + 1).push_back(or_dash(cells[i]));
 }
 
+void Table::remove_column(const std::string& title) {
+  const auto index = std::ranges::find(rows_.front(), title) - rows_.front().begin();
+  if (index == std::ssize(rows_.front())) return;
+  for (auto& row : rows_) row.erase(row.begin() + index);
+}
+
 std::string Table::text() const {
   std::vector<std::size_t> widths(rows_[0].size());
   for (const auto& row : rows_) {

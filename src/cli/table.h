@@ -1,5 +1,6 @@
 // A text table with aligned columns and no trailing whitespace.
 #pragma once
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,9 @@ class Table {
   void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
   // Appends a column with one cell per row, unless all cells are empty.
   void add_optional_column(std::string title, const std::vector<std::string>& cells);
+  // Does nothing if there is no such column.
+  void remove_column(const std::string& title);
+  void sort() { std::sort(rows_.begin() + 1, rows_.end()); }
   std::string text() const;
 
  private:

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/hub_errors.h"
+#include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "runtime/status/documents.h"
 
@@ -167,12 +168,9 @@ std::optional<Document> NodeEvents::update_addresses(const std::vector<Address>&
   if (!first && *addresses_ == sorted) return std::nullopt;
   addresses_ = sorted;
   if (first) return std::nullopt;
-  std::string list;
   std::vector<std::string> texts;
-  for (const Address& address : sorted) {
-    texts.push_back(address.text());
-    list += (list.empty() ? "" : ", ") + address.text();
-  }
+  for (const Address& address : sorted) texts.push_back(address.text());
+  const std::string list = join_text(texts, ", ");
   Document out = event_header(
       "addresses_changed", "info", "",
       list.empty() ? "this host no longer has an address" : "local addresses changed to " + list,

@@ -1,6 +1,7 @@
 // members, tags, event, query: commands for both nodes and standalone gossip agents.
 #include <iterator>
 
+#include "base/join_text.h"
 #include "cli/daemon.h"
 #include "cli/paging.h"
 #include "cli/render_nodes.h"
@@ -17,11 +18,8 @@ constexpr std::size_t kTagArgsMax = 256;
 std::string render_members(const doc::Members& document) {
   Table table({"NAME", "ADDRESS", "STATE", "INC", "TAGS", "SUSPECTED BY"});
   for (const doc::Member& row : document.members) {
-    std::string accusers;
-    for (const std::string& name : row.suspected_by)
-      accusers += (accusers.empty() ? "" : ",") + name;
     table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
-               or_dash(render_tags(row.tags)), or_dash(accusers)});
+               or_dash(render_tags(row.tags)), or_dash(join_text(row.suspected_by, ","))});
   }
   return table.text() + page_footer(document.members.size(), document.omitted) +
          (document.partial ? "incomplete: no hub has sent the other members\n" : "");
@@ -90,8 +88,7 @@ Outcome run_query(Context& context, const Arguments& arguments) {
   const auto done = client->stream(post_request("/v1/query", body), [&](std::string_view text) {
     return print_line<doc::QueryProgress>(context, arguments, text, query_text);
   });
-  if (!done) return Fail(done.error());
-  return 0;
+  return to_outcome(done);
 }
 
 }  // namespace

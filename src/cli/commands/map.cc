@@ -21,18 +21,16 @@ std::map<Id, std::string> node_names_by_id(const doc::LinkMap& map) {
 
 std::string render_map(const doc::LinkMap& map) {
   const auto names = node_names_by_id(map);
-  std::vector<std::vector<std::string>> rows;
+  Table table({"NODE", "NODE", "PATH", "RTT", "LOSS"});
   std::map<Id, std::string> isolated = names;
   for (const doc::LinkMap::Link& link : map.links) {
     isolated.erase(link.from);
     isolated.erase(link.to);
     const auto [first, second] = std::minmax(names.at(link.from), names.at(link.to));
-    rows.push_back({first, second, std::string(path_kind_name(link.path)), rtt_text(link.rtt),
-                    percent_text(link.loss)});
+    table.add({first, second, std::string(path_kind_name(link.path)), rtt_text(link.rtt),
+               percent_text(link.loss)});
   }
-  std::ranges::sort(rows);
-  Table table({"NODE", "NODE", "PATH", "RTT", "LOSS"});
-  for (auto& row : rows) table.add(std::move(row));
+  table.sort();
   std::string out = table.text();
   std::multiset<std::string> sorted;
   for (const auto& [id, name] : isolated) sorted.insert(name);

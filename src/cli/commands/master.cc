@@ -85,8 +85,7 @@ Outcome watch(Context& context, const Arguments& arguments) {
         });
       });
   if (!result) return Fail(result.error());
-  if (!done) return Fail(done.error());
-  return 0;
+  return to_outcome(done);
 }
 
 Outcome run_master(Context& context, const Arguments& arguments) {

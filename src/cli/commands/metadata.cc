@@ -103,8 +103,7 @@ Outcome watch_attached(Context& context, const Arguments& arguments,
   }
   if (!subscription.status()) return Fail(subscription.status().error());
   const auto ended = attachment->poll_until(context.output_fd, [&] { return !is_wanted; });
-  if (!ended) return Fail(ended.error());
-  return 0;
+  return to_outcome(ended);
 }
 
 Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataRequest& body) {
@@ -124,9 +123,7 @@ Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataR
   // The standalone gossip agent has no Broker.
   if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
-  const auto done = follow(*client, post_request("/v1/metadata/watch", body), on_line);
-  if (!done) return Fail(done.error());
-  return 0;
+  return to_outcome(follow(*client, post_request("/v1/metadata/watch", body), on_line));
 }
 
 Outcome run_metadata_watch(Context& context, const Arguments& arguments) {

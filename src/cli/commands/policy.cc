@@ -96,10 +96,8 @@ Outcome change_policy(Context& context, const Arguments& arguments, const char* 
   if (!trial) return Fail(trial.error());
   if (*trial || arguments.has("--confirm")) body.trial = trial->value_or(0s);
   const auto response = AdminClient(context, arguments).post(target, body);
-  const auto printed =
-      print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change);
-  if (!printed) return Fail(printed.error());
-  return 0;
+  return to_outcome(
+      print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change));
 }
 
 Outcome run_policy_check(Context& context, const Arguments& arguments) {
@@ -146,9 +144,7 @@ Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
 
 Outcome run_policy_show(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/policy"});
-  const auto printed = print_policy<doc::Policy>(context, arguments, response, render_policy);
-  if (!printed) return Fail(printed.error());
-  return 0;
+  return to_outcome(print_policy<doc::Policy>(context, arguments, response, render_policy));
 }
 
 std::string render_policy_test(const doc::PolicyVerdict& verdict) {

@@ -6,14 +6,12 @@ namespace ginnel::cli {
 namespace {
 
 std::string render_routes(const doc::RouteList& response) {
-  std::vector<std::vector<std::string>> rows;
-  for (const doc::Route& route : response.routes) {
-    rows.push_back({route.range, route.via, route.state, or_dash(route.note)});
-  }
-  if (rows.empty()) return "no routes; advertise one with `ginnel route add RANGE` on a router\n";
-  std::ranges::sort(rows);
+  if (response.routes.empty())
+    return "no routes; advertise one with `ginnel route add RANGE` on a router\n";
   Table table({"RANGE", "VIA", "STATE", "NOTE"});
-  for (auto& row : rows) table.add(std::move(row));
+  for (const doc::Route& route : response.routes)
+    table.add({route.range, route.via, route.state, or_dash(route.note)});
+  table.sort();
   std::string out = table.text();
   for (const auto& warning : response.warnings) {
     out += "warning: " + warning.text + "\n  -> " + warning.fix + "\n";

@@ -147,9 +147,7 @@ Result<int, Error> print_lines(Context& context, const Arguments& arguments,
 }
 
 Outcome run_events(Context& context, const Arguments& arguments) {
-  const auto lines = print_lines(context, arguments, "/v1/events", event_line);
-  if (!lines) return Fail(lines.error());
-  return 0;
+  return to_outcome(print_lines(context, arguments, "/v1/events", event_line));
 }
 
 Outcome run_log(Context& context, const Arguments& arguments) {

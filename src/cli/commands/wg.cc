@@ -2,6 +2,7 @@
 // daemon.
 #include <sys/stat.h>
 
+#include "base/join_text.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/qr_code.h"
@@ -26,8 +27,7 @@ std::vector<std::string> host_ranges(std::vector<std::string> addresses) {
 // Formats one configuration line. Values are sanitized because they may come from another node, and
 // a newline could inject a PostUp command.
 std::string wg_line(const std::string& key, const std::vector<std::string>& values) {
-  std::string list;
-  for (const std::string& value : values) list += (list.empty() ? "" : ", ") + printable(value);
+  const std::string list = printable(join_text(values, ", "));
   return list.empty() ? "" : key + " = " + list + "\n";
 }
 

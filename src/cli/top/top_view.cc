@@ -13,8 +13,6 @@
 namespace ginnel::cli {
 namespace {
 
-using Cells = std::vector<std::string>;
-
 std::string top_key(const doc::Peer& peer) { return peer.id.is_nil() ? peer.name : peer.id.text(); }
 
 // Ignores heartbeat traffic, so that idle peers keep a stable order.
@@ -33,24 +31,12 @@ std::string trend_text(const std::deque<double>& rates) {
   return out;
 }
 
-std::string format_table(const std::vector<Cells>& rows) {
-  Table table(rows.front());
-  for (std::size_t i = 1; i < rows.size(); ++i) table.add(rows[i]);
-  return table.text();
-}
-
 bool fits_width(const std::string& text, std::size_t columns) {
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
     if (display_width(line) > columns) return false;
   }
   return true;
-}
-
-void drop_column(std::vector<Cells>& rows, const std::string& title) {
-  const auto index = std::ranges::find(rows.front(), title) - rows.front().begin();
-  if (index == std::ssize(rows.front())) return;
-  for (Cells& row : rows) row.erase(row.begin() + index);
 }
 
 }  // namespace
@@ -102,7 +88,7 @@ std::string TopView::summary() const {
          "bit/s · out " + rate_text(tx) + "bit/s";
 }
 
-Cells TopView::cells(const doc::Peer& peer, const Style& style) const {
+std::vector<std::string> TopView::cells(const doc::Peer& peer, const Style& style) const {
   const PathInfo& path = peer.path;
   return {or_dash(peer.name),
           state_text(peer_state_name(peer.state), style),
@@ -122,15 +108,14 @@ std::string TopView::text(const Style& style, const ScreenSize& size) const {
   health.resize(std::min(health.size(), size.rows / 6));
   const auto peers = sorted();
   const std::size_t visible_rows = size.rows - std::min(size.rows, kOtherLines + health.size());
-  std::vector<Cells> rows{
-      {"NAME", "STATE", "RX/s", "TX/s", "TREND", "PATH", "RTT", "LOSS", "REPAIR", "VIA"}};
+  Table table({"NAME", "STATE", "RX/s", "TX/s", "TREND", "PATH", "RTT", "LOSS", "REPAIR", "VIA"});
   for (std::size_t i = 0; i < std::min(visible_rows, peers.size()); ++i)
-    rows.push_back(cells(*peers[i], style));
-  if (!style.terminal) drop_column(rows, "TREND");
+    table.add(cells(*peers[i], style));
+  if (!style.terminal) table.remove_column("TREND");
   for (const char* title : {"VIA", "REPAIR", "TREND", "LOSS", "RTT"}) {
-    if (!fits_width(format_table(rows), size.columns)) drop_column(rows, title);
+    if (!fits_width(table.text(), size.columns)) table.remove_column(title);
   }
-  std::string out = colored(summary(), style, "1") + "\n" + format_table(rows);
+  std::string out = colored(summary(), style, "1") + "\n" + table.text();
   const std::size_t more = peers.size() - std::min(visible_rows, peers.size()) +
                            (status_.omitted ? status_.omitted->count : 0);
   if (more > 0) out += "… and " + std::to_string(more) + " more\n";

@@ -1,5 +1,6 @@
 #include "daemon/api/route_api.h"
 
+#include "base/join_text.h"
 #include "daemon/daemon.h"
 #include "runtime/config/edit.h"
 #include "runtime/status/peers.h"
@@ -23,10 +24,8 @@ std::optional<AcceptRule> rule_for_range(const doc::RouteChange& request) {
 
 template <class Entry>
 std::string list_literal(const std::vector<Entry>& entries) {
-  std::string out;
-  for (const Entry& entry : entries)
-    out += (out.empty() ? "" : ", ") + doc::encode_request(entry.text());
-  return "[" + out + "]";
+  const auto literal = [](const Entry& entry) { return doc::encode_request(entry.text()); };
+  return "[" + join_text(entries, ", ", literal) + "]";
 }
 
 bool is_same_range(const AdvertisedRoute& a, const AdvertisedRoute& b) {
@@ -253,10 +252,9 @@ Result<std::string, Error> RouteApi::find_sole_router(const AcceptRule& rule) co
                       "run `ginnel route ls` to list advertised routes, or accept it in advance "
                       "with --via NODE"});
   }
-  std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + name;
-  return Fail(
-      Error{Errc::kUsage, "multiple nodes advertise " + rule.range->text() + ": " + list, hint});
+  return Fail(Error{
+      Errc::kUsage,
+      "multiple nodes advertise " + rule.range->text() + ": " + join_text(names, ", "), hint});
 }
 
 RouteApi::EditResult RouteApi::accept(const doc::RouteChange& request, Routes& routes) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
+#include "base/join_text.h"
 #include "daemon/diagnostics/tcp_survey.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
@@ -27,9 +28,7 @@ Severity missing_tun_severity(const NodeFacts& node) {
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
 
 std::string join_with_commas(const std::vector<std::string>& items) {
-  std::string out;
-  for (const std::string& word : items) out += (out.empty() ? "" : ", ") + word;
-  return out;
+  return join_text(items, ", ");
 }
 
 std::string size_text(std::int64_t bytes) {

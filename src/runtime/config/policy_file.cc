@@ -1,5 +1,6 @@
 #include "runtime/config/policy_file.h"
 
+#include "base/join_text.h"
 #include "runtime/config/policy_dns.h"
 #include "runtime/config/rules.h"
 
@@ -94,10 +95,8 @@ Error with_details(Error error, const std::vector<std::string>& lines) {
 
 template <class Term>
 std::string toml_line(const std::string& key, const std::vector<Term>& terms) {
-  std::string list;
-  for (const Term& term : terms)
-    list += (list.empty() ? "" : ", ") + toml_string(std::invoke(&Term::text, term));
-  return key + " = [" + list + "]\n";
+  const auto literal = [](const Term& term) { return toml_string(std::invoke(&Term::text, term)); };
+  return key + " = [" + join_text(terms, ", ", literal) + "]\n";
 }
 
 std::string toml_line(const std::string& key, const std::string& text) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/join_text.h"
 #include "runtime/config/schema.h"
 
 namespace ginnel::config {
@@ -51,9 +52,7 @@ std::string plain_value(const Setting& setting) {
   const Value& value = parsed->fields[0].value;
   if (value.type == ValueType::kString) return value.text;
   if (value.type != ValueType::kList) return to_toml(value);
-  std::string out;
-  for (const Value& item : value.items) out += (out.empty() ? "" : "\n") + item.text;
-  return out;
+  return join_text(value.items, "\n", &Value::text);
 }
 
 }  // namespace ginnel::config

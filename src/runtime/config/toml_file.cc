@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/join_text.h"
+
 namespace ginnel::config {
 namespace {
 
@@ -116,14 +118,7 @@ std::string to_toml(const Value& value) {
   switch (value.type) {
     case ValueType::kInteger: return std::to_string(value.integer);
     case ValueType::kBoolean: return value.boolean ? "true" : "false";
-    case ValueType::kList: {
-      std::string out = "[";
-      for (const Value& item : value.items) {
-        if (out.size() > 1) out += ", ";
-        out += to_toml(item);
-      }
-      return out + "]";
-    }
+    case ValueType::kList: return "[" + join_text(value.items, ", ", to_toml) + "]";
     default: return toml_string(value.text);
   }
 }

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/join_text.h"
+
 namespace ginnel::config {
 namespace {
 
@@ -150,9 +152,7 @@ std::string format_hub_address(const HubAddress& hub) {
 }
 
 std::string format_hub_addresses(const std::vector<HubAddress>& hubs) {
-  std::string out;
-  for (const HubAddress& hub : hubs) out += (out.empty() ? "" : ",") + format_hub_address(hub);
-  return out;
+  return join_text(hubs, ",", format_hub_address);
 }
 
 std::optional<HubAddress> parse_public_address(std::string_view text) {

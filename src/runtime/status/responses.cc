@@ -1,5 +1,6 @@
 #include "runtime/status/responses.h"
 
+#include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
@@ -45,8 +46,7 @@ void add_expiry_warnings(const node::Node& node, const std::vector<std::string>&
   if (names.empty()) return;
   std::string text =
       "certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: ";
-  for (std::size_t i = 0; i < std::min(names.size(), kExpiringNamesMax); ++i)
-    text += (i > 0 ? ", " : "") + names[i];
+  text += join_text(std::span(names).first(std::min(names.size(), kExpiringNamesMax)), ", ");
   if (names.size() > kExpiringNamesMax)
     text += " and " + std::to_string(names.size() - kExpiringNamesMax) + " more";
   warn(std::move(text));
