@@ -7,22 +7,12 @@ namespace ginnel::config {
 
 // A bare port binds to loopback, so the web UI is not exposed by accident.
 inline std::optional<std::string> set_http_listen(Config& c, const Value& v) {
-  const std::string text = v.type == ValueType::kInteger ? std::to_string(v.integer) : v.text;
+  const std::string text = v.scalar_text();
   c.http.enable = text != "off";
   if (text == "auto" || text == "off") return std::nullopt;
   c.http.listen = Endpoint::parse(text.find(':') == text.npos ? "127.0.0.1:" + text : text);
   if (c.http.listen && c.http.listen->port != 0) return std::nullopt;
   return "must be \"auto\", \"off\", a port or \"ADDR:PORT\", such as \"10.66.0.2:7780\"";
-}
-
-inline std::optional<std::string> set_http_public(Config& c, const Value& v) {
-  c.http.is_public = v.boolean;
-  return std::nullopt;
-}
-
-inline std::optional<std::string> set_http_public_metrics(Config& c, const Value& v) {
-  c.http.has_public_metrics = v.boolean;
-  return std::nullopt;
 }
 
 inline std::optional<std::string> set_http_names(Config& c, const Value& v) {

@@ -317,21 +317,17 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
     if (key->key_type == KeyType::kStringOrList)
       literal = text.find(',') == text.npos ? as_string(text) : as_string_list(text);
   }
+  const auto invalid = [&](const std::string& reason) {
+    return Fail(Problem{.text = std::string(path) + reason});
+  };
   if (!literal || type_mismatch(key->key_type, *literal)) {
-    return Fail(
-        Problem{{},
-                Errc::kConfigValue,
-                std::string(path) + " must be " +
-                    std::string(type_mismatch(key->key_type, as_string(text)).value_or("a value")),
-                ""});
+    const auto expected = type_mismatch(key->key_type, as_string(text));
+    return invalid(" must be " + std::string(expected.value_or("a value")));
   }
   Config scratch;
   scratch.hub = Config::Hub{};
   if (const auto error = key->assign(scratch, *literal))
-    return Fail(Problem{{},
-                        Errc::kConfigValue,
-                        std::string(path) + value_for_message(path, *literal) + " " + *error,
-                        ""});
+    return invalid(value_for_message(path, *literal) + " " + *error);
   return to_toml(*literal);
 }
 

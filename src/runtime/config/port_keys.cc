@@ -72,7 +72,7 @@ std::optional<std::string> set_forwarded_ports(Config& c, const Value& v) {
 
 // The proxy has no authentication, so it must not be reachable from other hosts.
 std::optional<std::string> set_proxy_listen(Config& c, const Value& v) {
-  const std::string text = v.type == ValueType::kInteger ? std::to_string(v.integer) : v.text;
+  const std::string text = v.scalar_text();
   if (text == "off") return std::nullopt;
   const auto local = parse_tcp_endpoint(text);
   if (!local || !local->address.is_loopback())

@@ -1,69 +1,40 @@
 #include "runtime/config/reload.h"
 
 #include <algorithm>
-#include <array>
 
 namespace ginnel::config {
 namespace {
 
 struct ReloadableKey {
-  std::string_view path;
+  std::string_view path;  // "section." stands for all keys of the section
   void (*apply)(Config& running, const Config& file);
 };
 
-constexpr std::array kReloadableKeys = {
-    ReloadableKey{"network.allow",
-                  [](Config& c, const Config& f) { c.network.allow = f.network.allow; }},
-    ReloadableKey{"network.retain",
-                  [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
-    ReloadableKey{
-        "network.resolve_timeout",
-        [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},
-    ReloadableKey{"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
-    ReloadableKey{"routes.advertise",
-                  [](Config& c, const Config& f) { c.routes.advertise = f.routes.advertise; }},
-    ReloadableKey{"routes.accept",
-                  [](Config& c, const Config& f) { c.routes.accept = f.routes.accept; }},
-    ReloadableKey{"routes.refuse",
-                  [](Config& c, const Config& f) { c.routes.refuse = f.routes.refuse; }},
-    ReloadableKey{"routes.kill_switch",
-                  [](Config& c, const Config& f) { c.routes.kill_switch = f.routes.kill_switch; }},
-    ReloadableKey{"routes.udp_servers",
-                  [](Config& c, const Config& f) { c.routes.udp_servers = f.routes.udp_servers; }},
-    ReloadableKey{"routes.local",
-                  [](Config& c, const Config& f) { c.routes.local = f.routes.local; }},
-    ReloadableKey{
-        "tun.trusted_interfaces",
-        [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},
-    ReloadableKey{"ports.serve", [](Config& c, const Config& f) { c.ports.serve = f.ports.serve; }},
-    ReloadableKey{"ports.forward",
-                  [](Config& c, const Config& f) { c.ports.forward = f.ports.forward; }},
-    ReloadableKey{"proxy.listen",
-                  [](Config& c, const Config& f) { c.proxy.listen = f.proxy.listen; }},
-    ReloadableKey{"punch.enable",
-                  [](Config& c, const Config& f) { c.punch.enable = f.punch.enable; }},
-    ReloadableKey{"punch.search",
-                  [](Config& c, const Config& f) { c.punch.search = f.punch.search; }},
-    ReloadableKey{
-        "punch.probes_per_second",
-        [](Config& c, const Config& f) { c.punch.probes_per_second = f.punch.probes_per_second; }},
-    ReloadableKey{"http.listen", [](Config& c, const Config& f) { c.http = f.http; }},
-    ReloadableKey{"http.public", [](Config& c, const Config& f) { c.http = f.http; }},
-    ReloadableKey{"http.public_metrics", [](Config& c, const Config& f) { c.http = f.http; }},
-    ReloadableKey{"http.names", [](Config& c, const Config& f) { c.http = f.http; }},
-    ReloadableKey{"link.overhead_max",
-                  [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},
-    ReloadableKey{"paths.prefer", [](Config& c, const Config& f) { c.paths = f.paths; }},
-    ReloadableKey{"uplinks.exclude", [](Config& c, const Config& f) { c.uplinks = f.uplinks; }},
-    ReloadableKey{"uplinks.bypass_vpn", [](Config& c, const Config& f) { c.uplinks = f.uplinks; }},
-    ReloadableKey{"relay.rate", [](Config& c, const Config& f) { c.relay.rate = f.relay.rate; }},
-    ReloadableKey{"hub.relay_rate",
-                  [](Config& c, const Config& f) {
-                    if (!c.hub || !f.hub) return;
-                    c.hub->relay_rate = f.hub->relay_rate;
-                    c.hub->is_relay_off = f.hub->is_relay_off;
-                  }},
-    ReloadableKey{"log.level", [](Config& c, const Config& f) { c.log.level = f.log.level; }},
+constexpr ReloadableKey kReloadableKeys[] = {
+    {"network.allow", [](Config& c, const Config& f) { c.network.allow = f.network.allow; }},
+    {"network.retain", [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
+    {"network.resolve_timeout",
+     [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},
+    {"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
+    {"tun.trusted_interfaces",
+     [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},
+    {"proxy.listen", [](Config& c, const Config& f) { c.proxy.listen = f.proxy.listen; }},
+    {"link.overhead_max",
+     [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},
+    {"paths.prefer", [](Config& c, const Config& f) { c.paths.prefer = f.paths.prefer; }},
+    {"relay.rate", [](Config& c, const Config& f) { c.relay.rate = f.relay.rate; }},
+    {"log.level", [](Config& c, const Config& f) { c.log.level = f.log.level; }},
+    {"routes.", [](Config& c, const Config& f) { c.routes = f.routes; }},
+    {"ports.", [](Config& c, const Config& f) { c.ports = f.ports; }},
+    {"punch.", [](Config& c, const Config& f) { c.punch = f.punch; }},
+    {"http.", [](Config& c, const Config& f) { c.http = f.http; }},
+    {"uplinks.", [](Config& c, const Config& f) { c.uplinks = f.uplinks; }},
+    {"hub.relay_rate",
+     [](Config& c, const Config& f) {
+       if (!c.hub || !f.hub) return;
+       c.hub->relay_rate = f.hub->relay_rate;
+       c.hub->is_relay_off = f.hub->is_relay_off;
+     }},
 };
 
 const Setting* find_setting(const std::vector<Setting>& settings, std::string_view path) {
@@ -98,8 +69,10 @@ ReloadPlan apply_reload(LoadedConfig& running, const LoadedConfig& file) {
     const Setting* before = find_setting(running.settings, path);
     const Setting* after = find_setting(file.settings, path);
     if (before && after && before->toml == after->toml) continue;
-    const auto reloadable = std::ranges::find(kReloadableKeys, path, &ReloadableKey::path);
-    if (reloadable == kReloadableKeys.end() || !before || !after) {
+    const auto reloadable = std::ranges::find_if(kReloadableKeys, [&](const ReloadableKey& key) {
+      return key.path.ends_with('.') ? path.starts_with(key.path) : path == key.path;
+    });
+    if (reloadable == std::end(kReloadableKeys) || !before || !after) {
       out.restart.push_back(path);
       continue;
     }

@@ -23,12 +23,10 @@ struct Choice {
   std::string_view name;
   T value;
 };
-template <class T>
-Choice(std::string_view, T) -> Choice<T>;
 
-template <class T, std::size_t N>
+template <class T>
 AssignError assign_enum(T& field, const std::string& text,
-                        const std::array<Choice<T>, N>& choices) {
+                        std::initializer_list<Choice<T>> choices) {
   std::string names;
   for (const auto& choice : choices) {
     if (choice.name == text) {
@@ -38,6 +36,15 @@ AssignError assign_enum(T& field, const std::string& text,
     names += (names.empty() ? "\"" : ", \"") + std::string(choice.name) + "\"";
   }
   return "must be one of " + names;
+}
+
+AssignError assign_boolean(bool& field, const Value& v) {
+  field = v.boolean;
+  return std::nullopt;
+}
+
+AssignError assign_auto_or_off(bool& field, const Value& v) {
+  return assign_enum(field, v.text, {{"auto", true}, {"off", false}});
 }
 
 template <class Int>
@@ -68,8 +75,7 @@ AssignError set_listen(Config& c, const Value& v) {
   if (v.type == ValueType::kList && v.items.size() != 1)
     return "must contain exactly one entry; a node uses a single socket";
   const Value& only = v.type == ValueType::kList ? v.items[0] : v;
-  c.node.listen =
-      parse_listen(only.type == ValueType::kInteger ? std::to_string(only.integer) : only.text);
+  c.node.listen = parse_listen(only.scalar_text());
   if (!c.node.listen) return "must be a port or \"ADDR:PORT\", such as 7700 or \"10.0.0.5:7700\"";
   return std::nullopt;
 }
@@ -77,14 +83,6 @@ AssignError set_listen(Config& c, const Value& v) {
 AssignError set_node_public(Config& c, const Value& v) {
   c.node.public_address = parse_public_address(v.text);
   if (!c.node.public_address) return "must be the router's public \"HOST:PORT\"";
-  return std::nullopt;
-}
-AssignError set_require_firewall(Config& c, const Value& v) {
-  c.tun.require_firewall = v.boolean;
-  return std::nullopt;
-}
-AssignError set_kill_switch(Config& c, const Value& v) {
-  c.routes.kill_switch = v.boolean;
   return std::nullopt;
 }
 AssignError set_udp_servers(Config& c, const Value& v) {
@@ -109,13 +107,6 @@ AssignError set_local_ranges(Config& c, const Value& v) {
     c.routes.local.push_back(*range);
   }
   return std::nullopt;
-}
-AssignError set_portmap_enable(Config& c, const Value& v) {
-  c.portmap.enable = v.boolean;
-  return std::nullopt;
-}
-AssignError set_lease(Config& c, const Value& v) {
-  return assign_duration(c.portmap.lease, v.text, 4s, 24h);
 }
 
 // Sanity limit.
@@ -166,13 +157,11 @@ AssignError set_allow(Config& c, const Value& v) {
 
 AssignError set_connect(Config& c, const Value& v) {
   return assign_enum(c.network.connect, v.text,
-                     std::array{Choice{std::string_view("on-demand"), Connect::kOnDemand},
-                                Choice{std::string_view("eager"), Connect::kEager}});
+                     {{"on-demand", Connect::kOnDemand}, {"eager", Connect::kEager}});
 }
 AssignError set_when_hubs_lost(Config& c, const Value& v) {
   return assign_enum(c.network.when_hubs_lost, v.text,
-                     std::array{Choice{std::string_view("continue"), WhenHubsLost::kContinue},
-                                Choice{std::string_view("stop"), WhenHubsLost::kStop}});
+                     {{"continue", WhenHubsLost::kContinue}, {"stop", WhenHubsLost::kStop}});
 }
 
 AssignError set_heartbeat(Config& c, const Value& v) {
@@ -183,29 +172,11 @@ AssignError set_heartbeat(Config& c, const Value& v) {
   c.network.heartbeat = interval;
   return std::nullopt;
 }
-AssignError set_lan_discovery(Config& c, const Value& v) {
-  c.network.lan_discovery = v.boolean;
-  return std::nullopt;
-}
-AssignError set_metered(Config& c, const Value& v) {
-  c.network.metered = v.boolean;
-  return std::nullopt;
-}
-AssignError set_retain(Config& c, const Value& v) {
-  return assign_duration(c.network.retain, v.text, 1s, 10min);
-}
-AssignError set_watch_limit(Config& c, const Value& v) {
-  return assign_in_range(c.network.watch_limit, v.integer, 0, 100'000);
-}
-AssignError set_resolve_timeout(Config& c, const Value& v) {
-  return assign_duration(c.network.resolve_timeout, v.text, 0s, 10min);
-}
 
 AssignError set_tun_enable(Config& c, const Value& v) {
-  return assign_enum(c.tun.enable, v.text,
-                     std::array{Choice{std::string_view("auto"), TunEnable::kAuto},
-                                Choice{std::string_view("yes"), TunEnable::kYes},
-                                Choice{std::string_view("no"), TunEnable::kNo}});
+  return assign_enum(
+      c.tun.enable, v.text,
+      {{"auto", TunEnable::kAuto}, {"yes", TunEnable::kYes}, {"no", TunEnable::kNo}});
 }
 // Accepts only "auto", because addresses are assigned by the enrolling hub.
 AssignError only_auto(Config&, const Value& v) {
@@ -230,25 +201,6 @@ AssignError set_tun_queues(Config& c, const Value& v) {
   return std::nullopt;
 }
 
-AssignError set_dns_names(Config& c, const Value& v) {
-  return assign_enum(
-      c.dns.names, v.text,
-      std::array{Choice{std::string_view("auto"), true}, Choice{std::string_view("off"), false}});
-}
-
-AssignError set_punch_search(Config& c, const Value& v) {
-  c.punch.search = v.boolean;
-  return std::nullopt;
-}
-AssignError set_punch_enable(Config& c, const Value& v) {
-  c.punch.enable = v.boolean;
-  return std::nullopt;
-}
-AssignError set_link_repair(Config& c, const Value& v) {
-  return assign_enum(
-      c.link.repair, v.text,
-      std::array{Choice{std::string_view("auto"), true}, Choice{std::string_view("off"), false}});
-}
 AssignError set_overhead_max(Config& c, const Value& v) {
   const auto ratio = parse_percent(v.text);
   if (!ratio) return "must be from \"0%\" to \"100%\"";
@@ -261,10 +213,9 @@ AssignError set_probes(Config& c, const Value& v) {
 }
 
 AssignError set_gossip_preset(Config& c, const Value& v) {
-  return assign_enum(c.gossip.preset, v.text,
-                     std::array{Choice{std::string_view("lan"), GossipPreset::kLan},
-                                Choice{std::string_view("wan"), GossipPreset::kWan},
-                                Choice{std::string_view("local"), GossipPreset::kLocal}});
+  return assign_enum(
+      c.gossip.preset, v.text,
+      {{"lan", GossipPreset::kLan}, {"wan", GossipPreset::kWan}, {"local", GossipPreset::kLocal}});
 }
 
 AssignError set_hub_public(Config& c, const Value& v) {
@@ -297,18 +248,11 @@ AssignError set_relay_rate(Config& c, const Value& v) {
   if (!error) return std::nullopt;
   return *error + "; \"off\" disables relaying";
 }
-AssignError set_peer_relay_rate(Config& c, const Value& v) {
-  return assign_relay_rate(c.relay.rate, v);
-}
-AssignError set_relay_enable(Config& c, const Value& v) {
-  c.relay.enable = v.boolean;
-  return std::nullopt;
-}
 AssignError set_paths_prefer(Config& c, const Value& v) {
   return assign_enum(c.paths.prefer, v.text,
-                     std::array{Choice{std::string_view("auto"), path::Preference::kAuto},
-                                Choice{std::string_view("direct"), path::Preference::kDirect},
-                                Choice{std::string_view("fastest"), path::Preference::kFastest}});
+                     {{"auto", path::Preference::kAuto},
+                      {"direct", path::Preference::kDirect},
+                      {"fastest", path::Preference::kFastest}});
 }
 AssignError assign_interfaces(std::vector<std::string>& out, const Value& v) {
   for (const Value& item : v.items) {
@@ -320,16 +264,6 @@ AssignError assign_interfaces(std::vector<std::string>& out, const Value& v) {
   }
   return std::nullopt;
 }
-AssignError set_excluded_uplinks(Config& c, const Value& v) {
-  return assign_interfaces(c.uplinks.exclude, v);
-}
-AssignError set_trusted_interfaces(Config& c, const Value& v) {
-  return assign_interfaces(c.tun.trusted_interfaces, v);
-}
-AssignError set_bypass_vpn(Config& c, const Value& v) {
-  c.uplinks.bypass_vpn = v.boolean;
-  return std::nullopt;
-}
 AssignError set_probe_port(Config& c, const Value& v) {
   std::uint16_t port = 0;
   AssignError error = assign_in_range(port, v.integer, 1, 65'535);
@@ -337,12 +271,6 @@ AssignError set_probe_port(Config& c, const Value& v) {
   return error;
 }
 
-AssignError set_election_timeout(Config& c, const Value& v) {
-  return assign_duration(c.hub->election_timeout, v.text, 100ms, 5s);
-}
-AssignError set_etcd_ttl(Config& c, const Value& v) {
-  return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s);
-}
 template <std::string Config::Control::* Group>
 AssignError set_control_group(Config& c, const Value& v) {
   const bool has_invalid_char = v.text.find_first_of(" :/\n\t") != std::string::npos;
@@ -353,22 +281,18 @@ AssignError set_control_group(Config& c, const Value& v) {
 
 AssignError set_log_level(Config& c, const Value& v) {
   return assign_enum(c.log.level, v.text,
-                     std::array{Choice{std::string_view("trace"), LogLevel::kTrace},
-                                Choice{std::string_view("debug"), LogLevel::kDebug},
-                                Choice{std::string_view("info"), LogLevel::kInfo},
-                                Choice{std::string_view("warn"), LogLevel::kWarn},
-                                Choice{std::string_view("error"), LogLevel::kError}});
+                     {{"trace", LogLevel::kTrace},
+                      {"debug", LogLevel::kDebug},
+                      {"info", LogLevel::kInfo},
+                      {"warn", LogLevel::kWarn},
+                      {"error", LogLevel::kError}});
 }
 AssignError set_log_format(Config& c, const Value& v) {
   return assign_enum(c.log.format, v.text,
-                     std::array{Choice{std::string_view("auto"), LogFormat::kAuto},
-                                Choice{std::string_view("journald"), LogFormat::kJournald},
-                                Choice{std::string_view("text"), LogFormat::kText},
-                                Choice{std::string_view("json"), LogFormat::kJson}});
-}
-
-AssignError set_peer_keepalive(Config& c, const Value& v) {
-  return assign_in_range(c.wireguard_peers.back().keepalive_seconds, v.integer, 0, 65'535);
+                     {{"auto", LogFormat::kAuto},
+                      {"journald", LogFormat::kJournald},
+                      {"text", LogFormat::kText},
+                      {"json", LogFormat::kJson}});
 }
 
 constexpr std::array kKeys = {
@@ -383,48 +307,79 @@ constexpr std::array kKeys = {
     Key{"network.connect", KeyType::kString, "\"on-demand\"", set_connect},
     Key{"network.when_hubs_lost", KeyType::kString, "\"continue\"", set_when_hubs_lost},
     Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
-    Key{"network.lan_discovery", KeyType::kBoolean, "true", set_lan_discovery},
-    Key{"network.metered", KeyType::kBoolean, "false", set_metered},
-    Key{"network.resolve_timeout", KeyType::kString, "\"10s\"", set_resolve_timeout},
-    Key{"network.retain", KeyType::kString, "\"30s\"", set_retain},
-    Key{"network.watch_limit", KeyType::kInteger, "256", set_watch_limit},
+    Key{"network.lan_discovery", KeyType::kBoolean, "true",
+        [](Config& c, const Value& v) { return assign_boolean(c.network.lan_discovery, v); }},
+    Key{"network.metered", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.network.metered, v); }},
+    Key{"network.resolve_timeout", KeyType::kString, "\"10s\"",
+        [](Config& c, const Value& v) {
+          return assign_duration(c.network.resolve_timeout, v.text, 0s, 10min);
+        }},
+    Key{"network.retain", KeyType::kString, "\"30s\"",
+        [](Config& c, const Value& v) {
+          return assign_duration(c.network.retain, v.text, 1s, 10min);
+        }},
+    Key{"network.watch_limit", KeyType::kInteger, "256",
+        [](Config& c, const Value& v) {
+          return assign_in_range(c.network.watch_limit, v.integer, 0, 100'000);
+        }},
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
     Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
     Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
-    Key{"tun.require_firewall", KeyType::kBoolean, "true", set_require_firewall},
-    Key{"tun.trusted_interfaces", KeyType::kStringList, "[]", set_trusted_interfaces},
-    Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
+    Key{"tun.require_firewall", KeyType::kBoolean, "true",
+        [](Config& c, const Value& v) { return assign_boolean(c.tun.require_firewall, v); }},
+    Key{"tun.trusted_interfaces", KeyType::kStringList, "[]",
+        [](Config& c, const Value& v) { return assign_interfaces(c.tun.trusted_interfaces, v); }},
+    Key{"dns.names", KeyType::kString, "\"auto\"",
+        [](Config& c, const Value& v) { return assign_auto_or_off(c.dns.names, v); }},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
     Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
-    Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
+    Key{"routes.kill_switch", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.routes.kill_switch, v); }},
     Key{"routes.udp_servers", KeyType::kStringList, "[]", set_udp_servers},
     Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
     Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
     Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
     Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},
-    Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
-    Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
-    Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
-    Key{"punch.search", KeyType::kBoolean, "true", set_punch_search},
+    Key{"portmap.enable", KeyType::kBoolean, "true",
+        [](Config& c, const Value& v) { return assign_boolean(c.portmap.enable, v); }},
+    Key{"portmap.lease", KeyType::kString, "\"10m\"",
+        [](Config& c, const Value& v) {
+          return assign_duration(c.portmap.lease, v.text, 4s, 24h);
+        }},
+    Key{"punch.enable", KeyType::kBoolean, "true",
+        [](Config& c, const Value& v) { return assign_boolean(c.punch.enable, v); }},
+    Key{"punch.search", KeyType::kBoolean, "true",
+        [](Config& c, const Value& v) { return assign_boolean(c.punch.search, v); }},
     Key{"punch.probes_per_second", KeyType::kInteger, "500", set_probes},
-    Key{"link.tcp", KeyType::kString, "\"auto\"", set_link_tcp},
-    Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
+    Key{"link.tcp", KeyType::kString, "\"auto\"",
+        [](Config& c, const Value& v) { return assign_auto_or_off(c.link.tcp, v); }},
+    Key{"link.repair", KeyType::kString, "\"auto\"",
+        [](Config& c, const Value& v) { return assign_auto_or_off(c.link.repair, v); }},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
-    Key{"uplinks.exclude", KeyType::kStringList, "[]", set_excluded_uplinks},
-    Key{"uplinks.bypass_vpn", KeyType::kBoolean, "false", set_bypass_vpn},
-    Key{"relay.enable", KeyType::kBoolean, "false", set_relay_enable},
-    Key{"relay.rate", KeyType::kString, "\"100mbit\"", set_peer_relay_rate},
+    Key{"uplinks.exclude", KeyType::kStringList, "[]",
+        [](Config& c, const Value& v) { return assign_interfaces(c.uplinks.exclude, v); }},
+    Key{"uplinks.bypass_vpn", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.uplinks.bypass_vpn, v); }},
+    Key{"relay.enable", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.relay.enable, v); }},
+    Key{"relay.rate", KeyType::kString, "\"100mbit\"",
+        [](Config& c, const Value& v) { return assign_relay_rate(c.relay.rate, v); }},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
     Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
     Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
     Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
-    Key{"hub.election_timeout", KeyType::kString, "", set_election_timeout},
+    Key{"hub.election_timeout", KeyType::kString, "",
+        [](Config& c,
+           const Value& v) { return assign_duration(c.hub->election_timeout, v.text, 100ms, 5s); }},
     Key{"hub.etcd", KeyType::kStringList, "", set_etcd_urls},
-    Key{"hub.etcd_ttl", KeyType::kString, "", set_etcd_ttl},
+    Key{"hub.etcd_ttl", KeyType::kString, "",
+        [](Config& c,
+           const Value& v) { return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s); }},
     Key{"hub.etcd_ca_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::ca_file>},
     Key{"hub.etcd_cert_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::cert_file>},
     Key{"hub.etcd_key_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::key_file>},
@@ -438,8 +393,10 @@ constexpr std::array kKeys = {
     Key{"control.admin_group", KeyType::kString, "",
         set_control_group<&Config::Control::admin_group>},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
-    Key{"http.public", KeyType::kBoolean, "false", set_http_public},
-    Key{"http.public_metrics", KeyType::kBoolean, "false", set_http_public_metrics},
+    Key{"http.public", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.http.is_public, v); }},
+    Key{"http.public_metrics", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.http.has_public_metrics, v); }},
     Key{"http.names", KeyType::kStringList, "[]", set_http_names},
     Key{"log.level", KeyType::kString, "\"info\"", set_log_level},
     Key{"log.format", KeyType::kString, "\"auto\"", set_log_format},
@@ -451,7 +408,10 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.endpoint", KeyType::kString, "", set_peer_endpoint},
     Key{"wireguard.peer.allowed_ips", KeyType::kStringList, "", set_peer_allowed},
     Key{"wireguard.peer.psk_file", KeyType::kString, "", set_peer_psk},
-    Key{"wireguard.peer.keepalive", KeyType::kInteger, "0", set_peer_keepalive},
+    Key{"wireguard.peer.keepalive", KeyType::kInteger, "0",
+        [](Config& c, const Value& v) {
+          return assign_in_range(c.wireguard_peers.back().keepalive_seconds, v.integer, 0, 65'535);
+        }},
     Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
 };
 

@@ -6,12 +6,6 @@
 
 namespace ginnel::config {
 
-inline std::optional<std::string> set_link_tcp(Config& c, const Value& v) {
-  if (v.text != "auto" && v.text != "off") return R"(must be one of "auto", "off")";
-  c.link.tcp = v.text == "auto";
-  return std::nullopt;
-}
-
 inline std::optional<std::string> set_proxy(Config& c, const Value& v) {
   const bool is_url = v.text.find(':') != std::string::npos && tcp_fallback::parse_proxy(v.text);
   if (!is_url && v.text != "auto" && v.text != "none") {
@@ -26,8 +20,7 @@ inline std::optional<std::string> set_hub_tcp(Config& c, const Value& v) {
   if (v.items.size() > kPortsMax)
     return "has too many entries; the limit is " + std::to_string(kPortsMax);
   for (const Value& item : v.type == ValueType::kList ? std::span(v.items) : std::span(&v, 1)) {
-    const auto address =
-        parse_listen(item.type == ValueType::kInteger ? std::to_string(item.integer) : item.text);
+    const auto address = parse_listen(item.scalar_text());
     if (!address || address->port == 0)
       return R"(must be a port or "ADDR:PORT", such as 443, or a list)";
     c.hub->tcp.push_back(*address);

@@ -36,6 +36,10 @@ struct Value {
   std::vector<Field> fields;  // for kTable, in the order of the file
 
   const Field* find(std::string_view key) const;
+  // For a key that takes a string or an integer.
+  std::string scalar_text() const {
+    return type == ValueType::kInteger ? std::to_string(integer) : text;
+  }
 };
 
 struct Field {
