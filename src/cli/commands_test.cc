@@ -236,7 +236,7 @@ TEST_F(CommandTest, JsonErrorIsSingleDocument) {
     EXPECT_EQ(result.out, "");
     const Json error = child(Json::parse(result.err), "error");
     EXPECT_EQ(string_at(error, "code"), "E_NOT_RUNNING");
-    EXPECT_EQ(number_at(error, "exit"), 3);
+    EXPECT_EQ(child(error, "exit"), 3);
   }
   EXPECT_EQ(ginnel({"stauts", "--json"}).err.substr(0, 7), "{\"v\":1,");
 }
@@ -719,7 +719,7 @@ TEST_F(CommandTest, ConfigCheckListsAllProblems) {
                 ": 2 problems [E_CONFIG_KEY]\n  -> fix the file, then run ginnel config check\n");
   const Json error = child(Json::parse(ginnel({"config", "check", "--json"}).err), "error");
   EXPECT_EQ(child(error, "problems").size(), 2u);
-  EXPECT_EQ(number_at(child(error, "problems")[0], "line"), 2);
+  EXPECT_EQ(child(child(error, "problems")[0], "line"), 2);
 }
 TEST_F(CommandTest, ConfigErrorsExitWith7) {
   const std::map<std::string, std::string> texts = {{"[node\n", "E_CONFIG_SYNTAX"},

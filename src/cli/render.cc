@@ -371,12 +371,9 @@ std::string drop_lines(const std::vector<doc::DropCount>& drops, const Style& st
 }
 
 std::string losses_line(const Losses& losses) {
-  const auto counts =
-      doc::decode<std::map<std::string, std::uint64_t>>(doc::encode_request(losses));
   std::string out;
-  for (const auto& [key, count] : *counts) {
-    if (count > 0) out += (out.empty() ? "" : ", ") + std::to_string(count) + " " + key;
-  }
+  for (const auto& [key, count] : doc::nonzero_counts(losses))
+    out += (out.empty() ? "" : ", ") + std::to_string(count) + " " + key;
   return out.empty() ? out : "discarded for this peer: " + out + "\n";
 }
 

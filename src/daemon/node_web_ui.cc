@@ -10,7 +10,6 @@
 #include "io/entropy.h"
 #include "runtime/admin/calls.h"
 #include "runtime/doc/cluster.h"
-#include "runtime/local_api/json_util.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 
@@ -183,9 +182,10 @@ void NodeWebUi::handle_request(const local_api::Request& request,
     return control_.handle_request(request, responder, ApiRole::kAdmin);
   if (path != "/metrics") return control_.handle_request(request, responder);
   const std::string page = "?sort=traffic&limit=" + std::to_string(local_api::kPageRows);
-  responder.metrics(web_ui::metrics_text(fetch_document("/v1/status" + page),
-                                         fetch_document("/v1/members?limit=0"),
-                                         collect_counters(engine_, drops_())));
+  const auto status = doc::decode<doc::Status>(fetch_document("/v1/status" + page));
+  const auto members = doc::decode<doc::Members>(fetch_document("/v1/members?limit=0"));
+  if (!status || !members) return responder.fail(status ? members.error() : status.error());
+  responder.metrics(web_ui::metrics_text(*status, *members, collect_counters(engine_, drops_())));
 }
 
 void NodeWebUi::list_nodes(const std::string& target, const local_api::Responder& responder) {

@@ -6,9 +6,9 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
-#include "base/instant.h"
+#include "runtime/doc/cluster.h"
+#include "runtime/doc/status.h"
 
 namespace ginnel::web_ui {
 
@@ -28,7 +28,7 @@ struct Counters {
   std::uint64_t relayed_bytes = 0;
 };
 
-std::string metrics_text(std::string_view status, std::string_view members,
+std::string metrics_text(const doc::Status& status, const doc::Members& members,
                          const Counters& counters);
 
 }  // namespace ginnel::web_ui

@@ -8,8 +8,12 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
+std::string status_metrics(const std::string& status) {
+  return metrics_text(doc::decode<doc::Status>(status).value(), {}, {});
+}
+
 std::string metrics_of(const std::string& peers) {
-  return metrics_text(R"({"peers":[)" + peers + "]}", "", {});
+  return status_metrics(R"({"peers":[)" + peers + "]}");
 }
 
 TEST(Metrics, EscapesLabelValues) {
@@ -18,8 +22,12 @@ TEST(Metrics, EscapesLabelValues) {
 }
 
 TEST(Metrics, DuplicateNamesGetDistinctLabels) {
-  EXPECT_THAT(metrics_of(R"({"name":"bob","id":"C1","state":"online"},{"name":"bob","id":"C2"})"),
-              HasSubstr("ginnel_peer_up{peer=\"C2\"} 0\nginnel_peer_up{peer=\"bob\"} 1\n"));
+  const std::string first = "C11111111-1111-8111-8111-111111111111";
+  const std::string second = "C22222222-2222-8222-8222-222222222222";
+  EXPECT_THAT(
+      metrics_of(R"({"name":"bob","state":"online","id":")" + first + R"("},{"name":"bob","id":")" +
+                 second + R"("})"),
+      HasSubstr("ginnel_peer_up{peer=\"" + second + "\"} 0\nginnel_peer_up{peer=\"bob\"} 1\n"));
 }
 
 TEST(Metrics, OmitsUnknownValues) {
@@ -32,9 +40,8 @@ TEST(Metrics, OmitsUnknownValues) {
 }
 
 TEST(Metrics, CountsThePeersBeyondThePage) {
-  const std::string text = metrics_text(
-      R"({"peers":[{"name":"a","state":"online"}],"omitted":{"states":{"online":9,"down":2}}})", "",
-      {});
+  const std::string text = status_metrics(
+      R"({"peers":[{"name":"a","state":"online"}],"omitted":{"states":{"online":9,"down":2}}})");
   EXPECT_THAT(text, HasSubstr("ginnel_peers{state=\"online\"} 10\n"));
   EXPECT_THAT(text, HasSubstr("ginnel_peers{state=\"down\"} 2\n"));
 }
@@ -46,7 +53,7 @@ TEST(Metrics, HealthSeriesAreBoundedAndPreferUnhealthyNodes) {
       ProblemCounts& counts = counters.health["n" + std::to_string(i)];
       if (i >= nodes - unhealthy) counts[{"E_" + std::to_string(i), "error"}] = 1;
     }
-    return metrics_text("", "", counters);
+    return metrics_text({}, {}, counters);
   };
   const auto lines = [](const std::string& text) { return std::ranges::count(text, '\n'); };
   EXPECT_EQ(lines(text_for(10'000, 1)), lines(text_for(1000, 1)));
@@ -56,10 +63,9 @@ TEST(Metrics, HealthSeriesAreBoundedAndPreferUnhealthyNodes) {
 }
 
 TEST(Metrics, ShowsEachUsableUplink) {
-  const std::string text = metrics_text(R"({"uplinks":[{"name":"eth0","state":"down"},
+  const std::string text = status_metrics(R"({"uplinks":[{"name":"eth0","state":"down"},
       {"name":"eth1","state":"active","selected":true,"rtt":0.05},
-      {"name":"wwan0","state":"unused"}]})",
-                                        "", {});
+      {"name":"wwan0","state":"unused"}]})");
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_up{uplink=\"eth0\"} 0\n"));
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_selected{uplink=\"eth1\"} 1\n"));
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_rtt_seconds{uplink=\"eth1\"} 0.05\n"));

@@ -44,6 +44,12 @@ void describe(Coder& coder, RepairInfo& repair) {
   repair.rate = bits_per_second / 8;
 }
 
+std::map<std::string, std::uint64_t> nonzero_counts(const Losses& losses) {
+  auto out = decode<std::map<std::string, std::uint64_t>>(encode_request(losses)).value();
+  std::erase_if(out, [](const auto& entry) { return entry.second == 0; });
+  return out;
+}
+
 bool HubRoles::has_online_hub() const {
   return std::ranges::count(hubs, PeerState::kOnline, &Hub::state) > 0;
 }

@@ -22,6 +22,9 @@ GINNEL_FIELDS_OF(Losses, it.messages_not_sent, it.messages_unknown, it.kcp_packe
 GINNEL_FIELDS_OF(portmap::Report, it.state, or_null(it.external), or_null(it.protocol),
                  or_null(it.router), named("offers", it.protocols), it.text)
 
+// By their keys in the document.
+std::map<std::string, std::uint64_t> nonzero_counts(const Losses& losses);
+
 struct NodeRef {
   Id id;
   std::string name;

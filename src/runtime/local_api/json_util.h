@@ -2,7 +2,6 @@
 // never fail: a missing or mistyped value is treated as absent.
 #pragma once
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,11 +23,6 @@ inline std::string string_at(const nlohmann::json& object, std::string_view key,
 inline bool bool_at(const nlohmann::json& object, std::string_view key, bool fallback = false) {
   const nlohmann::json& value = child(object, key);
   return value.is_boolean() ? value.get<bool>() : fallback;
-}
-
-inline std::optional<double> number_at(const nlohmann::json& object, std::string_view key) {
-  const nlohmann::json& value = child(object, key);
-  return value.is_number() ? std::optional(value.get<double>()) : std::nullopt;
 }
 
 // Serializes to one line, replacing invalid UTF-8, which a peer could use to make json::dump()

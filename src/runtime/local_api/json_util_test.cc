@@ -14,8 +14,6 @@ TEST(JsonUtil, MissingOrMistypedValuesUseFallback) {
   EXPECT_EQ(string_at(object, "a"), "x");
   EXPECT_EQ(string_at(object, "n", "other"), "other");
   EXPECT_EQ(string_at(object, "none"), "");
-  EXPECT_EQ(number_at(object, "n"), 1.5);
-  EXPECT_EQ(number_at(object, "z"), std::nullopt);
   EXPECT_TRUE(bool_at(object, "b"));
   EXPECT_TRUE(bool_at(object, "a", true));
   EXPECT_EQ(string_at(child(object, "none"), "deeper"), "");
