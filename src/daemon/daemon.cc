@@ -33,10 +33,6 @@ constexpr const char* kShortNamesRecord = "short-names";
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
 
-// The member tag of nodes that use the userspace stack.
-constexpr const char* kTunTag = "tun";
-constexpr const char* kNoTunValue = "no";
-
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
@@ -82,7 +78,6 @@ Daemon::Daemon(runtime::StartupState prepared, std::filesystem::path socket,
                const local_api::LineRing& log)
     : log_lines_(log),
       started_(io::now()),
-      tun_tag_(kTunTag, [](std::string_view value) { return value == kNoTunValue; }),
       engine_(std::move(prepared), runtime::Threads::kForwarding,
               forwarding::queues_for_cores(io::available_cores())),
       socket_path_(std::move(socket)) {}
@@ -268,7 +263,7 @@ void Daemon::update_gateway() {
 
 bool Daemon::is_userspace_peer(const Id& peer) const {
   const auto member = node().cluster().member(peer);
-  return member && StatusTag::value_of(*member, kTunTag) == kNoTunValue;
+  return member && tun_tag_.is_set_on(*member);
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -358,8 +353,8 @@ void Daemon::sample_traffic() {
     if (!events_.is_state_change(peer.id, peer.state)) continue;
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
-  disk_tag_.update(node(), engine_.disk_error().has_value());
-  tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
+  if (node().is_hub()) disk_tag_.publish(node(), engine_.disk_error().has_value());
+  tun_tag_.publish(node(), is_userspace());
   route_coverage_.check(engine_, now - started_);
   if (now >= next_health_report_) {
     sample_drops();

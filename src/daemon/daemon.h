@@ -22,10 +22,10 @@
 #include "runtime/api_server/line_ring.h"
 #include "runtime/api_server/message.h"
 #include "runtime/engine/engine.h"
-#include "runtime/status/disk_tag.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/recent_warnings.h"
 #include "runtime/status/responses.h"
+#include "runtime/status/status_tag.h"
 #include "runtime/status/traffic_rates.h"
 
 namespace ginnel::daemon {
@@ -144,8 +144,8 @@ class Daemon {
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
   mutable RegistryChecks registry_checks_;
-  DiskFullTag disk_tag_;
-  StatusTag tun_tag_;
+  StatusTag disk_tag_ = StatusTag::disk_full();
+  StatusTag tun_tag_ = StatusTag::no_tun();
   TrafficRates rates_;
   std::unique_ptr<TunLink> tun_;               // must outlive the engine's threads
   std::unique_ptr<gateway::Gateway> gateway_;  // likewise

@@ -4,10 +4,10 @@
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
-#include "runtime/status/disk_tag.h"
 #include "runtime/status/election_status.h"
 #include "runtime/status/health.h"
 #include "runtime/status/kv_status.h"
+#include "runtime/status/status_tag.h"
 
 namespace ginnel {
 
@@ -76,6 +76,22 @@ std::optional<Error> end_date_problem(const node::Node& node) {
                "ask an admin to extend it: ginnel nodes set " + node.self().name + " --until DATE"};
 }
 
+// Those of the other hubs.
+std::vector<Error> full_disk_problems(const node::Node& node) {
+  std::vector<Error> out;
+  for (const node::HubStatus& hub : node.status().hubs()) {
+    const auto member = hub.id == node.self().id ? std::nullopt : node.cluster().member(hub.id);
+    if (!member || member->state != MemberState::kAlive ||
+        !StatusTag::disk_full().is_set_on(*member))
+      continue;
+    out.push_back(
+        {Errc::kFile,
+         "hub " + member->name + " cannot write to its disk, so it cannot enroll nodes or vote",
+         "free up space on that hub; run `ginnel doctor` there to see which disk is full"});
+  }
+  return out;
+}
+
 // No command can prevent these, because they result from concurrent changes or from a theft.
 void add_authority_problems(const node::Node& node, const RegistryChecks& registry,
                             std::vector<Error>& out) {
@@ -142,7 +158,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
   add_authority_problems(engine.node(), registry, out.conflicts);
-  out.full_disks = DiskFullTag::problems(engine.node());
+  out.full_disks = full_disk_problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
   out.hub = engine.config().hub.has_value();
@@ -188,7 +204,7 @@ doc::Peers peers_response(const node::Node& node, const TrafficRates& rates,
 doc::Hubs hubs_response(const node::Node& node) {
   doc::Hubs out;
   out.hubs = hub_rows(node.status().hubs());
-  for (const Error& full : DiskFullTag::problems(node)) out.full_disks.push_back(full.text);
+  for (const Error& full : full_disk_problems(node)) out.full_disks.push_back(full.text);
   add_hub_roles(node, out);
   return out;
 }

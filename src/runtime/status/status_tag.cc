@@ -5,23 +5,22 @@
 namespace ginnel {
 
 // Compares against the node's actual tags, because the tag may be left over from before a restart.
-void StatusTag::publish(node::Node& node, const std::string& value) {
-  if (published_ == value) return;
+void StatusTag::publish(node::Node& node, bool is_set) {
+  if (published_ == is_set) return;
   const auto self = node.cluster().member(node.self().id);
   if (!self) return;  // not a member yet
-  published_ = value;
-  const std::string current = value_of(*self, key_);
-  if (current == value || (value.empty() && !is_ours_(current))) return;
-  if (value.empty()) {
-    (void)node.cluster().change_tags(io::now(), {}, {key_});
+  published_ = is_set;
+  if (is_set_on(*self) == is_set) return;
+  if (is_set) {
+    (void)node.cluster().change_tags(io::now(), {{key_, value_}}, {});
   } else {
-    (void)node.cluster().change_tags(io::now(), {{key_, value}}, {});
+    (void)node.cluster().change_tags(io::now(), {}, {key_});
   }
 }
 
-std::string StatusTag::value_of(const MemberInfo& member, const std::string& key) {
-  const auto tag = member.tags.find(key);
-  return tag == member.tags.end() ? "" : tag->second;
+bool StatusTag::is_set_on(const MemberInfo& member) const {
+  const auto tag = member.tags.find(key_);
+  return tag != member.tags.end() && tag->second == value_;
 }
 
 }  // namespace ginnel

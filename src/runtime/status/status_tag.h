@@ -9,19 +9,22 @@ namespace ginnel {
 
 class StatusTag {
  public:
-  // `is_ours` tells our values from one that the user set under the same key, which is not cleared.
-  using Predicate = bool (*)(std::string_view value);
-  StatusTag(std::string key, Predicate is_ours) : key_(std::move(key)), is_ours_(is_ours) {}
+  // A hub that cannot write to its disk, and has therefore stopped voting.
+  static StatusTag disk_full() { return {"disk", "full"}; }
+  // A node that uses the userspace stack.
+  static StatusTag no_tun() { return {"tun", "no"}; }
 
-  // Sets this node's tag, or clears it if `value` is empty. Call periodically.
-  void publish(node::Node& node, const std::string& value);
-  // Empty if the member lacks the tag.
-  static std::string value_of(const MemberInfo& member, const std::string& key);
+  // Sets or clears this node's tag. Another value, which the user has set under the same key, is
+  // not cleared. Call periodically.
+  void publish(node::Node& node, bool is_set);
+  bool is_set_on(const MemberInfo& member) const;
 
  private:
+  StatusTag(std::string key, std::string value) : key_(std::move(key)), value_(std::move(value)) {}
+
   std::string key_;
-  Predicate is_ours_;
-  std::optional<std::string> published_;
+  std::string value_;
+  std::optional<bool> published_;
 };
 
 }  // namespace ginnel
