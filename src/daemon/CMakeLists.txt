@@ -5,19 +5,19 @@ ginnel_module(daemon COLD
     node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc api/policy_api.cc api/api_router.cc
-    api/lock_api.cc api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
+    api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
     api/api_table.cc api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
-    cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
+    cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
     diagnostics/leftovers.cc diagnostics/netcheck.cc
     diagnostics/node_facts.cc diagnostics/survey.cc diagnostics/tcp_survey.cc
     gossip_agent/gossip_api.cc gossip_agent/key_file.cc gossip_agent/member.cc
     gossip_agent/metrics.cc log/log.cc
     drop_log.cc forwarding_monitor.cc forwarding_plane.cc
-    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
+    port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_repair.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc

@@ -4,6 +4,7 @@
 
 #include "daemon/api/node_selection.h"
 #include "daemon/daemon.h"
+#include "daemon/gateway/gateway.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
@@ -16,6 +17,18 @@
 #include "runtime/status/responses.h"
 
 namespace ginnel::daemon {
+namespace {
+
+std::string connect_response(const Result<void, Error>& outcome) {
+  if (outcome)
+    return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
+  const std::string body = local_api::error_document(outcome.error());
+  return "HTTP/1.1 " + std::to_string(local_api::http_status(outcome.error().code)) +
+         " \r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: " +
+         std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+}  // namespace
 
 ApiRouter::ApiRouter(Daemon& daemon)
     : daemon_(daemon),
@@ -29,9 +42,7 @@ ApiRouter::ApiRouter(Daemon& daemon)
       wg_clients_(daemon),
       policy_(daemon),
       master_(daemon),
-      map_(daemon),
-      locks_(daemon),
-      connect_(daemon.tcp_gateway()) {}
+      map_(daemon) {}
 
 void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
                                const Responder& responder) {
@@ -71,7 +82,6 @@ void ApiRouter::handle(const node::Event& event) {
   pings_.handle(event);
   master_.handle(event);
   map_.handle(event);
-  locks_.handle(event);
   if (const auto* lost = std::get_if<node::Undelivered>(&event)) {
     undelivered_.record(io::now(), lookup_peer(daemon_.node(), lost->peer).name, *lost);
   } else if (const auto* rotated = std::get_if<node::KeyRotated>(&event)) {
@@ -277,6 +287,17 @@ void ApiRouter::web_ui_link(const Responder& responder) {
   const auto url = daemon_.web_ui().admin_url();
   if (!url) return responder.fail(url.error());
   responder.ok(doc::encode(doc::WebUiLink{*url}));
+}
+
+// Turns the caller's connection into a TCP connection through the tunnel.
+void ApiRouter::connect(const doc::ConnectRequest& request, const Responder& responder) {
+  constexpr std::size_t kHostBytesMax = 255;
+  if (request.host.empty() || request.host.size() > kHostBytesMax || request.port == 0)
+    return responder.fail(local_api::malformed_request_error());
+  const gateway::Target target{request.host, request.port};
+  responder.upgrade([&tunnel = daemon_.tcp_gateway(), target](io::Fd socket) {
+    tunnel.connect(std::move(socket), target, connect_response);
+  });
 }
 
 void ApiRouter::report_served(const doc::ServedRequest& request, const Responder& responder) {

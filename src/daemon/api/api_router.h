@@ -4,8 +4,6 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/api/attach_api.h"
-#include "daemon/api/connect_api.h"
-#include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
 #include "daemon/api/ping_api.h"
@@ -90,6 +88,7 @@ class ApiRouter {
   void on_key_rotated(const node::KeyRotated& rotated);
   void forget(const Responder& responder);
   void on_deregistered(const node::Deregistered& ended);
+  void connect(const doc::ConnectRequest& request, const Responder& responder);
   void report_served(const doc::ServedRequest& request, const Responder& responder);
   void stream_lines(const local_api::LineRing& ring, const doc::LinesRequest& request,
                     const Responder& responder);
@@ -106,8 +105,6 @@ class ApiRouter {
   PolicyApi policy_;
   MasterApi master_;
   MapApi map_;
-  LockApi locks_;
-  ConnectApi connect_;
   UndeliveredLog undelivered_;
   std::optional<Responder> pending_rotation_;       // `ginnel key rotate`; one at a time
   std::vector<Responder> pending_deregistrations_;  // `ginnel leave --forget`

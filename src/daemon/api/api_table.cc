@@ -65,8 +65,8 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
 template <auto kHandler>
 void ApiRouter::serve(ApiRouter& api, const RoutedRequest& call) {
   local_api::call_member(kHandler, call, api, api.attach_, api.cluster_, api.cluster_.metadata(),
-                         api.connect_, api.locks_, api.map_, api.master_, api.pings_, api.policy_,
-                         api.routes_, api.wg_clients_);
+                         api.map_, api.master_, api.pings_, api.policy_, api.routes_,
+                         api.wg_clients_);
 }
 
 template <admin::AdminApi::Handler kHandler>
@@ -96,7 +96,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
 
       // Applications. Events and metadata contain their data, so even reading needs their role.
       {"POST", "/v1/attach", kApplication, serve<&AttachApi::attach>},
-      {"POST", "/v1/connect", kApplication, serve<&ConnectApi::connect>},
+      {"POST", "/v1/connect", kApplication, serve<&ApiRouter::connect>},
       {"POST", "/v1/served", kApplication, serve<&ApiRouter::report_served>},
       {"POST", "/v1/events", kApplication, serve<&ApiRouter::events>},
       {"POST", "/v1/metadata/get", kApplication, serve<&MetadataApi::get>},
@@ -118,7 +118,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       // Election
       {"GET", "/v1/master", kReadOnly, serve<&MasterApi::show>},
       {"POST", "/v1/master/watch", kReadOnly, serve<&MasterApi::watch>},
-      {"GET", "/v1/locks", kReadOnly, serve<&LockApi::list>},
+      {"GET", "/v1/locks", kReadOnly, serve<&MasterApi::list_locks>},
       {"POST", "/v1/hub/promote", kAdmin, serve<&MasterApi::promote>},
       {"POST", "/v1/hub/demote", kAdmin, serve<&MasterApi::demote>},
       {"POST", "/v1/hub/recover", kAdmin, sign<admin::recover_election>},

@@ -87,7 +87,26 @@ void MasterApi::watch(const doc::MasterWatchRequest& request,
   (void)responder.write_line(doc::encode(document()));
 }
 
+void MasterApi::list_locks(const local_api::Responder& responder) {
+  const std::uint64_t call = daemon_.next_call_id();
+  pending_lists_.emplace(call, responder);
+  daemon_.node().locks().list(io::now(), call);
+}
+
+void MasterApi::on_locks_listed(const node::LocksListed& listed) {
+  const auto pending = pending_lists_.extract(listed.call);
+  if (pending.empty()) return;
+  if (!listed.locks) return pending.mapped().fail(listed.locks.error());
+  doc::Locks out;
+  for (const wire::LockEntry& row : *listed.locks) {
+    out.locks.push_back({.name = row.name, .fence = row.fence, .waiting = row.waiters});
+    if (!row.holder.is_nil()) out.locks.back().holder = node_ref(daemon_.node(), row.holder);
+  }
+  pending.mapped().ok(doc::encode(out));
+}
+
 void MasterApi::handle(const node::Event& event) {
+  if (const auto* listed = std::get_if<node::LocksListed>(&event)) return on_locks_listed(*listed);
   const auto* changed = std::get_if<node::MasterChanged>(&event);
   if (watchers_.empty() || !changed) return;
   const std::string line = doc::encode(document());

@@ -1,4 +1,5 @@
-// Handles `ginnel master` and `ginnel hub promote|demote`. Event loop thread only.
+// Handles `ginnel master`, `ginnel hub promote|demote` and `ginnel lock --list`. Locks are acquired
+// and released through the Broker. Event loop thread only.
 #pragma once
 #include <map>
 
@@ -25,6 +26,7 @@ class MasterApi {
   void watch(const doc::MasterWatchRequest& request, const local_api::Responder& responder);
   void promote(const VoteCall& call, const local_api::Responder& responder);
   void demote(const VoteCall& call, const local_api::Responder& responder);
+  void list_locks(const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
@@ -44,6 +46,7 @@ class MasterApi {
   void request_change(const VoteCall& call, bool participates,
                       const local_api::Responder& responder);
   void check_changes();
+  void on_locks_listed(const node::LocksListed& listed);
   bool try_complete(const PendingChange& change, Instant now) const;
 
   Daemon& daemon_;
@@ -51,6 +54,7 @@ class MasterApi {
   std::vector<PendingChange> changes_;
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, Watcher> watchers_;
+  std::map<std::uint64_t, local_api::Responder> pending_lists_;  // by call ID
 };
 
 }  // namespace ginnel::daemon

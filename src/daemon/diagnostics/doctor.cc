@@ -2,11 +2,11 @@
 
 #include <fstream>
 
-#include "daemon/diagnostics/disk_check.h"
 #include "daemon/diagnostics/host_facts.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/diagnostics/tcp_survey.h"
 #include "daemon/host_network/host_journal.h"
+#include "io/linux/disk.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -59,6 +59,16 @@ void fix_files(const NodeFacts& node, std::vector<std::string>& fixes) {
     fixes.push_back(done ? "removed group and other permissions from " + file.path.string()
                          : "failed: " + done.error().text);
   }
+}
+
+// Creates and removes a small file in each directory.
+Check check_disk(const store::StatePaths& paths) {
+  constexpr std::string_view kCode = "E_DISK";
+  for (const auto& directory : {paths.state, paths.socket.parent_path()}) {
+    if (auto problem = io::check_disk_writable(directory))
+      return {kCode, Severity::kError, std::move(problem->text), std::move(problem->hint)};
+  }
+  return {kCode, Severity::kOk, "state and socket directories are writable", ""};
 }
 
 Address bind_address(const NodeFacts& node) {
