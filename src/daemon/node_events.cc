@@ -14,11 +14,10 @@ namespace {
 
 using Document = NodeEvents::Document;
 
-// The fields common to all events.
-Document event_header(std::string_view event, std::string_view severity, std::string_view code,
-                      std::string text, NodeEvents::Time at) {
-  return {rfc3339(at), std::string(event), std::string(severity), std::string(code),
-          std::move(text)};
+Document make_event(std::string_view event, std::string_view severity, std::string_view code,
+                    std::string text, NodeEvents::Time at, doc::Object details = {}) {
+  return {rfc3339(at),       std::string(event), std::string(severity),
+          std::string(code), std::move(text),    std::move(details)};
 }
 
 doc::NodeRef peer_ref(const PeerInfo& peer) { return {peer.id, peer.name}; }
@@ -56,11 +55,9 @@ Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Ti
   if (is_relayed(before) && !is_relayed(peer.path)) reason = "R_OK";
   if (is_relayed(before) && cause != path::Verdict::kBest)
     text += "; " + std::string(path::verdict_text(cause));
-  Document out = event_header(roamed ? "roamed" : "path_changed", "info", reason, text, at);
-  out.details.push_back({"peer", peer_ref(peer)});
-  out.details.push_back({"from", path_ref(before)});
-  out.details.push_back({"to", path_ref(peer.path)});
-  return out;
+  return make_event(
+      roamed ? "roamed" : "path_changed", "info", reason, text, at,
+      {{"peer", peer_ref(peer)}, {"from", path_ref(before)}, {"to", path_ref(peer.path)}});
 }
 
 Document state_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Time at) {
@@ -70,11 +67,9 @@ Document state_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::T
   if (path.kind != PathKind::kNone)
     text += (online ? " via " : ", last via ") + describe_path(path);
   // Only relayed paths carry a reason.
-  Document out = event_header(online ? "peer_online" : "peer_down", online ? "info" : "warning",
-                              online && is_relayed(path) ? path.reason : "", std::move(text), at);
-  out.details.push_back({"peer", peer_ref(peer)});
-  out.details.push_back({"path", path_ref(path)});
-  return out;
+  return make_event(online ? "peer_online" : "peer_down", online ? "info" : "warning",
+                    online && is_relayed(path) ? path.reason : "", std::move(text), at,
+                    {{"peer", peer_ref(peer)}, {"path", path_ref(path)}});
 }
 
 // 0.0123 -> "1.2%"
@@ -97,9 +92,8 @@ Document repair_event(const PeerInfo& peer, NodeEvents::Time at) {
           ? percent_text(repair.loss) + " of packets to " + peer.name +
                 " were lost on the link or in a full queue; link repair enabled"
           : "packets to " + peer.name + " are no longer retransmitted" + repair_summary(repair);
-  Document out = event_header(repair.is_on ? "repair_on" : "repair_off", "info", "", text, at);
-  out.details.push_back({"peer", peer_ref(peer)});
-  return out;
+  return make_event(repair.is_on ? "repair_on" : "repair_off", "info", "", text, at,
+                    {{"peer", peer_ref(peer)}});
 }
 
 std::string_view event_for_code(const std::string& code) {
@@ -154,8 +148,8 @@ std::optional<Document> NodeEvents::update_hub(const PeerInfo& hub, bool online,
     return std::nullopt;
   }
   Document out = online
-                     ? event_header("hub_attached", "info", "", "registered with hub " + name, at)
-                     : event_header("hub_lost", "warning", code_name(reason.code), reason.text, at);
+                     ? make_event("hub_attached", "info", "", "registered with hub " + name, at)
+                     : make_event("hub_lost", "warning", code_name(reason.code), reason.text, at);
   out.details.push_back({"hub", peer_ref(hub)});
   return out;
 }
@@ -171,22 +165,18 @@ std::optional<Document> NodeEvents::update_addresses(const std::vector<Address>&
   std::vector<std::string> texts;
   for (const Address& address : sorted) texts.push_back(address.text());
   const std::string list = join_text(texts, ", ");
-  Document out = event_header(
+  return make_event(
       "addresses_changed", "info", "",
       list.empty() ? "this host no longer has an address" : "local addresses changed to " + list,
-      at);
-  out.details.push_back({"addresses", texts});
-  return out;
+      at, {{"addresses", texts}});
 }
 
 Document NodeEvents::resumed(Nanoseconds suspended, Time at) {
   const double seconds = std::chrono::duration<double>(suspended).count();
-  Document out = event_header("resumed", "info", "",
-                              "resumed after " + std::to_string(static_cast<long>(seconds)) +
-                                  " s of suspend; reprobing all paths",
-                              at);
-  out.details.push_back({"slept", seconds});
-  return out;
+  return make_event("resumed", "info", "",
+                    "resumed after " + std::to_string(static_cast<long>(seconds)) +
+                        " s of suspend; reprobing all paths",
+                    at, {{"slept", seconds}});
 }
 
 std::optional<Document> NodeEvents::from_notice(const node::Notice& notice, Time at) const {
@@ -196,11 +186,11 @@ std::optional<Document> NodeEvents::from_notice(const node::Notice& notice, Time
   const auto severity = notice.level == node::Notice::Level::kInfo      ? "info"
                         : notice.level == node::Notice::Level::kWarning ? "warning"
                                                                         : "error";
-  return event_header(event_for_code(notice.code), severity, notice.code, notice.text, at);
+  return make_event(event_for_code(notice.code), severity, notice.code, notice.text, at);
 }
 
 Document NodeEvents::plain(std::string_view event, std::string text, Time at) {
-  return event_header(event, "info", "", std::move(text), at);
+  return make_event(event, "info", "", std::move(text), at);
 }
 
 }  // namespace ginnel::daemon

@@ -9,8 +9,7 @@ namespace ginnel::runtime {
 namespace {
 
 std::string host_port(const config::HubAddress& hub) {
-  const bool v6 = hub.host.find(':') != std::string::npos;
-  return (v6 ? "[" + hub.host + "]" : hub.host) + ":" + std::to_string(hub.port);
+  return config::format_hub_address({.host = hub.host, .port = hub.port});
 }
 
 std::string name_by_key(const std::vector<wire::HubEntry>& hubs,

@@ -62,22 +62,30 @@ Result<json, Error> export_files(const store::StateStore& store) {
   return out;
 }
 
+json encode_values(const store::Records& values) {
+  json out = json::object();
+  for (const auto& [name, value] : values) out[name] = crypto::to_base64(value);
+  return out;
+}
+
 // Rejects corrupt state, which would otherwise replace a good backup.
-Result<json, Error> export_records(const store::Database& database) {
+Result<store::Records, Error> read_intact(const store::Database& database, const char* remedy) {
   auto snapshot = database.snapshot();
   if (!snapshot) return Fail(snapshot.error());
-  if (snapshot->is_malformed || !snapshot->corrupt.empty()) {
-    return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
-                      "restore an earlier backup, or restart the node to see what is damaged"});
-  }
-  if (!snapshot->records.contains(node::kPolicyLossRecord)) {
+  if (!snapshot->is_malformed && snapshot->corrupt.empty()) return std::move(snapshot->records);
+  return Fail(Error{Errc::kFile, database.path().string() + " is corrupt", remedy});
+}
+
+Result<json, Error> export_records(const store::Database& database) {
+  auto records = read_intact(
+      database, "restore an earlier backup, or restart the node to see what is damaged");
+  if (!records) return Fail(records.error());
+  if (!records->contains(node::kPolicyLossRecord)) {
     return Fail(Error{Errc::kFile, database.path().string() + " was deleted",
                       "restore an earlier backup, or restart the node"});
   }
-  snapshot->records.erase("epoch");  // the next one derives from the clock
-  json out = json::object();
-  for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);
-  return out;
+  records->erase("epoch");  // the next one derives from the clock
+  return encode_values(*records);
 }
 
 // Returns JSON null unless the node serves the store. A backup without its data must not replace
@@ -102,19 +110,6 @@ Result<void, Error> restore_records(const store::Database& database, store::Reco
   if (const auto current = database.snapshot()) node::merge_into_backup(current->records, records);
   node::mark_restored(records, io::wall());
   return database.replace(records);
-}
-
-Result<json, Error> export_metadata(const store::StatePaths& paths) {
-  const store::Database database(paths.state / store::kMetadataFile);
-  const auto snapshot = database.snapshot();
-  if (!snapshot) return Fail(snapshot.error());
-  if (snapshot->is_malformed || !snapshot->corrupt.empty()) {
-    return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
-                      "restart the hub, which then recovers it from the other nodes"});
-  }
-  json out = json::object();
-  for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);
-  return out;
 }
 
 // A readable replica on disk is newer than the backup's, so it stays.
@@ -269,7 +264,6 @@ Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
   out.serial = certificate.sequence;
   out.not_before = certificate.not_before();
   out.not_after = certificate.not_after();
-  out.directory = paths.state;
   return out;
 }
 
@@ -323,13 +317,14 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   if (export_files(*store).value_or(json()) != *files)
     return Fail(
         Error{Errc::kFile, "the node's certificate changed during the export", "try again"});
-  auto metadata = export_metadata(paths);
+  const auto metadata = read_intact(store::Database(paths.state / store::kMetadataFile),
+                                    "restart the hub, which then recovers it from the other nodes");
   if (!metadata) return Fail(metadata.error());
   json document{{"v", store::Database::kSchemaVersion},
                 {"kind", kKind},
                 {"config", *config},
                 {"files", *files},
-                {"metadata", *std::move(metadata)},
+                {"metadata", encode_values(*metadata)},
                 {"records", *records}};
   auto rows = export_store(*store, *own, open_etcd);
   if (!rows) return Fail(rows.error());

@@ -28,7 +28,6 @@ struct KeyInfo {
   std::string session_key;  // in base64, as WireGuard writes it
   std::uint64_t serial = 0;
   Wall not_before, not_after;
-  std::filesystem::path directory;
 };
 // Errors: kNotJoined, kKeyUnreadable, kKeyFileMode, kPermission.
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths);

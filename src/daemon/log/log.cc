@@ -41,33 +41,31 @@ bool stderr_is_the_journal() {
   return stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
 }
 
-class JsonFormatter : public spdlog::formatter {
+doc::LogLine to_log_line(const spdlog::details::log_msg& message) {
+  const auto level = spdlog::level::to_string_view(message.level);
+  return {rfc3339(message.time),
+          {level.data(), level.size()},
+          {message.payload.data(), message.payload.size()}};
+}
+
+class LineFormatter : public spdlog::formatter {
  public:
+  explicit LineFormatter(bool is_json) : is_json_(is_json) {}
+
+  // Text is `TIME LEVEL TEXT`, escaped so that untrusted text cannot inject lines.
   void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
-    const auto level = spdlog::level::to_string_view(message.level);
-    const std::string line = json_log_line(rfc3339(message.time), {level.data(), level.size()},
-                                           {message.payload.data(), message.payload.size()});
+    const auto [time, level, text] = to_log_line(message);
+    const std::string line =
+        is_json_ ? json_log_line(time, level, text) : time + " " + level + " " + printable(text);
     out.append(line.data(), line.data() + line.size());
     out.push_back('\n');
   }
   std::unique_ptr<spdlog::formatter> clone() const override {
-    return std::make_unique<JsonFormatter>();
+    return std::make_unique<LineFormatter>(is_json_);
   }
-};
 
-// `TIME LEVEL TEXT`, escaped so that untrusted text cannot inject lines.
-class TextFormatter : public spdlog::formatter {
- public:
-  void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
-    const auto level = spdlog::level::to_string_view(message.level);
-    const std::string line = rfc3339(message.time) + " " + std::string(level.data(), level.size()) +
-                             " " + printable({message.payload.data(), message.payload.size()}) +
-                             "\n";
-    out.append(line.data(), line.data() + line.size());
-  }
-  std::unique_ptr<spdlog::formatter> clone() const override {
-    return std::make_unique<TextFormatter>();
-  }
+ private:
+  bool is_json_;
 };
 
 // Needs no mutex because LineRing is thread-safe.
@@ -77,9 +75,8 @@ class RingSink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    const auto level = spdlog::level::to_string_view(message.level);
-    ring_.add(json_log_line(rfc3339(message.time), {level.data(), level.size()},
-                            {message.payload.data(), message.payload.size()}));
+    const auto [time, level, text] = to_log_line(message);
+    ring_.add(json_log_line(time, level, text));
   }
   void flush_() override {}
 
@@ -94,11 +91,7 @@ std::shared_ptr<spdlog::logger> make_logger(LogFormat format) {
   }
   auto sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
   auto logger = std::make_shared<spdlog::logger>("ginnel", std::move(sink));
-  if (format == LogFormat::kJson) {
-    logger->set_formatter(std::make_unique<JsonFormatter>());
-  } else {
-    logger->set_formatter(std::make_unique<TextFormatter>());
-  }
+  logger->set_formatter(std::make_unique<LineFormatter>(format == LogFormat::kJson));
   return logger;
 }
 
