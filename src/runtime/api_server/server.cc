@@ -21,7 +21,7 @@ namespace ginnel::local_api {
 namespace {
 
 namespace asio = boost::asio;
-using Local = asio::local::stream_protocol;
+using Protocol = asio::generic::stream_protocol;
 using boost::system::error_code;
 
 Error socket_error(const std::filesystem::path& path, const error_code& error) {
@@ -38,9 +38,8 @@ constexpr std::chrono::milliseconds kLongCallThreshold{100};
 // Time a new client gets to send its request before it counts as idle. Allows for a loaded machine.
 constexpr std::chrono::seconds kNewConnectionGrace{1};
 
-// Accept loop and connection limit shared by the Unix and TCP servers.
-template <class Protocol>
-class AcceptingServer : public Server {
+// Serves a Unix or TCP socket.
+class AcceptingServer final : public Server {
  public:
   AcceptingServer(Handler handler, const ServerOptions& options)
       : service_(std::make_shared<Service>()),
@@ -50,27 +49,38 @@ class AcceptingServer : public Server {
     service_->options = options;
   }
 
-  ~AcceptingServer() override { stop_thread(); }
-
-  std::size_t drops() const override { return service_->drops; }
-
- protected:
-  typename Protocol::acceptor& acceptor() { return acceptor_; }
-  void run() {
-    accept();
-    thread_ = io::thread_without_signals([this] { service_->context.run(); });
-  }
-  bool is_running() const { return thread_.joinable(); }
-  void stop_thread() {
+  ~AcceptingServer() override {
     if (!thread_.joinable()) return;
+    if (!path_.empty()) io::remove_file(path_);
     asio::post(service_->context, [this] { stop(); });
     thread_.join();
     service_->handler = nullptr;  // it may own responders, which keep the service alive
   }
 
+  std::size_t drops() const override { return service_->drops; }
+
+  error_code bind(const Protocol::endpoint& endpoint) {
+    error_code error;
+    acceptor_.open(endpoint.protocol(), error);
+    if (!error) acceptor_.set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor_.bind(endpoint, error);
+    return error;
+  }
+  error_code listen() {
+    error_code error;
+    acceptor_.listen(asio::socket_base::max_listen_connections, error);
+    return error;
+  }
+  // The destructor removes the file at `path`, if there is one.
+  void run(std::filesystem::path path = {}) {
+    path_ = std::move(path);
+    accept();
+    thread_ = io::thread_without_signals([this] { service_->context.run(); });
+  }
+
  private:
   void accept() {
-    acceptor_.async_accept([this](error_code error, typename Protocol::socket socket) {
+    acceptor_.async_accept([this](error_code error, Connection::Socket socket) {
       if (stopping_) return;
       if (error) return accept_later();
       serve(std::move(socket));
@@ -139,45 +149,13 @@ class AcceptingServer : public Server {
   }
 
   std::shared_ptr<Service> service_;
-  typename Protocol::acceptor acceptor_;
+  asio::basic_socket_acceptor<Protocol> acceptor_;
   asio::steady_timer accept_timer_;
+  std::filesystem::path path_;
   std::thread thread_;
   // Server thread only:
   bool stopping_ = false;
   std::vector<std::weak_ptr<Connection>> open_;  // oldest first
-};
-
-class LocalServer : public AcceptingServer<Local> {
- public:
-  LocalServer(std::filesystem::path path, Handler handler, const ServerOptions& options)
-      : AcceptingServer(std::move(handler), options), path_(std::move(path)) {}
-
-  ~LocalServer() override {
-    if (is_running()) io::remove_file(path_);
-    stop_thread();
-  }
-
-  Result<void, Error> open() {
-    error_code error;
-    acceptor().open(Local(), error);
-    // Bind to a temporary name and rename, so that the socket is never visible with the wrong mode.
-    const std::filesystem::path temp_path = path_.string() + ".new";
-    io::remove_file(temp_path);
-    if (!error) acceptor().bind(Local::endpoint(temp_path.string()), error);
-    if (!error) error = error_code(io::set_mode(temp_path, 0660), boost::system::system_category());
-    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
-    if (!error)
-      error = error_code(io::rename_file(temp_path, path_), boost::system::system_category());
-    if (error) {
-      io::remove_file(temp_path);
-      return Fail(socket_error(path_, error));
-    }
-    run();
-    return {};
-  }
-
- private:
-  const std::filesystem::path path_;
 };
 
 Error http_error(const Endpoint& bind, const error_code& error) {
@@ -189,24 +167,6 @@ Error http_error(const Endpoint& bind, const error_code& error) {
   return {code, "listen on http://" + bind.text() + ": " + error.message(),
           "choose another address or port"};
 }
-
-class HttpServer : public AcceptingServer<asio::ip::tcp> {
- public:
-  using AcceptingServer::AcceptingServer;
-
-  Result<void, Error> open(const Endpoint& bind) {
-    error_code error;
-    const auto address = asio::ip::make_address(bind.address.text(), error);
-    const asio::ip::tcp::endpoint endpoint(address, bind.port);
-    if (!error) acceptor().open(endpoint.protocol(), error);
-    if (!error) acceptor().set_option(asio::socket_base::reuse_address(true), error);
-    if (!error) acceptor().bind(endpoint, error);
-    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
-    if (error) return Fail(http_error(bind, error));
-    run();
-    return {};
-  }
-};
 
 }  // namespace
 
@@ -224,15 +184,32 @@ Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::pat
     return Fail(Error{Errc::kAlreadyRunning, path.string() + ": a daemon is already running",
                       "ginnel down, or use a different --dir"});
   }
-  auto server = std::make_unique<LocalServer>(path, std::move(handler), options);
-  if (auto opened = server->open(); !opened) return Fail(opened.error());
+  auto server = std::make_unique<AcceptingServer>(std::move(handler), options);
+  // Bind to a temporary name and rename, so that the socket is never visible with the wrong mode.
+  const std::filesystem::path temp_path = path.string() + ".new";
+  io::remove_file(temp_path);
+  error_code error = server->bind(asio::local::stream_protocol::endpoint(temp_path.string()));
+  if (!error) error = error_code(io::set_mode(temp_path, 0660), boost::system::system_category());
+  if (!error) error = server->listen();
+  if (!error)
+    error = error_code(io::rename_file(temp_path, path), boost::system::system_category());
+  if (error) {
+    io::remove_file(temp_path);
+    return Fail(socket_error(path, error));
+  }
+  server->run(path);
   return std::unique_ptr<Server>(std::move(server));
 }
 
 Result<std::unique_ptr<Server>, Error> Server::listen_http(const Endpoint& bind, Handler handler,
                                                            const ServerOptions& options) {
-  auto server = std::make_unique<HttpServer>(std::move(handler), options);
-  if (auto opened = server->open(bind); !opened) return Fail(opened.error());
+  auto server = std::make_unique<AcceptingServer>(std::move(handler), options);
+  error_code error;
+  const auto address = asio::ip::make_address(bind.address.text(), error);
+  if (!error) error = server->bind(asio::ip::tcp::endpoint(address, bind.port));
+  if (!error) error = server->listen();
+  if (error) return Fail(http_error(bind, error));
+  server->run();
   return std::unique_ptr<Server>(std::move(server));
 }
 
