@@ -4,7 +4,6 @@
 #include <sys/utsname.h>
 
 #include <algorithm>
-#include <chrono>
 #include <ctime>
 #include <filesystem>
 #include <sstream>
@@ -14,6 +13,7 @@
 #include "cli/document.h"
 #include "cli/run.h"
 #include "cli/tar.h"
+#include "io/clock.h"
 #include "io/file.h"
 
 namespace ginnel::cli {
@@ -35,8 +35,8 @@ struct ReportSection {
   std::string_view file;
   std::vector<std::string> args;
 };
-const std::vector<ReportSection>& report_sections() {
-  static const std::vector<ReportSection> kSections = {
+std::vector<ReportSection> report_sections() {
+  return {
       {"version.json", {"version", "--json"}},
       {"doctor.txt", {"doctor"}},
       {"doctor.json", {"doctor", "--json"}},
@@ -47,7 +47,6 @@ const std::vector<ReportSection>& report_sections() {
       {"log.txt", {"log"}},
       {"config.toml", {"config", "get", "--origin"}},
   };
-  return kSections;
 }
 
 // Returns the command's stdout followed by its stderr.
@@ -83,8 +82,7 @@ std::string default_name(std::int64_t now) {
 }
 
 Outcome run_bugreport(Context& context, const Arguments& arguments) {
-  const auto since = std::chrono::system_clock::now().time_since_epoch();
-  const std::int64_t now = std::chrono::duration_cast<std::chrono::seconds>(since).count();
+  const std::int64_t now = (io::wall() - Wall{}) / 1s;
   const std::string path =
       arguments.has("--output") ? arguments.get("--output") : default_name(now);
   std::error_code ignored;

@@ -49,9 +49,11 @@ local_api::HttpRequest post_request(std::string target, doc::Field body) {
 }
 
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
-                                       const local_api::HttpRequest& query) {
+                                       const local_api::HttpRequest& query,
+                                       std::optional<Nanoseconds> timeout) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
+  client->set_timeout(timeout);
   return client->call(query);
 }
 

@@ -30,7 +30,8 @@ local_api::HttpRequest post_request(std::string target, doc::Field body);
 
 // Connects, sends one request and returns the response body.
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
-                                       const local_api::HttpRequest& query);
+                                       const local_api::HttpRequest& query,
+                                       std::optional<Nanoseconds> timeout = {});
 
 // Retries for up to `timeout` while `attempt` fails with `code`.
 template <class Operation>

@@ -169,17 +169,17 @@ std::string move_line(const doc::Hub& hub) {
   return hub.name + " moved from " + hub.moved_from + " to " + or_dash(hub.endpoint) + "\n";
 }
 
-Table peer_table() {
-  return Table(
+std::string peer_table(std::span<const doc::Peer> peers, const Style& style) {
+  Table table(
       {"NAME", "ADDRESS", "STATE", "PATH", "RTT", "LOSS", "REPAIR", "RX/s", "TX/s", "SEEN"});
-}
-
-void add_peer(Table& table, const doc::Peer& peer, const Style& style) {
-  table.add({or_dash(peer.name), first_address(peer),
-             state_text(peer_state_name(peer.state), style), path_text(peer.path),
-             rtt_text(peer.path.rtt), loss_text(peer), repair_text(peer.repair),
-             rate_cell(peer.rx_rate, style), rate_cell(peer.tx_rate, style),
-             time_since(peer.last_seen, style)});
+  for (const doc::Peer& peer : peers) {
+    table.add({or_dash(peer.name), first_address(peer),
+               state_text(peer_state_name(peer.state), style), path_text(peer.path),
+               rtt_text(peer.path.rtt), loss_text(peer), repair_text(peer.repair),
+               rate_cell(peer.rx_rate, style), rate_cell(peer.tx_rate, style),
+               time_since(peer.last_seen, style)});
+  }
+  return table.text();
 }
 
 }  // namespace
@@ -229,9 +229,7 @@ std::string render_status(const doc::Status& status, const Style& style) {
   }
   if (status.self.relay) out += peer_relay_line(*status.self.relay);
   for (const doc::Hub& hub : status.hubs) out += move_line(hub);
-  Table table = peer_table();
-  for (const doc::Peer& peer : status.peers) add_peer(table, peer, style);
-  out += table.text() + page_footer(status.peers.size(), status.omitted) +
+  out += peer_table(status.peers, style) + page_footer(status.peers.size(), status.omitted) +
          (status.partial ? kPartialPeersNote : "");
   if (status.needs_resolver)
     out += "/etc/hosts has only the peers in use; other names need systemd-resolved\n";
@@ -239,9 +237,7 @@ std::string render_status(const doc::Status& status, const Style& style) {
 }
 
 std::string render_peer(const doc::Peer& peer, const Style& style) {
-  Table table = peer_table();
-  add_peer(table, peer, style);
-  return table.text();
+  return peer_table({&peer, 1}, style);
 }
 
 std::string render_peers(const doc::Peers& peers, const Style& style) {

@@ -21,10 +21,8 @@ constexpr auto kStatusTimeout = std::chrono::seconds(3);
 
 // Returns nullopt if the daemon does not respond.
 std::optional<doc::Status> running_status(const Context& context, const Arguments& arguments) {
-  auto client = connect(context, arguments);
-  if (!client) return std::nullopt;
-  client->set_timeout(kStatusTimeout);
-  auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status?limit=0"}));
+  auto status = doc::decode_response<doc::Status>(
+      call_daemon(context, arguments, {"GET", "/v1/status?limit=0"}, kStatusTimeout));
   if (!status) return std::nullopt;
   return *std::move(status);
 }

@@ -16,11 +16,10 @@ constexpr std::chrono::seconds kTopStatusTimeout{10};
 // Adds the current status to `view`, and returns it as JSON.
 Result<std::string, Error> refresh_top(const Context& context, const Arguments& arguments,
                                        TopView& view) {
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  client->set_timeout(kTopStatusTimeout);
   const std::string busiest = "?sort=traffic&limit=" + std::to_string(local_api::kPageRows);
-  auto response = client->call({"GET", "/v1/status" + (arguments.json ? "" : busiest)});
+  auto response =
+      call_daemon(context, arguments, {"GET", "/v1/status" + (arguments.json ? "" : busiest)},
+                  kTopStatusTimeout);
   auto status = doc::decode_response<doc::Status>(response, for_display(context));
   if (!status) return Fail(status.error());
   view.add(*std::move(status));
