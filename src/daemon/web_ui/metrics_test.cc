@@ -22,8 +22,8 @@ TEST(Metrics, EscapesLabelValues) {
 }
 
 TEST(Metrics, DuplicateNamesGetDistinctLabels) {
-  const std::string first = "C11111111-1111-8111-8111-111111111111";
-  const std::string second = "C22222222-2222-8222-8222-222222222222";
+  const std::string first = "C0190c3f2-6f3a-8c1d-9e2b-001122334402";
+  const std::string second = "C0190c3f2-6f3a-8c1d-9e2b-0011223344ff";
   EXPECT_THAT(
       metrics_of(R"({"name":"bob","state":"online","id":")" + first + R"("},{"name":"bob","id":")" +
                  second + R"("})"),
