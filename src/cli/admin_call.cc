@@ -4,17 +4,13 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/values.h"
 #include "runtime/store/signing_key_file.h"
 
 namespace ginnel::cli {
-
-std::string passphrase_variable(const Context& context, const char* name) {
-  const char* value = context.get_environment(name);
-  return value == nullptr ? "" : value;
-}
 
 // Standard input may be carrying a file, so this opens the terminal itself.
 Result<std::string, Error> prompt_passphrase(const Context& context, const std::string& prompt) {
@@ -38,13 +34,13 @@ AdminClient::AdminClient(const Context& context, const Arguments& arguments,
                          doc::Credentials credentials)
     : context_(context), arguments_(arguments), credentials_(std::move(credentials)) {
   if (credentials_.passphrase.empty())
-    credentials_.passphrase = passphrase_variable(context, "GINNEL_PASSPHRASE");
+    credentials_.passphrase = context.variable("GINNEL_PASSPHRASE");
 }
 
 Result<std::string, Error> AdminClient::post(const char* target, doc::Field request) {
   const auto send = [&] {
     const doc::WithCredentials<doc::Field> body{request, credentials_};
-    return call_daemon(context_, arguments_, {"POST", target, doc::encode_request(body)});
+    return call_daemon(context_, arguments_, post_request(target, body));
   };
   auto response = send();
   if (response || !context_.can_prompt || !store::is_passphrase_required(response.error()))
@@ -55,16 +51,8 @@ Result<std::string, Error> AdminClient::post(const char* target, doc::Field requ
   return send();
 }
 
-int print_either(Context& context, const Arguments& arguments, const std::string& json,
-                 const std::string& text) {
-  context.out << (arguments.json ? sanitize_text(context, json) + "\n" : text);
-  return 0;
-}
-
 std::string names_line(const std::vector<std::string>& names, const std::string& title) {
-  std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + name;
-  return list.empty() ? "" : title + ": " + list + "\n";
+  return names.empty() ? "" : title + ": " + join_text(names, ", ") + "\n";
 }
 
 Result<doc::TenureChange, Error> tenure_flags(const Arguments& arguments) {

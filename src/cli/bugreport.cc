@@ -4,15 +4,16 @@
 #include <sys/utsname.h>
 
 #include <algorithm>
-#include <chrono>
 #include <ctime>
 #include <filesystem>
 #include <sstream>
 
 #include "base/bytes.h"
+#include "cli/daemon.h"
 #include "cli/document.h"
 #include "cli/run.h"
 #include "cli/tar.h"
+#include "io/clock.h"
 #include "io/file.h"
 
 namespace ginnel::cli {
@@ -34,8 +35,8 @@ struct ReportSection {
   std::string_view file;
   std::vector<std::string> args;
 };
-const std::vector<ReportSection>& report_sections() {
-  static const std::vector<ReportSection> kSections = {
+std::vector<ReportSection> report_sections() {
+  return {
       {"version.json", {"version", "--json"}},
       {"doctor.txt", {"doctor"}},
       {"doctor.json", {"doctor", "--json"}},
@@ -46,7 +47,6 @@ const std::vector<ReportSection>& report_sections() {
       {"log.txt", {"log"}},
       {"config.toml", {"config", "get", "--origin"}},
   };
-  return kSections;
 }
 
 // Returns the command's stdout followed by its stderr.
@@ -82,8 +82,7 @@ std::string default_name(std::int64_t now) {
 }
 
 Outcome run_bugreport(Context& context, const Arguments& arguments) {
-  const auto since = std::chrono::system_clock::now().time_since_epoch();
-  const std::int64_t now = std::chrono::duration_cast<std::chrono::seconds>(since).count();
+  const std::int64_t now = (io::wall() - Wall{}) / 1s;
   const std::string path =
       arguments.has("--output") ? arguments.get("--output") : default_name(now);
   std::error_code ignored;
@@ -99,8 +98,7 @@ Outcome run_bugreport(Context& context, const Arguments& arguments) {
     return Fail(written.error());
   context.err << "Keys and tokens are redacted; names and addresses are not. Nothing was uploaded. "
                  "Review the archive before sharing it.\n";
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : path) << "\n";
-  return 0;
+  return print_result(context, arguments, {{"path", path}}, path + "\n");
 }
 
 }  // namespace

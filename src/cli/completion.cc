@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "base/join_text.h"
 #include "cli/command.h"
 
 namespace ginnel::cli {
@@ -20,10 +21,8 @@ using CandidateMap = std::map<std::string, std::vector<Candidate>>;
 constexpr std::string_view kCommandGroupDescription = "command group";
 
 void add_flags(const Command& command, std::vector<Candidate>& out) {
-  for (const FlagGroup& group : command.groups) {
-    for (const Flag& flag : group.flags)
-      out.push_back({std::string(flag.name), std::string(flag.description)});
-  }
+  for (const Flag& flag : command.flags())
+    out.push_back({std::string(flag.name), std::string(flag.description)});
   out.push_back({"--dir", "node directory"});
   out.push_back({"--json", "output JSON"});
   out.push_back({"--help", "show help"});
@@ -31,7 +30,7 @@ void add_flags(const Command& command, std::vector<Candidate>& out) {
 
 CandidateMap all_candidates() {
   CandidateMap out;
-  std::set<std::string> command_groups;
+  std::set<std::string> parents;
   for (const Command& command : all_commands()) {
     const std::string name(command.name);
     const std::size_t space = name.find(' ');
@@ -39,7 +38,7 @@ CandidateMap all_candidates() {
       out[""].push_back({name, std::string(command.summary)});
     } else {
       const std::string parent = name.substr(0, space);
-      if (command_groups.insert(parent).second) {
+      if (parents.insert(parent).second) {
         // `nodes` is both a command and a group.
         std::erase_if(out[""],
                       [&](const Candidate& candidate) { return candidate.word == parent; });
@@ -56,20 +55,12 @@ CandidateMap all_candidates() {
 std::set<std::string> flags_with_value() {
   std::set<std::string> out = {"--dir"};
   for (const Command& command : all_commands()) {
-    for (const FlagGroup& group : command.groups) {
-      for (const Flag& flag : group.flags) {
-        if (flag.value.empty()) continue;
-        out.insert(std::string(flag.name));
-        if (flag.letter != 0) out.insert("-" + std::string(1, flag.letter));
-      }
+    for (const Flag& flag : command.flags()) {
+      if (flag.value.empty()) continue;
+      out.insert(std::string(flag.name));
+      if (flag.letter != 0) out.insert("-" + std::string(1, flag.letter));
     }
   }
-  return out;
-}
-
-std::string joined(const std::set<std::string>& words, std::string_view separator) {
-  std::string out;
-  for (const std::string& word : words) out += (out.empty() ? "" : std::string(separator)) + word;
   return out;
 }
 
@@ -80,11 +71,11 @@ std::string shell_quoted(std::string_view text) {
 }
 
 std::string command_group_pattern(const CandidateMap& candidates) {
-  std::set<std::string> command_groups;
+  std::set<std::string> parents;
   for (const Candidate& first : candidates.at("")) {
-    if (first.description == kCommandGroupDescription) command_groups.insert(first.word);
+    if (first.description == kCommandGroupDescription) parents.insert(first.word);
   }
-  return joined(command_groups, "|");
+  return join_text(parents, "|");
 }
 
 // A loop, shared by bash and zsh, that finds the command before the cursor.
@@ -92,7 +83,7 @@ std::string command_finder(const CandidateMap& candidates, std::string_view word
                            std::string_view cursor, std::string_view first) {
   const std::string at = "${" + std::string(words) + "[i]}";
   return "  local cmd='' i\n  for ((i = " + std::string(first) + "; i < " + std::string(cursor) +
-         "; i++)); do\n    case \"" + at + "\" in\n      " + joined(flags_with_value(), "|") +
+         "; i++)); do\n    case \"" + at + "\" in\n      " + join_text(flags_with_value(), "|") +
          ") ((i++)) ;;\n      -*) ;;\n      *)\n        cmd=\"${cmd:+$cmd }" + at +
          "\"\n        case \"$cmd\" in " + command_group_pattern(candidates) +
          ") ;; *) break ;; esac ;;\n    esac\n  done\n";
@@ -170,9 +161,7 @@ std::string fish_script() {
              shell_quoted(command.summary) + "\n";
       condition += "; and __fish_seen_subcommand_from " + second;
     }
-    for (const FlagGroup& group : command.groups) {
-      for (const Flag& flag : group.flags) out += fish_flag(condition, flag);
-    }
+    for (const Flag& flag : command.flags()) out += fish_flag(condition, flag);
   }
   return out;
 }

@@ -1,5 +1,7 @@
 #include "cli/daemon.h"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -24,6 +26,13 @@ Result<local_api::Client, Error> connect(const Context& context, const Arguments
 
 Error daemon_exited_error() { return {Errc::kNotRunning, "the daemon exited", "ginnel up"}; }
 
+Error interrupted_error() { return {Errc::kCancelled, "interrupted", ""}; }
+
+bool is_interrupted(const Context& context, std::chrono::milliseconds timeout) {
+  pollfd interrupt{context.interrupt_fd, POLLIN, 0};
+  return ::poll(&interrupt, 1, static_cast<int>(timeout.count())) != 0;
+}
+
 void print_note(const Context& context, const Arguments& arguments, std::string_view note) {
   if (arguments.json) return;
   context.err << "ginnel: " + arguments.command + ": " + printable(note) + "\n" << std::flush;
@@ -35,15 +44,21 @@ void print_missed(const Context& context, const Arguments& arguments, std::size_
              std::to_string(lines) + " lines were dropped because this command fell behind");
 }
 
+local_api::HttpRequest post_request(std::string target, doc::Field body) {
+  return {"POST", std::move(target), doc::encode_request(body)};
+}
+
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
-                                       const local_api::HttpRequest& query) {
+                                       const local_api::HttpRequest& query,
+                                       std::optional<Nanoseconds> timeout) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
+  client->set_timeout(timeout);
   return client->call(query);
 }
 
 local_api::HttpRequest wait_query(const doc::WaitRequest& request) {
-  return {"POST", "/v1/wait", doc::encode_request(request)};
+  return post_request("/v1/wait", request);
 }
 
 bool wait_for_first_hub(const Context& context, const Arguments& arguments) {
@@ -76,13 +91,12 @@ DaemonKind daemon_kind(local_api::Client& client) {
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
                     std::string_view what) {
   if (arguments.json) return;
-  const auto response = fetch<doc::Served>(
-      context, arguments, {"POST", "/v1/served", doc::encode_request(doc::ServedRequest{channel})});
+  const auto response = fetch<doc::Served>(context, arguments,
+                                           post_request("/v1/served", doc::ServedRequest{channel}));
   if (!response || !response->served) return;
-  context.err << "ginnel: " << arguments.command << ": another `ginnel " << arguments.command
-              << "` on this node is already receiving " << what
-              << "; this one takes over when it exits\n"
-              << std::flush;
+  print_note(context, arguments,
+             "another `ginnel " + arguments.command + "` on this node is already receiving " +
+                 std::string(what) + "; this one takes over when it exits");
 }
 
 std::string sanitize_text(const Context& context, std::string_view text) {
@@ -95,6 +109,17 @@ bool print_line(Context& context, std::string_view line) {
   return static_cast<bool>(context.out);
 }
 
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text) {
+  context.out << (arguments.json ? sanitize_text(context, json) + "\n" : text);
+  return 0;
+}
+
+int print_result(Context& context, const Arguments& arguments, const doc::Object& document,
+                 const std::string& text) {
+  return print_either(context, arguments, doc::encode_output(document), text);
+}
+
 void print_changed(Context& context, const Arguments& arguments, bool changed) {
   if (arguments.json)
     context.out << doc::encode_output(doc::Object{{"changed", changed}}) << "\n" << std::flush;
@@ -102,24 +127,20 @@ void print_changed(Context& context, const Arguments& arguments, bool changed) {
 
 Style style_of(const Context& context) { return {context.terminal, context.color, io::wall()}; }
 
-Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,
-                                                  std::string_view command) {
-  if (!arguments.has(flag)) return std::optional<double>();
+Result<std::optional<Nanoseconds>, Error> duration_flag(const Arguments& arguments,
+                                                        std::string_view flag) {
+  if (!arguments.has(flag)) return std::optional<Nanoseconds>();
   const std::string text = arguments.get(flag);
-  const auto duration = config::parse_seconds(text);
-  if (duration) return std::optional(std::chrono::duration<double>(*duration).count());
+  if (const auto duration = config::parse_seconds(text)) return duration;
   return Fail(Error{Errc::kUsage,
                     std::string(flag) + " " + text + ": must be seconds or a duration such as 10s",
-                    "ginnel " + std::string(command) + " --help"});
+                    "ginnel " + arguments.command + " --help"});
 }
 
 Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments) {
-  using Seconds = std::chrono::duration<double>;
-  const auto seconds = seconds_flag(arguments, "--timeout", arguments.command);
-  if (!seconds) return Fail(seconds.error());
-  if (!*seconds) return std::optional<Nanoseconds>();
-  const Seconds capped = std::min<Seconds>(Seconds(**seconds), std::chrono::years(1));
-  return std::optional(std::chrono::duration_cast<Nanoseconds>(capped));
+  const auto timeout = duration_flag(arguments, "--timeout");
+  if (!timeout || !*timeout) return timeout;
+  return std::optional(std::min<Nanoseconds>(**timeout, std::chrono::years(1)));
 }
 
 Result<std::optional<std::int64_t>, Error> integer_flag(const Arguments& arguments,

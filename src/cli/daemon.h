@@ -17,14 +17,21 @@ namespace ginnel::cli {
 Result<local_api::Client, Error> connect(const Context& context, const Arguments& arguments);
 
 Error daemon_exited_error();
+Error interrupted_error();
+
+// Waits up to `timeout` for Ctrl-C.
+bool is_interrupted(const Context& context, std::chrono::milliseconds timeout = {});
 // Explains a wait on stderr, except with --json, where scripts expect a single document.
 void print_note(const Context& context, const Arguments& arguments, std::string_view note);
 // Reports a gap in the output of a streaming command.
 void print_missed(const Context& context, const Arguments& arguments, std::size_t lines);
 
+local_api::HttpRequest post_request(std::string target, doc::Field body);
+
 // Connects, sends one request and returns the response body.
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
-                                       const local_api::HttpRequest& query);
+                                       const local_api::HttpRequest& query,
+                                       std::optional<Nanoseconds> timeout = {});
 
 // Retries for up to `timeout` while `attempt` fails with `code`.
 template <class Operation>
@@ -100,20 +107,37 @@ bool print_line(Context& context, const Arguments& arguments, std::string_view t
   return true;
 }
 
-// Sends one request and prints the response: verbatim with --json, otherwise through `render`.
+// Prints the line `json` with --json, otherwise `text`. Returns 0.
+int print_either(Context& context, const Arguments& arguments, const std::string& json,
+                 const std::string& text);
+// The same for a document that the command has built itself.
+int print_result(Context& context, const Arguments& arguments, const doc::Object& document,
+                 const std::string& text = "");
+
+// Prints a response: verbatim with --json, otherwise through `render`. Returns it as printed.
+template <class Document, class Render>
+Result<Document, Error> print_response(Context& context, const Arguments& arguments,
+                                       const Result<std::string, Error>& response,
+                                       const Render& render) {
+  auto document = doc::decode_response<Document>(response, for_display(context));
+  if (document) print_either(context, arguments, *response, render(*document));
+  return document;
+}
+
+// The same for a command that has nothing else to do. With --json, any response is passed on.
+template <class Document, class Render>
+Outcome show_response(Context& context, const Arguments& arguments,
+                      const Result<std::string, Error>& response, const Render& render) {
+  if (response && arguments.json) return print_either(context, arguments, *response, "");
+  return to_outcome(print_response<Document>(context, arguments, response, render));
+}
+
+// Sends one request and shows its response.
 template <class Document, class Render>
 Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
              const Render& render) {
-  const auto response = call_daemon(context, arguments, query);
-  if (!response) return Fail(response.error());
-  if (arguments.json) {
-    context.out << sanitize_text(context, *response) << "\n";
-    return 0;
-  }
-  const auto document = doc::decode<Document>(*response, for_display(context));
-  if (!document) return Fail(document.error());
-  context.out << render(*document);
-  return 0;
+  return show_response<Document>(context, arguments, call_daemon(context, arguments, query),
+                                 render);
 }
 
 // With --json, prints the result of an idempotent command.
@@ -121,9 +145,10 @@ void print_changed(Context& context, const Arguments& arguments, bool changed);
 
 Style style_of(const Context& context);
 
-// Parses a duration flag ("15", "2m") into seconds. Errors: kUsage.
-Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,
-                                                  std::string_view command);
+// Parses a flag such as "15" (seconds) or "2m". Errors: kUsage.
+Result<std::optional<Nanoseconds>, Error> duration_flag(const Arguments& arguments,
+                                                        std::string_view flag);
+
 // Parses --timeout, and caps it at a year. Errors: kUsage.
 Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments);
 // Inclusive range for integer_flag(), which fails with kUsage outside it.

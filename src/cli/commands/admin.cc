@@ -1,10 +1,6 @@
 // revoke, completion, version, help.
 #include "cli/admin_call.h"
-#include "cli/commands/backup.h"
-#include "cli/commands/config.h"
-#include "cli/commands/key.h"
 #include "cli/commands/kv_move.h"
-#include "cli/commands/wg.h"
 #include "cli/completion.h"
 #include "cli/help.h"
 #include "cli/render.h"
@@ -81,12 +77,6 @@ Outcome offboard_owner(Context& context, const Arguments& arguments) {
   return result->incomplete.empty() ? 0 : 1;
 }
 
-Outcome revoke_peer(Context& context, const Arguments& arguments, AdminClient& admin,
-                    const std::string& peer) {
-  const auto response = admin.post("/v1/revoke", doc::PeerRequest{peer});
-  return to_outcome(print_response<doc::Revoked>(context, arguments, response, revoked_text));
-}
-
 std::string retired_text(const doc::Revoked& revoked) {
   const std::string& name = revoked.name;
   std::string out = "retired " + name;
@@ -94,57 +84,46 @@ std::string retired_text(const doc::Revoked& revoked) {
   return out + "\n" + dependents_text(revoked);
 }
 
-Outcome retire_peer(Context& context, const Arguments& arguments, AdminClient& admin,
-                    const std::string& peer) {
+Result<std::string, Error> retire_peer(Context& context, const Arguments& arguments,
+                                       AdminClient& admin, const std::string& peer) {
   const doc::RetireRequest request{.peer = peer, .yes = arguments.has("--yes")};
-  auto retired = admin.post("/v1/retire", request);
-  if (!retired && retired.error().code == Errc::kConflict) {
-    const auto moved = move_empty_store(context, arguments, admin);
-    if (!moved) return Fail(moved.error());
-    if (*moved) retired = admin.post("/v1/retire", request);
-  }
-  return to_outcome(print_response<doc::Revoked>(context, arguments, retired, retired_text));
+  const auto retired = admin.post("/v1/retire", request);
+  if (retired || retired.error().code != Errc::kConflict) return retired;
+  const auto moved = move_empty_store(context, arguments, admin);
+  if (!moved) return Fail(moved.error());
+  return *moved ? admin.post("/v1/retire", request) : retired;
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
-  if (arguments.positional.empty())
-    return Fail(usage("revoke", "missing arguments; expected PEER"));
   AdminClient admin(context, arguments);
+  const bool retires = arguments.has("--retire");
   for (const std::string& peer : arguments.positional) {
-    Outcome done = arguments.has("--retire") ? retire_peer(context, arguments, admin, peer)
-                                             : revoke_peer(context, arguments, admin, peer);
+    const auto response = retires ? retire_peer(context, arguments, admin, peer)
+                                  : admin.post("/v1/revoke", doc::PeerRequest{peer});
+    const Outcome done = show_response<doc::Revoked>(context, arguments, response,
+                                                     retires ? retired_text : revoked_text);
     if (!done) return done;
   }
   return 0;
 }
 
 Outcome run_version(Context& context, const Arguments& arguments) {
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"version", kVersion}, {"commit", kCommit}})
-                << "\n";
-  } else {
-    context.out << "ginnel " << kVersion << " (" << kCommit << ")\n";
-  }
-  return 0;
+  return print_result(context, arguments, {{"version", kVersion}, {"commit", kCommit}},
+                      "ginnel " + std::string(kVersion) + " (" + std::string(kCommit) + ")\n");
+}
+
+int print_help(Context& context, const Arguments& arguments, const std::string& text) {
+  return print_result(context, arguments, {{"text", text}}, text);
 }
 
 Outcome run_completion(Context& context, const Arguments& arguments) {
   const auto script = completion_script(arguments.positional[0]);
-  if (!script) {
-    return Fail(
-        Error{Errc::kUsage,
-              "completion " + arguments.positional[0] + ": supported shells are bash, zsh and fish",
-              "ginnel completion --help"});
-  }
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", *script}}) + "\n"
-                                 : *script);
-  return 0;
-}
-
-int print_help(Context& context, const Arguments& arguments, const std::string& text) {
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"text", text}}) + "\n" : text);
-  return 0;
+  if (script) return print_help(context, arguments, *script);
+  return Fail(
+      Error{Errc::kUsage,
+            "completion " + arguments.positional[0] + ": supported shells are bash, zsh and fish",
+            "ginnel completion --help"});
 }
 
 Outcome run_help(Context& context, const Arguments& arguments) {
@@ -161,8 +140,8 @@ Outcome run_help(Context& context, const Arguments& arguments) {
 
 }  // namespace
 
-std::vector<Command> admin_commands() {
-  std::vector<Command> out = {
+std::vector<Command> revoke_commands() {
+  return {
       {.name = "revoke",
        .synopsis = "PEER…",
        .summary = "Permanently revoke a node, client or owner (admin)",
@@ -180,7 +159,6 @@ std::vector<Command> admin_commands() {
                         .value = "NAME",
                         .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_max = SIZE_MAX,
        .run = run_revoke,
        .notes =
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
@@ -190,34 +168,27 @@ std::vector<Command> admin_commands() {
            "unconfirmed. In a shared-secret network, a gateway revokes its own WireGuard clients.",
        .standalone = {"--owner"}},
   };
-  for (Command& command : admin_key_commands()) out.push_back(std::move(command));
-  for (Command& command : nodes_commands()) out.push_back(std::move(command));
-  out.push_back(nodes_set_command());
-  for (Command& command : backup_commands()) out.push_back(std::move(command));
-  for (Command& command : node_key_commands()) out.push_back(std::move(command));
-  for (Command& command : route_commands()) out.push_back(std::move(command));
-  for (Command& command : wg_commands()) out.push_back(std::move(command));
-  for (Command& command : config_commands()) out.push_back(std::move(command));
-  out.push_back({.name = "completion",
-                 .synopsis = "bash|zsh|fish",
-                 .summary = "Generate a shell completion script",
-                 .examples = {"source <(ginnel completion bash)",
-                              "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
-                 .args_min = 1,
-                 .args_max = 1,
-                 .run = run_completion});
-  out.push_back({.name = "version",
-                 .summary = "Print the version and commit",
-                 .examples = {"ginnel version", "ginnel version --json"},
-                 .run = run_version});
-  out.push_back(
+}
+
+std::vector<Command> help_commands() {
+  return {
+      {.name = "completion",
+       .synopsis = "bash|zsh|fish",
+       .summary = "Generate a shell completion script",
+       .examples = {"source <(ginnel completion bash)",
+                    "ginnel completion fish > ~/.config/fish/completions/ginnel.fish"},
+       .run = run_completion},
+      {.name = "version",
+       .summary = "Print the version and commit",
+       .examples = {"ginnel version", "ginnel version --json"},
+       .run = run_version},
       {.name = "help",
        .synopsis = "[COMMAND|E_CODE|TOPIC]",
        .summary = "Show help for a command, error code or topic",
        .examples = {"ginnel help ping", "ginnel help E_HUB_UNREACHABLE", "ginnel help config"},
-       .args_max = 2,
-       .run = run_help});
-  return out;
+       .args_limit = 2,
+       .run = run_help},
+  };
 }
 
 }  // namespace ginnel::cli

@@ -24,7 +24,7 @@ Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string&
                                       const char* variable) {
   const auto file = SigningKeyFile::read(path);
   if (!file) return Fail(file.error());
-  Result<std::string, Error> passphrase = passphrase_variable(context, variable);
+  Result<std::string, Error> passphrase = context.variable(variable);
   if (file->is_encrypted() && passphrase->empty())
     passphrase = prompt_passphrase(context, "Passphrase of " + path);
   auto key = passphrase ? file->unlock(*passphrase) : Fail(passphrase.error());
@@ -97,7 +97,7 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
   const auto root = unlock_root_key(context, arguments);
   if (!root) return Fail(root.error());
   doc::Credentials credentials;
-  if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
+  if (const std::string given = context.variable(kNewPassphrase); !given.empty())
     credentials.new_passphrase = given;
   if (arguments.has("--replace")) {
     // The daemon can write the file, so only the private key proves which key this node holds.
@@ -111,7 +111,7 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
       AdminClient(context, arguments, credentials).post(target, body));
   if (!request) return Fail(request.error());
   const auto added = sign_and_publish(context, arguments, *root, *request, intent);
-  return to_outcome(print_response<doc::AdminKey>(context, arguments, added, new_admin_key_line));
+  return show_response<doc::AdminKey>(context, arguments, added, new_admin_key_line);
 }
 
 std::string follow_up_text(const doc::KeyRemoval& removal) {
@@ -170,10 +170,9 @@ Outcome run_admin_remove(Context& context, const Arguments& arguments) {
     if (!removed) return Fail(removed.error());
     plan->key.state = "removed";
   }
-  const auto removal =
-      print_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
-  if (!removal || removal->done) return to_outcome(removal);
-  context.out << std::flush;
+  const Outcome shown =
+      show_response<doc::KeyRemoval>(context, arguments, doc::encode(*plan), removal_text);
+  if (!shown || plan->done) return shown;
   return Fail(Error{Errc::kUsage, "admin remove: nothing was changed",
                     "repeat with --yes to void these records, or keep some with --keep ID"});
 }
@@ -204,13 +203,7 @@ Outcome run_audit(Context& context, const Arguments& arguments) {
     return records_table(shown.records) +
            (shown.truncated ? "`ginnel audit --all` also shows the earlier entries\n" : "");
   };
-  return to_outcome(print_response<doc::AuditLog>(context, arguments, doc::encode(*log), render));
-}
-
-int report_key_file(Context& context, const Arguments& arguments, const std::string& path,
-                    const std::string& text) {
-  context.out << (arguments.json ? doc::encode_output(doc::Object{{"path", path}}) : text) << "\n";
-  return 0;
+  return show_response<doc::AuditLog>(context, arguments, doc::encode(*log), render);
 }
 
 Outcome run_move_root(Context& context, const Arguments& arguments) {
@@ -219,14 +212,14 @@ Outcome run_move_root(Context& context, const Arguments& arguments) {
     return Fail(usage("admin move-root", "an output file is required for private keys"));
   if (auto moved = runtime::move_root_key(state_paths(context, arguments), path); !moved)
     return Fail(moved.error());
-  return report_key_file(
-      context, arguments, path,
+  return print_result(
+      context, arguments, {{"path", path}},
       "moved the root key to " + path +
-          "; take it off this machine\nearlier backups of this node still contain it");
+          "; take it off this machine\nearlier backups of this node still contain it\n");
 }
 
 Result<std::string, Error> choose_passphrase(const Context& context) {
-  Result<std::string, Error> out = passphrase_variable(context, kNewPassphrase);
+  Result<std::string, Error> out = context.variable(kNewPassphrase);
   if (out->empty()) {
     out = prompt_passphrase(context, "New passphrase");
     const auto repeated = out ? prompt_passphrase(context, "Repeat it") : out;
@@ -257,8 +250,8 @@ Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
   if (!passphrase) return Fail(passphrase.error());
   if (auto written = SigningKeyFile::write(target, old->key, *passphrase, old->comment); !written)
     return Fail(written.error());
-  return report_key_file(context, arguments, path,
-                         path + (passphrase->empty() ? " has no passphrase" : " is encrypted"));
+  return print_result(context, arguments, {{"path", path}},
+                      path + (passphrase->empty() ? " has no passphrase\n" : " is encrypted\n"));
 }
 
 }  // namespace
@@ -328,8 +321,6 @@ std::vector<Command> admin_key_commands() {
             {.title = "Confirmation",
              .flags = {root_key, {.name = "--yes", .description = "void the other records"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_admin_remove,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
@@ -345,8 +336,6 @@ std::vector<Command> admin_key_commands() {
        .summary = "Move the root key out of the state directory",
        .examples = {"ginnel admin move-root /media/usb/root.key"},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_move_root,
        .notes = "FILE must not exist. The root key is needed only to add and remove admin keys. It "
                 "cannot be replaced, so keep two copies offline."},

@@ -27,9 +27,7 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
   note_held_keys(context, arguments, arguments.positional[0]);
-  if (arguments.json)
-    context.out << doc::encode_output(doc::Object{{"path", arguments.positional[0]}}) << "\n";
-  return 0;
+  return print_result(context, arguments, {{"path", arguments.positional[0]}});
 }
 
 Outcome run_restore(Context& context, const Arguments& arguments) {
@@ -44,15 +42,9 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
   if (!restored) return Fail(restored.error());
   if (restored->id.is_hub()) note_suspended_tokens(context, arguments);
   note_held_keys(context, arguments, "the state directory");
-  if (arguments.json) {
-    context.out << doc::encode_output(
-                       doc::Object{{"id", restored->id.text()}, {"name", restored->name}})
-                << "\n";
-  } else {
-    context.out << restored->id.text() << "\n";
-    context.err << "ginnel: hub restore: " << restored->name
-                << " was restored; start it with `ginnel up`\n";
-  }
+  const std::string id = restored->id.text();
+  print_result(context, arguments, {{"id", id}, {"name", restored->name}}, id + "\n");
+  print_note(context, arguments, restored->name + " was restored; start it with `ginnel up`");
   return 0;
 }
 
@@ -86,8 +78,6 @@ std::vector<Command> backup_commands() {
        .summary = "Back up the keys and state of this hub or peer",
        .examples = {"ginnel hub backup /backup/hub-a"},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_backup,
        .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
                 "it. FILE is overwritten only if it is an earlier backup. It contains private "
@@ -102,8 +92,6 @@ std::vector<Command> backup_commands() {
                    .flags = {{.name = "--replace",
                               .description = "overwrite a different node in the directory"}}}},
        .exits = {1, 4},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_restore,
        .notes = "The hub must not be running, here or on any other machine. After a restore, it "
                 "resynchronizes from its nodes, and votes again once a majority of the voters has "

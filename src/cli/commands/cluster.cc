@@ -1,6 +1,7 @@
 // members, tags, event, query: commands for both nodes and standalone gossip agents.
 #include <iterator>
 
+#include "base/join_text.h"
 #include "cli/daemon.h"
 #include "cli/paging.h"
 #include "cli/render_nodes.h"
@@ -17,11 +18,8 @@ constexpr std::size_t kTagArgsMax = 256;
 std::string render_members(const doc::Members& document) {
   Table table({"NAME", "ADDRESS", "STATE", "INC", "TAGS", "SUSPECTED BY"});
   for (const doc::Member& row : document.members) {
-    std::string accusers;
-    for (const std::string& name : row.suspected_by)
-      accusers += (accusers.empty() ? "" : ",") + name;
     table.add({row.name, row.address, row.state, std::to_string(row.incarnation),
-               or_dash(render_tags(row.tags)), or_dash(accusers)});
+               or_dash(render_tags(row.tags)), or_dash(join_text(row.suspected_by, ","))});
   }
   return table.text() + page_footer(document.members.size(), document.omitted) +
          (document.partial ? "incomplete: no hub has sent the other members\n" : "");
@@ -44,7 +42,7 @@ Outcome run_tags(Context& context, const Arguments& arguments) {
   const auto tags = parse_tag_args(arguments.positional, "tags");
   if (!tags) return Fail(tags.error());
   const doc::MemberTagsRequest body{.set = *tags, .del = arguments.all("--del")};
-  return call_quietly(context, arguments, {"POST", "/v1/tags", doc::encode_request(body)});
+  return call_quietly(context, arguments, post_request("/v1/tags", body));
 }
 
 // Reads DATA from the arguments NAME [DATA|-].
@@ -58,7 +56,7 @@ Outcome run_event(Context& context, const Arguments& arguments) {
   const doc::UserEventRequest body{.name = arguments.positional[0],
                                    .data = data_argument(context, arguments),
                                    .coalesce = !arguments.has("--no-coalesce")};
-  return call_quietly(context, arguments, {"POST", "/v1/event", doc::encode_request(body)});
+  return call_quietly(context, arguments, post_request("/v1/event", body));
 }
 
 std::string query_text(const doc::QueryProgress& line) {
@@ -87,12 +85,10 @@ Outcome run_query(Context& context, const Arguments& arguments) {
                                .timeout = timeout->value_or(0ns)};
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  const auto done =
-      client->stream({"POST", "/v1/query", doc::encode_request(body)}, [&](std::string_view text) {
-        return print_line<doc::QueryProgress>(context, arguments, text, query_text);
-      });
-  if (!done) return Fail(done.error());
-  return 0;
+  const auto done = client->stream(post_request("/v1/query", body), [&](std::string_view text) {
+    return print_line<doc::QueryProgress>(context, arguments, text, query_text);
+  });
+  return to_outcome(done);
 }
 
 }  // namespace
@@ -115,7 +111,7 @@ std::vector<Command> cluster_commands() {
                               .description = "remove a tag; may be repeated",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 130},
-       .args_max = kTagArgsMax,
+       .args_limit = kTagArgsMax,
        .run = run_tags},
       {.name = "event",
        .synopsis = "NAME [DATA|-]",
@@ -126,8 +122,6 @@ std::vector<Command> cluster_commands() {
                               .description =
                                   "deliver every event, not just the latest with this name"}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 1,
-       .args_max = 2,
        .run = run_event},
       {.name = "query",
        .synopsis = "NAME [DATA|-]",
@@ -149,8 +143,6 @@ std::vector<Command> cluster_commands() {
                                              "pattern; use '^web$' for an exact match",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 1,
-       .args_max = 2,
        .run = run_query},
   };
 }

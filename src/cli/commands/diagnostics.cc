@@ -3,7 +3,6 @@
 #include <chrono>
 
 #include "base/hub_errors.h"
-#include "cli/bugreport.h"
 #include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render_host.h"
@@ -22,10 +21,8 @@ constexpr auto kStatusTimeout = std::chrono::seconds(3);
 
 // Returns nullopt if the daemon does not respond.
 std::optional<doc::Status> running_status(const Context& context, const Arguments& arguments) {
-  auto client = connect(context, arguments);
-  if (!client) return std::nullopt;
-  client->set_timeout(kStatusTimeout);
-  auto status = doc::decode_response<doc::Status>(client->call({"GET", "/v1/status?limit=0"}));
+  auto status = doc::decode_response<doc::Status>(
+      call_daemon(context, arguments, {"GET", "/v1/status?limit=0"}, kStatusTimeout));
   if (!status) return std::nullopt;
   return *std::move(status);
 }
@@ -78,7 +75,7 @@ std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<doc::Statu
   return out;
 }
 
-std::string diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
+doc::Object diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
   std::vector<doc::Object> checks;
   for (const diagnostics::Check& check : found.checks) {
     checks.push_back({{"code", check.code},
@@ -88,7 +85,7 @@ std::string diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes)
   }
   doc::Object out{{"checks", checks}};
   if (with_fixes) out.push_back({"fixed", found.fixes});
-  return doc::encode_output(out);
+  return out;
 }
 
 Outcome run_doctor(Context& context, const Arguments& arguments) {
@@ -100,8 +97,8 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
                                      .fix = fix,
                                      .daemon_hubs = hubs_in_status(status)};
   const diagnostics::Diagnosis found = diagnostics::diagnose(options);
-  context.out << (arguments.json ? diagnosis_json(found, fix) + "\n"
-                                 : render_checks(found, style_of(context)));
+  print_result(context, arguments, diagnosis_json(found, fix),
+               render_checks(found, style_of(context)));
   const bool healthy = std::ranges::all_of(found.checks, [](const diagnostics::Check& check) {
     return check.severity == diagnostics::Severity::kOk;
   });
@@ -162,7 +159,7 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> diagnostic_commands() {
-  std::vector<Command> out = {
+  return {
       {.name = "netcheck",
        .summary = "Check network conditions: NAT, UDP, MTU, RTT and clock",
        .examples = {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
@@ -178,8 +175,6 @@ std::vector<Command> diagnostic_commands() {
        .exits = {1, 8},
        .run = run_doctor},
   };
-  for (Command& command : bugreport_commands()) out.push_back(std::move(command));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -25,13 +25,11 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kHubName, "hub moved: " + target->host + " does not resolve",
                       "check the name, or use the hub's IP address"});
   }
-  const auto notified =
-      call_daemon(context, arguments,
-                  {"POST", "/v1/hub/moved", doc::encode_request(doc::HubMovedRequest{endpoints})});
+  const auto notified = call_daemon(context, arguments,
+                                    post_request("/v1/hub/moved", doc::HubMovedRequest{endpoints}));
   if (!notified) return Fail(notified.error());
   const doc::WaitRequest request{.condition = "hub", .at = endpoints, .timeout = kMovedHubTimeout};
-  const auto response = fetch<doc::WaitResult>(context, arguments,
-                                               {"POST", "/v1/wait", doc::encode_request(request)});
+  const auto response = fetch<doc::WaitResult>(context, arguments, wait_query(request));
   if (response) {
     const doc::Hub hub = response->hub.value_or(doc::Hub());
     return print_either(context, arguments, doc::encode(hub),
@@ -54,8 +52,6 @@ std::vector<Command> hub_moved_commands() {
        .summary = "Point this node at a hub's new address",
        .examples = {"ginnel hub moved 198.51.100.7", "ginnel hub moved hub.example.net:7700"},
        .exits = {1, 3, 4, 6},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_hub_moved,
        .notes = "Use this when the only hub has moved and is unreachable. The address is accepted "
                 "once the hub authenticates there. Running it on one node is enough: other peers "

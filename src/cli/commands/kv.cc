@@ -9,17 +9,6 @@
 namespace ginnel::cli {
 namespace {
 
-// Runs the node until `is_done`. Errors: those of Attachment::wait().
-Result<void, Error> poll_until(const Context& context, Attachment& attachment,
-                               const std::function<bool()>& is_done) {
-  for (Node& node = attachment.node();;) {
-    if (auto polled = node.poll(); !polled || is_done()) return polled;
-    const auto ready = attachment.wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}}, 1s);
-    if (!ready) return Fail(ready.error());
-    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-  }
-}
-
 // Polls for the result, so that Ctrl-C can interrupt it.
 template <class T>
 Result<T, Error> call_store(const Context& context, const Arguments& arguments,
@@ -29,15 +18,11 @@ Result<T, Error> call_store(const Context& context, const Arguments& arguments,
   auto attachment = Attachment::open(context, arguments, Loop::kExternal);
   if (!attachment) return Fail(attachment.error());
   auto call = start(attachment->node().kv(), timeout->value_or(kKvTimeout));
-  const auto waited = poll_until(context, *attachment, [&] { return call.is_ready(); });
+  const auto waited = attachment->poll_until(context.output_fd, [&] { return call.is_ready(); });
   call.cancel();  // ends an interrupted write with kOutcomeUnknown
   auto result = call.get();
   if (waited || result || result.error().code == Errc::kOutcomeUnknown) return result;
   return Fail(waited.error());
-}
-
-std::string prefix_argument(const Arguments& arguments) {
-  return arguments.positional.empty() ? "" : arguments.positional[0];
 }
 
 struct KvRow {
@@ -67,8 +52,7 @@ Outcome get_key(Context& context, const Arguments& arguments) {
 
 int print_revision(Context& context, const Arguments& arguments, std::uint64_t revision) {
   const doc::Object document{{"key", arguments.positional[0]}, {"revision", revision}};
-  return print_either(context, arguments, doc::encode_output(document),
-                      std::to_string(revision) + "\n");
+  return print_result(context, arguments, document, std::to_string(revision) + "\n");
 }
 
 Outcome write_key(Context& context, const Arguments& arguments,
@@ -123,7 +107,7 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
   if (!limit) return Fail(limit.error());
   const auto list = call_store<KvEntries>(context, arguments, [&](Kv kv, Nanoseconds timeout) {
     return kv.list(
-        prefix_argument(arguments),
+        arguments.first_or_empty(),
         {arguments.get("--after"), static_cast<std::size_t>(limit->value_or(0)), timeout});
   });
   if (!list) return Fail(list.error());
@@ -134,8 +118,7 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
     table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
   }
   const doc::Object document{{"revision", list->revision}, {"keys", rows}};
-  return print_either(context, arguments, doc::encode_output(document),
-                      sanitize_text(context, table.text()));
+  return print_result(context, arguments, document, sanitize_text(context, table.text()));
 }
 
 Outcome watch_prefix(Context& context, const Arguments& arguments) {
@@ -162,9 +145,10 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
     }
   };
   const Subscription subscription =
-      attachment->node().kv().watch(prefix_argument(arguments), print, report);
+      attachment->node().kv().watch(arguments.first_or_empty(), print, report);
   if (!subscription.status()) return Fail(subscription.status().error());
-  const auto waited = poll_until(context, *attachment, [&] { return outcome.has_value(); });
+  const auto waited =
+      attachment->poll_until(context.output_fd, [&] { return outcome.has_value(); });
   return waited ? *outcome : Fail(waited.error());
 }
 
@@ -177,8 +161,7 @@ Outcome list_or_watch(Context& context, const Arguments& arguments) {
 Outcome print_request_id(Context& context, const Arguments& arguments) {
   const auto id = new_request_id(context, arguments);
   if (!id) return Fail(id.error());
-  return print_either(context, arguments, doc::encode_output(doc::Object{{"request_id", *id}}),
-                      *id + "\n");
+  return print_result(context, arguments, {{"request_id", *id}}, *id + "\n");
 }
 
 }  // namespace
@@ -207,8 +190,6 @@ std::vector<Command> kv_commands() {
        .examples = {"ginnel kv get db/leader", "ginnel kv get db/leader --json"},
        .groups = {{.title = "Read", .flags = {timeout}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 1,
-       .args_max = 1,
        .run = get_key},
       {.name = "kv put",
        .synopsis = "KEY DATA|-",
@@ -221,8 +202,6 @@ std::vector<Command> kv_commands() {
                               .description = "instead of writing DATA, lower the key's fencing "
                                              "token to that of --fence, or to 0"}}}},
        .exits = {1, 3, 4, 6, 10},
-       .args_min = 2,
-       .args_max = 2,
        .run = put_key,
        .argument_flag = "--reset-fence",
        .conflicts = {{"--reset-fence", "--expected-revision"}, {"--reset-fence", "--request-id"}}},
@@ -232,8 +211,6 @@ std::vector<Command> kv_commands() {
        .examples = {"ginnel kv del db/leader"},
        .groups = {write},
        .exits = {1, 3, 4, 5, 6, 10},
-       .args_min = 1,
-       .args_max = 1,
        .run = delete_key},
       {.name = "kv ls",
        .synopsis = "[PREFIX]",
@@ -251,7 +228,6 @@ std::vector<Command> kv_commands() {
                         .description = "exit after N lines",
                         .letter = 'n'}}}},
        .exits = {1, 3, 4, 6, 130},
-       .args_max = 1,
        .run = list_or_watch,
        .conflicts = {{"--watch", "--limit"}, {"--watch", "--after"}, {"--watch", "--timeout"}}},
       {.name = "kv request-id",

@@ -64,8 +64,8 @@ Error interrupted_transfer_error(Error cause) {
 Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operation) {
   const ByteVector request = kv::encode(kv::Request{side.store, std::move(operation)});
   const doc::StoreMessage body{.hub = side.hub, .data = {std::string(as_string_view(request))}};
-  const auto reply = fetch<doc::StoreMessage>(
-      context_, arguments_, {"POST", "/v1/kv/transfer", doc::encode_request(body)});
+  const auto reply =
+      fetch<doc::StoreMessage>(context_, arguments_, post_request("/v1/kv/transfer", body));
   if (!reply)
     return Fail(
         Error{reply.error().code, side.name + ": " + reply.error().text, reply.error().hint});
@@ -172,7 +172,7 @@ Outcome StoreTransfer::report() {
                              {"generation", target_.store.generation},
                              {"keys", keys_},
                              {"previous", previous}};
-  return print_either(context_, arguments_, doc::encode_output(document),
+  return print_result(context_, arguments_, document,
                       "generation " + std::to_string(target_.store.generation) + " is on " +
                           target_.name + ", keys: " + std::to_string(keys_) + "\n" + previous +
                           " on " + source_.name + " is no longer used\n");
@@ -181,7 +181,7 @@ Outcome StoreTransfer::report() {
 Outcome run_kv_move(Context& context, const Arguments& arguments) {
   AdminClient admin(context, arguments);
   StoreTransfer transfer(context, arguments, admin);
-  auto done = transfer.plan(arguments.positional.empty() ? "" : arguments.positional[0]);
+  auto done = transfer.plan(arguments.first_or_empty());
   if (done) done = transfer.move();
   return done ? transfer.report() : Fail(done.error());
 }
@@ -262,7 +262,6 @@ Command kv_move_command() {
                                  .description =
                                      "proceed if the store is full, or no other node is online"}}}},
           .exits = {1, 3, 4, 5, 6, 130},
-          .args_max = 1,
           .run = run_kv_move,
           .notes =
               "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
@@ -289,7 +288,6 @@ Command kv_restore_command() {
                              .description =
                                  "confirm that the unreachable current store is not running"}}}},
       .exits = {1, 3, 4, 5, 6, 130},
-      .args_max = 1,
       .run = run_kv_restore,
       .notes =
           "Needs an admin key. FILE comes from `ginnel hub backup` on a hub that served the "

@@ -69,24 +69,23 @@ Outcome watch(Context& context, const Arguments& arguments) {
   if (!client) return Fail(client.error());
   client->set_output_fd(context.output_fd);
   // Only the JSON output includes the members.
-  const std::string body =
-      doc::encode_request(doc::MasterWatchRequest{.members = arguments.json && command.empty()});
-  const auto done = follow(*client, {"POST", "/v1/master/watch", body}, [&](std::string_view line) {
-    const auto status = with_provisional(arguments, std::string(line));
-    if (!command.empty()) {
-      const auto master = doc::decode_response<doc::Master>(status);
-      result = master ? run_exec_hook(command, *master) : Fail(master.error());
-      return result.has_value();
-    }
-    return print_line<doc::Master>(context, arguments, *status, [](const doc::Master& master) {
-      std::string text = master_line(master);
-      text.pop_back();
-      return text;
-    });
-  });
+  const doc::MasterWatchRequest body{.members = arguments.json && command.empty()};
+  const auto done =
+      follow(*client, post_request("/v1/master/watch", body), [&](std::string_view line) {
+        const auto status = with_provisional(arguments, std::string(line));
+        if (!command.empty()) {
+          const auto master = doc::decode_response<doc::Master>(status);
+          result = master ? run_exec_hook(command, *master) : Fail(master.error());
+          return result.has_value();
+        }
+        return print_line<doc::Master>(context, arguments, *status, [](const doc::Master& master) {
+          std::string text = master_line(master);
+          text.pop_back();
+          return text;
+        });
+      });
   if (!result) return Fail(result.error());
-  if (!done) return Fail(done.error());
-  return 0;
+  return to_outcome(done);
 }
 
 Outcome run_master(Context& context, const Arguments& arguments) {
@@ -97,7 +96,8 @@ Outcome run_master(Context& context, const Arguments& arguments) {
   const auto response = call_daemon(context, arguments, {"GET", "/v1/master"});
   const auto master = print_response<doc::Master>(
       context, arguments, with_provisional(arguments, response), render_master);
-  if (!master || has_master(*master)) return to_outcome(master);
+  if (!master) return Fail(master.error());
+  if (has_master(*master)) return 0;
   if (master->backend == "etcd") {
     return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
                       "check the etcd cluster, and run `ginnel status` on the hubs"});
@@ -128,15 +128,13 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
   const auto slot = integer_flag(arguments, "--slot", {0, 31});
   if (!slot) return Fail(slot.error());
   AdminClient admin(context, arguments);
-  doc::RecoverRequest body;
-  if (!arguments.positional.empty()) body.peer = arguments.positional[0];
+  doc::RecoverRequest body{.peer = arguments.first_or_empty()};
   if (*slot) body.slot = static_cast<std::uint8_t>(**slot);
   // The hub first waits for the other nodes to respond.
   const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30),
                                     [&] { return admin.post("/v1/hub/recover", body); });
   if (!response) return Fail(response.error());
-  if (arguments.json) context.out << *response << "\n";
-  return 0;
+  return print_either(context, arguments, *response, "");
 }
 
 // Describes the member's new role.
@@ -169,7 +167,7 @@ Outcome run_demote(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> master_commands() {
-  std::vector<Command> out = {
+  return {
       {.name = "master",
        .summary = "Show the Master, its fencing token and the voters",
        .examples = {"ginnel master", "ginnel master --watch --json | jq .fence",
@@ -194,8 +192,6 @@ std::vector<Command> master_commands() {
        .summary = "Exclude a hub or witness from elections",
        .examples = {"ginnel hub demote hub-b"},
        .exits = {1, 3, 4, 5, 6, 9},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_demote,
        .notes = "A demoted hub remains a hub. Use this before extended downtime. To remove a hub "
                 "from the network permanently, use `ginnel revoke --retire`. Only a hub's own vote "
@@ -205,8 +201,6 @@ std::vector<Command> master_commands() {
        .summary = "Let a demoted hub vote, or make a peer a witness",
        .examples = {"ginnel hub promote hub-b", "ginnel hub promote alice"},
        .exits = {1, 3, 4, 5, 6, 9},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_promote,
        .notes =
            "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a "
@@ -225,13 +219,10 @@ std::vector<Command> master_commands() {
                         .value = "N",
                         .description = "slot (0 to 31) to use if the hub does not know its own"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .args_max = 1,
        .run = run_recover,
        .notes = "HUB defaults to this node, or to the only hub that is online. Refuses while a "
                 "healthy majority of the voters is reachable."},
   };
-  std::ranges::move(lock_commands(), std::back_inserter(out));
-  return out;
 }
 
 }  // namespace ginnel::cli

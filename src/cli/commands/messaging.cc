@@ -76,8 +76,8 @@ Outcome send_from_member(Context& context, const Arguments& arguments, local_api
                                     .udp = arguments.has("--udp"),
                                     .all = arguments.has("--all"),
                                     .payload = {std::move(data)}};
-  const auto result = doc::decode_response<doc::MessageResult>(
-      client.call({"POST", "/v1/msg", doc::encode_request(request)}));
+  const auto result =
+      doc::decode_response<doc::MessageResult>(client.call(post_request("/v1/msg", request)));
   if (!result) return Fail(result.error());
   return report_failures(context, arguments, *result);
 }
@@ -223,8 +223,7 @@ class Sender {
   Attachment& attachment_;
   const std::optional<Nanoseconds> timeout_;
   const std::vector<std::string> peers_ = recipient_names(arguments_);
-  const std::string channel_ =
-      arguments_.has("--channel") ? arguments_.get("--channel") : "default";
+  const std::string channel_ = arguments_.get("--channel", "default");
   const bool wants_ack_ = arguments_.has("--ack");
   MessageWriter writer_;
   std::map<std::string, Resolution> resolutions_;
@@ -271,7 +270,9 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
   return data == "-" ? sender.send_lines() : sender.send_one(data);
 }
 
-std::vector<Command> message_commands() {
+}  // namespace
+
+std::vector<Command> messaging_commands() {
   const Flag channel = {.name = "--channel",
                         .value = "C",
                         .description = "channel to send on",
@@ -296,22 +297,10 @@ std::vector<Command> message_commands() {
                               .description =
                                   "broadcast to all members, best effort, without rebroadcast"}}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 2,
-       .args_max = kPeersMax,
+       .args_limit = kPeersMax,
        .run = run_msg,
        .argument_flag = "--all"},
   };
-}
-
-}  // namespace
-
-std::vector<Command> messaging_commands() {
-  std::vector<Command> out = message_commands();
-  std::ranges::move(pubsub_commands(), std::back_inserter(out));
-  std::ranges::move(request_commands(), std::back_inserter(out));
-  std::ranges::move(forward_commands(), std::back_inserter(out));
-  std::ranges::move(file_commands(), std::back_inserter(out));
-  return out;
 }
 
 }  // namespace ginnel::cli

@@ -16,7 +16,7 @@ namespace {
 // Reads the key or prefix, and the flags that select its owner.
 doc::MetadataRequest metadata_request(const Arguments& arguments) {
   if (arguments.has("--published")) return {};
-  return {.key = arguments.positional.empty() ? "" : arguments.positional[0],
+  return {.key = arguments.first_or_empty(),
           .node = arguments.get("--node"),
           .own = arguments.has("--own")};
 }
@@ -32,7 +32,7 @@ Result<void, Error> check_key_encoding(const Arguments& arguments,
 Outcome write_value(Context& context, const Arguments& arguments, const char* path,
                     const doc::MetadataRequest& body) {
   if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
-  return show<doc::MetadataEntry>(context, arguments, {"POST", path, doc::encode_request(body)},
+  return show<doc::MetadataEntry>(context, arguments, post_request(path, body),
                                   [](const auto& entry) { return entry.version + "\n"; });
 }
 
@@ -41,7 +41,7 @@ Outcome run_metadata_get(Context& context, const Arguments& arguments) {
   const doc::MetadataRequest body = metadata_request(arguments);
   if (auto valid = check_key_encoding(arguments, body); !valid) return Fail(valid.error());
   const char* path = arguments.has("--published") ? "/v1/metadata/read" : "/v1/metadata/get";
-  const auto response = call_daemon(context, arguments, {"POST", path, doc::encode_request(body)});
+  const auto response = call_daemon(context, arguments, post_request(path, body));
   const auto entry = doc::decode_response<doc::MetadataEntry>(response);
   if (!entry) return Fail(entry.error());
   return print_either(context, arguments, *response,
@@ -102,13 +102,8 @@ Outcome watch_attached(Context& context, const Arguments& arguments,
     subscription = node.metadata().watch(body.key, handler);
   }
   if (!subscription.status()) return Fail(subscription.status().error());
-  while (true) {
-    if (const auto polled = node.poll(); !polled) return Fail(polled.error());
-    if (!is_wanted) return 0;
-    const auto ready = attachment->wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}});
-    if (!ready) return Fail(ready.error());
-    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-  }
+  const auto ended = attachment->poll_until(context.output_fd, [&] { return !is_wanted; });
+  return to_outcome(ended);
 }
 
 Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataRequest& body) {
@@ -116,9 +111,7 @@ Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataR
   if (!count) return Fail(count.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  if (context.terminal && !arguments.json)
-    context.err << "ginnel: " << arguments.command << ": current values, then changes\n"
-                << std::flush;
+  if (context.terminal) print_note(context, arguments, "current values, then changes");
   client->set_output_fd(context.output_fd);
   std::int64_t remaining = count->value_or(-1);
   const auto render = [](const doc::MetadataEntry& change) {
@@ -130,10 +123,7 @@ Outcome watch(Context& context, const Arguments& arguments, const doc::MetadataR
   // The standalone gossip agent has no Broker.
   if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
-  const auto done =
-      follow(*client, {"POST", "/v1/metadata/watch", doc::encode_request(body)}, on_line);
-  if (!done) return Fail(done.error());
-  return 0;
+  return to_outcome(follow(*client, post_request("/v1/metadata/watch", body), on_line));
 }
 
 Outcome run_metadata_watch(Context& context, const Arguments& arguments) {
@@ -152,8 +142,7 @@ Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   if (arguments.has("--number") || arguments.has("--published"))
     return Fail(usage("metadata ls", "--number or --published requires --watch"));
   const doc::MetadataRequest body = metadata_request(arguments);
-  return show<doc::MetadataKeys>(context, arguments,
-                                 {"POST", "/v1/metadata/ls", doc::encode_request(body)},
+  return show<doc::MetadataKeys>(context, arguments, post_request("/v1/metadata/ls", body),
                                  render_metadata_list);
 }
 
@@ -180,8 +169,6 @@ std::vector<Command> metadata_commands() {
                     "ginnel metadata get rack --node web-1"},
        .groups = {{.title = "Key", .flags = {kNode, kPublished}}},
        .exits = {1, 3, 4, 5, 130},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_metadata_get,
        .argument_flag = "--published",
        .conflicts = {{"--published", "--node"}}},
@@ -191,8 +178,6 @@ std::vector<Command> metadata_commands() {
        .examples = {"ginnel metadata put release v1.2", "ginnel metadata put config - < app.toml"},
        .groups = {{.title = "Write", .flags = {kOwn, kPublished}}},
        .exits = {1, 3, 4, 6, 130},
-       .args_min = 2,
-       .args_max = 2,
        .run = run_metadata_put,
        .argument_flag = "--published",
        .conflicts = {{"--published", "--own"}}},
@@ -202,8 +187,6 @@ std::vector<Command> metadata_commands() {
        .examples = {"ginnel metadata del release", "ginnel metadata del rack --own"},
        .groups = {{.title = "Write", .flags = {kOwn}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_metadata_del},
       {.name = "metadata ls",
        .synopsis = "[PREFIX]",
@@ -212,7 +195,6 @@ std::vector<Command> metadata_commands() {
                     "ginnel metadata ls --node web-1"},
        .groups = {{.title = "Key", .flags = {kNode}}, kWatchGroup},
        .exits = {1, 3, 4, 130},
-       .args_max = 1,
        .run = run_metadata_ls},
   };
 }

@@ -60,7 +60,7 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
   const auto response =
       admin.post("/v1/nodes/rename", doc::RenameRequest{request.peer, arguments.get("--name")});
   if (!changes_attributes)
-    return to_outcome(print_response<doc::Renamed>(context, arguments, response, render_renamed));
+    return show_response<doc::Renamed>(context, arguments, response, render_renamed);
 
   const auto renamed = doc::decode_response<doc::Renamed>(response);
   if (!renamed) return Fail(renamed.error());
@@ -77,7 +77,7 @@ Outcome run_nodes_set(Context& context, const Arguments& arguments) {
     return render_renamed(node.renamed) +
            render_attributes({.name = node.renamed.name, .tags = node.tags, .tenure = node.tenure});
   };
-  return to_outcome(print_response<RenamedAndTagged>(context, arguments, both, render));
+  return show_response<RenamedAndTagged>(context, arguments, both, render);
 }
 
 }  // namespace
@@ -100,8 +100,6 @@ Command nodes_set_command() {
                             kOwnerFlag,
                             kUntilFlag}}},
       .exits = {1, 3, 4, 5, 6},
-      .args_min = 1,
-      .args_max = SIZE_MAX,
       .run = run_nodes_set,
       .notes =
           "Other tags are unchanged. The change applies network-wide immediately, even if the node "

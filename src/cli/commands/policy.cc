@@ -91,15 +91,10 @@ Result<doc::PolicyFileRequest, Error> policy_file_body(Context& context,
   return doc::PolicyFileRequest{.file = arguments.positional[0], .toml = *text};
 }
 
-doc::PolicyIdRequest policy_id_body(const Arguments& arguments) {
-  return {.id = arguments.positional.empty() ? "" : arguments.positional[0]};
-}
-
 Outcome change_policy(Context& context, const Arguments& arguments, const char* target, auto body) {
-  const auto trial = seconds_flag(arguments, "--trial", arguments.command);
+  const auto trial = duration_flag(arguments, "--trial");
   if (!trial) return Fail(trial.error());
-  if (*trial || arguments.has("--confirm"))
-    body.trial = std::chrono::ceil<Nanoseconds>(std::chrono::duration<double>(trial->value_or(0)));
+  if (*trial || arguments.has("--confirm")) body.trial = trial->value_or(0s);
   const auto response = AdminClient(context, arguments).post(target, body);
   return to_outcome(
       print_policy<doc::PolicyChange>(context, arguments, response, render_policy_change));
@@ -112,7 +107,7 @@ Outcome run_policy_check(Context& context, const Arguments& arguments) {
   if (!policy) return Fail(policy.error());
   const std::size_t tests = policy->tests.size();
   const doc::Object result{{"rules", policy->rules.size()}, {"tests", tests}};
-  return print_either(context, arguments, doc::encode_output(result),
+  return print_result(context, arguments, result,
                       "the policy is valid; " + std::to_string(tests) +
                           (tests == 1 ? " test passed\n" : " tests passed\n"));
 }
@@ -120,8 +115,7 @@ Outcome run_policy_check(Context& context, const Arguments& arguments) {
 Outcome run_policy_diff(Context& context, const Arguments& arguments) {
   const auto body = policy_file_body(context, arguments);
   if (!body) return Fail(body.error());
-  const auto response =
-      call_daemon(context, arguments, {"POST", "/v1/policy/diff", doc::encode_request(*body)});
+  const auto response = call_daemon(context, arguments, post_request("/v1/policy/diff", *body));
   const auto result = print_policy<doc::PolicyDiff>(context, arguments, response,
                                                     std::mem_fn(&doc::PolicyDiff::diff));
   if (!result) return Fail(result.error());
@@ -139,12 +133,13 @@ Outcome run_policy_apply(Context& context, const Arguments& arguments) {
 
 Outcome run_policy_confirm(Context& context, const Arguments& arguments) {
   return show_as_admin<doc::Policy>(
-      context, arguments, "/v1/policy/confirm", policy_id_body(arguments),
+      context, arguments, "/v1/policy/confirm", doc::PolicyIdRequest{arguments.first_or_empty()},
       [](const doc::Policy& policy) { return "confirmed: " + network_rules_line(policy); });
 }
 
 Outcome run_policy_rollback(Context& context, const Arguments& arguments) {
-  return change_policy(context, arguments, "/v1/policy/rollback", policy_id_body(arguments));
+  return change_policy(context, arguments, "/v1/policy/rollback",
+                       doc::PolicyIdRequest{arguments.first_or_empty()});
 }
 
 Outcome run_policy_show(Context& context, const Arguments& arguments) {
@@ -166,8 +161,7 @@ std::string render_policy_test(const doc::PolicyVerdict& verdict) {
 Outcome run_policy_test(Context& context, const Arguments& arguments) {
   const std::vector<std::string>& args = arguments.positional;
   const doc::PolicyTestRequest body{.from = args[0], .to = args[1], .what = args[2]};
-  const auto response =
-      call_daemon(context, arguments, {"POST", "/v1/policy/test", doc::encode_request(body)});
+  const auto response = call_daemon(context, arguments, post_request("/v1/policy/test", body));
   const auto verdict =
       print_response<doc::PolicyVerdict>(context, arguments, response, render_policy_test);
   if (!verdict) return Fail(verdict.error());
@@ -184,8 +178,6 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy check policy.toml",
                     "ginnel policy show | ginnel policy check -"},
        .exits = {1, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_check,
        .notes = "FILE (- for stdin) is TOML. It needs [[allow]] sections with the lists from, to "
                 "and what (see `ginnel help config`), or else allow = \"all\". It may have "
@@ -200,8 +192,6 @@ std::vector<Command> policy_commands() {
                    .flags = {{.name = "--exit-code",
                               .description = "exit with 1 if there are changes"}}}},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_diff,
        .notes = "Also runs the file's tests with the nodes' actual tags. Needs no admin key."},
       {.name = "policy apply",
@@ -217,8 +207,6 @@ std::vector<Command> policy_commands() {
                              {.name = "--confirm",
                               .description = "apply without rollback, even if it locks you out"}}}},
        .exits = {1, 3, 4, 6, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_policy_apply,
        .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. "
                 "See `ginnel policy check --help` for the format.",
@@ -228,7 +216,6 @@ std::vector<Command> policy_commands() {
        .summary = "Confirm a pending policy (admin)",
        .examples = {"ginnel policy confirm", "ginnel policy confirm --json"},
        .exits = {1, 3, 4, 6},
-       .args_max = 1,
        .run = run_policy_confirm,
        .notes = "Another admin's change needs its ID from `ginnel policy show`."},
       {.name = "policy rollback",
@@ -240,7 +227,6 @@ std::vector<Command> policy_commands() {
                               .value = "TIME",
                               .description = "revert after this time unless confirmed"}}}},
        .exits = {1, 3, 4, 6},
-       .args_max = 1,
        .run = run_policy_rollback,
        .notes = "If the last change was not confirmed, only that change is canceled. `ginnel "
                 "audit` lists the IDs of earlier policies."},
@@ -257,8 +243,6 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy test alice db tcp/5432",
                     "ginnel policy test alice 192.168.7.20 icmp"},
        .exits = {1, 3, 4, 5},
-       .args_min = 3,
-       .args_max = 3,
        .run = run_policy_test,
        .notes = "FROM and TO are names, Ids or addresses. No traffic is sent. Exits with 1 if "
                 "denied. Local rules in other nodes' ginnel.toml are not considered."},

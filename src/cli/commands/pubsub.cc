@@ -43,8 +43,7 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   if (!*is_settled)
     return Fail(
         Error{Errc::kTimeout, "delivery was not confirmed in time, but may still succeed", ""});
-  if (arguments.json && status == 0) context.out << doc::encode_output(doc::Object{}) << "\n";
-  return status;
+  return status == 0 ? print_result(context, arguments, {}) : status;
 }
 
 // Acknowledges a message only after its whole line has been written. When the command ends, the
@@ -111,7 +110,7 @@ class MessagePrinter {
     if (is_output && ::poll(&wanted, 1, 0) > 0) return true;
     const auto ready = attachment_.wait({terminated, output_closed, wanted});
     if (ready && *ready == 2u) return true;
-    finish(Fail(ready ? Error{Errc::kCancelled, "interrupted", ""} : ready.error()));
+    finish(Fail(ready ? interrupted_error() : ready.error()));
     return false;
   }
 
@@ -163,8 +162,6 @@ std::vector<Command> pubsub_commands() {
                               .description = "wait up to S seconds for a slow subscriber",
                               .default_value = "forever"}}}},
        .exits = {1, 3, 4, 6, 130},
-       .args_min = 2,
-       .args_max = 2,
        .run = run_pub,
        .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
                 "handled every message. With -, each line of standard input is one message."},
@@ -182,7 +179,6 @@ std::vector<Command> pubsub_commands() {
                               .description =
                                   "also take durable messages and those sent to @any"}}}},
        .exits = {1, 3, 4, 130},
-       .args_max = 1,
        .run = run_sub,
        .notes = "Without --consume, it only observes: it takes no work from the programs that "
                 "consume the channel, and a durable message stays in its outbox."},

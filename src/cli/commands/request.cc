@@ -89,7 +89,7 @@ Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals
   while (!jobs.is_drained()) {
     const auto signaled = attachment.wait({{signals.fd(), POLLIN, 0}}, kWaitSlice);
     if (!signaled) return Fail(signaled.error());
-    if (*signaled) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+    if (*signaled) return Fail(interrupted_error());
   }
   if (auto flushed = attachment.node().flush(kDefaultLinger).get(); !flushed)
     return Fail(flushed.error());
@@ -114,8 +114,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
     const doc::RespondRequest body{std::to_string(response.ticket),
                                    {std::string(as_string_view(response.data))}};
-    const auto sent =
-        call_daemon(context, arguments, {"POST", "/v1/respond", doc::encode_request(body)});
+    const auto sent = call_daemon(context, arguments, post_request("/v1/respond", body));
     if (!sent) return Fail(sent.error());
     return {};
   };
@@ -130,7 +129,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
     return true;
   };
   const doc::LinesRequest request{.follow = true, .last = 0, .known_only = true};
-  const auto ended = client.stream({"POST", "/v1/events", doc::encode_request(request)}, handle);
+  const auto ended = client.stream(post_request("/v1/events", request), handle);
   return Fail(ended ? daemon_exited_error() : ended.error());
 }
 
@@ -190,8 +189,6 @@ std::vector<Command> request_commands() {
                               .description = "give up after S seconds",
                               .default_value = "10"}}}},
        .exits = {1, 3, 4, 5, 6, 130},
-       .args_min = 3,
-       .args_max = 3,
        .run = run_req},
       {.name = "reply",
        .synopsis = "CHANNEL -- CMD…",
@@ -205,14 +202,9 @@ std::vector<Command> request_commands() {
                               .default_value = "8"},
                              {.name = "--query",
                               .description = "answer the gossip queries named CHANNEL instead"},
-                             {.name = "--allow",
-                              .value = "PEER",
-                              .description = "allow only this peer (name or Id); may be repeated",
-                              .default_value = "all peers",
-                              .repeatable = true}}}},
+                             kAllowFlag}}},
        .exits = {1, 3, 4, 130},
-       .args_min = 2,
-       .args_max = kReplyArgsMax,
+       .args_limit = kReplyArgsMax,
        .run = run_reply,
        .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
                 "GINNEL_REMAINING, the seconds left to reply. If it fails, the requester gets its "

@@ -6,14 +6,12 @@ namespace ginnel::cli {
 namespace {
 
 std::string render_routes(const doc::RouteList& response) {
-  std::vector<std::vector<std::string>> rows;
-  for (const doc::Route& route : response.routes) {
-    rows.push_back({route.range, route.via, route.state, or_dash(route.note)});
-  }
-  if (rows.empty()) return "no routes; advertise one with `ginnel route add RANGE` on a router\n";
-  std::ranges::sort(rows);
+  if (response.routes.empty())
+    return "no routes; advertise one with `ginnel route add RANGE` on a router\n";
   Table table({"RANGE", "VIA", "STATE", "NOTE"});
-  for (auto& row : rows) table.add(std::move(row));
+  for (const doc::Route& route : response.routes)
+    table.add({route.range, route.via, route.state, or_dash(route.note)});
+  table.sort();
   std::string out = table.text();
   for (const auto& warning : response.warnings) {
     out += "warning: " + warning.text + "\n  -> " + warning.fix + "\n";
@@ -28,22 +26,22 @@ Outcome run_route_ls(Context& context, const Arguments& arguments) {
 Outcome run_route_add(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0],
                               .masquerade = !arguments.has("--no-masquerade")};
-  return show<doc::RouteList>(context, arguments,
-                              {"POST", "/v1/route/add", doc::encode_request(body)}, render_routes);
+  return show<doc::RouteList>(context, arguments, post_request("/v1/route/add", body),
+                              render_routes);
 }
 
 Outcome run_route_accept(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0], .via = arguments.all("--via")};
   return retry_if_unknown_peer(context, arguments, [&] {
-    return show<doc::RouteList>(
-        context, arguments, {"POST", "/v1/route/accept", doc::encode_request(body)}, render_routes);
+    return show<doc::RouteList>(context, arguments, post_request("/v1/route/accept", body),
+                                render_routes);
   });
 }
 
 Outcome run_route_rm(Context& context, const Arguments& arguments) {
   const doc::RouteChange body{.range = arguments.positional[0]};
-  return show<doc::RouteList>(context, arguments,
-                              {"POST", "/v1/route/rm", doc::encode_request(body)}, render_routes);
+  return show<doc::RouteList>(context, arguments, post_request("/v1/route/rm", body),
+                              render_routes);
 }
 
 }  // namespace
@@ -68,8 +66,6 @@ std::vector<Command> route_commands() {
                               .description = "preserve source addresses; the subnet needs a return "
                                              "route to this node"}}}},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_add,
        .notes = "Other nodes use it through the policy or `ginnel route accept`. 0.0.0.0/0 and "
                 "::/0 make this an exit node. Forwarding is limited to the advertised ranges and "
@@ -87,8 +83,6 @@ std::vector<Command> route_commands() {
                               .default_value = "the current advertiser",
                               .repeatable = true}}}},
        .exits = {1, 3, 4, 5, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_accept,
        .notes = "Replaces any routers previously accepted for this range, and also covers its "
                 "subnets. `any` matches all subnets but not exit nodes."},
@@ -97,8 +91,6 @@ std::vector<Command> route_commands() {
        .summary = "Stop advertising or using a route",
        .examples = {"ginnel route rm 192.168.7.0/24", "ginnel route rm 0.0.0.0/0"},
        .exits = {1, 3, 4, 7},
-       .args_min = 1,
-       .args_max = 1,
        .run = run_route_rm,
        .notes = "A route that the policy assigns is refused until `ginnel route accept RANGE`."},
   };

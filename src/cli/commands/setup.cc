@@ -72,15 +72,14 @@ void print_next_step(Context& context, const Arguments& arguments, std::string_v
 // Scripts capture the Id from stdout; the description for people goes to stderr.
 int print_summary(Context& context, const Arguments& arguments, const runtime::NodeSummary& summary,
                   std::string_view action, std::string_view next_command) {
-  if (arguments.json) {
-    context.out << doc::encode_output(doc::Object{{"changed", summary.changed},
-                                                  {"id", summary.id.text()},
-                                                  {"name", summary.name},
-                                                  {"network", summary.network},
-                                                  {"addresses", summary.addresses}})
-                << "\n";
-  } else {
-    context.out << summary.id.text() << "\n" << std::flush;
+  const doc::Object document{{"changed", summary.changed},
+                             {"id", summary.id.text()},
+                             {"name", summary.name},
+                             {"network", summary.network},
+                             {"addresses", summary.addresses}};
+  print_result(context, arguments, document, summary.id.text() + "\n");
+  if (!arguments.json) {
+    context.out.flush();
     context.err << action << " " << printable(summary.name) << " (" << summary.addresses.front()
                 << ") in network " << printable(summary.network) << ".\n";
     print_next_step(context, arguments, next_command);
@@ -180,13 +179,13 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   if (arguments.has("--cancel")) return cancel_invite(context, arguments);
   if (arguments.has("--revoke-nodes"))
     return Fail(usage("invite", "--revoke-nodes requires --cancel"));
-  const auto ttl = seconds_flag(arguments, "--ttl", "invite");
+  const auto ttl = duration_flag(arguments, "--ttl");
   const auto uses = integer_flag(arguments, "--uses", {1, 100'000});
   if (!ttl) return Fail(ttl.error());
   if (!uses) return Fail(uses.error());
   const auto tags = parse_tag_args(arguments.all("--tag"), "invite");
   if (!tags) return Fail(tags.error());
-  if (ttl->value_or(1) < 1) return Fail(usage("invite", "--ttl must be at least 1s"));
+  if (ttl->value_or(1s) < 1s) return Fail(usage("invite", "--ttl must be at least 1s"));
   const auto tenure = tenure_flags(arguments);
   if (!tenure) return Fail(tenure.error());
   doc::InviteRequest request{.hub = arguments.has("--hub"),
@@ -197,7 +196,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                              .ephemeral = arguments.has("--ephemeral"),
                              .replace = arguments.get("--replace"),
                              .tenure = *tenure};
-  if (*ttl) request.ttl = std::chrono::round<Nanoseconds>(std::chrono::duration<double>(**ttl));
+  if (*ttl) request.ttl = **ttl;
   const auto created = print_response<doc::NewToken>(
       context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
       [](const auto& shown) { return shown.token + "\n"; });
@@ -217,10 +216,7 @@ Error empty_token_error(const std::string& file) {
           "`ginnel invite` probably failed; run it again and check its output"};
 }
 
-std::string token_variable(const Context& context) {
-  const char* value = context.get_environment("GINNEL_TOKEN");
-  return value == nullptr ? "" : value;
-}
+std::string token_variable(const Context& context) { return context.variable("GINNEL_TOKEN"); }
 
 Result<std::string, Error> read_token(const Context& context, const Arguments& arguments) {
   const std::string file = arguments.get("--token-file");
@@ -285,7 +281,7 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   const auto name = name_flag(arguments, "--name", command);
   const auto listen = listen_flag(arguments, command);
   const auto public_address = public_flag(arguments, command);
-  const auto timeout = seconds_flag(arguments, "--timeout", command);
+  const auto timeout = duration_flag(arguments, "--timeout");
   if (!name) return Fail(name.error());
   if (!timeout) return Fail(timeout.error());
   if (arguments.has("--public") && !arguments.has("--hub"))
@@ -293,16 +289,14 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   if (!listen) return Fail(listen.error());
   if (!public_address) return Fail(public_address.error());
   const auto paths = state_paths(context, arguments);
-  const auto wait = std::chrono::duration<double>(timeout->value_or(15));
   const auto on_note = [&context, &arguments](const std::string& text) {
-    if (arguments.json) return;
-    context.err << "ginnel: " << arguments.command << ": " << printable(text) << "\n" << std::flush;
+    print_note(context, arguments, text);
   };
   return runtime::JoinOptions{.paths = paths,
                               .token = read_token(context, arguments),
                               .name = *name,
                               .no_tun = arguments.has("--no-tun"),
-                              .timeout = std::chrono::duration_cast<Nanoseconds>(wait),
+                              .timeout = timeout->value_or(15s),
                               .hub = arguments.has("--hub"),
                               .listen = *listen,
                               .public_address = *public_address,
@@ -471,7 +465,7 @@ std::vector<Command> setup_commands() {
   const FlagGroup hub = {
       .title = "Hub",
       .flags = {{.name = "--hub", .description = "join as a hub"}, listen, public_address}};
-  std::vector<Command> out{
+  return {
       {.name = "init",
        .summary = "Create a network and its first hub",
        .examples = {"ginnel init --hub --name hub-a --public 203.0.113.9:7700",
@@ -566,7 +560,7 @@ std::vector<Command> setup_commands() {
                              no_tun}},
                   hub},
        .exits = {1, 4, 6, 7},
-       .args_max = 1,
+       .args_limit = 1,
        .run = run_join},
       {.name = "up",
        .summary = "Start the node, joining first if necessary",
@@ -585,9 +579,6 @@ std::vector<Command> setup_commands() {
                 "redeemed only if the node has no identity or its certificate has expired. "
                 "If a systemd unit is installed for this node, root starts the unit."},
   };
-  for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
-  for (Command& command : shutdown_commands()) out.push_back(std::move(command));
-  return out;
 }
 
 }  // namespace ginnel::cli

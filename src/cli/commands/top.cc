@@ -1,5 +1,4 @@
 // The `top` command.
-#include <poll.h>
 
 #include "cli/daemon.h"
 #include "cli/top/screen.h"
@@ -17,11 +16,10 @@ constexpr std::chrono::seconds kTopStatusTimeout{10};
 // Adds the current status to `view`, and returns it as JSON.
 Result<std::string, Error> refresh_top(const Context& context, const Arguments& arguments,
                                        TopView& view) {
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  client->set_timeout(kTopStatusTimeout);
   const std::string busiest = "?sort=traffic&limit=" + std::to_string(local_api::kPageRows);
-  auto response = client->call({"GET", "/v1/status" + (arguments.json ? "" : busiest)});
+  auto response =
+      call_daemon(context, arguments, {"GET", "/v1/status" + (arguments.json ? "" : busiest)},
+                  kTopStatusTimeout);
   auto status = doc::decode_response<doc::Status>(response, for_display(context));
   if (!status) return Fail(status.error());
   view.add(*std::move(status));
@@ -52,9 +50,8 @@ Outcome run_top_interactive(Context& context, const Arguments& arguments) {
 
 Outcome run_top_batch(Context& context, const Arguments& arguments, std::int64_t count) {
   TopView view;
-  pollfd interrupt{context.interrupt_fd, POLLIN};
   for (std::int64_t i = 0; i < count && context.out; ++i) {
-    if (i > 0 && poll(&interrupt, 1, kTopRefreshInterval.count()) != 0) break;
+    if (i > 0 && is_interrupted(context, kTopRefreshInterval)) break;
     const auto status = refresh_top(context, arguments, view);
     if (!status) return top_outcome(status.error());
     context.out << (arguments.json ? *status : view.text(style_of(context))) << '\n' << std::flush;
