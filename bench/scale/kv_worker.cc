@@ -66,8 +66,8 @@ class Fleet {
   }
   void wait_for_hubs(int count) {
     wait_for_each([&](const ginnel::Node& node) {
-      return std::ranges::count(node.hubs(), ginnel::PeerState::kOnline, &ginnel::HubInfo::state) ==
-             count;
+      return std::ranges::count(node.hubs().value(), ginnel::PeerState::kOnline,
+                                &ginnel::HubInfo::state) == count;
     });
   }
   void wait_for_members(int count) {

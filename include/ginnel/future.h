@@ -12,6 +12,11 @@
 /// through the handler thread, so a handler may wait for it. With Loop::kExternal, waiting drives
 /// the node's event loop and runs its handlers. In a forked child, it yields kClosed.
 ///
+/// Starting or closing a node and opening an outbox use files, so they run on a thread of their
+/// own, which is gone when get() returns. cancel() only tells that thread to stop, and the result
+/// follows once it has undone its work. A node that is starting or has closed has no handler
+/// thread, so that thread also runs the callback of then().
+///
 /// Not thread-safe, except that any thread of a node with Loop::kManaged may call cancel() while
 /// another one waits.
 #pragma once
@@ -35,7 +40,11 @@ class Executor;
 // What a Future shares with its call. Thread-safe.
 class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureState> {
  public:
-  // Without an executor, the call must end before its Future is returned.
+  // Waits a while for the result and the end of a call's own thread. Returns false in a forked
+  // child.
+  using ThreadWait = std::function<bool(const std::future<void>&, std::chrono::nanoseconds)>;
+
+  // Without an executor, the call must have a thread, or end before its Future is returned.
   explicit FutureState(std::shared_ptr<Executor> executor) : executor_(std::move(executor)) {}
   virtual ~FutureState() = default;
 
@@ -55,6 +64,10 @@ class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureStat
   // Rules out cancellation, so that the next result is certain to be delivered. Returns false if
   // it is too late.
   bool commit();
+  // For a committed call that can still end early.
+  bool is_cancel_requested() const { return is_cancel_requested_; }
+  // Must precede the return of the Future.
+  void set_thread(ThreadWait wait) { thread_ = std::move(wait); }
   // The first result wins, and later ones are discarded.
   void fail(const Error& error);
 
@@ -72,6 +85,8 @@ class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureStat
 
   const std::shared_ptr<Executor> executor_;
   std::atomic<Phase> phase_{Phase::kPending};
+  std::atomic<bool> is_cancel_requested_{false};
+  ThreadWait thread_;
   std::promise<void> publication_;  // wakes only the thread that waits for this result
   const std::future<void> published_ = publication_.get_future();
   std::mutex mutex_;  // guards the members below

@@ -165,8 +165,6 @@ typedef enum ginnel_log_level {
 } ginnel_log_level;
 /** Receives a log line. `level` is a ginnel_log_level. */
 typedef void (*ginnel_log_fn)(void* user, int level, const char* text);
-/** Receives a string. */
-typedef void (*ginnel_text_fn)(void* user, const char* text);
 
 /** Node options. NULL or 0 selects a field's default. */
 typedef struct ginnel_options {
@@ -665,13 +663,11 @@ GINNEL_EXPORT ginnel_future* ginnel_metadata_put(ginnel_metadata* metadata, cons
                                                  const void* data, size_t size);
 /** Deletes a key, or fails with GINNEL_E_UNKNOWN_KEY. */
 GINNEL_EXPORT ginnel_future* ginnel_metadata_delete(ginnel_metadata* metadata, const char* key);
-/** Calls `callback` synchronously with the value, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_metadata_get(ginnel_metadata* metadata, const char* key,
-                                      ginnel_value_fn callback, void* user, ginnel_error* error);
-/** Calls `callback` synchronously for each key that starts with `prefix`, in sorted order. An empty
- * prefix matches all keys. */
-GINNEL_EXPORT int ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix,
-                                       ginnel_text_fn callback, void* user, ginnel_error* error);
+/** The result's one item is the ginnel_value. Fails with GINNEL_E_UNKNOWN_KEY if there is none. */
+GINNEL_EXPORT ginnel_future* ginnel_metadata_get(ginnel_metadata* metadata, const char* key);
+/** The result's `items` are the keys that start with `prefix`, as sorted strings. An empty prefix
+ * matches all keys. */
+GINNEL_EXPORT ginnel_future* ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix);
 /** Reports the current values of the keys that start with `prefix`, then their changes. Rapid
  * changes may be coalesced, but the latest state is always reported. */
 GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metadata,
@@ -683,8 +679,7 @@ GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metada
 GINNEL_EXPORT ginnel_future* ginnel_metadata_publish(ginnel_metadata* metadata, const void* data,
                                                      size_t size);
 /** Like ginnel_metadata_get(), for the published value. */
-GINNEL_EXPORT int ginnel_metadata_read(ginnel_metadata* metadata, ginnel_value_fn callback,
-                                       void* user, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_metadata_read(ginnel_metadata* metadata);
 /** Like ginnel_metadata_watch(), for the published value. */
 GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch_published(ginnel_metadata* metadata,
                                                                    ginnel_value_fn handler,
@@ -708,9 +703,8 @@ typedef struct ginnel_master {
 } ginnel_master;
 /** `master` is NULL if there is no Master. */
 typedef void (*ginnel_master_fn)(void* user, const ginnel_master* master);
-/** Calls `callback` once, synchronously, with the current Master. */
-GINNEL_EXPORT int ginnel_get_master(ginnel_node* node, ginnel_master_fn callback, void* user,
-                                    ginnel_error* error);
+/** The result's one item is the current ginnel_master. It has no item if there is no Master. */
+GINNEL_EXPORT ginnel_future* ginnel_get_master(ginnel_node* node);
 /** Reports the current Master shortly after this call, and then every change. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_master_fn handler,
                                                     void* user, ginnel_error* error);
@@ -859,8 +853,7 @@ GINNEL_EXPORT int ginnel_await(ginnel_future* future, ginnel_error* error);
 
 /** @} */
 /** @name Status
- * A `callback` is called synchronously for each entry. Timestamps are milliseconds
- * since the Unix epoch.
+ * Timestamps are milliseconds since the Unix epoch.
  * @{ */
 
 /** The status of a peer. The `lost_` counters are totals since the node started. */
@@ -888,9 +881,8 @@ typedef struct ginnel_peer {
 } ginnel_peer;
 /** Receives the status of a peer. */
 typedef void (*ginnel_peer_fn)(void* user, const ginnel_peer* peer);
-/** Lists all known peers. */
-GINNEL_EXPORT int ginnel_peers(ginnel_node* node, ginnel_peer_fn callback, void* user,
-                               ginnel_error* error);
+/** The result's `items` are all known peers, of type ginnel_peer. */
+GINNEL_EXPORT ginnel_future* ginnel_peers(ginnel_node* node);
 /** Reports every change of the path to a peer. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_path(ginnel_node* node, ginnel_peer_fn handler,
                                                   void* user, ginnel_error* error);
@@ -952,11 +944,8 @@ typedef struct ginnel_hub {
   const char* endpoint; /**< Network address. */
   double rtt_seconds;   /**< Negative if unknown. */
 } ginnel_hub;
-/** Callback for ginnel_hubs(). */
-typedef void (*ginnel_hub_fn)(void* user, const ginnel_hub* hub);
-/** Lists all known hubs. */
-GINNEL_EXPORT int ginnel_hubs(ginnel_node* node, ginnel_hub_fn callback, void* user,
-                              ginnel_error* error);
+/** The result's `items` are all known hubs, of type ginnel_hub. */
+GINNEL_EXPORT ginnel_future* ginnel_hubs(ginnel_node* node);
 
 /** An entry in the gossip member list, which includes this node. */
 typedef struct ginnel_member {
@@ -985,8 +974,8 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_connection(ginnel_node* node,
                                                         ginnel_error* error);
 /** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) this node's member tags. Tags
  * persist across restarts. Either list may be NULL. */
-GINNEL_EXPORT int ginnel_change_tags(ginnel_node* node, const char* const* set,
-                                     const char* const* del, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_change_tags(ginnel_node* node, const char* const* set,
+                                                const char* const* del);
 
 /** @} */
 /** @name Event loop

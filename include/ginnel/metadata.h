@@ -83,9 +83,9 @@ class GINNEL_EXPORT Metadata {
   /// Errors: kUnknownKey (absent from the synced replica), and the write errors.
   Future<Result<void, Error>> erase(std::string_view key);
   /// Returns the value, or nullopt if the key is absent.
-  Result<std::optional<SharedValue>, Error> get(std::string_view key) const;
+  Future<Result<std::optional<SharedValue>, Error>> get(std::string_view key) const;
   /// Returns the keys that start with `prefix`, in sorted order.
-  Result<std::vector<std::string>, Error> keys(std::string_view prefix = {}) const;
+  Future<Result<std::vector<std::string>, Error>> keys(std::string_view prefix = {}) const;
   /// Calls `handler` on the handler thread for each key that starts with `prefix`, and then with
   /// changes. They may be coalesced, but the latest state is always reported, even after a daemon
   /// restart.
@@ -96,7 +96,7 @@ class GINNEL_EXPORT Metadata {
   /// Overload for text.
   Future<Result<void, Error>> publish(std::string_view text);
   /// Returns the published value, like pekonode's Read, or nullopt if there is none.
-  Result<std::optional<SharedValue>, Error> read() const;
+  Future<Result<std::optional<SharedValue>, Error>> read() const;
   /// Like watch(), for the published value.
   Subscription watch_published(SharedHandler handler);
 

@@ -159,8 +159,9 @@ class GINNEL_EXPORT Node {
   static Result<Node, Error> create(const Options& options);
   /// Like join(), but never enrolls: the state directory must already have an identity.
   static Result<Node, Error> open(const Options& options);
-  /// Connects to the local daemon and uses its node. The API is the same. Calls that return no
-  /// Future, such as on_message() and peers(), may block until the daemon responds.
+  /// Connects to the local daemon and uses its node. The API is the same. Calls that subscribe or
+  /// listen return once the daemon has confirmed that. If it hangs, the first of them blocks for
+  /// 5 s, and they take effect when it responds again.
   ///
   /// If the daemon exits, unconfirmed messages are reported to on_undelivered(), locks are lost,
   /// streams fail with kUnreachable and calls fail with kNotRunning. Subscriptions resume when it
@@ -354,7 +355,7 @@ class GINNEL_EXPORT Node {
   /// Returns the current Master, or nullopt if there is none, as is always the case in a
   /// shared-secret network. The result includes a fencing token because a deposed Master may still
   /// be acting as one.
-  std::optional<MasterInfo> master() const;
+  Future<Result<std::optional<MasterInfo>, Error>> master() const;
   /// Reports the current Master shortly after this call, and then every change.
   Subscription on_master(std::function<void(const std::optional<MasterInfo>&)> handler);
   /// Sends an acknowledged message to the current Master. Equivalent to sending to the peer name
@@ -424,9 +425,9 @@ class GINNEL_EXPORT Node {
 
   /// Returns the status of all known peers. Above network.watch_limit nodes, those are only the
   /// ones in use.
-  std::vector<PeerInfo> peers() const;
+  Future<Result<std::vector<PeerInfo>, Error>> peers() const;
   /// Returns the status of all known hubs.
-  std::vector<HubInfo> hubs() const;
+  Future<Result<std::vector<HubInfo>, Error>> hubs() const;
   /// Returns the gossip member list, including this node, sorted by name. Above
   /// network.watch_limit nodes, it first waits up to 15 s for a hub to send the list.
   Future<Result<std::vector<MemberInfo>, Error>> members() const;
@@ -443,14 +444,14 @@ class GINNEL_EXPORT Node {
   Future<Result<std::vector<Attempt>, Error>> why(std::string_view peer) const;
 
   /// Returns this node's member tags.
-  std::map<std::string, std::string> tags() const;
+  Future<Result<std::map<std::string, std::string>, Error>> tags() const;
   /// Sets and removes member tags. Tags persist across restarts.
   /// Tags that do not fit in 512 bytes overflow into the metadata store, and are not visible to
   /// query filters.
   ///
   /// Errors: kUsage (reserved tag `role`, or that store's limits are exceeded), kClosed.
-  Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
-                                  const std::vector<std::string>& del = {});
+  Future<Result<void, Error>> change_tags(const std::map<std::string, std::string>& set,
+                                          const std::vector<std::string>& del = {});
 
   /// Returns a handle to the eventually consistent store (see metadata.h).
   Metadata metadata();

@@ -1,14 +1,15 @@
 """The eventually consistent metadata store."""
 from __future__ import annotations
 
+import ctypes as c
 import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, collect, copy_data,
-                    create_handle, from_c_string, milliseconds, run_interruptibly, to_bytes)
-from ._future import Future, blocking, to_none
+from ._call import (CFunction, Code, Data, Handler, c_callback, c_string, copy_data, create_handle, from_c_string,
+                    milliseconds, run_interruptibly, to_bytes)
+from ._future import Future, blocking, to_list, to_none
 from ._handle import NodeHandle, Subscription, SubscriptionOwner
 from ._native import lib
 
@@ -60,13 +61,16 @@ class Metadata:
         """Deletes `key`. Its tombstone counts as a key against the limits for 48 hours."""
         return Future(lib.ginnel_metadata_delete(self._handle(), c_string(key)), to_none)
 
-    def get(self, key: str) -> Value | None:
+    @blocking
+    def get(self, key: str) -> Future[Value | None]:
         """Returns the `Value` of `key` in the local replica, or None if it is absent."""
-        return _read(lib.ginnel_metadata_get, self._handle(), c_string(key))
+        return _read(lib.ginnel_metadata_get(self._handle(), c_string(key)))
 
-    def keys(self, prefix: str = "") -> list[str]:
+    @blocking
+    def keys(self, prefix: str = "") -> Future[list[str]]:
         """Returns a sorted list of the keys that start with `prefix`."""
-        return collect(_native.TextFn, from_c_string, lib.ginnel_metadata_keys, self._handle(), c_string(prefix))
+        return Future(lib.ginnel_metadata_keys(self._handle(), c_string(prefix)),
+                      to_list(c.c_char_p, lambda key: from_c_string(key.value)))
 
     @blocking
     def wait_synced(self, timeout: float | None = None) -> Future[None]:
@@ -91,16 +95,17 @@ class Metadata:
         raw = to_bytes(data)
         return Future(lib.ginnel_metadata_publish(self._handle(), raw, len(raw)), to_none)
 
-    def read(self) -> Value | None:
+    @blocking
+    def read(self) -> Future[Value | None]:
         """Returns the published `Value`, or None if there is none."""
-        return _read(lib.ginnel_metadata_read, self._handle())
+        return _read(lib.ginnel_metadata_read(self._handle()))
 
     def watch_published(self, handler: Handler[Value]) -> Subscription:
         """Like `watch()`, for the published value."""
         return self._watch(lib.ginnel_metadata_watch_published, handler)
 
     def _watch(self, function: CFunction, handler: Handler[Value], *arguments: Any) -> Subscription:
-        callback = _value_callback(handler)
+        callback = c_callback(_native.ValueFn, handler, _value)
         return Subscription(self._owner, create_handle(function, self._handle(), *arguments, callback, None), callback)
 
 
@@ -110,15 +115,6 @@ def _value(view: Any) -> Value:
                  from_c_string(value.writer), bool(value.deleted))
 
 
-def _value_callback(handler: Handler[Value]) -> Any:
-    return c_callback(_native.ValueFn, handler, _value)
-
-
-def _read(function: CFunction, *arguments: Any) -> Value | None:
-    found: list[Value] = []
-    try:
-        check(function, *arguments, _value_callback(found.append), None)
-    except GinnelError as error:
-        if error.code != Code.UNKNOWN_KEY:
-            raise
-    return found[0] if found else None
+def _read(call: int) -> Future[Value | None]:
+    to_values = to_list(c.POINTER(_native.Value), _value)
+    return Future(call, lambda result: next(iter(to_values(result)), None), lambda error: error.code == Code.UNKNOWN_KEY)

@@ -147,7 +147,6 @@ UndeliveredFn = c.CFUNCTYPE(None, P, c.POINTER(Undelivered))
 WritableFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_char_p)
 RequestFn = c.CFUNCTYPE(None, P, c.POINTER(Message), P)
 PeerFn = c.CFUNCTYPE(None, P, c.POINTER(Peer))
-HubFn = c.CFUNCTYPE(None, P, c.POINTER(Hub))
 ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
 StreamFn = c.CFUNCTYPE(None, P, P)
@@ -156,7 +155,6 @@ ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
 KvEntryFn = c.CFUNCTYPE(None, P, c.POINTER(KvEntry))
 KvStatusFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
-TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
 ExpiredFn = c.CFUNCTYPE(None, P, c.POINTER(Expired))
@@ -263,29 +261,29 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_node_metadata": (P, [P]),
     "ginnel_metadata_put": (P, [P, T, T, S]),
     "ginnel_metadata_delete": (P, [P, T]),
-    "ginnel_metadata_get": (c.c_int, [P, T, ValueFn, P, E]),
-    "ginnel_metadata_keys": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_metadata_get": (P, [P, T]),
+    "ginnel_metadata_keys": (P, [P, T]),
     "ginnel_metadata_watch": (P, [P, T, ValueFn, P, E]),
     "ginnel_metadata_publish": (P, [P, T, S]),
-    "ginnel_metadata_read": (c.c_int, [P, ValueFn, P, E]),
+    "ginnel_metadata_read": (P, [P]),
     "ginnel_metadata_watch_published": (P, [P, ValueFn, P, E]),
-    "ginnel_get_master": (c.c_int, [P, MasterFn, P, E]),
+    "ginnel_get_master": (P, [P]),
     "ginnel_on_master": (P, [P, MasterFn, P, E]),
     "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P]),
     "ginnel_lock_fence": (c.c_uint64, [P]),
     "ginnel_lock_is_held": (c.c_int, [P]),
     "ginnel_lock_free": (None, [P]),
-    "ginnel_peers": (c.c_int, [P, PeerFn, P, E]),
+    "ginnel_peers": (P, [P]),
     "ginnel_on_path": (P, [P, PeerFn, P, E]),
     "ginnel_why": (P, [P, T]),
     "ginnel_endpoints": (P, [P, T, I64]),
     "ginnel_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_on_query": (P, [P, T, RequestFn, P, E]),
-    "ginnel_hubs": (c.c_int, [P, HubFn, P, E]),
+    "ginnel_hubs": (P, [P]),
     "ginnel_members": (P, [P]),
     "ginnel_on_member": (P, [P, MemberFn, P, E]),
     "ginnel_on_connection": (P, [P, ConnectionFn, P, E]),
-    "ginnel_change_tags": (c.c_int, [P, c.POINTER(T), c.POINTER(T), E]),
+    "ginnel_change_tags": (P, [P, c.POINTER(T), c.POINTER(T)]),
     "ginnel_run": (None, [P]),
     "ginnel_in_callback": (c.c_int, [P]),
     "ginnel_stop": (None, [P]),

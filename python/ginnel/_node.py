@@ -14,7 +14,7 @@ from typing import Any
 from . import _native, _socket, _types
 from ._admin import Admin
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
-                    c_callback, c_string, check, check_in_slices, create_handle, decode, get_string, log_callback,
+                    c_callback, c_string, check_in_slices, create_handle, decode, get_string, log_callback,
                     milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_pair_array,
                     to_string_array)
 from ._future import Future, blocking, start, to_none
@@ -442,9 +442,10 @@ class Node(NodeHandle):
         """
         return Outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None, max_deliveries)
 
-    def master(self) -> Master | None:
+    @blocking
+    def master(self) -> Future[Master | None]:
         """Returns the current `Master`, or None if there is none."""
-        return self._collect(_native.MasterFn, _types.to_master, lib.ginnel_get_master)[0]
+        return Future(lib.ginnel_get_master(self._checked_handle()), lambda result: next(iter(_types.to_masters(result)), None))
 
     def on_master(self, handler: Handler[Master | None]) -> Subscription:
         """Calls `handler` with the current `Master` or None, shortly after this call and on every
@@ -491,9 +492,10 @@ class Node(NodeHandle):
         """The eventually consistent `Metadata` store."""
         return Metadata(self, lambda: lib.ginnel_node_metadata(self._checked_handle()))
 
-    def peers(self) -> list[Peer]:
+    @blocking
+    def peers(self) -> Future[list[Peer]]:
         """Returns the known peers as a list of `Peer`."""
-        return self._collect(_native.PeerFn, _types.to_peer, lib.ginnel_peers)
+        return Future(lib.ginnel_peers(self._checked_handle()), _types.to_peers)
 
     @blocking
     def endpoints(self, peer: str, timeout: float | None = 10) -> Future[Endpoints]:
@@ -505,9 +507,10 @@ class Node(NodeHandle):
         """Returns the attempts to establish a path to `peer`, as a list of `Attempt`."""
         return Future(lib.ginnel_why(self._checked_handle(), c_string(peer)), _types.to_attempts)
 
-    def hubs(self) -> list[Hub]:
+    @blocking
+    def hubs(self) -> Future[list[Hub]]:
         """Returns the known hubs as a list of `Hub`."""
-        return self._collect(_native.HubFn, _types.to_hub, lib.ginnel_hubs)
+        return Future(lib.ginnel_hubs(self._checked_handle()), _types.to_hubs)
 
     @blocking
     def members(self) -> Future[list[Member]]:
@@ -533,12 +536,13 @@ class Node(NodeHandle):
         function = c_callback(_native.MemberFn, handler, _types.to_member)
         return self._subscribe(lib.ginnel_on_member, function)
 
-    def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
+    @blocking
+    def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> Future[None]:
         """Sets the member tags in the dict `set` and removes those named in `remove`.
 
         Tags persist across restarts.
         """
-        check(lib.ginnel_change_tags, self._checked_handle(), to_pair_array(set), to_string_array(remove))
+        return Future(lib.ginnel_change_tags(self._checked_handle(), to_pair_array(set), to_string_array(remove)), to_none)
 
     def run(self) -> None:
         """Blocks until `stop()`, `close()` or Ctrl-C. Inside a handler, returns immediately."""

@@ -220,5 +220,8 @@ def to_endpoints(result: Any) -> Endpoints:
 
 
 to_ids = to_list(c.c_char_p, lambda text: decode(text.value))
+to_peers = to_list(c.POINTER(_native.Peer), to_peer)
+to_hubs = to_list(c.POINTER(_native.Hub), to_hub)
+to_masters = to_list(c.POINTER(_native.Master), to_master)
 to_attempts = to_list(c.POINTER(_native.Attempt), to_attempt)
 to_members = to_list(c.POINTER(_native.Member), to_member)

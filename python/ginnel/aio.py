@@ -22,7 +22,7 @@ import asyncio
 import math
 import socket
 import weakref
-from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
+from collections.abc import Awaitable, Callable, MutableSet
 from typing import Any, Generic, ParamSpec
 
 from . import _admin, _metadata, _node, _outbox, _stream
@@ -38,7 +38,7 @@ from ._message import Message, Request, check_concurrency
 from ._metadata import Value
 from ._socket import Connection, Identity, ListeningSocket, SocketPath
 from ._stream import CHUNK_BYTES
-from ._types import Hub, Master, Member, Peer, Undelivered
+from ._types import Master, Member, Peer, Undelivered
 
 __all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata", "Admin"]
 
@@ -66,7 +66,8 @@ class Node:
     `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
 
     These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `request`, `send_acked`, `send_master`,
-    `send_datagram`, `query`, `subscribers`, `responders`, `members`, `endpoints` and `why`.
+    `send_datagram`, `query`, `subscribers`, `responders`, `members`, `endpoints`, `why`, `peers`, `hubs`, `master`
+    and `change_tags`.
     """
 
     create = _Factory(_node.Node.create)
@@ -84,6 +85,10 @@ class Node:
     members = awaitable(_node.Node.members)
     endpoints = awaitable(_node.Node.endpoints)
     why = awaitable(_node.Node.why)
+    peers = awaitable(_node.Node.peers)
+    hubs = awaitable(_node.Node.hubs)
+    master = awaitable(_node.Node.master)
+    change_tags = awaitable(_node.Node.change_tags)
 
     def __init__(self, node: _node.Node) -> None:
         if node.fileno() >= 0:
@@ -100,7 +105,7 @@ class Node:
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
         self.kv = Kv(node, self._receivers)
-        self.metadata = Metadata(node, self._receivers, self._workers)
+        self.metadata = Metadata(node, self._receivers)
 
     @staticmethod
     async def attach(dir: StrPath | None = None, *, timeout: float | None = 0, linger: float = 10) -> Node:
@@ -349,22 +354,6 @@ class Node:
         """See `ginnel.Node.max_datagram()`."""
         return self._node.max_datagram(peer)
 
-    async def master(self) -> Master | None:
-        """See `ginnel.Node.master()`."""
-        return await self._workers.run(self._node.master)
-
-    async def peers(self) -> list[Peer]:
-        """See `ginnel.Node.peers()`."""
-        return await self._workers.run(self._node.peers)
-
-    async def hubs(self) -> list[Hub]:
-        """See `ginnel.Node.hubs()`."""
-        return await self._workers.run(self._node.hubs)
-
-    async def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
-        """See `ginnel.Node.change_tags()`."""
-        await self._workers.run(lambda: self._node.change_tags(set, remove))
-
     def _adopt(self, raw: _stream.Stream) -> Stream:
         stream = Stream(raw)
         self._streams.add(stream)
@@ -569,31 +558,22 @@ class Outbox:
 
 
 class Metadata:
-    """The eventually consistent store, with `wait_synced`, `put`, `delete` and `publish` as in `ginnel.Metadata`."""
+    """The eventually consistent store, with awaitable forms of the methods of `ginnel.Metadata`."""
 
     wait_synced = awaitable(_metadata.Metadata.wait_synced)
     put = awaitable(_metadata.Metadata.put)
     delete = awaitable(_metadata.Metadata.delete)
+    get = awaitable(_metadata.Metadata.get)
+    keys = awaitable(_metadata.Metadata.keys)
     publish = awaitable(_metadata.Metadata.publish)
+    read = awaitable(_metadata.Metadata.read)
 
-    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]], workers: Workers) -> None:
-        self._raw, self._receivers, self._workers = node.metadata, receivers, workers
-
-    async def get(self, key: str) -> Value | None:
-        """See `ginnel.Metadata.get()`."""
-        return await self._workers.run(lambda: self._raw.get(key))
-
-    async def keys(self, prefix: str = "") -> list[str]:
-        """See `ginnel.Metadata.keys()`."""
-        return await self._workers.run(lambda: self._raw.keys(prefix))
+    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
+        self._raw, self._receivers = node.metadata, receivers
 
     def watch(self, prefix: str = "") -> Receiver[Value]:
         """Reports the current values, and then the latest state of each key that changes."""
         return EventReceiver(self._receivers, lambda add: self._raw.watch(prefix, add), lambda value: value.key)
-
-    async def read(self) -> Value | None:
-        """See `ginnel.Metadata.read()`."""
-        return await self._workers.run(self._raw.read)
 
     def watch_published(self) -> Receiver[Value]:
         """Reports the published value, and then the latest one after each change."""

@@ -23,7 +23,7 @@ if(WIN32)
 else()
   set(platform_sources embedded/platform_linux.cc
     daemon_client/broker_connection.cc daemon_client/client_metadata.cc
-    daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/rpc_client.cc)
+    daemon_client/daemon_client.cc daemon_client/rpc_client.cc)
   set(platform_tests embedded/library_linux_test.cc)
 endif()
 ginnel_module(backends COLD

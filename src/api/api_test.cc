@@ -118,8 +118,8 @@ class ApiTest : public ::testing::Test {
 
 TEST_F(ApiTest, NoMembersOrTagsWithoutGossip) {
   EXPECT_TRUE(node_->members().value().empty());
-  EXPECT_TRUE(node_->tags().empty());
-  EXPECT_FALSE(node_->change_tags({{"rack", "7"}}));
+  EXPECT_TRUE(node_->tags().value().empty());
+  EXPECT_FALSE(node_->change_tags({{"rack", "7"}}).get());
 }
 
 TEST_F(ApiTest, OnMemberReportsOnlyMemberEvents) {
@@ -236,9 +236,9 @@ TEST_F(ApiTest, RejectsUnknownPeerAndOversizedDatagram) {
 
 TEST_F(ApiTest, SingleHubIsOnline) {
   EXPECT_TRUE(node_->wait_online(1s).get());
-  ASSERT_EQ(node_->hubs().size(), 1u);
-  EXPECT_EQ(node_->hubs()[0].name, "solo");
-  EXPECT_TRUE(node_->peers().empty());
+  ASSERT_EQ(node_->hubs().value().size(), 1u);
+  EXPECT_EQ(node_->hubs().value()[0].name, "solo");
+  EXPECT_TRUE(node_->peers().value().empty());
 }
 
 TEST_F(ApiTest, AcceptsInfiniteTimeout) {
@@ -301,8 +301,8 @@ TEST_F(ApiTest, MovedFromNodeRejectsAllCalls) {
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
   auto subscription = node_->on_message("chat", [](const Message&) {});
   subscription.cancel();
-  EXPECT_TRUE(node_->peers().empty());
-  EXPECT_TRUE(node_->hubs().empty());
+  EXPECT_EQ(node_->peers().get().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->hubs().get().error().code, Errc::kClosed);
   EXPECT_FALSE(node_->path("solo").get());
   EXPECT_FALSE(node_->why("solo").get());
   EXPECT_FALSE(node_->wait_online(1s).get());
@@ -404,7 +404,7 @@ TEST_F(ApiTest, ClosedDriverRejectsAllCalls) {
   ASSERT_TRUE(node_->close());
   EXPECT_EQ(node_->send("solo", "chat", "x").error().code, Errc::kClosed);
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
-  EXPECT_TRUE(node_->hubs().empty());
+  EXPECT_EQ(node_->hubs().get().error().code, Errc::kClosed);
 }
 
 TEST_F(ApiTest, MessagesQueuedAtCancelGoToTheNextSubscriber) {
@@ -655,8 +655,8 @@ TEST_F(MetadataTest, InvalidWritesReturnErrors) {
   EXPECT_EQ(node_->metadata().erase("nothing").get().error().code, Errc::kUnknownKey);
   ASSERT_TRUE(node_->close());
   EXPECT_EQ(node_->metadata().put("k", "x").get().error().code, Errc::kClosed);
-  EXPECT_EQ(node_->metadata().get("k").error().code, Errc::kClosed);
-  EXPECT_EQ(node_->metadata().keys().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().get("k").get().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().keys().get().error().code, Errc::kClosed);
 }
 
 TEST_F(MetadataTest, WatchStartsWithCurrentValues) {

@@ -1,14 +1,12 @@
 // The implementation behind a public Node: an in-process core (NodeImpl) or a client of the local
 // daemon (api/daemon_client).
 //
-// Messages, requests, streams, watches and locks go through client(). The virtual methods cover
-// administration and status. Their callbacks run on the I/O thread or the calling one.
+// Messages, requests, streams, watches, locks and status go through client(). The virtual methods
+// cover administration and metadata. Their callbacks run on the I/O thread or the calling one.
 //
 // Thread-safe, except with an external loop.
 #pragma once
 #include <ginnel/node.h>
-
-#include <map>
 
 #include "api/admin_request.h"
 #include "api/client/client.h"
@@ -17,10 +15,6 @@
 #include "base/instant.h"
 
 namespace ginnel::api {
-
-inline Error unknown_peer_error(const std::string& peer) {
-  return {Errc::kUnknownPeer, "no peer is known as " + peer, "ginnel peers"};
-}
 
 class Backend {
  public:
@@ -75,25 +69,11 @@ class Backend {
   const std::string& directory() const { return directory_; }
   void set_directory(std::string path) { directory_ = std::move(path); }
 
-  virtual Id id() const = 0;
-  virtual std::string name() const = 0;
-
-  virtual std::optional<MasterInfo> master() = 0;
+  const PeerIdentity& self() const { return self_; }
 
   virtual void administer(const AdminRequest& request, AdminDone done,
                           const CancelToken& token) = 0;
-
-  virtual std::vector<PeerInfo> peers() = 0;
-  virtual std::vector<HubInfo> hubs() = 0;
-  virtual void members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) = 0;
-  virtual std::map<std::string, std::string> tags() = 0;
-  virtual Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
-                                          const std::vector<std::string>& del) = 0;
   virtual MetadataBackend& metadata() = 0;
-  virtual void path(const std::string& peer, ResultCallback<PathInfo> done,
-                    const CancelToken& token) = 0;
-  virtual void reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
-                      const CancelToken& token) = 0;
 
  protected:
   Backend(std::shared_ptr<Executor> executor, Nanoseconds linger)
@@ -101,6 +81,7 @@ class Backend {
         linger_(linger),
         client_(executor_, [this] { transmit(); }) {}
 
+  void set_self(PeerIdentity self) { self_ = std::move(self); }
   Subscription watch_metadata(const MetadataKey& prefix, SharedHandler handler) {
     const auto kind = prefix ? broker::Watch::Kind::kMetadata : broker::Watch::Kind::kPublished;
     return client_.watch_values({.kind = kind, .prefix = std::string(prefix.value_or(""))},
@@ -121,6 +102,7 @@ class Backend {
   std::vector<std::weak_ptr<Dependent>> dependents_;
   std::shared_ptr<Dependent> sockets_;
   std::string directory_;
+  PeerIdentity self_;
 };
 
 }  // namespace ginnel::api

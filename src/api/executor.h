@@ -28,6 +28,9 @@ inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
 inline Error canceled_error() { return {Errc::kCancelled, "the call was canceled", ""}; }
+inline Error daemon_timeout_error() {
+  return {Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"};
+}
 
 // Keeps the state behind a public handle alive until the end of the statement. For each call that
 // runs or destroys handlers, since those may destroy the handle.
@@ -38,6 +41,7 @@ std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
 
 // Lets a call react to Future::cancel(). Null if the call has no future.
 using CancelToken = std::shared_ptr<FutureState>;
+inline bool is_canceled(const CancelToken& token) { return token && token->is_cancel_requested(); }
 
 class Executor : public std::enable_shared_from_this<Executor> {
  public:

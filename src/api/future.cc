@@ -1,5 +1,7 @@
 #include <ginnel/future.h>
 
+#include <algorithm>
+
 #include "api/executor.h"
 
 namespace ginnel::api {
@@ -7,12 +9,15 @@ namespace ginnel::api {
 bool FutureState::is_forked() const { return executor_ && executor_->is_forked(); }
 
 bool FutureState::wait_for(Nanoseconds timeout) {
+  const bool is_child =
+      is_forked() || (thread_ && !thread_(published_, std::clamp(timeout, 0ns, kWaitMax)));
   if (is_ready()) return true;
-  if (is_forked()) {  // the threads that would end the call, or hold the mutex, do not exist here
+  if (is_child) {  // the threads that would end the call, or hold the mutex, do not exist here
     store_error(node_closed_error());
     phase_ = Phase::kReady;
     return true;
   }
+  if (thread_) return false;
   const Instant deadline = executor_->deadline_after(timeout);
   for (Instant now = executor_->now(); !is_ready() && now < deadline; now = executor_->now()) {
     if (const auto step = executor_->future_step(published_, deadline - now); !step)
@@ -22,6 +27,7 @@ bool FutureState::wait_for(Nanoseconds timeout) {
 }
 
 void FutureState::cancel() {
+  is_cancel_requested_ = true;
   if (!is_forked()) abort(canceled_error());
 }
 

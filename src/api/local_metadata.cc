@@ -44,24 +44,26 @@ void LocalMetadata::apply(const swim::metadata::Key& key, std::optional<ConstByt
   done(ran ? out : ran);
 }
 
-Result<std::optional<SharedValue>, Error> LocalMetadata::get(const MetadataKey& key) {
+void LocalMetadata::get(const MetadataKey& key, ResultCallback<std::optional<SharedValue>> done,
+                        const CancelToken&) {
   std::optional<SharedValue> out;
   const auto ran = with_store([&](swim::Agent& agent, Instant) {
     if (auto item = agent.shared().get(to_store_key(key)))
       out = SharedValue{item->key.name, std::move(item->value), item->version.text(),
                         item->version.writer};
   });
-  if (!ran) return Fail(ran.error());
-  return out;
+  if (!ran) return done(Fail(ran.error()));
+  done(std::move(out));
 }
 
-Result<std::vector<std::string>, Error> LocalMetadata::keys(std::string_view prefix) {
+void LocalMetadata::keys(std::string_view prefix, ResultCallback<std::vector<std::string>> done,
+                         const CancelToken&) {
   std::vector<std::string> out;
   const auto ran = with_store([&](swim::Agent& agent, Instant) {
     for (const auto& item : agent.shared().list(to_store_key(prefix))) out.push_back(item.key.name);
   });
-  if (!ran) return Fail(ran.error());
-  return out;
+  if (!ran) return done(Fail(ran.error()));
+  done(std::move(out));
 }
 
 }  // namespace ginnel::api

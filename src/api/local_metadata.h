@@ -11,8 +11,10 @@ class LocalMetadata : public MetadataBackend {
  public:
   void write(const MetadataKey& key, std::optional<ConstBytes> value, ResultCallback<void> done,
              const CancelToken& token) override;
-  Result<std::optional<SharedValue>, Error> get(const MetadataKey& key) override;
-  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
+  void get(const MetadataKey& key, ResultCallback<std::optional<SharedValue>> done,
+           const CancelToken& token) override;
+  void keys(std::string_view prefix, ResultCallback<std::vector<std::string>> done,
+            const CancelToken& token) override;
   void wait_synced(Nanoseconds timeout, ResultCallback<void> done,
                    const CancelToken& token) override;
 

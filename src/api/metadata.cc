@@ -14,6 +14,12 @@ Future<Result<void, Error>> write_metadata(api::MetadataBackend* backend,
   });
 }
 
+Future<Result<std::optional<SharedValue>, Error>> read_metadata(api::MetadataBackend* backend,
+                                                                const api::MetadataKey& key) {
+  return api::start_call<std::optional<SharedValue>>(
+      backend, [&](const auto& done, const auto& token) { backend->get(key, done, token); });
+}
+
 Subscription start_watch(api::MetadataBackend* backend, const api::MetadataKey& prefix,
                          SharedHandler handler) {
   if (!backend) return Subscription(api::moved_from_error());
@@ -41,14 +47,13 @@ Future<Result<void, Error>> Metadata::erase(std::string_view key) {
   return write_metadata(backend_, key, std::nullopt);
 }
 
-Result<std::optional<SharedValue>, Error> Metadata::get(std::string_view key) const {
-  if (!backend_) return Fail(api::moved_from_error());
-  return backend_->get(key);
+Future<Result<std::optional<SharedValue>, Error>> Metadata::get(std::string_view key) const {
+  return read_metadata(backend_, key);
 }
 
-Result<std::vector<std::string>, Error> Metadata::keys(std::string_view prefix) const {
-  if (!backend_) return Fail(api::moved_from_error());
-  return backend_->keys(prefix);
+Future<Result<std::vector<std::string>, Error>> Metadata::keys(std::string_view prefix) const {
+  return api::start_call<std::vector<std::string>>(
+      backend_, [&](const auto& done, const auto& token) { backend_->keys(prefix, done, token); });
 }
 
 Subscription Metadata::watch(std::string_view prefix, SharedHandler handler) {
@@ -63,9 +68,8 @@ Future<Result<void, Error>> Metadata::publish(std::string_view text) {
   return publish(bytes_of(text));
 }
 
-Result<std::optional<SharedValue>, Error> Metadata::read() const {
-  if (!backend_) return Fail(api::moved_from_error());
-  return backend_->get(std::nullopt);
+Future<Result<std::optional<SharedValue>, Error>> Metadata::read() const {
+  return read_metadata(backend_, std::nullopt);
 }
 
 Subscription Metadata::watch_published(SharedHandler handler) {

@@ -19,8 +19,10 @@ class MetadataBackend {
   // Deletes the key if there is no value.
   virtual void write(const MetadataKey& key, std::optional<ConstBytes> value,
                      ResultCallback<void> done, const CancelToken& token) = 0;
-  virtual Result<std::optional<SharedValue>, Error> get(const MetadataKey& key) = 0;
-  virtual Result<std::vector<std::string>, Error> keys(std::string_view prefix) = 0;
+  virtual void get(const MetadataKey& key, ResultCallback<std::optional<SharedValue>> done,
+                   const CancelToken& token) = 0;
+  virtual void keys(std::string_view prefix, ResultCallback<std::vector<std::string>> done,
+                    const CancelToken& token) = 0;
   virtual void wait_synced(Nanoseconds timeout, ResultCallback<void> done,
                            const CancelToken& token) = 0;
   virtual Subscription watch(const MetadataKey& prefix, SharedHandler handler) = 0;

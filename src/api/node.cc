@@ -14,6 +14,7 @@ namespace ginnel {
 namespace {
 
 using CallKind = broker::Call::Kind;
+using StatusKind = broker::StatusRequest::Kind;
 using api::Callback;
 using api::moved_from_error;
 using api::start_call;
@@ -33,12 +34,6 @@ std::vector<Failed> all_failed(const std::vector<std::string>& peers, const Erro
 Subscription rejected_subscription(const api::Backend* backend) {
   return Subscription(backend ? Error{Errc::kUsage, "the handler is empty", ""}
                               : moved_from_error());
-}
-
-Result<QueryResult, Error> parse_query_result(ConstBytes input) {
-  const auto data = broker::pop_query_data(input);
-  if (const auto* result = data ? std::get_if<QueryResult>(&*data) : nullptr) return *result;
-  return Fail(Error{Errc::kInternal, "malformed response from the daemon", "ginnel version"});
 }
 
 std::vector<Id> parse_ids(ConstBytes list) {
@@ -84,6 +79,23 @@ Future<Result<std::vector<Id>, Error>> list_nodes(api::Backend* backend, CallKin
         *backend, {.kind = kind, .channel = std::string(channel)}, kDiscoveryTimeout,
         [](Errc code) { return code == Errc::kHubUnreachable; },
         api::converting<ByteVector>(std::move(done), parse_ids), token);
+  });
+}
+
+template <class T>
+void fetch_status(api::Backend& backend, const broker::StatusRequest& request,
+                  api::ResultCallback<T> done, const api::CancelToken& token) {
+  backend.client().fetch(api::status_call(request),
+                         api::converting<ByteVector>(std::move(done), broker::parse_call_data<T>),
+                         token);
+  backend.client().outgoing()->transmit_now();  // so that an embedded node's result is ready
+}
+
+template <class T>
+Future<Result<T, Error>> start_status(api::Backend* backend, StatusKind kind,
+                                      std::string_view peer = {}) {
+  return start_call<T>(backend, [&](auto done, const auto& token) {
+    fetch_status<T>(*backend, {kind, std::string(peer)}, std::move(done), token);
   });
 }
 
@@ -142,8 +154,8 @@ Future<Result<void, Error>> Node::drain(std::chrono::nanoseconds timeout) {
   });
 }
 
-Id Node::id() const { return impl_ ? impl_->id() : Id(); }
-std::string Node::name() const { return impl_ ? impl_->name() : ""; }
+Id Node::id() const { return impl_ ? impl_->self().id : Id(); }
+std::string Node::name() const { return impl_ ? impl_->self().name : ""; }
 
 Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
                                std::span<const std::byte> data, std::chrono::nanoseconds timeout) {
@@ -273,14 +285,13 @@ Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::stri
 Future<Result<QueryResult, Error>> Node::query(std::string_view name,
                                                std::span<const std::byte> data,
                                                const QueryOptions& options) {
-  ByteVector encoded;
-  broker::append_query_data(encoded, broker::OutgoingQuery{options, to_vector(data)});
+  ByteVector encoded = broker::encode_call_data(broker::OutgoingQuery{options, to_vector(data)});
   return start_call<QueryResult>(impl_.get(), [&](auto done, const auto& token) {
     impl_->client().fetch(
         {0, CallKind::kQuery, "", std::string(name),
          std::min(options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
          broker::make_payload(std::move(encoded))},
-        api::converting<ByteVector>(std::move(done), parse_query_result), token);
+        api::converting<ByteVector>(std::move(done), broker::parse_call_data<QueryResult>), token);
   });
 }
 
@@ -304,9 +315,8 @@ Future<Result<PeerEndpoints, Error>> Node::endpoints(std::string_view peer,
   });
 }
 
-std::optional<MasterInfo> Node::master() const {
-  if (!impl_) return std::nullopt;
-  return impl_->master();
+Future<Result<std::optional<MasterInfo>, Error>> Node::master() const {
+  return start_status<std::optional<MasterInfo>>(impl_.get(), StatusKind::kMaster);
 }
 
 Subscription Node::on_master(std::function<void(const std::optional<MasterInfo>&)> handler) {
@@ -365,43 +375,36 @@ Subscription Node::on_writable(
   return impl_->client().outgoing()->writable().add(impl_->executor(), std::move(handler));
 }
 
-std::vector<PeerInfo> Node::peers() const {
-  if (!impl_) return {};
-  return impl_->peers();
+Future<Result<std::vector<PeerInfo>, Error>> Node::peers() const {
+  return start_status<std::vector<PeerInfo>>(impl_.get(), StatusKind::kPeers);
 }
 
-std::vector<HubInfo> Node::hubs() const {
-  if (!impl_) return {};
-  return impl_->hubs();
+Future<Result<std::vector<HubInfo>, Error>> Node::hubs() const {
+  return start_status<std::vector<HubInfo>>(impl_.get(), StatusKind::kHubs);
 }
 
 Future<Result<std::vector<MemberInfo>, Error>> Node::members() const {
-  return start_call<std::vector<MemberInfo>>(
-      impl_.get(), [&](auto done, const auto& token) { impl_->members(std::move(done), token); });
+  return start_status<std::vector<MemberInfo>>(impl_.get(), StatusKind::kMembers);
 }
 
-std::map<std::string, std::string> Node::tags() const {
-  if (!impl_) return {};
-  return impl_->tags();
+Future<Result<broker::TagMap, Error>> Node::tags() const {
+  return start_status<broker::TagMap>(impl_.get(), StatusKind::kTags);
 }
 
-Result<void, Error> Node::change_tags(const std::map<std::string, std::string>& set,
-                                      const std::vector<std::string>& del) {
-  if (!impl_) return Fail(moved_from_error());
-  const auto changed = impl_->change_tags(set, del);
-  return changed ? changed : Fail(impl_->executor()->explain(changed.error()));
+Future<Result<void, Error>> Node::change_tags(const broker::TagMap& set,
+                                              const std::vector<std::string>& del) {
+  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
+    fetch_status<broker::TagMap>(*impl_, {StatusKind::kChangeTags, "", set, del},
+                                 api::discarding_value<broker::TagMap>(std::move(done)), token);
+  });
 }
 
 Future<Result<PathInfo, Error>> Node::path(std::string_view peer) const {
-  return start_call<PathInfo>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->path(std::string(peer), std::move(done), token);
-  });
+  return start_status<PathInfo>(impl_.get(), StatusKind::kPath, peer);
 }
 
 Future<Result<std::vector<Attempt>, Error>> Node::why(std::string_view peer) const {
-  return start_call<std::vector<Attempt>>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->reason(std::string(peer), std::move(done), token);
-  });
+  return start_status<std::vector<Attempt>>(impl_.get(), StatusKind::kWhy, peer);
 }
 
 Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr); }

@@ -21,40 +21,23 @@ class NodeImpl final : public Backend, private LocalMetadata {
 
   std::shared_ptr<Executor> executor() const override { return Backend::executor(); }
   std::size_t unhandled() const override { return unhandled_; }
-  Id id() const override { return id_; }
-  std::string name() const override { return name_; }
-
-  std::optional<MasterInfo> master() override;
 
   void administer(const AdminRequest& request, AdminDone done, const CancelToken& token) override;
   // Waits while a new node denies all traffic, because it has not yet received the access rules.
   void wait_for_rules(Nanoseconds timeout);
 
-  std::vector<PeerInfo> peers() override;
-  std::vector<HubInfo> hubs() override;
-  void members(ResultCallback<std::vector<MemberInfo>> done, const CancelToken& token) override;
-  std::map<std::string, std::string> tags() override;
-  Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
-                                  const std::vector<std::string>& del) override;
   MetadataBackend& metadata() override { return *this; }
-  void path(const std::string& peer, ResultCallback<PathInfo> done,
-            const CancelToken& token) override;
-  void reason(const std::string& peer, ResultCallback<std::vector<Attempt>> done,
-              const CancelToken& token) override;
 
  private:
   void transmit() override;
   void disconnect(Nanoseconds linger) override;
-  Driver& driver() { return *driver_; }
-  // Runs `work` on the I/O thread once the hubs have answered, unless the call has been canceled.
-  void look_up(const node::Lookup& lookup, const CancelToken& token, const Driver::Work& work);
 
   Result<void, Error> with_store(const AgentWork& work) override;
   void retry(Nanoseconds timeout, const CancelToken& token,
              const std::function<bool(bool)>& attempt) override {
     executor()->retry(timeout, token, attempt);
   }
-  void save(ResultCallback<void> done) override { driver().save_metadata(done); }
+  void save(ResultCallback<void> done) override { driver_->save_metadata(done); }
   Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
     return watch_metadata(prefix, std::move(handler));
   }
@@ -63,8 +46,6 @@ class NodeImpl final : public Backend, private LocalMetadata {
   std::optional<broker::Broker> broker_;
   broker::Broker::ClientId client_id_ = 0;
   std::size_t unhandled_ = 0;
-  Id id_;
-  std::string name_;
 };
 
 }  // namespace ginnel::api

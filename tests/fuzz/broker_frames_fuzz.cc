@@ -20,6 +20,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_round_trip(input, ginnel::broker::pop_notification);
   (void)ginnel::broker::parse_endpoints(input);
   ginnel::ConstBytes rest = input;
-  (void)ginnel::broker::pop_query_data(rest);
+  (void)ginnel::broker::pop_call_data(rest);
   return 0;
 }

@@ -10,6 +10,8 @@ namespace {
 constexpr std::size_t kEndpointRepliesMax = 4096;
 // Far above any valid query. Bounds the memory for decoding one.
 constexpr std::size_t kQueryDataBytesMax = std::size_t{16} << 10;
+// Likewise for a change of tags, which may overflow into the metadata store.
+constexpr std::size_t kStatusRequestBytesMax = std::size_t{2} << 20;
 
 Error node_full_error() {
   return {Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
@@ -23,6 +25,41 @@ std::optional<Error> offline_reason(const node::Node& core) {
     if (hub.diagnosis && reason.code == Errc::kHubUnreachable) reason = *hub.diagnosis;
   }
   return reason;
+}
+
+Result<CallData, Error> describe_path(node::Node& core, Instant now, const StatusRequest& request) {
+  const auto id = core.resolve(request.peer);
+  if (!id) return Fail(id.error());
+  if (request.kind == StatusRequest::Kind::kWhy)
+    return CallData(core.status().path_attempts(now, *id));
+  if (const auto info = core.status().peer_info(now, *id)) return CallData(info->path);
+  return Fail(Error{Errc::kUnknownPeer, "no peer is known as " + request.peer, "ginnel peers"});
+}
+
+Result<CallData, Error> answer_status(node::Node& core, Instant now, const StatusRequest& request) {
+  using Kind = StatusRequest::Kind;
+  switch (request.kind) {
+    case Kind::kSelf: return CallData(PeerIdentity{core.self().id, core.self().name, {}, {}});
+    case Kind::kPeers: return CallData(core.status().snapshot(now).peers);
+    case Kind::kHubs: {
+      std::vector<HubInfo> hubs;
+      for (const node::HubStatus& hub : core.status().hubs())
+        hubs.push_back({hub.id, hub.name, hub.state, hub.endpoint, hub.rtt});
+      return CallData(std::move(hubs));
+    }
+    case Kind::kMembers: return CallData(core.cluster().members());
+    case Kind::kMaster: return CallData(master_info(core, now));
+    case Kind::kPath:
+    case Kind::kWhy: return describe_path(core, now, request);
+    case Kind::kChangeTags:
+      if (auto changed = core.cluster().change_tags(now, request.set, request.del); !changed)
+        return Fail(changed.error());
+      break;
+    case Kind::kTags:
+    case Kind::kCount: break;
+  }
+  const swim::Agent* const agent = core.cluster().agent();
+  return CallData(agent ? agent->tags() : TagMap());
 }
 
 }  // namespace
@@ -129,16 +166,12 @@ bool Broker::start_query(Instant now, Session& session, const Call& call) {
     return true;
   };
   if (!core_.cluster().agent()) return fail({Errc::kUsage, "gossip is disabled on this node", ""});
-  ConstBytes input = *call.data;
-  if (input.size() > kQueryDataBytesMax)
+  if (call.data->size() > kQueryDataBytesMax)
     return fail({Errc::kTooLarge, "the query exceeds 1024 bytes", "reduce the payload"});
-  const auto data = pop_query_data(input);
-  const auto* query = data ? std::get_if<OutgoingQuery>(&*data) : nullptr;
+  const auto query = parse_call_data<OutgoingQuery>(*call.data);
   if (!query) return false;
   const auto done = [this, client = session.id, id = call.call](QueryResult result) {
-    Completed completed{id};
-    append_query_data(completed.data, std::move(result));
-    notify(client, std::move(completed));
+    notify(client, Completed{.call = id, .data = encode_call_data(std::move(result))});
   };
   // Responses from unknown members would be dropped.
   lookups_.run(core_.lookups(), now, {.wants_all = true},
@@ -146,6 +179,27 @@ bool Broker::start_query(Instant now, Session& session, const Call& call) {
                  const auto started = queries_.start(*core_.cluster().agent(), at, call.channel,
                                                      query.data, query.options, done);
                  if (!started) notify(client, Completed{call.call, started.error()});
+               });
+  return true;
+}
+
+bool Broker::start_status(Instant now, Session& session, const Call& call) {
+  if (call.data->size() > kStatusRequestBytesMax) {
+    session.sink(Completed{call.call, Error{Errc::kUsage, "the arguments exceed 2 MiB", ""}});
+    return true;
+  }
+  const auto request = parse_call_data<StatusRequest>(*call.data);
+  if (!request) return false;
+  node::Lookup lookup;
+  if (call.data->size() <= kQueryDataBytesMax) {  // the request is held during the lookup
+    lookup.wants_all = request->kind == StatusRequest::Kind::kMembers;
+    if (!request->peer.empty()) lookup.peers = {request->peer};
+  }
+  lookups_.run(core_.lookups(), now, lookup,
+               [this, client = session.id, id = call.call, request](Instant at) {
+                 const auto answer = answer_status(core_, at, *request);
+                 if (!answer) return notify(client, Completed{id, answer.error()});
+                 notify(client, Completed{.call = id, .data = encode_call_data(*answer)});
                });
   return true;
 }
@@ -198,8 +252,9 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
           .allow_provisional =
               call.kind == Kind::kProvisionalLock || call.kind == Kind::kProvisionalTryLock};
       if (!options.try_only) options.timeout = call.timeout;
-      session.locks[call.call] = track(session, call);
-      core_.locks().acquire(now, session.locks[call.call], std::move(options));
+      calls_.emplace(++next_id_, Origin{session.id, call.call});
+      session.locks[call.call] = next_id_;
+      core_.locks().acquire(now, next_id_, std::move(options));
       break;
     }
     case Kind::kOpenStream: streams_.open(now, session.id, call); break;
@@ -207,14 +262,10 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
     case Kind::kKvWrite:
     case Kind::kDelayedKvRead: return start_kv_call(now, session, call);
     case Kind::kQuery: return start_query(now, session, call);
+    case Kind::kStatus: return start_status(now, session, call);
     case Kind::kCount: return false;
   }
   return true;
-}
-
-std::uint64_t Broker::track(const Session& session, const Call& call) {
-  calls_.emplace(++next_id_, Origin{session.id, call.call});
-  return next_id_;
 }
 
 Completed Broker::list_listeners(Instant now, const Call& call) const {

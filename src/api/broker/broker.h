@@ -66,12 +66,12 @@ class Broker {
   bool apply(Instant now, Session& session, const Watch& watch);
   bool apply(Instant now, Session& session, const Respond& response);
   bool start_query(Instant now, Session& session, const Call& call);
+  bool start_status(Instant now, Session& session, const Call& call);
   void send_datagram(Instant now, ClientId client, const Call& call);
   void serve_endpoints(Instant now, const Id& peer);
   bool admit(Session& session, const Call& call);
   bool start_kv_call(Instant now, Session& session, const Call& call);
   void start_call(Instant now, Session& session, const Call& call);
-  std::uint64_t track(const Session& session, const Call& call);
   Completed list_listeners(Instant now, const Call& call) const;
   bool reserve(std::size_t cost, std::size_t limit);
   void settle(std::uint64_t call);

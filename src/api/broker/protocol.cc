@@ -6,7 +6,9 @@
 namespace ginnel::broker {
 namespace {
 
-constexpr std::size_t kFrameBytesMax = wire::kMessageBytesMax + (std::size_t{1} << 20);
+constexpr std::size_t kCommandBytesMax = wire::kMessageBytesMax + (std::size_t{1} << 20);
+// Holds the member list of the largest network.
+constexpr std::size_t kResultBytesMax = std::size_t{128} << 20;
 
 template <class T, class Type>
 concept Is = std::same_as<std::remove_const_t<T>, Type>;
@@ -75,6 +77,11 @@ auto fields(Is<MemberInfo> auto& v) {
   return std::tie(v.id, v.name, v.address, v.state, v.tags, v.suspected_by);
 }
 auto fields(Is<MasterInfo> auto& v) { return std::tie(v.id, v.name, v.fence, v.here); }
+auto fields(Is<HubInfo> auto& v) { return std::tie(v.id, v.name, v.state, v.endpoint, v.rtt); }
+auto fields(Is<Attempt> auto& v) {
+  return std::tie(v.local, v.remote, v.kind, v.result, v.reason, v.fix, v.at);
+}
+auto fields(Is<StatusRequest> auto& v) { return std::tie(v.kind, v.peer, v.set, v.del); }
 auto fields(Is<SharedValue> auto& v) {
   return std::tie(v.key, v.data, v.version, v.writer, v.deleted);
 }
@@ -95,7 +102,6 @@ constexpr std::tuple kLastEnumerators{Errc::kInternal,    PathKind::kDirectTcp,
                                       MemberState::kLeft, ConnectionState::kRevoked};
 
 using SystemTime = std::chrono::system_clock::time_point;
-using TagMap = std::map<std::string, std::string>;
 
 template <class T>
 concept HasFields = requires(T& value) { fields(value); };
@@ -258,10 +264,10 @@ bool is_valid(const Deliver& delivery) {
 bool is_valid(const auto&) { return true; }
 
 template <class Variant>
-Result<Variant, FrameError> pop_frame(ConstBytes& input) {
+Result<Variant, FrameError> pop_frame(ConstBytes& input, std::size_t size_max) {
   Reader r(input);
   const std::uint32_t size = r.u32le();
-  if (size > kFrameBytesMax) return Fail(FrameError::kMalformed);
+  if (size > size_max) return Fail(FrameError::kMalformed);
   const ConstBytes body = r.take(size);
   if (!r.ok()) return Fail(FrameError::kIncomplete);
   Variant out;
@@ -278,14 +284,20 @@ void append_frame(ByteVector& out, const Command& command) { Encoder(out).frame(
 void append_frame(ByteVector& out, const Notification& notification) {
   Encoder(out).frame(notification);
 }
-void append_query_data(ByteVector& out, const QueryData& data) { Encoder(out).frame(data); }
-
-Result<QueryData, FrameError> pop_query_data(ConstBytes& input) {
-  return pop_frame<QueryData>(input);
+ByteVector encode_call_data(const CallData& data) {
+  ByteVector out;
+  Encoder(out).frame(data);
+  return out;
 }
-Result<Command, FrameError> pop_command(ConstBytes& input) { return pop_frame<Command>(input); }
+
+Result<CallData, FrameError> pop_call_data(ConstBytes& input) {
+  return pop_frame<CallData>(input, kResultBytesMax);
+}
+Result<Command, FrameError> pop_command(ConstBytes& input) {
+  return pop_frame<Command>(input, kCommandBytesMax);
+}
 Result<Notification, FrameError> pop_notification(ConstBytes& input) {
-  return pop_frame<Notification>(input);
+  return pop_frame<Notification>(input, kResultBytesMax);
 }
 
 }  // namespace ginnel::broker

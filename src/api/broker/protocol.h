@@ -11,6 +11,7 @@
 #include <memory>
 #include <variant>
 
+#include "api/broker/status_protocol.h"
 #include "api/broker/stream_protocol.h"
 #include "api/broker/watch_protocol.h"
 #include "base/instant.h"
@@ -96,8 +97,9 @@ struct Call {
     kKvRead,      // `data` is a kv::Operation, and the result is a kv::Response
     kKvWrite,
     kDelayedKvRead,  // waits kKvRetryDelay first
-    kQuery,          // `channel` is its name; see QueryData
+    kQuery,          // `channel` is its name; see CallData
     kOnline,         // fails with the reason if the node is offline
+    kStatus,         // see CallData
     kCount
   };
   std::uint64_t call = 0;
@@ -209,17 +211,33 @@ struct Progressed {
 using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
                                   StreamNotification, WatchEvent, Retract, Progressed>;
 
+// The data of the calls that have structured arguments and results, encoded as a frame.
+using CallData = std::variant<OutgoingQuery, QueryResult, StatusRequest, PeerIdentity,
+                              std::vector<PeerInfo>, std::vector<HubInfo>, std::vector<MemberInfo>,
+                              std::optional<MasterInfo>, TagMap, PathInfo, std::vector<Attempt>>;
+
 // --- Framing
 
 void append_frame(ByteVector& out, const Command& command);
 void append_frame(ByteVector& out, const Notification& notification);
-void append_query_data(ByteVector& out, const QueryData& data);
+ByteVector encode_call_data(const CallData& data);
 
 enum class FrameError : std::uint8_t { kIncomplete, kMalformed };
 // These remove the first frame from `input` on success. A parsed command is safe to execute.
 Result<Command, FrameError> pop_command(ConstBytes& input);
 Result<Notification, FrameError> pop_notification(ConstBytes& input);
-Result<QueryData, FrameError> pop_query_data(ConstBytes& input);
+Result<CallData, FrameError> pop_call_data(ConstBytes& input);
+
+inline Error malformed_result_error() {
+  return {Errc::kInternal, "malformed response from the daemon", "ginnel version"};
+}
+
+template <class T>
+Result<T, Error> parse_call_data(ConstBytes input) {
+  auto data = pop_call_data(input);
+  if (auto* value = data ? std::get_if<T>(&*data) : nullptr) return std::move(*value);
+  return Fail(malformed_result_error());
+}
 
 using wire::is_valid_channel;
 

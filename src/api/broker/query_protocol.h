@@ -3,19 +3,16 @@
 #include <ginnel/id.h>
 #include <ginnel/query.h>
 
-#include <variant>
-
 #include "base/bytes.h"
 #include "base/instant.h"
 
 namespace ginnel::broker {
 
-// The data of a Call::Kind::kQuery and of its result, each encoded as a frame.
+// The data of a Call::Kind::kQuery, whose result is a QueryResult.
 struct OutgoingQuery {
   QueryOptions options;
   ByteVector data;
 };
-using QueryData = std::variant<OutgoingQuery, QueryResult>;
 
 // The event of a Watch::Kind::kQueries.
 struct IncomingQuery {

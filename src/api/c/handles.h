@@ -110,6 +110,9 @@ std::size_t copy_text(const std::string& text, char* out, std::size_t size);
 
 // `list` is NULL or NULL-terminated.
 std::vector<std::string> to_strings(const char* const* list);
+// The inverse of to_strings() and to_tag_map(). The result points into the argument.
+std::vector<const char*> to_c_strings(const std::vector<std::string>& list);
+std::vector<const char*> to_c_strings(const std::map<std::string, std::string>& pairs);
 LogHandler to_log_handler(ginnel_log_fn log, void* user);
 // `pairs` is NULL, or name, value, ..., NULL. Returns nullopt if a value is missing.
 std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs);

@@ -8,13 +8,13 @@ struct ginnel_lock {
 namespace ginnel::c {
 namespace {
 
-void invoke_callback(const std::optional<MasterInfo>& master, ginnel_master_fn callback,
-                     void* user) {
-  if (!master) return callback(user, nullptr);
-  const std::string id = master->id.text();
-  const ginnel_master view{sizeof view, id.c_str(), master->name.c_str(), master->fence,
-                           master->here ? 1 : 0};
-  callback(user, &view);
+ginnel_master to_c(Arena& arena, const MasterInfo& master) {
+  return {sizeof(ginnel_master), arena.keep(master.id.text()).c_str(), master.name.c_str(),
+          master.fence, master.here ? 1 : 0};
+}
+
+void present_master(ResultView& view, const std::optional<MasterInfo>& master) {
+  if (master) view.add(to_c(view, *master));
 }
 
 Lock::OnLost wrap_on_lost(ginnel_lost_fn lost, void* user) {
@@ -32,20 +32,16 @@ using namespace ginnel::c;
 
 extern "C" {
 
-int ginnel_get_master(ginnel_node* node, ginnel_master_fn callback, void* user,
-                      ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node || !callback) return usage_error(error, "node and callback are required");
-    invoke_callback(node->node.master(), callback, user);
-    return static_cast<int>(GINNEL_OK);
-  });
+ginnel_future* ginnel_get_master(ginnel_node* node) {
+  return start_future(node, [&] { return node->node.master(); }, present_master);
 }
 
 ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_master_fn handler, void* user,
                                       ginnel_error* error) {
   return subscribe(node && handler, error, [&] {
     return node->node.on_master([handler, user](const std::optional<ginnel::MasterInfo>& master) {
-      invoke_callback(master, handler, user);
+      Arena arena;
+      handler(user, master ? &arena.keep(to_c(arena, *master)) : nullptr);
     });
   });
 }

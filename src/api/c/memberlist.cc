@@ -16,10 +16,9 @@ using gossip::Tuning;
 // Borrows from the snapshot.
 class SnapshotView {
  public:
-  explicit SnapshotView(const MemberSnapshot& member) {
+  explicit SnapshotView(const MemberSnapshot& member)
+      : suspected_by_(to_c_strings(member.suspected_by)) {
     constexpr const char* kStates[] = {"alive", "suspect", "failed", "left"};
-    for (const std::string& name : member.suspected_by) suspected_by_.push_back(name.c_str());
-    suspected_by_.push_back(nullptr);
     view_ = {sizeof view_,           member.name.c_str(),
              member.address.c_str(), kStates[static_cast<int>(member.state)],
              member.incarnation,     {member.meta.data(), member.meta.size()},

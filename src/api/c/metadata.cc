@@ -4,29 +4,30 @@
 namespace ginnel::c {
 namespace {
 
-void invoke_callback(const SharedValue& value, ginnel_value_fn callback, void* user) {
-  const ginnel_value view{.size = sizeof view,
-                          .key = value.key.c_str(),
-                          .data = value.data.data(),
-                          .data_size = value.data.size(),
-                          .version = value.version.c_str(),
-                          .writer = value.writer.c_str(),
-                          .deleted = value.deleted};
-  callback(user, &view);
+ginnel_value to_c_value(const SharedValue& value) {
+  return {.size = sizeof(ginnel_value),
+          .key = value.key.c_str(),
+          .data = value.data.data(),
+          .data_size = value.data.size(),
+          .version = value.version.c_str(),
+          .writer = value.writer.c_str(),
+          .deleted = value.deleted};
 }
 
-template <class Read>
-int read_value(bool args_valid, ginnel_value_fn callback, void* user, ginnel_error* error,
-               Read read) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!args_valid || !callback)
-      return usage_error(error, "metadata, key and callback are required");
-    const auto value = read();
-    if (!value) return set_error(error, value.error());
-    if (!*value) return set_error(error, {Errc::kUnknownKey, "no such key", ""});
-    invoke_callback(**value, callback, user);
-    return GINNEL_OK;
-  });
+SharedHandler report_value(ginnel_value_fn handler, void* user) {
+  return [handler, user](const SharedValue& value) {
+    const ginnel_value view = to_c_value(value);
+    handler(user, &view);
+  };
+}
+
+void present_value(ResultView& view, const std::optional<SharedValue>& value) {
+  if (!value) return view.fail({Errc::kUnknownKey, "no such key", ""});
+  view.add(to_c_value(*value));
+}
+
+void present_keys(ResultView& view, const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) view.add_item(key.c_str());
 }
 
 }  // namespace
@@ -50,19 +51,13 @@ ginnel_future* ginnel_metadata_delete(ginnel_metadata* metadata, const char* key
   return start_future(metadata && key, [&] { return metadata->store().erase(key); });
 }
 
-int ginnel_metadata_get(ginnel_metadata* metadata, const char* key, ginnel_value_fn callback,
-                        void* user, ginnel_error* error) {
-  return read_value(metadata && key, callback, user, error,
-                    [&] { return metadata->store().get(key); });
+ginnel_future* ginnel_metadata_get(ginnel_metadata* metadata, const char* key) {
+  return start_future(metadata && key, [&] { return metadata->store().get(key); }, present_value);
 }
 
-int ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix, ginnel_text_fn callback,
-                         void* user, ginnel_error* error) {
-  return call(
-      metadata && callback, error, [&] { return metadata->store().keys(text_or_empty(prefix)); },
-      [&](const auto& keys) {
-        for (const std::string& key : keys) callback(user, key.c_str());
-      });
+ginnel_future* ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix) {
+  return start_future(
+      metadata, [&] { return metadata->store().keys(text_or_empty(prefix)); }, present_keys);
 }
 
 ginnel_future* ginnel_metadata_wait_synced(ginnel_metadata* metadata, int64_t timeout_ms) {
@@ -74,10 +69,7 @@ ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metadata, const char
                                            ginnel_value_fn handler, void* user,
                                            ginnel_error* error) {
   return subscribe(metadata && handler, error, [&] {
-    return metadata->store().watch(text_or_empty(prefix),
-                                   [handler, user](const ginnel::SharedValue& value) {
-                                     invoke_callback(value, handler, user);
-                                   });
+    return metadata->store().watch(text_or_empty(prefix), report_value(handler, user));
   });
 }
 
@@ -85,19 +77,15 @@ ginnel_future* ginnel_metadata_publish(ginnel_metadata* metadata, const void* da
   return start_future(metadata, [&] { return metadata->store().publish(to_span(data, size)); });
 }
 
-int ginnel_metadata_read(ginnel_metadata* metadata, ginnel_value_fn callback, void* user,
-                         ginnel_error* error) {
-  return read_value(metadata, callback, user, error, [&] { return metadata->store().read(); });
+ginnel_future* ginnel_metadata_read(ginnel_metadata* metadata) {
+  return start_future(metadata, [&] { return metadata->store().read(); }, present_value);
 }
 
 ginnel_subscription* ginnel_metadata_watch_published(ginnel_metadata* metadata,
                                                      ginnel_value_fn handler, void* user,
                                                      ginnel_error* error) {
-  return subscribe(metadata && handler, error, [&] {
-    return metadata->store().watch_published([handler, user](const ginnel::SharedValue& value) {
-      invoke_callback(value, handler, user);
-    });
-  });
+  return subscribe(metadata && handler, error,
+                   [&] { return metadata->store().watch_published(report_value(handler, user)); });
 }
 
 }  // extern "C"

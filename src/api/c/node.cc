@@ -64,6 +64,20 @@ std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* 
   return out;
 }
 
+std::vector<const char*> to_c_strings(const std::vector<std::string>& list) {
+  std::vector<const char*> out;
+  for (const std::string& text : list) out.push_back(text.c_str());
+  out.push_back(nullptr);
+  return out;
+}
+
+std::vector<const char*> to_c_strings(const std::map<std::string, std::string>& pairs) {
+  std::vector<const char*> out;
+  for (const auto& [key, value] : pairs) out.insert(out.end(), {key.c_str(), value.c_str()});
+  out.push_back(nullptr);
+  return out;
+}
+
 LogHandler to_log_handler(ginnel_log_fn log, void* user) {
   static_assert(static_cast<int>(LogLevel::kError) == GINNEL_LOG_ERROR);
   if (!log) return {};

@@ -10,9 +10,7 @@ ginnel_subscription* keep_path(SocketPath& from, char* path) {
 }
 
 void report_identity(ginnel_identity_fn callback, void* user, const PeerIdentity& peer) {
-  std::vector<const char*> tags;
-  for (const auto& [key, value] : peer.tags) tags.insert(tags.end(), {key.c_str(), value.c_str()});
-  tags.push_back(nullptr);
+  const std::vector<const char*> tags = to_c_strings(peer.tags);
   const std::string id = peer.id.text();
   const ginnel_identity view{sizeof view, id.c_str(), peer.name.c_str(), tags.data(),
                              peer.owner.c_str()};

@@ -88,9 +88,7 @@ void CallTable::expire(Instant now) {
     }
   }
   for (const auto& [call, was_held] : expired) {
-    give_up(call, was_held
-                      ? lease_expired_error()
-                      : Error{Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"});
+    give_up(call, was_held ? lease_expired_error() : daemon_timeout_error());
   }
 }
 

@@ -3,6 +3,7 @@
 #include <ginnel/node.h>
 
 #include "node/common/reserved_channels.h"
+#include "node/node.h"
 
 namespace ginnel::api {
 namespace {
@@ -64,6 +65,12 @@ std::optional<Error> check_message(std::string_view peer, std::string_view chann
                                 : check_arguments(peer, channel, bytes);
 }
 
+broker::Call status_call(const broker::StatusRequest& request) {
+  return {.kind = broker::Call::Kind::kStatus,
+          .timeout = node::Lookup::kTimeoutForAll,
+          .data = broker::make_payload(broker::encode_call_data(request))};
+}
+
 Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
     : executor_(std::move(executor)),
       out_(std::make_shared<SendQueue>(executor_, std::move(transmit))),
@@ -117,7 +124,7 @@ void Client::send_acked(const std::vector<std::string>& peers, std::string_view 
 std::uint64_t Client::start(broker::Call call, CallTable::Done done, const CancelToken& token) {
   using Kind = broker::Call::Kind;
   std::optional<Error> error;
-  if (call.kind != Kind::kSync && call.kind != Kind::kOnline)
+  if (call.kind != Kind::kSync && call.kind != Kind::kOnline && call.kind != Kind::kStatus)
     error = check_arguments(call.peer, call.channel, call.data->size());
   if (!error && call.sends_record() && call.channel.ends_with('*'))
     error = prefix_destination_error();
@@ -134,9 +141,26 @@ void Client::fetch(broker::Call call, ResultCallback<ByteVector> done, const Can
   start(std::move(call), std::move(unwrap), token);
 }
 
-Result<ByteVector, Error> Client::query(broker::Call call) {
-  return await<Result<ByteVector, Error>>([&](auto done) { fetch(std::move(call), done); })
-      .value_or(Fail(node_closed_error()));
+Result<ByteVector, Error> Client::query(broker::Call call, const CancelToken& token) {
+  struct Slot {
+    Result<ByteVector, Error> result = Fail(node_closed_error());
+    std::atomic<bool> is_ready = false;
+  };
+  const auto slot = std::make_shared<Slot>();
+  fetch(std::move(call), [this, slot](Result<ByteVector, Error> result) {
+    if (!result && result.error().code == Errc::kTimeout) is_daemon_silent_ = true;
+    slot->result = std::move(result);
+    slot->is_ready = true;
+    executor_->notify();
+  });
+  out_->transmit_now();
+  const auto has_ended = [&] {
+    if (is_canceled(token)) is_daemon_silent_ = true;
+    return slot->is_ready || is_daemon_silent_;
+  };
+  const bool is_open = executor_->wait_until(has_ended, kWaitMax, Executor::Handlers::kHold);
+  if (slot->is_ready) return std::move(slot->result);
+  return Fail(is_open ? executor_->explain(daemon_timeout_error()) : node_closed_error());
 }
 
 void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
@@ -281,6 +305,7 @@ SendQueue::Failures Client::close(Instant deadline) {
 
 void Client::handle(broker::Notification notification) {
   if (closed_) return;
+  is_daemon_silent_.store(false, std::memory_order_relaxed);
   explain_errors(*executor_, notification);
   std::visit(
       [this]<class Type>(Type& value) {
@@ -304,6 +329,7 @@ void Client::handle(broker::Notification notification) {
 
 void Client::handle_disconnect(const Error& cause) {
   const Error reason = executor_->explain(cause);
+  is_daemon_silent_ = false;
   out_->abort(reason);
   calls_->abort(reason);
   streams_->abort(reason);

@@ -17,6 +17,8 @@ namespace ginnel::api {
 std::optional<Error> check_message(std::string_view peer, std::string_view channel,
                                    std::size_t bytes);
 
+broker::Call status_call(const broker::StatusRequest& request);
+
 class Client {
  public:
   // See SendQueue for `transmit`.
@@ -33,27 +35,9 @@ class Client {
   std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});
   // Like start(), if only the data of the result matters.
   void fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token = {});
-  // Blocks, so it is only for calls that the Broker answers immediately.
-  Result<ByteVector, Error> query(broker::Call call);
-  // Passes a callback to `start`, and waits for its value without running handlers. Returns nullopt
-  // if the node is closed first.
-  template <class T>
-  std::optional<T> await(const auto& start) {
-    struct Slot {
-      std::optional<T> value;
-      std::atomic<bool> is_ready = false;
-    };
-    const auto slot = std::make_shared<Slot>();
-    start([slot, executor = executor_](T value) {
-      slot->value.emplace(std::move(value));
-      slot->is_ready = true;
-      executor->notify();
-    });
-    out_->transmit_now();
-    executor_->wait_until([&] { return slot->is_ready.load(); }, kWaitMax,
-                          Executor::Handlers::kHold);
-    return slot->is_ready ? std::move(slot->value) : std::nullopt;
-  }
+  // Blocks without running handlers, so it is only for calls that the Broker answers immediately.
+  // Once one has gone unanswered, later ones do not wait until the daemon has sent something.
+  Result<ByteVector, Error> query(broker::Call call, const CancelToken& token = {});
   void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
             const CancelToken& token = {});
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
@@ -100,6 +84,7 @@ class Client {
   const std::shared_ptr<CallTable> calls_;
   const std::shared_ptr<StreamTable> streams_ = std::make_shared<StreamTable>(executor_, out_);
   const std::shared_ptr<WatchTable> watches_ = std::make_shared<WatchTable>(executor_, out_);
+  std::atomic<bool> is_daemon_silent_{false};
   bool closed_ = false;  // I/O thread only
 };
 

@@ -35,9 +35,7 @@ std::uint64_t call_kv(CallTable& calls, const kv::Operation& operation, Nanoseco
           result.error->code = Errc::kUnavailable;
         if (result.error) return done(Fail(*std::move(result.error)));
         auto response = kv::parse_response(result.data);
-        if (!response)
-          return done(
-              Fail(Error{Errc::kInternal, "malformed response from the daemon", "ginnel version"}));
+        if (!response) return done(Fail(broker::malformed_result_error()));
         done(is_changes ? *std::move(response) : to_result(*std::move(response)));
       },
       token);

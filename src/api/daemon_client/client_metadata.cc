@@ -3,50 +3,46 @@
 #include "runtime/doc/cluster.h"
 
 namespace ginnel::api {
-namespace {
 
-Result<local_api::HttpRequest, Error> metadata_request(const std::string& command,
-                                                       const MetadataKey& key,
-                                                       doc::Payload data = {}) {
-  auto text = doc::encode_lossless(
-      doc::MetadataRequest{.key = std::string(key.value_or("")), .data = std::move(data)});
-  if (!text) return Fail(Error{Errc::kUsage, "the key is not valid UTF-8", ""});
-  return local_api::HttpRequest{"POST", "/v1/metadata/" + command, *std::move(text)};
+void DaemonClient::call_metadata(const std::string& command, const MetadataKey& key,
+                                 std::optional<ConstBytes> value, ResultCallback<std::string> done,
+                                 const CancelToken& token) {
+  doc::MetadataRequest request{.key = std::string(key.value_or(""))};
+  if (value) request.data = {std::string(as_string_view(*value))};
+  auto text = doc::encode_lossless(request);
+  if (!text) return done(Fail(Error{Errc::kUsage, "the key is not valid UTF-8", ""}));
+  call({"POST", "/v1/metadata/" + command, *std::move(text)}, std::move(done), token);
 }
-
-SharedValue to_shared_value(const doc::MetadataEntry& entry) {
-  return {entry.key, to_vector(bytes_of(entry.data.bytes.value_or(""))), entry.version,
-          entry.writer};
-}
-
-}  // namespace
 
 void DaemonClient::write(const MetadataKey& key, std::optional<ConstBytes> value,
                          ResultCallback<void> done, const CancelToken& token) {
-  const auto request =
-      value ? metadata_request(key ? "put" : "publish", key, {std::string(as_string_view(*value))})
-            : metadata_request("del", key);
-  if (!request) return done(Fail(request.error()));
-  call(*request, discarding_value<std::string>(std::move(done)), token);
+  const char* const command = !value ? "del" : key ? "put" : "publish";
+  call_metadata(command, key, value, discarding_value<std::string>(std::move(done)), token);
 }
 
-Result<std::optional<SharedValue>, Error> DaemonClient::get(const MetadataKey& key) {
-  const auto request = metadata_request(key ? "get" : "read", key);
-  if (!request) return Fail(request.error());
-  const auto response = doc::decode_response<doc::MetadataEntry>(call_and_wait(*request));
-  if (response) return std::optional(to_shared_value(*response));
-  if (response.error().code == Errc::kUnknownKey) return std::optional<SharedValue>();
-  return Fail(response.error());
+void DaemonClient::get(const MetadataKey& key, ResultCallback<std::optional<SharedValue>> done,
+                       const CancelToken& token) {
+  const auto decode = [done = std::move(done)](const Result<std::string, Error>& response) {
+    const auto entry = doc::decode_response<doc::MetadataEntry>(response);
+    if (!entry && entry.error().code == Errc::kUnknownKey)
+      return done(std::optional<SharedValue>());
+    if (!entry) return done(Fail(entry.error()));
+    done(std::optional(SharedValue{entry->key, to_vector(bytes_of(entry->data.bytes.value_or(""))),
+                                   entry->version, entry->writer}));
+  };
+  call_metadata(key ? "get" : "read", key, std::nullopt, decode, token);
 }
 
-Result<std::vector<std::string>, Error> DaemonClient::keys(std::string_view prefix) {
-  const auto request = metadata_request("ls", prefix);
-  if (!request) return Fail(request.error());
-  const auto response = doc::decode_response<doc::MetadataKeys>(call_and_wait(*request));
-  if (!response) return Fail(response.error());
-  std::vector<std::string> out;
-  for (const doc::MetadataEntry& entry : response->keys) out.push_back(entry.key);
-  return out;
+void DaemonClient::keys(std::string_view prefix, ResultCallback<std::vector<std::string>> done,
+                        const CancelToken& token) {
+  const auto decode = [done = std::move(done)](const Result<std::string, Error>& response) {
+    const auto list = doc::decode_response<doc::MetadataKeys>(response);
+    if (!list) return done(Fail(list.error()));
+    std::vector<std::string> out;
+    for (const doc::MetadataEntry& entry : list->keys) out.push_back(entry.key);
+    done(std::move(out));
+  };
+  call_metadata("ls", prefix, std::nullopt, decode, token);
 }
 
 // Polls, because long waits would occupy all connections.

@@ -1,26 +1,26 @@
 #include "api/daemon_client/daemon_client.h"
 
+#include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
-#include "runtime/doc/status.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::api {
 
 Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
-    const std::filesystem::path& socket, Loop loop, Nanoseconds linger, Hints hints) {
-  auto first = local_api::Client::connect(socket);
-  if (!first) return Fail(first.error());
-  first->set_timeout(RpcClient::kResponseTimeout);
-  const auto status = doc::decode_response<doc::Status>(first->call({"GET", "/v1/status?limit=0"}));
-  if (!status) return Fail(status.error());
+    const std::filesystem::path& socket, Loop loop, Nanoseconds linger, Hints hints,
+    const CancelToken& token) {
+  // A caller that waits for the daemon should not start threads for each attempt.
+  if (const auto probe = local_api::connect_to_daemon(socket, io::ConnectMode::kNonBlocking);
+      !probe)
+    return Fail(probe.error());
   auto events = io::EventLoop::make();
   if (!events) return Fail(events.error());
   std::unique_ptr<DaemonClient> out(
       new DaemonClient(socket, *std::move(events), loop, linger, hints));
-  if (const auto connected = out->client().query({}); !connected) return Fail(connected.error());
-  out->id_ = status->self.id;
-  out->name_ = status->self.name;
-  out->network_ = status->network;
+  const auto answer = out->client().query(status_call({broker::StatusRequest::Kind::kSelf}), token);
+  auto self = answer ? broker::parse_call_data<PeerIdentity>(*answer) : Fail(answer.error());
+  if (!self) return Fail(self.error());
+  out->set_self(*std::move(self));
   return out;
 }
 
@@ -47,11 +47,12 @@ void DaemonClient::call(const local_api::HttpRequest& request, ResultCallback<st
   if (!has_started) done(Fail(node_closed_error()));
 }
 
-Result<std::string, Error> DaemonClient::call_and_wait(const local_api::HttpRequest& request) {
-  const auto response =
-      client().await<Result<std::string, Error>>([&](auto done) { call(request, done, {}); });
-  if (!response) return Fail(node_closed_error());
-  return *response ? *response : Fail(executor()->explain(response->error()));
+void DaemonClient::administer(const AdminRequest& request, AdminDone done,
+                              const CancelToken& token) {
+  const auto send = [this, token](const AdminCall& step, const AdminDone& answered) {
+    call({step.method, step.path, step.body}, answered, token, RpcClient::kAdminTimeout);
+  };
+  run_admin_request(request, send, done);
 }
 
 io::Fd DaemonClient::duplicate_connection() {

@@ -19,9 +19,8 @@ void RpcClient::start(const local_api::HttpRequest& request, Nanoseconds timeout
     if (!alive.expired()) finish(id, Fail(canceled_error()));
   };
   if (token && !token->on_cancel(cancel)) return;
-  const io::Alarm alarm = events_.add_alarm([this, id] {
-    finish(id, Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"}));
-  });
+  const io::Alarm alarm =
+      events_.add_alarm([this, id] { finish(id, Fail(daemon_timeout_error())); });
   events_.set(alarm, io::now() + timeout);
   calls_.emplace(id, Call{local_api::format_request(request), std::move(done), alarm});
   is_idle_ = false;

@@ -153,7 +153,7 @@ Result<void, Error> Memberlist::publish(std::span<const std::byte> data) {
 }
 
 std::optional<Data> Memberlist::read() const {
-  auto value = metadata().read();
+  auto value = metadata().read().get();
   if (!value || !*value) return std::nullopt;
   return std::move((*value)->data);
 }

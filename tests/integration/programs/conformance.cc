@@ -240,7 +240,7 @@ TEST_F(Conformance, SendDoesNotWaitForTheRunningHandler) {
   node->send(self_, "mutex", "").value();
   EXPECT_TRUE(node->fd() >= 0 || eventually([&] { return counted_ == 1; }));
   node->send(self_, "mutex", "").value();
-  EXPECT_FALSE(node->peers().empty());
+  EXPECT_TRUE(node->on_path([](const PeerInfo&) {}).status());
   lock.unlock();
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
 }
@@ -551,7 +551,7 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
   spawn([&] { (void)node->request(other_, "inner", "", kTimeout).get(); });
   spawn([&] {
     (void)node->flush(1s).get();
-    (void)node->peers();
+    (void)node->peers().get();
     (void)node->try_lock(self_).get();
   });
   spawn([&] { use_stream(); });
