@@ -69,7 +69,7 @@ int main(int argc, char** argv) {
   options.token = getenv("GINNEL_TOKEN");
   options.name = argv[1];
   options.loop = GINNEL_LOOP_EXTERNAL;
-  chat_state.node = ginnel_join(&options, &error);
+  chat_state.node = ginnel_await_node(ginnel_join(&options), &error);
   if (!chat_state.node) {
     fprintf(stderr, "chat: %s\n  %s\n", error.text, error.hint);
     return 1;

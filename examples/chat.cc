@@ -35,8 +35,9 @@ int main(int argc, char** argv) {
     return 2;
   }
   const std::vector<std::string> peers(argv + first + 1, argv + argc);
-  auto node = attach ? ginnel::Node::attach()
-                     : ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[first]});
+  auto node =
+      attach ? ginnel::Node::attach().get()
+             : ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[first]}).get();
   if (!node) return fail(node.error());
   const auto chat = node->on_message("chat", [](const ginnel::Message& message) {
     std::cout << message.from_name() << ": " << message.text() << std::endl;

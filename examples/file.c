@@ -79,7 +79,7 @@ int main(int argc, char** argv) {
   }
   options.token = getenv("GINNEL_TOKEN");
   options.name = argv[1];
-  node = ginnel_join(&options, &error);
+  node = ginnel_await_node(ginnel_join(&options), &error);
   if (!node) return fail(&error);
   code = is_server ? serve(node, file) : fetch(node, argv[3], file);
   ginnel_close(node);

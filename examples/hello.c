@@ -82,7 +82,7 @@ int main(int argc, char** argv) {
   options.dir = has_dir ? argv[2] : NULL;
   options.name = argv[argc - 2];
   options.loop = GINNEL_LOOP_EXTERNAL;
-  node = ginnel_join(&options, &error);
+  node = ginnel_await_node(ginnel_join(&options), &error);
   if (!node) return fail(&error);
   code = run_loop(node, options.name, argv[argc - 1]);
   ginnel_close(node);

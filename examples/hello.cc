@@ -72,7 +72,8 @@ int main(int argc, char** argv) {
   bool greeted = false;  // accessed only on the handler thread
 
   auto node =
-      ginnel::Node::join({.token = ginnel::token_from_env(), .name = args->name, .dir = args->dir});
+      ginnel::Node::join({.token = ginnel::token_from_env(), .name = args->name, .dir = args->dir})
+          .get();
   if (!node) return fail(node.error());
   const auto hello = node->on_message("hello", [&](const ginnel::Message& message) {
     std::printf("%s: %s\n", std::string(message.from_name()).c_str(), message.text().c_str());

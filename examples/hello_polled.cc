@@ -79,7 +79,8 @@ int main(int argc, char** argv) {
   auto node = ginnel::Node::join({.token = ginnel::token_from_env(),
                                   .name = name,
                                   .dir = has_dir ? argv[2] : "",
-                                  .loop = ginnel::Loop::kExternal});
+                                  .loop = ginnel::Loop::kExternal})
+                  .get();
   if (!node) {
     std::fprintf(stderr, "hello-polled: %s\n  %s\n", node.error().text.c_str(),
                  node.error().hint.c_str());

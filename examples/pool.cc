@@ -142,7 +142,7 @@ int main(int argc, char** argv) {
     std::cerr << "usage: pool NAME MEMBER…\n";
     return 2;
   }
-  auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]});
+  auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]}).get();
   if (!node) {
     std::cerr << "pool: " << node.error().text << "\n  " << node.error().hint << "\n";
     return 1;

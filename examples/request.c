@@ -86,7 +86,7 @@ int main(int argc, char** argv) {
   }
   options.token = getenv("GINNEL_TOKEN");
   options.name = argv[1];
-  node = ginnel_join(&options, &error);
+  node = ginnel_await_node(ginnel_join(&options), &error);
   if (!node) return fail(&error);
   code = argc < 3 ? serve(node) : request_sum(node, argv[2], argv + 3, argc - 3);
   ginnel_close(node);

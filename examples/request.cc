@@ -44,7 +44,7 @@ int main(int argc, char** argv) {
     std::cerr << "usage: request NAME [PEER NUMBER…]\n";
     return 2;
   }
-  auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]});
+  auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]}).get();
   if (!node) {
     std::cerr << "request: " << node.error().text << "\n  " << node.error().hint << "\n";
     return 1;

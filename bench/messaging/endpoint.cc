@@ -142,7 +142,8 @@ class Ginnel final : public System {
  private:
   static ginnel::Result<ginnel::Node, ginnel::Error> open(const std::string& mode,
                                                           const std::string& dir) {
-    return mode == "attached" ? ginnel::Node::attach({dir}) : ginnel::Node::open({.dir = dir});
+    return (mode == "attached" ? ginnel::Node::attach({dir}) : ginnel::Node::open({.dir = dir}))
+        .get();
   }
   static void discard_stream(ginnel::Stream stream) {
     stream.on_readable([stream, buffer = std::vector<std::byte>(kBulkReadBytes)]() mutable {

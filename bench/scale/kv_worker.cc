@@ -125,7 +125,8 @@ class Fleet {
                                       .dir = directory_ + "/" + name_of(number),
                                       .listen = address + ":" + std::to_string(10'000 + number),
                                       .timeout = 60s,
-                                      .loop = ginnel::Loop::kExternal});
+                                      .loop = ginnel::Loop::kExternal})
+                      .get();
     exit_on_error(joined);
     return *std::move(joined);
   }

@@ -6,7 +6,7 @@
  *   ginnel_error error = GINNEL_ERROR_INIT;
  *   options.token = getenv("GINNEL_TOKEN");
  *   options.name = "alice";
- *   ginnel_node *node = ginnel_join(&options, &error);
+ *   ginnel_node *node = ginnel_await_node(ginnel_join(&options), &error);
  *   ginnel_subscription *chat = ginnel_on_message(node, "chat", print_message, NULL, &error);
  *   ginnel_send(node, "bob", "chat", "hello", 5, &error);
  *   ginnel_run(node);
@@ -188,29 +188,25 @@ typedef struct ginnel_options {
 #define GINNEL_OPTIONS_INIT \
   {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, 0, NULL, NULL}
 
-/** Starts a node, first enrolling with the token if the state directory has no identity. The node
- * connects in the background. */
-GINNEL_EXPORT ginnel_node* ginnel_join(const ginnel_options* options, ginnel_error* error);
+/** Starts a node, first enrolling with the token if the state directory has no identity. The
+ * result has the `node`, which connects in the background. See ginnel_await_node. */
+GINNEL_EXPORT ginnel_future* ginnel_join(const ginnel_options* options);
 /** Starts a hub, first creating a network if the state directory has no identity. */
-GINNEL_EXPORT ginnel_node* ginnel_create(const ginnel_options* options, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_create(const ginnel_options* options);
 /** Like ginnel_join, but never enrolls: the state directory must already have an identity. */
-GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_open(const ginnel_options* options);
 /** Connects to the daemon whose state directory is `dir`, waiting up to `timeout_ms` for it to
  * start. NULL selects the CLI's default. `loop` is a ginnel_loop. */
-GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, int loop, int64_t timeout_ms,
-                                         ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_attach(const char* dir, int loop, int64_t timeout_ms);
 /** Waits until the callbacks have processed all received messages. Fails with GINNEL_E_USAGE inside
  * a callback. Closing does this too. */
 GINNEL_EXPORT ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms);
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
  * `linger_ms` for sent messages to be handled, for received ones, unanswered requests and accepted
- * streams. Stores the number of undelivered messages in `*undelivered` unless that is NULL. Fails
+ * streams. Canceling ends that wait. The result has the `count` of undelivered messages, and that
+ * of the `unhandled` ones, which go to the node's next subscriber or back to their senders. Fails
  * with GINNEL_E_USAGE inside a callback. */
-GINNEL_EXPORT int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
-                                  ginnel_error* error);
-/** After ginnel_shutdown, returns the number of received messages that the program never saw. They
- * go to the node's next subscriber or back to their senders. */
-GINNEL_EXPORT size_t ginnel_unhandled(const ginnel_node* node);
+GINNEL_EXPORT ginnel_future* ginnel_shutdown(ginnel_node* node, int64_t linger_ms);
 /** Closes and frees the node. Waits up to ginnel_options.linger_ms for queued messages, and up to
  * 3 s to notify the other nodes. Other handles remain valid and must still be freed. Inside a
  * callback, returns immediately and closes in the background; no further callbacks run, except
@@ -779,10 +775,9 @@ typedef struct ginnel_outbox_options {
 } ginnel_outbox_options;
 /** Initializer for a ginnel_outbox_options that selects all defaults. */
 #define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL, 0}
-/** Opens or creates an outbox, and resumes the delivery of its messages. `options` may be NULL. */
-GINNEL_EXPORT ginnel_outbox* ginnel_outbox_open(ginnel_node* node,
-                                                const ginnel_outbox_options* options,
-                                                ginnel_error* error);
+/** Opens or creates the result's `outbox`, and resumes its delivery. `options` may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_open(ginnel_node* node,
+                                                const ginnel_outbox_options* options);
 /** The result's `text` is the message's id, once it has been synced to disk. `peer` may be `@any`.
  * `ttl_ms` is positive or GINNEL_NO_TTL. `id` is up to 64 bytes, or NULL for a random one. Fails
  * with GINNEL_E_LIMIT if the outbox is full, and with GINNEL_E_FILE if the disk is full or has
@@ -804,7 +799,7 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* out
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
 /** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
  * delivery. Other threads may still use the handle, and get GINNEL_E_CLOSED. */
-GINNEL_EXPORT void ginnel_outbox_close(ginnel_outbox* outbox);
+GINNEL_EXPORT ginnel_future* ginnel_outbox_close(ginnel_outbox* outbox);
 /** Closes and frees an outbox. */
 GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
 
@@ -813,7 +808,8 @@ GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
  * A call starts at once. Its result does not pass through the handler thread, so a callback may
  * wait for it. If an argument is NULL or invalid, a call returns NULL, which these functions treat
  * as a future that has failed with GINNEL_E_USAGE. A future may outlive its node. It is for one
- * thread at a time, except that ginnel_future_cancel may interrupt a wait.
+ * thread at a time, except that ginnel_future_cancel may interrupt a wait. See future.h for the
+ * calls that start or close a node.
  *
  * @code
  *   if (ginnel_await(ginnel_flush(node, 5000), &error)) puts(error.text);
@@ -835,7 +831,10 @@ typedef struct ginnel_result {
   uint64_t revision;           /**< Of the key-value store. */
   const void* const* items;    /**< A list. Each call names the type of its items. */
   size_t item_count;           /**< Number of entries in `items`. */
-  size_t count;                /**< The dead letters that were retried or removed. */
+  size_t count;                /**< A number. Each call names what it counts. */
+  size_t unhandled;            /**< See ginnel_shutdown. */
+  ginnel_node* node;           /**< The started node, which the caller must close. */
+  ginnel_outbox* outbox;       /**< The opened outbox, which the caller must free. */
 } ginnel_result;
 /** Receives the result of a future. */
 typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);
@@ -848,8 +847,10 @@ GINNEL_EXPORT void ginnel_future_then(ginnel_future* future, ginnel_result_fn do
 GINNEL_EXPORT void ginnel_future_cancel(ginnel_future* future);
 /** Frees a future. A pending call continues. */
 GINNEL_EXPORT void ginnel_future_free(ginnel_future* future);
-/** Waits for a future, frees it with any stream, socket or lock, and returns its error code. */
+/** Waits for a future, frees it with any handle or socket, and returns its error code. */
 GINNEL_EXPORT int ginnel_await(ginnel_future* future, ginnel_error* error);
+/** Like ginnel_await, but returns the node that the call has started, or NULL. */
+GINNEL_EXPORT ginnel_node* ginnel_await_node(ginnel_future* future, ginnel_error* error);
 
 /** @} */
 /** @name Status

@@ -23,9 +23,9 @@
 /// results, sockets are closed and the destructor does nothing. The parent is unaffected. A child
 /// can open its own node with a different state directory.
 ///
-/// With Loop::kExternal there are no threads, and all calls except stop() must come from the same
-/// thread. The node makes progress only inside blocking calls and poll(). It runs handlers only
-/// inside poll(), run(), close(), its destructor and a wait for a Future.
+/// With Loop::kExternal, a started node has no threads, and all calls except stop() must come from
+/// the same thread. The node makes progress only inside blocking calls and poll(). It runs handlers
+/// only inside poll(), run(), close(), its destructor and a wait for a Future.
 ///
 /// @code
 ///   pollfd pfd{node.fd(), POLLIN, 0};  // alongside the application's own descriptors
@@ -143,22 +143,23 @@ class Backend;
 /// A node in a Ginnel network. See node.h for the threading rules.
 class GINNEL_EXPORT Node {
  public:
-  /// Starts a node, first enrolling with `token` if the state directory has no identity. Returns
-  /// once the identity is ready; the node connects in the background.
+  /// Starts a node, first enrolling with `token` if the state directory has no identity. Ends
+  /// once the identity is ready; the node connects in the background. A canceled call keeps the
+  /// keys or the identity that it has stored, so it can be repeated with the same token.
   ///
   /// Errors: kTokenMalformed, kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken,
   /// kHubUnreachable, kPortBusy, kKeyUnreadable, kKeyFileMode, kPermission, kFile, kConfig*
   /// (invalid ginnel.toml), kNotJoined (no identity and no token), kAlreadyRunning (directory in
   /// use by another process), kExists (directory belongs to a different name), kUsage (invalid name
   /// or listen address).
-  static Result<Node, Error> join(const Options& options);
+  static Future<Result<Node, Error>> join(const Options& options);
   /// Starts a hub, first creating a network if the state directory has no identity.
   ///
   /// Errors: those of open(), kUsage (no public address), kExists (the directory belongs to a peer,
   /// or has a different public address).
-  static Result<Node, Error> create(const Options& options);
+  static Future<Result<Node, Error>> create(const Options& options);
   /// Like join(), but never enrolls: the state directory must already have an identity.
-  static Result<Node, Error> open(const Options& options);
+  static Future<Result<Node, Error>> open(const Options& options);
   /// Connects to the local daemon and uses its node. The API is the same. Calls that subscribe or
   /// listen return once the daemon has confirmed that. If it hangs, the first of them blocks for
   /// 5 s, and they take effect when it responds again.
@@ -170,7 +171,7 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kNotRunning (always on Windows), kPermission (another user's daemon), kTimeout,
   /// kLimit.
-  static Result<Node, Error> attach(const AttachOptions& options = {});
+  static Future<Result<Node, Error>> attach(const AttachOptions& options = {});
 
   /// For internal use; call join(), open() or attach().
   explicit Node(std::unique_ptr<api::Backend> impl);
@@ -178,7 +179,7 @@ class GINNEL_EXPORT Node {
   Node(Node&&) noexcept;
   /// Move assignment.
   Node& operator=(Node&&) noexcept;
-  /// Calls close(), and logs a warning about undelivered messages that were not reported otherwise.
+  /// Calls close() and waits for it. Logs undelivered messages that were not reported otherwise.
   /// Inside one of this node's handlers, returns immediately and closes in the background; no
   /// further handlers run, except the callbacks of pending futures.
   ~Node();
@@ -189,14 +190,19 @@ class GINNEL_EXPORT Node {
   /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
   ///    have arrived. The others are returned; see CloseReport::unhandled.
   /// 3. It waits for unanswered requests, deferred messages, accepted streams that have not ended
-  ///    in both directions, and everything that it has sent.
+  ///    in both directions, and everything that it has sent. An idle stream may be awaiting its
+  ///    reply, so finish or destroy those that are done.
   /// 4. It waits until the data written to streams is acknowledged, and resets unfinished streams.
   ///
   /// Then reports unconfirmed messages to on_undelivered(), fails pending calls with kClosed, waits
   /// for the running handler and leaves the network, which takes up to 3 s.
   ///
+  /// Canceling it ends the linger time, and the result is still the report. A handler must not wait
+  /// for it. With Loop::kExternal, it drives the loop and ends before it returns.
+  ///
   /// Errors: kUsage (called from a handler), kClosed (already closed).
-  Result<CloseReport, Error> close(std::optional<std::chrono::nanoseconds> linger = std::nullopt);
+  Future<Result<CloseReport, Error>> close(
+      std::optional<std::chrono::nanoseconds> linger = std::nullopt);
   /// Waits until the handlers have processed all received messages.
   ///
   /// Errors: kTimeout, kUsage (called from a handler), kClosed.
@@ -272,11 +278,12 @@ class GINNEL_EXPORT Node {
                                          std::chrono::nanoseconds timeout);
 
   /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
-  /// resumes the delivery of its messages. Not available on a simulated node.
+  /// resumes the delivery of its messages. With Loop::kExternal, it ends before it returns. Not
+  /// available on a simulated node.
   ///
   /// Errors: kAlreadyRunning (the file is open elsewhere), kFile (also if it is corrupt),
   /// kPermission, kVersion, kUsage (this node has no default path), kClosed.
-  Result<Outbox, Error> open_outbox(const OutboxOptions& options = {});
+  Future<Result<Outbox, Error>> open_outbox(const OutboxOptions& options = {});
 
   /// Sends a request, which completes with a reply or an error within `timeout`. The remote
   /// application receives it at most once. `peer` may be this node, `@master` or kAnyResponder.

@@ -55,7 +55,7 @@ struct OutboxOptions {
   std::string path = {};
   /// The capacity. A message counts as its payload, its peer and channel names and 128 bytes.
   std::uint64_t max_bytes = std::uint64_t{256} << 20;
-  /// Receives expired messages on the handler thread, possibly before open_outbox() returns. A
+  /// Receives expired messages on the handler thread, possibly before open_outbox() ends. A
   /// message is deleted after the handler has returned, and is reported again after an exception or
   /// a crash. Without a handler, no message expires.
   std::function<void(const Expired&)> on_expired = {};
@@ -81,7 +81,7 @@ class GINNEL_EXPORT Outbox {
   Outbox(Outbox&&) noexcept;
   /// Closes this outbox and takes over `other`.
   Outbox& operator=(Outbox&& other) noexcept;
-  /// Calls close().
+  /// Calls close(), and waits for it.
   ~Outbox();
 
   /// Stores a message for `peer`, which is a name, an Id string, `@master` or `@any` (one
@@ -119,9 +119,10 @@ class GINNEL_EXPORT Outbox {
   /// Returns the number of stored messages, without the dead letters. After close(), returns the
   /// number left in the file.
   std::size_t pending() const;
-  /// Waits for a running expiry handler, commits pending calls and releases the file. Does not wait
-  /// for delivery, which resumes when the file is opened again. Later calls do nothing.
-  void close();
+  /// Commits pending calls and releases the file, even if it is canceled. Does not wait for
+  /// delivery, which resumes when the file is opened again. Like Subscription::cancel(), it blocks
+  /// while the expiry handler is running.
+  Future<Result<void, Error>> close();
 
  private:
   std::shared_ptr<api::OutboxWorker> worker_;

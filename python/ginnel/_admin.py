@@ -93,7 +93,10 @@ class Admin:
     @blocking
     def add_key(self, root_key_file: StrPath, *, name: str | None = None, root_passphrase: str | None = None,
                 passphrase: str | None = None) -> Future[None]:
-        """Generates an admin key on this node and appoints it with the root key. `passphrase` encrypts the new key."""
+        """Generates an admin key on this node and appoints it with the root key. `passphrase` encrypts the new key.
+
+        Even `start()` returns only once the root key has been decrypted.
+        """
         return Future(lib.ginnel_admin_add_key(self._node._checked_handle(), c_string(root_key_file),
                                                c_string(root_passphrase), c_string(name), c_string(passphrase)), to_none)
 

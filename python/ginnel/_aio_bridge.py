@@ -6,7 +6,6 @@ import collections
 import contextlib
 import inspect
 import itertools
-import threading
 import time
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable, MutableSet
@@ -35,38 +34,44 @@ def threadsafe(function: Callable[..., object]) -> Callable[..., None]:
     return schedule
 
 
-async def _outcome(subscribe: Callable[[Handler[Any]], object], cancel: Callable[[], object],
-                   discard: Handler[Any] | None) -> Any:
-    """Calls subscribe(done), and waits for done(result or exception). After cancellation, `discard` gets that."""
+async def completion(call: Future[T], release: Handler[T] | None = None, *,
+                     discard: Handler[T | GinnelError] | None = None) -> T:
+    """Awaits a call. If that is canceled too late, `release` gets its result, or `discard` any outcome."""
     waiter: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
-    def deliver(outcome: object) -> None:
-        if not waiter.cancelled():
-            waiter.set_result(outcome)
-        elif discard:
+    def abandon(outcome: Any) -> None:
+        if discard:
             discard(outcome)
+        elif release and not isinstance(outcome, Exception):
+            release(outcome)
 
-    subscribe(threadsafe(deliver))
+    call.then(threadsafe(lambda outcome: abandon(outcome) if waiter.cancelled() else waiter.set_result(outcome)))
     try:
         outcome = await waiter
     except asyncio.CancelledError:
-        cancel()
-        if discard and not waiter.cancelled():
-            discard(waiter.result())
+        call.cancel()
+        if not waiter.cancelled():
+            abandon(waiter.result())
         raise
     if isinstance(outcome, Exception):
         raise outcome
     return outcome
 
 
-def _on_success(function: Handler[T] | None) -> Handler[Any]:
-    return lambda outcome: function and not isinstance(outcome, Exception) and function(outcome)
-
-
-async def completion(call: Future[T], release: Handler[T] | None = None, *,
-                     discard: Handler[T | GinnelError] | None = None) -> T:
-    """Awaits a call. If that is canceled too late, `release` gets its result, or `discard` any outcome."""
-    return await _outcome(call.then, call.cancel, discard or _on_success(release))
+async def thread_completion(call: Future[T], release: Callable[[T], object]) -> T:
+    """Awaits a `ThreadFuture`. Cancellation waits until its work is undone, with `release` if it was too late."""
+    waiter: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+    call.then(threadsafe(waiter.set_result))
+    try:
+        outcome = await asyncio.shield(waiter)
+    except asyncio.CancelledError:
+        call.cancel()
+        if not isinstance(outcome := await asyncio.shield(waiter), Exception):
+            await resolve(release(outcome))
+        raise
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
 
 
 def awaitable(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
@@ -77,40 +82,6 @@ def awaitable(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[
 
     call.__doc__ = method.__doc__
     return call
-
-
-class Workers:
-    """Runs blocking work, such as opening files, on a bounded number of threads. Queued work can be canceled.
-
-    Unlike with asyncio.to_thread(), the threads do not keep the program from exiting.
-    """
-
-    def __init__(self, limit: int) -> None:
-        self._slots = asyncio.Semaphore(limit)
-
-    async def run(self, work: Callable[[], T], release: Handler[T] | None = None) -> T:
-        """If this is canceled once `work` has started, `release` gets its result, and may block too."""
-        free_slot, loop, is_canceled = threadsafe(self._free_slot), asyncio.get_running_loop(), threading.Event()
-
-        def run(done: Handler[Any]) -> None:
-            try:
-                result = work()
-                if is_canceled.is_set() or loop.is_closed():
-                    _on_success(release)(result)
-                else:
-                    done(result)
-            except Exception as error:
-                done(error)
-            finally:
-                free_slot()
-
-        await self._slots.acquire()
-        return await _outcome(lambda done: threading.Thread(target=run, args=(done,), daemon=True).start(),
-                              is_canceled.set, _on_success(release))
-
-    def _free_slot(self) -> None:
-        """A method, so that a running thread keeps this object alive."""
-        self._slots.release()
 
 
 async def when_ready(ready: asyncio.Event, attempt: Callable[[], T]) -> T:

@@ -4,14 +4,16 @@ from __future__ import annotations
 import ctypes as c
 import functools
 import itertools
+import time
 from collections.abc import Callable
-from typing import Any, Generic, ParamSpec
+from typing import Any, ClassVar, Generic, ParamSpec, cast
 
 from . import _native
 from ._call import GinnelError, Handler, T, c_callback, decode, reject_async, wait_in_slices
 from ._native import lib
 
 P = ParamSpec("P")
+_UNDO_SECONDS = 10  # longer than a canceled call takes, unless a handler hangs
 
 # The futures that await their callbacks. One C callback serves them all, since creating one is slow.
 _pending: dict[int, Callable[[_native.Result], object]] = {}
@@ -34,9 +36,7 @@ class Future(Generic[T]):
         try:
             view = wait_in_slices(None, lambda ms: lib.ginnel_future_wait(self._handle, ms))
         except BaseException:
-            self.cancel()
-            if view := lib.ginnel_future_wait(self._handle, 0):
-                self._outcome(view[0])  # dropping it frees a lock or stream
+            self._abandon()
             raise
         return self._value(view[0])
 
@@ -55,6 +55,11 @@ class Future(Generic[T]):
         """
         lib.ginnel_future_cancel(self._handle)
 
+    def _abandon(self) -> None:
+        self.cancel()
+        if view := lib.ginnel_future_wait(self._handle, 0):
+            self._outcome(view[0])  # dropping it frees a lock or stream
+
     def _take(self) -> None:
         if self._is_taken:
             raise RuntimeError("the outcome of this future has already been taken")
@@ -68,12 +73,50 @@ class Future(Generic[T]):
     def _outcome(self, result: _native.Result) -> T | GinnelError:
         try:
             return self._value(result)
-        except GinnelError as error:
-            return error.with_traceback(None)
+        except Exception as error:  # also a warning that is configured to be an error
+            return cast(GinnelError, error.with_traceback(None))
 
     def __del__(self) -> None:
         if lib is not None:
             lib.ginnel_future_free(self._handle)
+
+
+class ThreadFuture(Future[T]):
+    """A call on a thread of its own, which ends only once it has undone its work; see future.h.
+
+    `release` gets a result that arrives despite the caller's interruption.
+    """
+
+    unfinished: ClassVar[set[ThreadFuture[Any]]] = set()  # keeps their callbacks alive
+
+    def __init__(self, handle: int | None, convert: Callable[[Any], T], release: Handler[T],
+                 tolerate: Callable[[GinnelError], bool] = lambda _: False) -> None:
+        super().__init__(handle, convert, tolerate)
+        self._release = release
+        self.unfinished.add(self)
+
+    @classmethod
+    def end_all(cls) -> None:
+        """Ends the threads that would otherwise call into a finalized interpreter."""
+        for call in list(cls.unfinished):
+            call.cancel()
+            if not call._is_taken:
+                call.then(to_none)
+        deadline = time.monotonic() + _UNDO_SECONDS
+        while cls.unfinished and time.monotonic() < deadline:
+            time.sleep(0.01)
+
+    def _abandon(self) -> None:
+        self.cancel()
+        outcome = self._outcome(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(self._handle, ms))[0])
+        if not isinstance(outcome, Exception):
+            self._release(outcome)
+
+    def _value(self, result: _native.Result) -> T:
+        try:
+            return super()._value(result)
+        finally:
+            self.unfinished.discard(self)
 
 
 def blocking(begin: Callable[P, Future[T]]) -> Callable[P, T]:

@@ -5,8 +5,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from ._call import (CFunction, Handler, T, check, closed_error, collect, create_handle, retired_callbacks,
-                    run_interruptibly, wait_in_slices)
+from ._call import CFunction, T, check, closed_error, collect, create_handle, retired_callbacks, wait_in_slices
 from ._native import lib
 
 
@@ -106,7 +105,3 @@ class NodeHandle(SubscriptionOwner):
     def _subscribe(self, subscribe: CFunction, function: object, *arguments: Any) -> Subscription:
         handle = create_handle(subscribe, self._checked_handle(), *arguments, function, None)
         return Subscription(self, handle, function)
-
-    def _blocking(self, work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
-        """Lets Ctrl-C interrupt `work`, unless the node is confined to this thread."""
-        return work() if self._external else run_interruptibly(work, cleanup)

@@ -14,17 +14,17 @@ from typing import Any
 from . import _native, _socket, _types
 from ._admin import Admin
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
-                    c_callback, c_string, check_in_slices, create_handle, decode, get_string, log_callback,
-                    milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_pair_array,
+                    c_callback, c_string, check_in_slices, decode, get_string, log_callback,
+                    milliseconds, reject_async, retired_callbacks, to_bytes, to_pair_array,
                     to_string_array)
-from ._future import Future, blocking, start, to_none
+from ._future import Future, ThreadFuture, blocking, start, to_none
 from ._handle import NodeHandle, Subscription
 from ._kv import Kv
 from ._lock import Lock, lost_callback
 from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscription, ReplyQueue, Request,
                        check_concurrency, message_fields)
 from ._native import lib
-from ._outbox import Expired, Outbox, report_to
+from ._outbox import Expired, Outbox, open_outbox, report_to
 from ._metadata import Metadata
 from ._query import Members, QueryResult, query_callback, start_query
 from ._socket import Connection, Identity, ListeningSocket, SocketPath, checked_port
@@ -37,13 +37,15 @@ _open_nodes: weakref.WeakSet[Node] = weakref.WeakSet()
 @atexit.register
 def _close_all() -> None:
     """Closes all nodes at interpreter exit, which stops their handlers and notifies their peers."""
+    ThreadFuture.end_all()
     for node in list(_open_nodes):
         node.__exit__()
-        node._mark_closed()  # in case an interrupted close() is still running
+        node._mark_closed()  # in case another close() is still running
 
 
 def _invalidate_after_fork() -> None:
     """Marks all nodes as closed in a forked child, which has neither their threads nor their sockets."""
+    ThreadFuture.unfinished.clear()
     for node in list(_open_nodes):
         node._handle = node._allocation = None  # never freed: see ginnel_c.h
         for subscription in node._subscriptions:
@@ -71,13 +73,14 @@ class Node(NodeHandle):
         _open_nodes.add(self)
 
     @classmethod
+    @blocking
     def join(cls, token: str | None = None, name: str | None = None, dir: StrPath | None = None,
              listen: str | None = None, timeout: float = 15, external: bool = False, *, hub: bool = False,
              public_address: str | None = None, control_socket: bool = False, log: LogHandler | None = None,
-             receive_buffer_bytes: int = 0, linger: float = 10) -> Node:
+             receive_buffer_bytes: int = 0, linger: float = 10) -> Future[Node]:
         """Starts and returns a node, first enrolling it if the state directory has no identity.
 
-        The node connects in the background; see `wait_online()`.
+        The node connects in the background; see `wait_online()`. A canceled call can be repeated with the same token.
 
         - `token`: a token from `Admin.invite()`; only needed to enroll.
         - `name`: the node name. Defaults to the host name.
@@ -97,44 +100,52 @@ class Node(NodeHandle):
                           public_address=c_string(public_address))
 
     @classmethod
+    @blocking
     def create(cls, name: str | None = None, dir: StrPath | None = None, listen: str | None = None,
                external: bool = False, *, network: str | None = None, public_address: str | None = None,
                control_socket: bool = False, log: LogHandler | None = None, receive_buffer_bytes: int = 0,
-               linger: float = 10) -> Node:
+               linger: float = 10) -> Future[Node]:
         """Like `join()`, but starts a hub, and creates `network` if the state directory has no identity."""
         return cls._start(lib.ginnel_create, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
                           linger, network=c_string(network), public_address=c_string(public_address))
 
     @classmethod
+    @blocking
     def open(cls, name: str | None = None, dir: StrPath | None = None, listen: str | None = None,
              external: bool = False, *, control_socket: bool = False, log: LogHandler | None = None,
-             receive_buffer_bytes: int = 0, linger: float = 10) -> Node:
+             receive_buffer_bytes: int = 0, linger: float = 10) -> Future[Node]:
         """Like `join()`, but never enrolls: the state directory must already have an identity."""
         return cls._start(lib.ginnel_open, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
                           linger)
 
     @classmethod
+    @blocking
     def attach(cls, dir: StrPath | None = None, external: bool = False, *, timeout: float | None = 0,
-               linger: float = 10) -> Node:
+               linger: float = 10) -> Future[Node]:
         """Connects to the local daemon and returns its node.
 
         `dir` is the daemon's state directory, with the same default as the CLI. Fails with
         `Code.NOT_RUNNING` if it has not started within `timeout` (None: no limit).
         """
-        return cls(_create_node(lib.ginnel_attach, c_string(dir), int(external), milliseconds(timeout)), external, linger)
+        return cls._adopt(lib.ginnel_attach(c_string(dir), int(external), milliseconds(timeout)), external, linger)
 
     @classmethod
     def _start(cls, function: CFunction, name: str | None, dir: StrPath | None, listen: str | None, external: bool,
                control_socket: bool, log: LogHandler | None, receive_buffer_bytes: int, linger: float,
-               **fields: object) -> Node:
+               **fields: object) -> Future[Node]:
         callback = log_callback(log)
         options = _native.Options(
             size=c.sizeof(_native.Options), name=c_string(name), dir=c_string(dir), listen=c_string(listen),
             loop=external, control_socket=control_socket, log=callback, receive_buffer_bytes=receive_buffer_bytes,
             linger_ms=max(1, milliseconds(linger)), **fields)
-        return cls(_create_node(function, c.byref(options)), external, linger, callback)
+        return cls._adopt(function(options), external, linger, callback)
 
-    def close(self, linger: float | None = None) -> int:
+    @classmethod
+    def _adopt(cls, call: int, external: bool, linger: float, log: object = None) -> Future[Node]:
+        return ThreadFuture(call, lambda result: cls(result.node, external, linger, log), lambda node: node.close(0))
+
+    @blocking
+    def close(self, linger: float | None = None) -> Future[int]:
         """Closes the node, and returns the number of messages that were not delivered.
 
         Waits up to `linger` (default: as given to `join()`) for sent messages to be handled, for received ones,
@@ -144,33 +155,37 @@ class Node(NodeHandle):
         count cannot be returned, as at the end of a `with` block, a nonzero count causes a `RuntimeWarning`.
 
         Handlers get half of the time for the messages already received. The others go to the node's next
-        subscriber or back to their senders, and a `RuntimeWarning` gives their number.
+        subscriber or back to their senders, and a `RuntimeWarning` gives their number. Canceling the call, as
+        Ctrl-C does, ends the linger time.
         """
         handle = self._handle
         if not handle:
-            return 0
+            return _nothing_undelivered()
         for subscription in list(self._subscriptions):
             if isinstance(subscription, Inbox) and not subscription.is_read_during_close:
                 subscription.abandon()
             elif isinstance(subscription, ConcurrentSubscription):
                 subscription.abort_own_delivery()
         if not lib.ginnel_in_callback(handle):
-            return self._blocking(lambda: self._shut_down(handle, linger), _warn_undelivered)
+            return self._shut_down(handle, linger)
         self._mark_closed(in_background=not self._external)
         if self._external:
             self._free()  # deferred by poll() until the handler returns
         else:
-            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger)), daemon=False).start()
-        return 0
+            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger).result()), daemon=False).start()
+        return _nothing_undelivered()
 
-    def _shut_down(self, handle: int | None, linger: float | None) -> int:
-        undelivered = c.c_size_t()
-        if lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None):
-            return 0  # another thread is closing the node, and still needs the handlers
-        self._mark_closed()
-        if unhandled := lib.ginnel_unhandled(handle):
-            warnings.warn(f"the node was closed with {unhandled} unhandled messages", RuntimeWarning)
-        return undelivered.value
+    def _shut_down(self, handle: int | None, linger: float | None) -> Future[int]:
+        def finish(result: Any) -> int:
+            if result.error:
+                return 0  # another call is closing the node, and still needs the handlers
+            self._mark_closed()
+            if result.unhandled:
+                warnings.warn(f"the node was closed with {result.unhandled} unhandled messages", RuntimeWarning)
+            return result.count
+
+        call = lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger))
+        return ThreadFuture(call, finish, _warn_undelivered, tolerate=lambda _: True)
 
     def _mark_closed(self, in_background: bool = False) -> None:
         self._handle = None
@@ -427,8 +442,9 @@ class Node(NodeHandle):
         function = c_callback(_native.WritableFn, lambda peer, channel: handler(peer.decode(), decode(channel)))
         return self._subscribe(lib.ginnel_on_writable, function)
 
+    @blocking
     def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
-                    on_expired: Handler[Expired] | None = None, max_deliveries: int | None = None) -> Outbox:
+                    on_expired: Handler[Expired] | None = None, max_deliveries: int | None = None) -> Future[Outbox]:
         """Opens or creates an `Outbox` for durable sends, and resumes the delivery of its messages.
 
         - `path`: the SQLite file. Defaults to `outbox.db` in `dir`. Attached and ephemeral nodes need a path.
@@ -440,7 +456,7 @@ class Node(NodeHandle):
         Starts a thread for disk I/O, even with `external=True`. Fails with `Code.ALREADY_RUNNING` if the file is
         open elsewhere, and with `Code.FILE` if it is corrupt.
         """
-        return Outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None, max_deliveries)
+        return open_outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None, max_deliveries)
 
     @blocking
     def master(self) -> Future[Master | None]:
@@ -559,8 +575,8 @@ class Node(NodeHandle):
         self._stopped.set()
 
 
-def _create_node(function: CFunction, *arguments: Any) -> int:
-    return run_interruptibly(lambda: create_handle(function, *arguments), lib.ginnel_close)
+def _nothing_undelivered() -> Future[int]:
+    return Future(None, lambda _: 0, tolerate=lambda _: True)
 
 
 def token_from_env() -> str:

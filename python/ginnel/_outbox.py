@@ -5,9 +5,9 @@ import ctypes as c
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, create_handle, decode,
-                    milliseconds, reject_async, retired_callbacks, to_bytes)
-from ._future import Future, blocking, to_list, to_none, to_text
+from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, decode, milliseconds,
+                    reject_async, retired_callbacks, to_bytes)
+from ._future import Future, ThreadFuture, blocking, to_list, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
 
@@ -88,17 +88,8 @@ class Outbox:
 
     _handle: int | None = None  # freed last, since other threads may be inside a call
 
-    def __init__(self, node: NodeHandle, path: StrPath | None, max_bytes: int | None,
-                 report: Handler[ExpiryReport] | None, max_deliveries: int | None) -> None:
-        if max_bytes is not None and not 0 < max_bytes < 1 << 64:
-            raise ValueError("max_bytes must be positive")
-        if max_deliveries is not None and not 0 < max_deliveries < 1 << 32:
-            raise ValueError("max_deliveries must be positive")
-        self._node = node
-        self._callback = c_callback(_native.ExpiredFn, report, ExpiryReport) if report else _native.ExpiredFn(0)
-        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback,
-                                        None, max_deliveries or 0)
-        self._handle = create_handle(lib.ginnel_outbox_open, node._checked_handle(), options)
+    def __init__(self, node: NodeHandle, handle: int, callback: object) -> None:
+        self._node, self._handle, self._callback = node, handle, callback
         node._outboxes.add(self)
 
     @blocking
@@ -145,10 +136,11 @@ class Outbox:
         """The number of stored messages, without the dead letters."""
         return lib.ginnel_outbox_pending(self._handle)
 
-    def close(self) -> None:
+    @blocking
+    def close(self) -> Future[None]:
         """Commits pending calls and releases the file. Delivery resumes when it is opened again."""
-        lib.ginnel_outbox_close(self._handle)
         self._node._outboxes.discard(self)
+        return Future(lib.ginnel_outbox_close(self._handle), to_none)
 
     def __enter__(self) -> Outbox:
         return self
@@ -161,3 +153,16 @@ class Outbox:
             handle, self._handle = self._handle, None
             lib.ginnel_outbox_free(handle)
             retired_callbacks.append(self._callback)
+
+
+def open_outbox(node: NodeHandle, path: StrPath | None, max_bytes: int | None, report: Handler[ExpiryReport] | None,
+                max_deliveries: int | None) -> ThreadFuture[Outbox]:
+    if max_bytes is not None and not 0 < max_bytes < 1 << 64:
+        raise ValueError("max_bytes must be positive")
+    if max_deliveries is not None and not 0 < max_deliveries < 1 << 32:
+        raise ValueError("max_deliveries must be positive")
+    callback = c_callback(_native.ExpiredFn, report, ExpiryReport) if report else _native.ExpiredFn(0)
+    options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, callback, None,
+                                    max_deliveries or 0)
+    return ThreadFuture(lib.ginnel_outbox_open(node._checked_handle(), options),
+                        lambda result: Outbox(node, result.outbox, callback), Outbox.close)

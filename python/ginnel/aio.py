@@ -13,13 +13,12 @@ protocol runs on its own thread, so a busy loop does not cause timeouts or the l
 Handlers may be plain or `async def` functions. Their exceptions go to the loop's exception handler. Waits
 without a `timeout` argument can be limited with `asyncio.timeout()`.
 
-Canceling a task cancels its call; see `ginnel.Future.cancel()`. A wait takes no thread. A few threads do the work
-that blocks: starting and closing nodes and outboxes, decrypting a root key, and reading a daemon's status.
+Canceling a task cancels its call; see `ginnel.Future.cancel()`. A wait takes no thread, but a node has one more
+while it starts, opens an outbox or closes. Canceling those calls waits until they have undone their work.
 """
 from __future__ import annotations
 
 import asyncio
-import math
 import socket
 import weakref
 from collections.abc import Awaitable, Callable, MutableSet
@@ -27,11 +26,11 @@ from typing import Any, Generic, ParamSpec
 
 from . import _admin, _metadata, _node, _outbox, _stream
 from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver,
-                          SendQueues, StreamReceiver, Workers, awaitable, completion, is_own_cancellation, report,
-                          resolve, threadsafe, when_ready)
+                          SendQueues, StreamReceiver, awaitable, completion, is_own_cancellation, report, resolve,
+                          thread_completion, threadsafe, when_ready)
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
-from ._future import Future, start
+from ._future import Future, start, to_none
 from ._handle import Subscription
 from ._lock import Lock
 from ._message import Message, Request, check_concurrency
@@ -43,20 +42,17 @@ from ._types import Master, Member, Peer, Undelivered
 __all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata", "Admin"]
 
 _P = ParamSpec("_P")
-_ATTACH_RETRY_SECONDS = 0.05
-_THREADS_MAX = 4  # for each node, and for those that an event loop is starting
-_starters: weakref.WeakValueDictionary[asyncio.AbstractEventLoop, Workers] = weakref.WeakValueDictionary()
 
 
 class _Factory(Generic[_P]):
     """Makes a factory of the blocking Node awaitable, keeping its signature."""
 
-    def __init__(self, start: Callable[_P, _node.Node]) -> None:
-        self._start = start
+    def __init__(self, factory: Callable[_P, _node.Node]) -> None:
+        self._factory = factory
 
     async def __call__(self, *arguments: _P.args, **options: _P.kwargs) -> Node:
-        workers = _starters.setdefault(asyncio.get_running_loop(), Workers(_THREADS_MAX))
-        return Node(await workers.run(lambda: self._start(*arguments, **options), _node.Node.close))
+        call = start(self._factory, *arguments, **options)
+        return Node(await thread_completion(call, lambda late: thread_completion(start(late.close, 0), to_none)))
 
 
 class Node:
@@ -73,6 +69,7 @@ class Node:
     create = _Factory(_node.Node.create)
     join = _Factory(_node.Node.join)
     open = _Factory(_node.Node.open)
+    attach = _Factory(_node.Node.attach)
 
     wait_online = awaitable(_node.Node.wait_online)
     request = awaitable(_node.Node.request)
@@ -94,7 +91,6 @@ class Node:
         if node.fileno() >= 0:
             raise ValueError("ginnel.aio does not support external=True")
         self._node = self._raw = node
-        self._workers, self._closers = Workers(_THREADS_MAX), Workers(2)  # closing must not queue behind other work
         self._receivers: MutableSet[Receiver[Any]] = weakref.WeakSet()
         self._flush_failures: list[GinnelError] = []  # of canceled calls
         self._served: dict[object, Stream] = {}  # by the task of on_stream()
@@ -107,25 +103,12 @@ class Node:
         self.kv = Kv(node, self._receivers)
         self.metadata = Metadata(node, self._receivers)
 
-    @staticmethod
-    async def attach(dir: StrPath | None = None, *, timeout: float | None = 0, linger: float = 10) -> Node:
-        """See `ginnel.Node.attach()`."""
-        clock = asyncio.get_running_loop().time
-        deadline = math.inf if timeout is None else clock() + timeout
-        while True:
-            try:
-                return await _Factory(_node.Node.attach)(dir, linger=linger)
-            except GinnelError as error:
-                if error.code != Code.NOT_RUNNING or clock() >= deadline:
-                    raise
-            await asyncio.sleep(_ATTACH_RETRY_SECONDS)
-
     async def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of undelivered messages.
 
         Drains like `ginnel.Node.close()`: handlers, and `async for` loops in other tasks, go on with what has
         arrived. Handlers that are still running after three quarters of `linger` are canceled. Closing waits as long for
-        accepted streams, so close those that the calling task holds first.
+        accepted streams, so close those that the calling task holds first. Cancellation ends the linger time.
         """
         linger = self._node._linger if linger is None else linger
         inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
@@ -138,7 +121,7 @@ class Node:
         timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.interrupt)
                   for inbox in inboxes if not inbox._canceled]
         try:
-            undelivered = await self._closers.run(lambda: self._node.close(linger), _node._warn_undelivered)
+            undelivered = await thread_completion(start(self._node.close, linger), _node._warn_undelivered)
             failures, self._flush_failures = self._flush_failures, []
             return undelivered + len(failures)
         finally:
@@ -201,12 +184,12 @@ class Node:
         """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
         runner = _ExpiryRunner()
         add = threadsafe(runner.add) if on_expired else None
-        raw = await self._workers.run(lambda: _outbox.Outbox(self._node, path, max_bytes, add, max_deliveries),
-                                      _outbox.Outbox.close)
+        raw = await thread_completion(_outbox.open_outbox(self._node, path, max_bytes, add, max_deliveries),
+                                      lambda late: completion(start(late.close)))
         if on_expired:
             self._expiry_runners.add(runner)
             runner.start(on_expired)
-        return Outbox(raw, runner, self._workers)
+        return Outbox(raw, runner)
 
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
@@ -337,7 +320,7 @@ class Node:
 
     def admin(self, passphrase: str | None = None) -> Admin:
         """See `ginnel.Node.admin()`."""
-        return Admin(self._node.admin(passphrase), self._workers)
+        return Admin(self._node.admin(passphrase))
 
     async def flush(self, timeout: float | None = None) -> None:
         """See `ginnel.Node.flush()`. If it is canceled, the next `flush()` or `close()` reports its failure."""
@@ -374,17 +357,17 @@ class Admin:
     confirm_policy = awaitable(_admin.Admin.confirm_policy)
     rollback_policy = awaitable(_admin.Admin.rollback_policy)
 
-    def __init__(self, raw: _admin.Admin, workers: Workers) -> None:
-        self._raw, self._workers = raw, workers
+    def __init__(self, raw: _admin.Admin) -> None:
+        self._raw = raw
 
     async def add_key(self, root_key_file: StrPath, *, name: str | None = None, root_passphrase: str | None = None,
                       passphrase: str | None = None) -> None:
-        """See `ginnel.Admin.add_key()`."""
+        """See `ginnel.Admin.add_key()`. The event loop's default executor decrypts the root key."""
 
         def begin() -> Future[None]:
             return start(self._raw.add_key, root_key_file, name=name, root_passphrase=root_passphrase, passphrase=passphrase)
 
-        await completion(await self._workers.run(begin, lambda call: call.cancel()))
+        await completion(await asyncio.to_thread(begin))
 
 
 class Stream:
@@ -537,8 +520,8 @@ class Outbox:
     retry_dead_letter = awaitable(_outbox.Outbox.retry_dead_letter)
     remove_dead_letter = awaitable(_outbox.Outbox.remove_dead_letter)
 
-    def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner, workers: Workers) -> None:
-        self._raw, self._runner, self._workers = raw, runner, workers
+    def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner) -> None:
+        self._raw, self._runner = raw, runner
 
     @property
     def pending(self) -> int:
@@ -548,7 +531,7 @@ class Outbox:
     async def close(self) -> None:
         """See `ginnel.Outbox.close()`. Cancels a running expiry handler, whose message then stays stored."""
         self._runner.cancel()
-        await self._workers.run(self._raw.close)
+        await completion(start(self._raw.close))
 
     async def __aenter__(self) -> Outbox:
         return self

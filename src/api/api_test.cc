@@ -401,7 +401,7 @@ TEST(Message, OwningCopyOutlivesOriginal) {
 }
 
 TEST_F(ApiTest, ClosedDriverRejectsAllCalls) {
-  ASSERT_TRUE(node_->close());
+  ASSERT_TRUE(node_->close().get());
   EXPECT_EQ(node_->send("solo", "chat", "x").error().code, Errc::kClosed);
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
   EXPECT_EQ(node_->hubs().get().error().code, Errc::kClosed);
@@ -653,7 +653,7 @@ TEST_F(MetadataTest, InvalidWritesReturnErrors) {
       node_->metadata().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).get().error().code,
       Errc::kTooLarge);
   EXPECT_EQ(node_->metadata().erase("nothing").get().error().code, Errc::kUnknownKey);
-  ASSERT_TRUE(node_->close());
+  ASSERT_TRUE(node_->close().get());
   EXPECT_EQ(node_->metadata().put("k", "x").get().error().code, Errc::kClosed);
   EXPECT_EQ(node_->metadata().get("k").get().error().code, Errc::kClosed);
   EXPECT_EQ(node_->metadata().keys().get().error().code, Errc::kClosed);

@@ -23,7 +23,7 @@ class Backend {
    public:
     virtual ~Dependent() = default;
     // Passes what it still holds to the client, which is about to close.
-    virtual void drain(Nanoseconds) {}
+    virtual void drain(const Linger&) {}
     virtual void close() = 0;
   };
 
@@ -31,19 +31,29 @@ class Backend {
 
   const std::shared_ptr<Executor>& executor() const { return executor_; }
   Client& client() { return client_; }
-  // Must be called before destruction, and not from a handler. Returns nullopt if it was called
-  // before.
-  std::optional<SendQueue::Failures> close(std::optional<Nanoseconds> linger = {}) {
-    if (closed_.exchange(true)) return std::nullopt;
+  // Sets the terms of close(). Returns false if it was called before.
+  bool begin_close(std::optional<Nanoseconds> linger = {}, const CancelToken& token = {}) {
+    if (is_closing_.exchange(true)) return false;
+    linger_ = linger.value_or(linger_);
+    close_token_ = token;
     executor_->stop();
-    const Instant deadline = executor_->deadline_after(linger.value_or(linger_));
+    return true;
+  }
+  // Closes the node, or waits until another thread has. Must be called before destruction, and not
+  // from a handler.
+  SendQueue::Failures close() {
+    begin_close();
+    const std::lock_guard lock(close_mutex_);
+    if (failures_) return *failures_;
+    failures_.emplace();
+    const Linger linger{*executor_, executor_->deadline_after(linger_), std::move(close_token_)};
     std::shared_ptr<Dependent> sockets;
     executor_->call([&] { sockets = sockets_; });
-    if (sockets) sockets->drain((deadline - executor_->now()) / 2);
-    const auto failures = client_.close(deadline);
+    if (sockets) sockets->drain(linger);
+    failures_ = client_.close(linger);
     close_dependents();  // handlers could use them until now
-    disconnect(deadline - executor_->now());
-    return failures;
+    disconnect(linger);
+    return *failures_;
   }
   // See CloseReport::unhandled. Valid after close().
   virtual std::size_t unhandled() const { return client_.unhandled(); }
@@ -53,7 +63,7 @@ class Backend {
     const std::lock_guard lock(dependents_mutex_);
     std::erase_if(dependents_, [](const auto& weak) { return weak.expired(); });
     dependents_.push_back(std::move(dependent));
-    return !closed_;
+    return !is_closing_;
   }
   void close_dependents() {
     std::unique_lock lock(dependents_mutex_);
@@ -78,8 +88,8 @@ class Backend {
  protected:
   Backend(std::shared_ptr<Executor> executor, Nanoseconds linger)
       : executor_(std::move(executor)),
-        linger_(linger),
-        client_(executor_, [this] { transmit(); }) {}
+        client_(executor_, [this] { transmit(); }),
+        linger_(linger) {}
 
   void set_self(PeerIdentity self) { self_ = std::move(self); }
   Subscription watch_metadata(const MetadataKey& prefix, SharedHandler handler) {
@@ -92,12 +102,15 @@ class Backend {
   // Passes the client's commands on. Runs on the I/O thread.
   virtual void transmit() = 0;
   // Leaves the network or the daemon, and shuts the executor down.
-  virtual void disconnect(Nanoseconds linger) = 0;
+  virtual void disconnect(const Linger& linger) = 0;
 
   const std::shared_ptr<Executor> executor_;
-  const Nanoseconds linger_;
   Client client_;
-  std::atomic<bool> closed_{false};
+  std::atomic<bool> is_closing_{false};
+  Nanoseconds linger_;
+  CancelToken close_token_;
+  std::recursive_mutex close_mutex_;  // held while closing; a callback may destroy the node
+  std::optional<SendQueue::Failures> failures_;  // set once closing has started
   std::mutex dependents_mutex_;
   std::vector<std::weak_ptr<Dependent>> dependents_;
   std::shared_ptr<Dependent> sockets_;

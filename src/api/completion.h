@@ -40,19 +40,19 @@ class Promise {
   std::shared_ptr<const Owner> owner_;
 };
 
-// Calls `start(done)` or `start(done, token)`. Without the token, canceling the future only
-// discards the result. `owner` has an executor(), and is null if its public handle was moved from.
-template <class T, class Start>
-Future<T> make_future(const auto* owner, std::function<T(Error)> on_error, Start start) {
-  const std::shared_ptr<Executor> executor = owner ? owner->executor() : nullptr;
+// Calls `start(done, token)`. Unless that uses the token, canceling the future only discards the
+// result. `executor` is null if the call has no node.
+template <class T>
+Future<T> make_future(const std::shared_ptr<Executor>& executor, std::function<T(Error)> on_error,
+                      const auto& start) {
   const auto state = std::make_shared<FutureValue<T>>(executor, std::move(on_error));
-  Callback<T> done = Promise<T>(executor, state);
-  if constexpr (std::invocable<Start, Callback<T>, CancelToken>) {
-    start(std::move(done), CancelToken(state));
-  } else {
-    start(std::move(done));
-  }
+  start(Callback<T>(Promise<T>(executor, state)), CancelToken(state));
   return Future<T>(state);
+}
+
+// `owner` has an executor(), and is null if its public handle was moved from.
+std::shared_ptr<Executor> executor_of(const auto* owner) {
+  return owner ? owner->executor() : nullptr;
 }
 
 template <class T>
@@ -65,11 +65,26 @@ inline Error moved_from_error() { return {Errc::kClosed, "the handle was moved f
 // Like make_future() for a Result. Calls `start(done, token)` only if `owner` is not null.
 template <class T>
 Future<Result<T, Error>> start_call(const auto* owner, const auto& start) {
-  return make_future<Result<T, Error>>(owner, failure<T>,
+  return make_future<Result<T, Error>>(executor_of(owner), failure<T>,
                                        [&](ResultCallback<T> done, const CancelToken& token) {
                                          if (!owner) return done(Fail(moved_from_error()));
                                          start(std::move(done), token);
                                        });
+}
+
+// Returns the task that completes a call with `work()`, for Executor::spawn(). Canceling the call
+// no longer ends it, so `work` must watch the token.
+template <class T>
+Executor::Task blocking_task(auto work, ResultCallback<T> done, const CancelToken& token) {
+  (void)token->commit();
+  const auto run = [work = std::move(work)]() -> Result<T, Error> {
+    try {
+      return work();
+    } catch (const std::exception& exception) {  // no caller is on this thread
+      return Fail(Error{Errc::kInternal, exception.what(), ""});
+    }
+  };
+  return [run, done = std::move(done)] { done(run()); };
 }
 
 // Returns a callback that passes errors on to `done`, and values through `convert`.

@@ -14,7 +14,6 @@ namespace ginnel::api {
 class Driver {
  public:
   using Work = std::function<void(node::Node& core, Instant now)>;
-  using Condition = std::function<bool(const node::Node& core)>;
   using EventHandler = std::function<void(node::Node& core, Instant now, const node::Event& event)>;
 
   virtual ~Driver() = default;
@@ -31,16 +30,6 @@ class Driver {
   virtual void save_metadata(const ResultCallback<void>& done) { done({}); }
   // Leaves the network and shuts the executor down; no events follow. Call once, after start().
   virtual void close() = 0;
-
-  // Returns true once `condition` holds, or false on timeout or close.
-  bool wait_until(const Condition& condition, Nanoseconds timeout) {
-    const auto holds = [&] {
-      bool result = false;
-      with_core([&](const node::Node& core, Instant) { result = condition(core); });
-      return result;
-    };
-    return executor()->wait_until(holds, timeout, Executor::Handlers::kRun);
-  }
 };
 
 }  // namespace ginnel::api

@@ -113,6 +113,11 @@ class Executor : public std::enable_shared_from_this<Executor> {
 
   // --- Waiting
 
+  // Runs `task`, which blocks, on a thread of its own. With an external loop, runs it now.
+  virtual FutureState::ThreadWait spawn(Task task) {
+    task();
+    return {};
+  }
   // Calls `attempt` until it returns true: now, and then on the I/O thread whenever wait_until()
   // would check. Its argument is true once `timeout` has passed, and it must then return true.
   // Cancellation and shutdown() destroy it.
@@ -160,6 +165,19 @@ class Executor : public std::enable_shared_from_this<Executor> {
   HandlerQueue queue_;
   std::atomic<bool> muted_{false};
   std::function<void(const std::string&)> warn_;
+};
+
+// The time for which closing may still wait. Canceling the call ends it.
+struct Linger {
+  Executor& executor;
+  Instant deadline;
+  CancelToken token;
+
+  Nanoseconds remaining() const { return is_canceled(token) ? 0ns : deadline - executor.now(); }
+  void wait(const Executor::Condition& condition, Nanoseconds timeout,
+            Executor::Handlers handlers = Executor::Handlers::kRun) const {
+    executor.wait_until([&] { return is_canceled(token) || condition(); }, timeout, handlers);
+  }
 };
 
 }  // namespace ginnel::api

@@ -38,20 +38,21 @@ Future<Result<std::uint64_t, Error>> start_write(api::Backend* backend, std::str
   const auto interrupted = [](const Error& reason) -> Revision {
     return Fail(kv::outcome_unknown_error(reason.text));
   };
-  return api::make_future<Revision>(backend, interrupted, [&](auto done, const auto& token) {
-    if (!backend) return done(Fail(api::moved_from_error()));
-    if (!id)
-      return done(
-          Fail(Error{Errc::kUsage, "invalid request id", "get one from `ginnel kv request-id`"}));
-    api::call_kv(
-        backend->client().calls(),
-        kv::Write{std::string(key), std::move(value), options.expected_revision, options.fence,
-                  *id},
-        options.timeout,
-        api::converting<kv::Response>(
-            std::move(done), [](const kv::Response& response) { return response.revision; }),
-        token);
-  });
+  return api::make_future<Revision>(
+      api::executor_of(backend), interrupted, [&](auto done, const auto& token) {
+        if (!backend) return done(Fail(api::moved_from_error()));
+        if (!id)
+          return done(Fail(
+              Error{Errc::kUsage, "invalid request id", "get one from `ginnel kv request-id`"}));
+        api::call_kv(
+            backend->client().calls(),
+            kv::Write{std::string(key), std::move(value), options.expected_revision, options.fence,
+                      *id},
+            options.timeout,
+            api::converting<kv::Response>(
+                std::move(done), [](const kv::Response& response) { return response.revision; }),
+            token);
+      });
 }
 
 // Reads a cursor into a handler. It fetches a batch only after the previous one was handled.

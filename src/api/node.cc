@@ -100,10 +100,11 @@ Future<Result<T, Error>> start_status(api::Backend* backend, StatusKind kind,
 }
 
 void close_and_warn(api::Backend& backend) {
+  const bool is_first = backend.begin_close();
   const auto failures = backend.close();
-  if (!failures || failures->unreported == 0) return;
+  if (!is_first || failures.unreported == 0) return;
   backend.executor()->warn(
-      "closed with undelivered messages: " + std::to_string(failures->unreported) +
+      "closed with undelivered messages: " + std::to_string(failures.unreported) +
       "; use flush(), close() or on_undelivered() to handle this");
 }
 
@@ -133,16 +134,21 @@ Node::~Node() {
   }
 }
 
-Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> linger) {
-  if (!impl_) return Fail(moved_from_error());
-  if (in_handler()) {
-    return Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
-                      "call stop(), and close the node when run() returns"});
-  }
+Future<Result<CloseReport, Error>> Node::close(std::optional<std::chrono::nanoseconds> linger) {
   const auto backend = impl_;
-  const auto failures = backend->executor()->is_forked() ? std::nullopt : backend->close(linger);
-  if (!failures) return Fail(api::node_closed_error());
-  return CloseReport{failures->count, backend->unhandled() + backend->client().unread_streams()};
+  const auto run = [backend] {
+    const std::size_t undelivered = backend->close().count;
+    return CloseReport{undelivered, backend->unhandled() + backend->client().unread_streams()};
+  };
+  return start_call<CloseReport>(backend.get(), [&](const auto& done, const auto& token) {
+    if (in_handler()) {
+      return done(Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
+                             "call stop(), and close the node when run() returns"}));
+    }
+    if (backend->executor()->is_forked() || !backend->begin_close(linger, token))
+      return done(Fail(api::node_closed_error()));
+    token->set_thread(backend->executor()->spawn(api::blocking_task(run, done, token)));
+  });
 }
 
 Future<Result<void, Error>> Node::drain(std::chrono::nanoseconds timeout) {
@@ -198,7 +204,8 @@ Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& pee
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout) {
   return api::make_future<std::vector<Failed>>(
-      impl_.get(), [peers](const Error& error) { return all_failed(peers, error); },
+      api::executor_of(impl_.get()),
+      [peers](const Error& error) { return all_failed(peers, error); },
       [&](auto done, const auto& token) {
         if (!impl_) return done(all_failed(peers, moved_from_error()));
         impl_->client().send_acked(peers, channel, data, timeout, std::move(done), token);

@@ -23,6 +23,12 @@ NodeImpl::NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger)
   });
 }
 
+bool NodeImpl::holds(bool (*condition)(const node::Node&)) {
+  bool result = false;
+  driver_->with_core([&](const node::Node& core, Instant) { result = condition(core); });
+  return result;
+}
+
 void NodeImpl::transmit() {
   driver_->with_core([this](node::Node&, Instant now) {
     for (const broker::Command& command : client().outgoing()->take()) {
@@ -32,14 +38,16 @@ void NodeImpl::transmit() {
   });
 }
 
-void NodeImpl::disconnect(Nanoseconds linger) {
+void NodeImpl::disconnect(const Linger& linger) {
   driver_->with_core([this](node::Node& core, Instant now) {
     broker_->disconnect(now, client_id_);
     // The node now holds what the client has returned, except published messages.
     unhandled_ = std::max(core.receiver().stop(now), client().unhandled());
   });
-  driver_->wait_until([](const node::Node& core) { return core.messages().outstanding() == 0; },
-                      std::min(linger, kControlLinger));
+  const auto has_sent_all = [](const node::Node& core) {
+    return core.messages().outstanding() == 0;
+  };
+  linger.wait([&] { return holds(has_sent_all); }, std::min(linger.remaining(), kControlLinger));
   driver_->close();
   broker_->lookups() = {};  // fails the calls that wait for them
 }
@@ -59,8 +67,10 @@ void NodeImpl::administer(const AdminRequest& request, AdminDone done, const Can
   });
 }
 
-void NodeImpl::wait_for_rules(Nanoseconds timeout) {
-  driver_->wait_until(broker::has_access_rules, timeout);
+void NodeImpl::wait_for_rules(Nanoseconds timeout, const CancelToken& token) {
+  // An external loop's handlers must not run on this thread.
+  executor()->wait_until([&] { return is_canceled(token) || holds(broker::has_access_rules); },
+                         timeout, Executor::Handlers::kHold);
 }
 
 Result<void, Error> NodeImpl::with_store(const AgentWork& work) {

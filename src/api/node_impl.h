@@ -24,13 +24,14 @@ class NodeImpl final : public Backend, private LocalMetadata {
 
   void administer(const AdminRequest& request, AdminDone done, const CancelToken& token) override;
   // Waits while a new node denies all traffic, because it has not yet received the access rules.
-  void wait_for_rules(Nanoseconds timeout);
+  void wait_for_rules(Nanoseconds timeout, const CancelToken& token);
 
   MetadataBackend& metadata() override { return *this; }
 
  private:
+  bool holds(bool (*condition)(const node::Node&));
   void transmit() override;
-  void disconnect(Nanoseconds linger) override;
+  void disconnect(const Linger& linger) override;
 
   Result<void, Error> with_store(const AgentWork& work) override;
   void retry(Nanoseconds timeout, const CancelToken& token,

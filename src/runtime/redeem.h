@@ -28,6 +28,7 @@ struct RedeemRequest {
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
   std::optional<tcp_transport::DialPlanner> tcp{};        // if unset, only UDP is tried
   config::Config::Uplinks uplinks{};
+  std::function<bool()> is_canceled{};  // polled while no hub has responded
 };
 
 struct RedeemResult {
@@ -40,7 +41,7 @@ struct RedeemResult {
 // Tries the token's hubs and the host's uplinks in turn, blocking until a hub enrolls the node or
 // the timeout expires.
 // Errors: kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken, kClock, kDenied
-// (with the hub's reason), kHubUnreachable (with the addresses tried).
+// (with the hub's reason), kHubUnreachable (with the addresses tried), kCancelled.
 Result<RedeemResult, Error> redeem_token(const RedeemRequest& request);
 
 }  // namespace ginnel::runtime

@@ -61,15 +61,16 @@ struct JoinOptions {
   bool new_identity = false;   // replace a duplicated or revoked identity
   bool running = false;        // this node's daemon is running
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
-  bool only_if_needed = false;  // contact no hub while the certificate is valid
+  bool only_if_needed = false;          // contact no hub while the certificate is valid
+  std::function<bool()> is_canceled{};  // see RedeemRequest
 };
 // Redeems the token and writes the state directory. New keys are persisted before contacting a hub,
 // and retained if none responds, since the token may already be bound to them. Other errors roll
 // back. An enrolled node stays enrolled regardless of the token, unless it was revoked, and its
 // ginnel.toml is updated to match the options.
 //
-// Errors: kToken*, kHubUnreachable, kNameTaken, kPermission, kFile, kUsage (joining as a peer with
-// [hub] configured), kSharedSecret (secret_file is configured).
+// Errors: kToken*, kHubUnreachable, kCancelled, kNameTaken, kPermission, kFile, kUsage (joining as
+// a peer with [hub] configured), kSharedSecret (secret_file is configured).
 Result<NodeSummary, Error> join_node(const JoinOptions& options);
 
 // Whether the token is from `invite --ephemeral`, and so needs join_ephemeral() instead.

@@ -28,7 +28,7 @@ class CAbiTest : public ::testing::Test {
 };
 
 TEST_F(CAbiTest, OpenFailsWithoutIdentity) {
-  EXPECT_EQ(ginnel_open(&options_, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_JOINED);
   EXPECT_STREQ(error_.name, "E_NOT_JOINED");
   EXPECT_NE(std::strstr(error_.text, dir_.c_str()), nullptr);
@@ -36,20 +36,22 @@ TEST_F(CAbiTest, OpenFailsWithoutIdentity) {
 }
 
 TEST_F(CAbiTest, AttachFailsWithoutDaemon) {
-  EXPECT_EQ(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0), &error_),
+            nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_RUNNING);
 }
 
 TEST_F(CAbiTest, ErrorArgumentMayBeNull) {
-  EXPECT_EQ(ginnel_open(&options_, nullptr), nullptr);
-  EXPECT_EQ(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0, nullptr), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), nullptr), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0), nullptr),
+            nullptr);
 }
 
 // Simulates an older ginnel_options that ends before timeout_ms.
 TEST_F(CAbiTest, IgnoresOptionsBeyondStructSize) {
   options_.size = offsetof(ginnel_options, timeout_ms);
   options_.loop = 99;
-  EXPECT_EQ(ginnel_open(&options_, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_JOINED);
 }
 
@@ -61,23 +63,23 @@ struct NewerOptions {
 TEST_F(CAbiTest, AcceptsLargerOptionsOnlyIfUnknownFieldsAreZero) {
   NewerOptions newer{options_, 0};
   newer.known.size = sizeof newer;
-  EXPECT_EQ(ginnel_open(&newer.known, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&newer.known), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_JOINED);
   newer.unknown = 1;
-  EXPECT_EQ(ginnel_open(&newer.known, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&newer.known), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_USAGE);
 }
 
 TEST_F(CAbiTest, RejectsZeroSizedOptions) {
   options_.size = 0;
-  EXPECT_EQ(ginnel_join(&options_, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_join(&options_), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_USAGE);
 }
 
 TEST_F(CAbiTest, DoesNotWritePastErrorSize) {
   error_.size = offsetof(ginnel_error, text);
   error_.text[0] = '#';
-  EXPECT_EQ(ginnel_open(&options_, &error_), nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), &error_), nullptr);
   EXPECT_STREQ(error_.name, "E_NOT_JOINED");
   EXPECT_EQ(error_.text[0], '#');
   EXPECT_EQ(error_.size, offsetof(ginnel_error, text));
@@ -87,7 +89,7 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
   options_.name = "solo";
   options_.listen = "127.0.0.1:0";
   options_.loop = GINNEL_LOOP_EXTERNAL;
-  ginnel_node* node = ginnel_create(&options_, &error_);
+  ginnel_node* node = ginnel_await_node(ginnel_create(&options_), &error_);
   ASSERT_NE(node, nullptr) << error_.text;
   ginnel_delivery* delivery = nullptr;
   const auto defer = [](void* user, const ginnel_message* message) {
@@ -114,7 +116,7 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
   options_.name = "solo";
   options_.listen = "127.0.0.1:0";
   options_.loop = GINNEL_LOOP_EXTERNAL;
-  ginnel_node* node = ginnel_create(&options_, &error_);
+  ginnel_node* node = ginnel_await_node(ginnel_create(&options_), &error_);
   ASSERT_NE(node, nullptr) << error_.text;
   const auto reject = [](void*, const ginnel_message* message) {
     EXPECT_EQ(message->delivery_count, 1u);
@@ -126,7 +128,9 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
   const auto count = [](void* user, const ginnel_message*) { ++*static_cast<int*>(user); };
   ginnel_subscription* observer = ginnel_observe(node, "jobs", count, &observed, &error_);
   ginnel_subscription* consumer = ginnel_on_message(node, "jobs", reject, nullptr, &error_);
-  ginnel_outbox* outbox = ginnel_outbox_open(node, nullptr, &error_);
+  ginnel_future* opening = ginnel_outbox_open(node, nullptr);
+  ginnel_outbox* outbox = ginnel_future_wait(opening, -1)->outbox;
+  ginnel_future_free(opening);
   ASSERT_EQ(ginnel_await(ginnel_outbox_send(outbox, "solo", "jobs", "x", 1, GINNEL_NO_TTL, "17"),
                          &error_),
             GINNEL_OK);
@@ -146,7 +150,7 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
 TEST_F(CAbiTest, KvDefaultsAndInvalidArguments) {
   options_.name = "solo";
   options_.listen = "127.0.0.1:0";
-  ginnel_node* node = ginnel_create(&options_, &error_);
+  ginnel_node* node = ginnel_await_node(ginnel_create(&options_), &error_);
   ASSERT_NE(node, nullptr) << error_.text;
   const auto code_of = [](ginnel_future* future) { return ginnel_await(future, nullptr); };
   ginnel_future* const put = ginnel_kv_put(node, "k", nullptr, 0, nullptr);
@@ -197,7 +201,7 @@ class CAbiLifetime : public CAbiTest {
     options_.dir = hub_dir.c_str();
     options_.listen = "127.0.0.1:0";
     options_.linger_ms = 1;
-    hub_ = ginnel_create(&options_, &error_);
+    hub_ = ginnel_await_node(ginnel_create(&options_), &error_);
     ginnel_future* const invite = ginnel_admin_invite(hub_, nullptr);
     const std::string token = ginnel_future_wait(invite, -1)->text;
     ginnel_future_free(invite);
@@ -205,7 +209,7 @@ class CAbiLifetime : public CAbiTest {
     options_.dir = node_dir.c_str();
     options_.token = token.c_str();
     options_.loop = GINNEL_LOOP_EXTERNAL;
-    node_ = ginnel_join(&options_, &error_);
+    node_ = ginnel_await_node(ginnel_join(&options_), &error_);
     ASSERT_NE(node_, nullptr) << error_.text;
   }
   void TearDown() override {
@@ -285,7 +289,7 @@ TEST_F(CAbiLifetime, ResultOfAFutureGoesOnlyToItsFirstCallback) {
 
 TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
   free_in_next_callback<ginnel_node, ginnel_close>(node_);
-  EXPECT_EQ(ginnel_shutdown(node_, 60'000, nullptr, nullptr), GINNEL_OK);
+  EXPECT_EQ(ginnel_await(ginnel_shutdown(node_, 60'000), nullptr), GINNEL_OK);
   node_ = nullptr;
 }
 

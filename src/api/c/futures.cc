@@ -18,6 +18,12 @@ constexpr ginnel_result kInvalidCall = [] {
   return out;
 }();
 
+const ginnel_result& wait_for_result(ginnel_future* future) {
+  const ginnel_result* result = nullptr;
+  while (!result) result = ginnel_future_wait(future, -1);
+  return *result;
+}
+
 }  // namespace
 
 void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t) {
@@ -65,13 +71,21 @@ void ginnel_future_free(ginnel_future* future) {
   if (future) future->release();
 }
 
+ginnel_node* ginnel_await_node(ginnel_future* future, ginnel_error* error) {
+  ginnel_node* const node = wait_for_result(future).node;
+  if (node) future->result->node = nullptr;
+  ginnel_await(future, error);
+  return node;
+}
+
 int ginnel_await(ginnel_future* future, ginnel_error* error) {
-  const ginnel_result* result = nullptr;
-  while (!result) result = ginnel_future_wait(future, -1);
-  const int code = result->error ? copy_error(error, *result->error) : GINNEL_OK;
-  const ginnel::Socket unused(result->fd);
-  ginnel_stream_free(result->stream);
-  ginnel_lock_free(result->lock);
+  const ginnel_result& result = wait_for_result(future);
+  const int code = result.error ? copy_error(error, *result.error) : GINNEL_OK;
+  const ginnel::Socket unused(result.fd);
+  ginnel_stream_free(result.stream);
+  ginnel_lock_free(result.lock);
+  ginnel_outbox_free(result.outbox);
+  ginnel_close(result.node);
   ginnel_future_free(future);
   return code;
 }

@@ -31,13 +31,8 @@ class Pinnable {
   std::shared_ptr<Handle> self_;  // the application's reference
 };
 
-// How the handles and calls that may outlive a node refer to it.
-struct NodeLink {
-  explicit NodeLink(ginnel_node* open) : node(open) {}
-
-  std::atomic<ginnel_node*> node;          // null once closing starts
-  std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
-};
+// How the streams that may outlive a node refer to it. Null once closing starts.
+using NodeLink = std::atomic<ginnel_node*>;
 
 }  // namespace ginnel::c
 
@@ -45,8 +40,7 @@ struct ginnel_metadata {
   std::function<ginnel::Metadata()> store;
 };
 struct ginnel_node {
-  ginnel_node(ginnel::Node opened, bool is_external)
-      : external(is_external), node(std::move(opened)) {}
+  explicit ginnel_node(ginnel::Node opened) : external(opened.fd() >= 0), node(std::move(opened)) {}
 
   const bool external;  // GINNEL_LOOP_EXTERNAL
   const std::shared_ptr<ginnel::c::NodeLink> link = std::make_shared<ginnel::c::NodeLink>(this);

@@ -9,42 +9,39 @@ namespace {
 
 constexpr std::size_t kOptionsSizeMin = offsetof(ginnel_options, timeout_ms);
 
-ginnel_node* make_handle(Result<Node, Error> node, bool external, ginnel_error* error) {
-  if (node) return new ginnel_node{*std::move(node), external};
-  set_error(error, node.error());
-  return nullptr;
+void present_node(ResultView& view, Node& node) { view.node = new ginnel_node(std::move(node)); }
+
+void present_close_report(ResultView& view, const CloseReport& report) {
+  view.count = report.undelivered;
+  view.unhandled = report.unhandled;
 }
 
-ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_options* options,
-                   ginnel_error* error) {
-  ginnel_node* out = nullptr;
-  catch_exceptions(error, [&]() -> int {
-    ginnel_options from;
-    if (!copy_versioned_struct(options, kOptionsSizeMin, from) || from.loop < GINNEL_LOOP_MANAGED ||
-        from.loop > GINNEL_LOOP_EXTERNAL) {
-      return usage_error(
-          error, "invalid or unsupported options; initialize them with GINNEL_OPTIONS_INIT");
-    }
-    Options to{.token = text_or_empty(from.token),
-               .name = text_or_empty(from.name),
-               .dir = text_or_empty(from.dir),
-               .listen = text_or_empty(from.listen)};
-    if (from.timeout_ms > 0) {
-      to.timeout = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.timeout_ms));
-    }
-    if (from.linger_ms != 0) to.linger = to_timeout(from.linger_ms);
-    to.hub = from.hub != 0;
-    to.network = text_or_empty(from.network);
-    to.public_address = text_or_empty(from.public_address);
-    to.control_socket = from.control_socket != 0;
-    to.receive_buffer_bytes = from.receive_buffer_bytes;
-    to.log = to_log_handler(from.log, from.log_user);
-    const bool external = from.loop == GINNEL_LOOP_EXTERNAL;
-    if (external) to.loop = Loop::kExternal;
-    out = make_handle(factory(to), external, error);
-    return out ? GINNEL_OK : GINNEL_E_INTERNAL;
-  });
+bool is_loop(int loop) { return loop == GINNEL_LOOP_MANAGED || loop == GINNEL_LOOP_EXTERNAL; }
+Loop to_loop(int loop) { return loop == GINNEL_LOOP_EXTERNAL ? Loop::kExternal : Loop::kManaged; }
+
+Options to_options(const ginnel_options& from) {
+  Options out{.token = text_or_empty(from.token),
+              .name = text_or_empty(from.name),
+              .dir = text_or_empty(from.dir),
+              .listen = text_or_empty(from.listen),
+              .loop = to_loop(from.loop),
+              .hub = from.hub != 0,
+              .public_address = text_or_empty(from.public_address),
+              .network = text_or_empty(from.network),
+              .control_socket = from.control_socket != 0,
+              .log = to_log_handler(from.log, from.log_user),
+              .receive_buffer_bytes = from.receive_buffer_bytes};
+  if (from.timeout_ms > 0)
+    out.timeout = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.timeout_ms));
+  if (from.linger_ms != 0) out.linger = to_timeout(from.linger_ms);
   return out;
+}
+
+ginnel_future* start(decltype(&Node::join) factory, const ginnel_options* options) {
+  ginnel_options known{};
+  return start_future(
+      copy_versioned_struct(options, kOptionsSizeMin, known) && is_loop(known.loop),
+      [&] { return factory(to_options(known)); }, present_node);
 }
 
 }  // namespace
@@ -108,52 +105,37 @@ using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_node* ginnel_join(const ginnel_options* options, ginnel_error* error) {
-  return start(&ginnel::Node::join, options, error);
+ginnel_future* ginnel_join(const ginnel_options* options) {
+  return start(&ginnel::Node::join, options);
 }
 
-ginnel_node* ginnel_create(const ginnel_options* options, ginnel_error* error) {
-  return start(&ginnel::Node::create, options, error);
+ginnel_future* ginnel_create(const ginnel_options* options) {
+  return start(&ginnel::Node::create, options);
 }
 
-ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error) {
-  return start(&ginnel::Node::open, options, error);
+ginnel_future* ginnel_open(const ginnel_options* options) {
+  return start(&ginnel::Node::open, options);
 }
 
-ginnel_node* ginnel_attach(const char* dir, int loop, int64_t timeout_ms, ginnel_error* error) {
-  ginnel_node* out = nullptr;
-  catch_exceptions(error, [&]() -> int {
-    const bool external = loop == GINNEL_LOOP_EXTERNAL;
-    if (!external && loop != GINNEL_LOOP_MANAGED)
-      return usage_error(error, "invalid ginnel_loop value");
-    const auto mode = external ? ginnel::Loop::kExternal : ginnel::Loop::kManaged;
-    out = make_handle(ginnel::Node::attach({text_or_empty(dir), mode, to_timeout(timeout_ms)}),
-                      external, error);
-    return GINNEL_OK;
-  });
-  return out;
+ginnel_future* ginnel_attach(const char* dir, int loop, int64_t timeout_ms) {
+  const auto attach = [&] {
+    return ginnel::Node::attach({text_or_empty(dir), to_loop(loop), to_timeout(timeout_ms)});
+  };
+  return start_future(is_loop(loop), attach, present_node);
 }
 
-int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
-                    ginnel_error* error) {
-  const auto link = node ? node->link : nullptr;
-  if (node && !node->node.in_handler()) link->node = nullptr;
-  return call(
-      node, error, [&] { return node->node.close(to_timeout(linger_ms)); },
-      [&](const ginnel::CloseReport& report) {
-        if (undelivered) *undelivered = report.undelivered;
-        link->unhandled = report.unhandled;
-      });
+ginnel_future* ginnel_shutdown(ginnel_node* node, int64_t linger_ms) {
+  if (node && !node->node.in_handler()) *node->link = nullptr;
+  return start_future(
+      node, [&] { return node->node.close(to_timeout(linger_ms)); }, present_close_report);
 }
-
-size_t ginnel_unhandled(const ginnel_node* node) { return node ? node->link->unhandled.load() : 0; }
 
 ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
   return start_future(node, [&] { return node->node.drain(to_timeout(timeout_ms)); });
 }
 
 void ginnel_close(ginnel_node* node) {
-  if (node) node->link->node = nullptr;
+  if (node) *node->link = nullptr;
   delete node;
 }
 

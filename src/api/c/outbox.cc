@@ -67,15 +67,14 @@ using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_outbox* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options* options,
-                                  ginnel_error* error) {
+ginnel_future* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options* options) {
   ginnel_outbox_options known{};
-  const bool is_valid = !options || copy_versioned_struct(options, sizeof known, known);
-  ginnel_outbox* out = nullptr;
-  call(
-      node && is_valid, error, [&] { return node->node.open_outbox(to_outbox_options(known)); },
-      [&](ginnel::Outbox outbox) { out = new ginnel_outbox{std::move(outbox)}; });
-  return out;
+  return start_future(
+      node && (!options || copy_versioned_struct(options, sizeof known, known)),
+      [&] { return node->node.open_outbox(to_outbox_options(known)); },
+      [](ResultView& view, ginnel::Outbox& outbox) {
+        view.outbox = new ginnel_outbox{std::move(outbox)};
+      });
 }
 
 ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
@@ -112,8 +111,8 @@ size_t ginnel_outbox_pending(const ginnel_outbox* outbox) {
   return outbox ? outbox->outbox.pending() : 0;
 }
 
-void ginnel_outbox_close(ginnel_outbox* outbox) {
-  if (outbox) outbox->outbox.close();
+ginnel_future* ginnel_outbox_close(ginnel_outbox* outbox) {
+  return start_future(outbox, [&] { return outbox->outbox.close(); });
 }
 
 void ginnel_outbox_free(ginnel_outbox* outbox) { delete outbox; }

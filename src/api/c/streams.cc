@@ -91,7 +91,7 @@ auto retry_while_blocked(ginnel_stream& stream, ReadySignal& signal,
     const auto now = SteadyClock::now();
     if (result || result.error().code != Errc::kWouldBlock || now >= deadline) return result;
     if (stream.stream.in_handler()) return decltype(result)(Fail(callback_deadlock_error()));
-    if (ginnel_node* const node = stream.polled ? stream.polled->node.load() : nullptr) {
+    if (ginnel_node* const node = stream.polled ? stream.polled->load() : nullptr) {
       poll_once(node->node, deadline);
       if (stream.is_released())
         return decltype(result)(Fail(Error{Errc::kClosed, "a callback freed the stream", ""}));

@@ -264,31 +264,28 @@ void Client::drain(Instant deadline, const ResultCallback<void>& done, const Can
   });
 }
 
-SendQueue::Failures Client::close(Instant deadline) {
-  const auto remaining = [&] { return deadline - executor_->now(); };
+SendQueue::Failures Client::close(const Linger& linger) {
   const auto is_settled = [&] {
     return in_->is_settled() && executor_->is_idle() && !watches_->has_open_queries();
   };
-  const auto wait = [&](const Executor::Condition& condition, Nanoseconds timeout) {
-    executor_->wait_until(condition, timeout, Executor::Handlers::kRun);
-  };
   const auto wait_for_sent = [&](Nanoseconds timeout) {
-    wait([this, mark = out_->mark()] { return out_->is_settled(mark); }, timeout);
+    linger.wait([this, mark = out_->mark()] { return out_->is_settled(mark); }, timeout);
   };
   streams_->stop_listening();
   in_->withdraw(broker::Topic::Kind::kRequests);
   watches_->withdraw_queries();
   // Keep receiving messages at first, or two nodes that close at once would wait for each other.
-  wait_for_sent(remaining() / 3);
+  wait_for_sent(linger.remaining() / 3);
   in_->withdraw(broker::Topic::Kind::kMessages);
   (void)query({});  // no delivery follows
-  wait(is_settled, remaining() / 2);
+  linger.wait(is_settled, linger.remaining() / 2);
   in_->close();
-  // What handlers have started may still finish, and there must be time to send their replies.
-  wait([&] { return is_settled() && !streams_->is_serving(); }, remaining() * 3 / 4);
-  wait_for_sent(remaining());
-  wait(streams_->until_settled(), remaining());
-  wait([&] { return !calls_->has_writes(); }, remaining());
+  // What handlers have started may still finish, and there must be time to send their replies. An
+  // idle stream counts too, since its server may be computing the reply.
+  linger.wait([&] { return is_settled() && !streams_->is_serving(); }, linger.remaining() * 3 / 4);
+  wait_for_sent(linger.remaining());
+  linger.wait(streams_->until_settled(), linger.remaining());
+  linger.wait([&] { return !calls_->has_writes(); }, linger.remaining());
   streams_->close_all();
   (void)query({});
   executor_->call([this] {

@@ -59,7 +59,7 @@ class Client {
 
   // Stops all handlers and fails the pending calls, before returning to the running handler.
   void silence();
-  SendQueue::Failures close(Instant deadline);
+  SendQueue::Failures close(const Linger& linger);
   std::size_t unhandled() const { return in_->unhandled(); }
   std::size_t unread_streams() const { return streams_->losses().unread; }
 

@@ -61,9 +61,9 @@ io::Fd DaemonClient::duplicate_connection() {
   return out;
 }
 
-void DaemonClient::disconnect(Nanoseconds linger) {
+void DaemonClient::disconnect(const Linger& linger) {
   // A write continues without its Future, so nobody else may be waiting for it.
-  executor()->wait_until([this] { return rpc_->is_idle(); }, linger, Executor::Handlers::kHold);
+  linger.wait([this] { return rpc_->is_idle(); }, linger.remaining(), Executor::Handlers::kHold);
   executor()->call([this] {
     connection_.reset();
     rpc_.reset();

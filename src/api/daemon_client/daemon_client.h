@@ -39,7 +39,7 @@ class DaemonClient final : public api::Backend, private MetadataBackend {
   void transmit() override {
     if (connection_) connection_->transmit();
   }
-  void disconnect(Nanoseconds linger) override;
+  void disconnect(const Linger& linger) override;
   void call(const local_api::HttpRequest& request, ResultCallback<std::string> done,
             const CancelToken& token, Nanoseconds timeout = RpcClient::kResponseTimeout);
   void call_metadata(const std::string& command, const MetadataKey& key,

@@ -21,7 +21,8 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
                        .name = name,
                        .dir = dir_ + "/" + name,
                        .listen = "127.0.0.1:0",
-                       .loop = loop});
+                       .loop = loop})
+        .get();
   };
   Node laptop = join("laptop", hub.admin().invite().value(), GetParam()).value();
   EXPECT_EQ(laptop.admin().invite().get().error().code, Errc::kDenied);
@@ -55,7 +56,7 @@ TEST_P(Library, HandlerCanBlock) {
     ASSERT_EQ(failed.size(), 1u);
     EXPECT_EQ(failed[0].error.code, Errc::kUnknownPeer);
     EXPECT_TRUE(node_->wait_online(1h).get());
-    EXPECT_EQ(node_->close().error().code, Errc::kUsage);
+    EXPECT_EQ(node_->close().get().error().code, Errc::kUsage);
     node_->run();
   });
   EXPECT_FALSE(node_->in_handler());

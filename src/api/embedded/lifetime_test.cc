@@ -41,7 +41,7 @@ class RandomApplication {
       case OuterCall::kFlush: EXPECT_FALSE(node_->flush(1h).get()); break;
       case OuterCall::kDrain: EXPECT_FALSE(node_->drain(1h).get()); break;
       case OuterCall::kFuture: EXPECT_FALSE(reply->get()); break;
-      case OuterCall::kClose: EXPECT_TRUE(node_->close()); break;
+      case OuterCall::kClose: EXPECT_TRUE(node_->close().get()); break;
       case OuterCall::kCount: break;
     }
     EXPECT_FALSE(node_);

@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <cstdio>
 
+#include "api/completion.h"
 #include "api/inline_executor.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
@@ -68,6 +69,29 @@ class LoopHandle {
   const io::ForkGuard guard_{[] {}};
 };
 
+// The thread of a call. It is joined by a wait for the result, and otherwise ends by itself.
+class CallThread {
+ public:
+  explicit CallThread(Executor::Task task)
+      : thread_(std::make_unique<std::thread>(io::thread_without_signals(std::move(task)))) {}
+  ~CallThread() {
+    if (guard_.is_forked()) (void)thread_.release();  // the thread does not exist here
+    if (thread_ && thread_->joinable()) thread_->detach();
+  }
+
+  bool wait(const std::future<void>& result, Nanoseconds timeout) {
+    if (guard_.is_forked()) return false;
+    const bool is_ready = result.wait_for(timeout) == std::future_status::ready;
+    if (is_ready && thread_->joinable() && thread_->get_id() != std::this_thread::get_id())
+      thread_->join();
+    return true;
+  }
+
+ private:
+  const io::ForkGuard guard_{[] {}};
+  std::unique_ptr<std::thread> thread_;
+};
+
 class ThreadedExecutor final : public Executor {
  public:
   explicit ThreadedExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
@@ -106,6 +130,7 @@ class ThreadedExecutor final : public Executor {
   }
   void defer(Task task) override { io::thread_without_signals(std::move(task)).detach(); }
 
+  FutureState::ThreadWait spawn(Task task) override { return spawn_thread(std::move(task)); }
   bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers) override {
     const Instant deadline = deadline_after(timeout);
     while (!is_forked()) {
@@ -265,6 +290,19 @@ std::shared_ptr<Executor> make_executor(io::EventLoop& events, Loop loop) {
   out->on_warning(
       [](const std::string& text) { std::fprintf(stderr, "ginnel: %s\n", text.c_str()); });
   return out;
+}
+
+FutureState::ThreadWait spawn_thread(Executor::Task task) {
+  return std::bind_front(&CallThread::wait, std::make_shared<CallThread>(std::move(task)));
+}
+
+Future<Result<Node, Error>> start_node(
+    const std::function<Result<Node, Error>(const CancelToken&)>& start) {
+  return make_future<Result<Node, Error>>(
+      nullptr, failure<Node>, [&](ResultCallback<Node> done, const CancelToken& token) {
+        token->set_thread(
+            spawn_thread(blocking_task(std::bind_front(start, token), std::move(done), token)));
+      });
 }
 
 }  // namespace ginnel::api

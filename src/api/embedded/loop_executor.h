@@ -11,4 +11,11 @@ namespace ginnel::api {
 // before calling shutdown(), and keep it alive until that returns. Warnings go to standard error.
 std::shared_ptr<Executor> make_executor(io::EventLoop& events, Loop loop);
 
+// See Executor::spawn().
+FutureState::ThreadWait spawn_thread(Executor::Task task);
+
+// Runs `start(token)`, which returns a Node, on a thread of its own.
+Future<Result<Node, Error>> start_node(
+    const std::function<Result<Node, Error>(const CancelToken&)>& start);
+
 }  // namespace ginnel::api

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/embedded/embedded_driver.h"
+#include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "api/node_impl.h"
 #include "io/free_port.h"
@@ -21,6 +22,7 @@ namespace {
 // Caps the join timeout so that converting it to nanoseconds cannot overflow.
 constexpr std::chrono::seconds kJoinTimeoutMax = std::chrono::hours(24 * 365);
 
+using api::CancelToken;
 using api::EmbeddedDriver;
 using runtime::StartupState;
 
@@ -117,7 +119,7 @@ Result<void, Error> check_role(const Options& options, const StartupState& state
 }
 
 Result<StartupState, Error> create_network(const Options& options, const store::StatePaths& paths,
-                                           const NewAddresses& addresses) {
+                                           const NewAddresses& addresses, const CancelToken&) {
   if (!options.network.empty() && !config::is_node_name(options.network)) {
     return Fail(Error{Errc::kUsage, "Options.network: " + options.network + " is not a valid name",
                       "use 1 to 63 characters from a-z, 0-9 and -"});
@@ -133,7 +135,8 @@ Result<StartupState, Error> create_network(const Options& options, const store::
 }
 
 Result<runtime::StartupState, Error> enroll(const Options& options, const store::StatePaths& paths,
-                                            const NewAddresses& addresses) {
+                                            const NewAddresses& addresses,
+                                            const CancelToken& token) {
   if (options.token.empty()) {
     return Fail(
         Error{Errc::kNotJoined,
@@ -151,7 +154,8 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
                                   .timeout = std::min(options.timeout, kJoinTimeoutMax),
                                   .hub = options.hub,
                                   .listen = addresses.listen,
-                                  .public_address = addresses.public_address};
+                                  .public_address = addresses.public_address,
+                                  .is_canceled = [&] { return api::is_canceled(token); }};
   if (runtime::is_ephemeral_token(options.token)) {
     return options.control_socket
                ? runtime::join_ephemeral_with_socket(join, non_ginnel_environment)
@@ -163,7 +167,9 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
 }
 
 Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
-                           std::optional<Endpoint> listen, const Options& options) {
+                           std::optional<Endpoint> listen, const Options& options,
+                           const CancelToken& token) {
+  if (api::is_canceled(token)) return Fail(api::canceled_error());
   if (auto checked = check_role(options, state); !checked) return Fail(checked.error());
   config::Config& settings = state.config.loaded.config;
   if (listen && listen->port == 0 && settings.hub && settings.node.listen)
@@ -180,12 +186,15 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   if (options.log) (*driver)->open_log(options.log);
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
   if (!is_ephemeral) backend->set_directory(paths.state.parent_path().string());
-  backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax));
-  return Node(std::move(backend));
+  backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax), token);
+  if (!api::is_canceled(token)) return Node(std::move(backend));
+  backend->begin_close(0ns);
+  return Fail(api::canceled_error());
 }
 
 // `set_up` creates a missing identity, and may be null.
-Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) set_up) {
+Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) set_up,
+                                    const CancelToken& token) {
   if (auto checked = check_name(options); !checked) return Fail(checked.error());
   const auto listen = parse_listen(options);
   if (!listen) return Fail(listen.error());
@@ -199,19 +208,17 @@ Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) se
   const store::StatePaths& paths = *resolved;
   auto existing =
       has_no_directory ? Fail(runtime::not_joined_error(paths)) : prepare(options, paths);
-  if (existing) return launch(*std::move(existing), paths, *listen, options);
+  if (existing) return launch(*std::move(existing), paths, *listen, options, token);
   if (!set_up || existing.error().code != Errc::kNotJoined) return Fail(existing.error());
   const auto addresses = choose_addresses(options, *listen);
   if (!addresses) return Fail(addresses.error());
-  auto created = set_up(options, paths, *addresses);
+  auto created = set_up(options, paths, *addresses, token);
   if (!created) return Fail(created.error());
-  return launch(*std::move(created), paths, *listen, options);
+  return launch(*std::move(created), paths, *listen, options, token);
 }
 
-Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
-  auto node = load_and_launch(options, set_up);
-  if (!node) return Fail(api::reword_for_library(node.error()));
-  return node;
+Future<Result<Node, Error>> start(const Options& options, decltype(&enroll) set_up) {
+  return api::start_node(std::bind_front(load_and_launch, options, set_up));
 }
 
 }  // namespace
@@ -221,11 +228,11 @@ std::string token_from_env() {
   return token ? token : "";
 }
 
-Result<Node, Error> Node::join(const Options& options) { return start(options, enroll); }
+Future<Result<Node, Error>> Node::join(const Options& options) { return start(options, enroll); }
 
-Result<Node, Error> Node::open(const Options& options) { return start(options, nullptr); }
+Future<Result<Node, Error>> Node::open(const Options& options) { return start(options, nullptr); }
 
-Result<Node, Error> Node::create(const Options& options) {
+Future<Result<Node, Error>> Node::create(const Options& options) {
   Options hub = options;
   hub.hub = true;
   return start(hub, create_network);

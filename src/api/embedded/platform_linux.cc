@@ -1,6 +1,7 @@
 #include <thread>
 
 #include "api/daemon_client/daemon_client.h"
+#include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "io/clock.h"
 #include "io/host.h"
@@ -22,21 +23,24 @@ Result<runtime::Engine::EventHandler, Error> api::serve_status(
 }
 
 // Uses the CLI's default directory, not that of Options, which is for embedded nodes.
-Result<Node, Error> Node::attach(const AttachOptions& options) {
+Future<Result<Node, Error>> Node::attach(const AttachOptions& options) {
   std::string directory = options.dir;
   if (const char* env_dir = io::environment("GINNEL_DIR"); directory.empty() && env_dir)
     directory = env_dir;
   const Instant deadline = io::now() + std::clamp(options.timeout, 0ns, api::kWaitMax);
-  for (;; std::this_thread::sleep_for(api::kConditionPollInterval)) {
-    // The default depends on which sockets exist.
-    const auto socket = store::daemon_socket(
-        {.dir = directory, .root = io::is_root(), .get_environment = io::environment});
-    auto node = api::DaemonClient::attach(socket, options.loop, options.linger,
-                                          api::DaemonClient::Hints::kLibrary);
-    if (node) return Node(*std::move(node));
-    if (node.error().code != Errc::kNotRunning || io::now() >= deadline)
-      return Fail(api::reword_for_library(node.error()));
-  }
+  return api::start_node([=](const api::CancelToken& token) -> Result<Node, Error> {
+    for (;; std::this_thread::sleep_for(api::kConditionPollInterval)) {
+      // The default depends on which sockets exist.
+      const auto socket = store::daemon_socket(
+          {.dir = directory, .root = io::is_root(), .get_environment = io::environment});
+      auto node = api::DaemonClient::attach(socket, options.loop, options.linger,
+                                            api::DaemonClient::Hints::kLibrary, token);
+      if (node) return Node(*std::move(node));
+      if (api::is_canceled(token)) return Fail(api::canceled_error());
+      if (node.error().code != Errc::kNotRunning || io::now() >= deadline)
+        return Fail(node.error());
+    }
+  });
 }
 
 }  // namespace ginnel

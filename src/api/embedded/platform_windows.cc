@@ -1,5 +1,6 @@
 #include <ginnel/node.h>
 
+#include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "io/host.h"
 
@@ -18,9 +19,11 @@ Result<runtime::Engine::EventHandler, Error> api::serve_status(runtime::Engine&,
                     "use peers() and hubs() instead"});
 }
 
-Result<Node, Error> Node::attach(const AttachOptions&) {
-  return Fail(Error{Errc::kNotRunning, "attach is not supported on Windows, which has no daemon",
-                    "run an embedded node with join() or open()"});
+Future<Result<Node, Error>> Node::attach(const AttachOptions&) {
+  return api::start_node([](const api::CancelToken&) -> Result<Node, Error> {
+    return Fail(Error{Errc::kNotRunning, "attach is not supported on Windows, which has no daemon",
+                      "run an embedded node with join() or open()"});
+  });
 }
 
 }  // namespace ginnel

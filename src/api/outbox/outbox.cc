@@ -36,11 +36,9 @@ Result<std::vector<DeadLetter>, Error> list_dead_letters(outbox::Storage& storag
   return out;
 }
 
-}  // namespace
-
-Result<Outbox, Error> Node::open_outbox(const OutboxOptions& options) {
-  if (!impl_ || impl_->executor()->is_muted()) return Fail(api::node_closed_error());
-  if (options.path.empty() && impl_->directory().empty()) {
+Result<Outbox, Error> open_outbox_of(api::Backend& backend, const OutboxOptions& options,
+                                     const api::CancelToken& token) {
+  if (options.path.empty() && backend.directory().empty()) {
     return Fail(Error{Errc::kUsage, "an attached or ephemeral node has no default outbox",
                       "pass the path of a file"});
   }
@@ -49,20 +47,35 @@ Result<Outbox, Error> Node::open_outbox(const OutboxOptions& options) {
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
   const auto path =
-      io::parse_path(options.path.empty() ? impl_->directory() + "/outbox.db" : options.path);
+      io::parse_path(options.path.empty() ? backend.directory() + "/outbox.db" : options.path);
   if (!path) return Fail(path.error());
   auto storage = outbox::SqliteStorage::open(*path);
   if (!storage) return Fail(storage.error());
-  const auto worker = std::make_shared<api::OutboxWorker>(*impl_, options);
+  if (api::is_canceled(token)) return Fail(api::canceled_error());
+  const auto worker = std::make_shared<api::OutboxWorker>(backend, options);
   worker->start(*std::move(storage), Rng(*key));
   Outbox out(worker);
-  if (!impl_->add_dependent(worker)) return Fail(api::node_closed_error());
+  if (!backend.add_dependent(worker)) return Fail(api::node_closed_error());
   return out;
+}
+
+}  // namespace
+
+Future<Result<Outbox, Error>> Node::open_outbox(const OutboxOptions& options) {
+  return api::start_call<Outbox>(impl_.get(), [&](const auto& done, const auto& token) {
+    if (impl_->executor()->is_muted()) return done(Fail(api::node_closed_error()));
+    const auto open = [backend = impl_, options, token] {
+      return open_outbox_of(*backend, options, token);
+    };
+    token->set_thread(impl_->executor()->spawn(api::blocking_task(open, done, token)));
+  });
 }
 
 Outbox::Outbox(std::shared_ptr<api::OutboxWorker> worker) : worker_(std::move(worker)) {}
 Outbox::Outbox(Outbox&&) noexcept = default;
-Outbox::~Outbox() { close(); }
+Outbox::~Outbox() {
+  if (worker_) worker_->close();
+}
 
 Outbox& Outbox::operator=(Outbox&& other) noexcept {
   Outbox previous(std::move(other));
@@ -73,11 +86,9 @@ Outbox& Outbox::operator=(Outbox&& other) noexcept {
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
                                         std::span<const std::byte> data, Ttl ttl,
                                         std::string_view id) {
-  return api::make_future<outbox::SendResult>(
-      worker_.get(), api::failure<std::string>, [&](auto done) {
-        if (!worker_) return done(Fail(api::outbox_closed_error()));
-        worker_->submit(peer, channel, data, ttl, id, std::move(done));
-      });
+  return api::start_call<std::string>(worker_.get(), [&](auto done, const auto&) {
+    worker_->submit(peer, channel, data, ttl, id, std::move(done));
+  });
 }
 
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
@@ -108,8 +119,10 @@ Future<Result<void, Error>> Outbox::flush(std::chrono::nanoseconds timeout) {
 
 std::size_t Outbox::pending() const { return worker_ ? worker_->pending() : 0; }
 
-void Outbox::close() {
-  if (worker_) api::pin(worker_)->close();
+Future<Result<void, Error>> Outbox::close() {
+  const auto worker = worker_;
+  return api::start_call<void>(worker.get(),
+                               [&](auto done, const auto&) { worker->stop(std::move(done)); });
 }
 
 }  // namespace ginnel

@@ -46,6 +46,8 @@ void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
   thread_ = io::thread_without_signals(
       [self = shared_from_this(), owned = std::move(storage), random = std::move(rng)]() mutable {
         self->run(*owned, std::move(random));
+        owned.reset();
+        self->finish();
       });
 }
 
@@ -114,14 +116,20 @@ Result<void, Error> OutboxWorker::flush_result(Sequence end) {
   return Fail(Error{Errc::kTimeout, text, "they stay stored and are retried"});
 }
 
+void OutboxWorker::stop(ResultCallback<void> done) {
+  if (executor_->is_forked()) return done({});
+  on_expired_->close();
+  std::unique_lock lock(mutex_);
+  is_closed_ = true;
+  has_input_.notify_one();
+  if (!has_stopped_) return on_stopped_.push_back(std::move(done));
+  lock.unlock();
+  done({});
+}
+
 void OutboxWorker::close() {
   if (executor_->is_forked()) return;
-  on_expired_->close();
-  {
-    const std::lock_guard lock(mutex_);
-    is_closed_ = true;
-  }
-  has_input_.notify_one();
+  stop([](const auto&) {});
   const std::lock_guard lock(thread_mutex_);
   if (thread_.joinable()) thread_.join();
 }
@@ -152,6 +160,15 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
     executor_->notify();
     if (has_external_loop_) executor_->post([] {});  // an external loop waits in epoll
   }
+}
+
+void OutboxWorker::finish() {
+  std::unique_lock lock(mutex_);
+  has_stopped_ = true;
+  const auto callbacks = std::exchange(on_stopped_, {});
+  lock.unlock();
+  for (const auto& done : callbacks) done({});
+  if (has_external_loop_) executor_->post([] {});
 }
 
 // Takes no more than a burst can carry, so that a fast producer does not starve delivery.

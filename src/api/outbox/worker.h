@@ -45,6 +45,9 @@ class OutboxWorker final : public Backend::Dependent,
   }
   void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
   std::size_t pending() const { return pending_; }
+  // Calls `done`, which is like Done, once the file has been released.
+  void stop(ResultCallback<void> done);
+  // Like stop(), but waits for the thread.
   void close() override;
   const std::shared_ptr<Executor>& executor() const { return executor_; }
 
@@ -73,6 +76,7 @@ class OutboxWorker final : public Backend::Dependent,
 
   // --- Worker thread
   void run(outbox::Storage& storage, Rng rng);
+  void finish();
   Input wait_for_input(std::optional<Instant> deadline);
   void hand_out(outbox::Scheduler& scheduler);
   void publish(const outbox::Storage& storage, const outbox::Scheduler& scheduler,
@@ -104,6 +108,8 @@ class OutboxWorker final : public Backend::Dependent,
   std::optional<Error> last_error_;
   std::optional<Error> failure_;  // of the storage
   bool is_closed_ = false;
+  bool has_stopped_ = false;
+  std::vector<ResultCallback<void>> on_stopped_;
 };
 
 }  // namespace ginnel::api

@@ -54,7 +54,7 @@ class SocketTable final : public Backend::Dependent {
   void dial(PeerPort to, Nanoseconds timeout, DialCallback done, const CancelToken& token);
   std::optional<PeerIdentity> identity(std::string_view address) const;
 
-  void drain(Nanoseconds timeout) override;
+  void drain(const Linger& linger) override;
   void close() override;
 
  private:
@@ -233,7 +233,7 @@ bool SocketTable::is_flushed() const {
          std::ranges::all_of(bridges_, [](const auto& entry) { return entry.second.is_flushed(); });
 }
 
-void SocketTable::drain(Nanoseconds timeout) {
+void SocketTable::drain(const Linger& linger) {
   executor_->call([this] {
     for (const auto& entry : entries_) entry->streams.cancel();
   });
@@ -242,7 +242,7 @@ void SocketTable::drain(Nanoseconds timeout) {
     executor_->call([&] { result = is_flushed(); });
     return result;
   };
-  executor_->wait_until(is_drained, timeout, Executor::Handlers::kRun);
+  linger.wait(is_drained, linger.remaining() / 2);
 }
 
 void SocketTable::close() {

@@ -145,7 +145,7 @@ Outcome run_sub(Context& context, const Arguments& arguments) {
   if (!signals) return Fail(signals.error());
   const std::string channel = arguments.positional.empty() ? "*" : arguments.positional[0];
   Outcome outcome = MessagePrinter(context, arguments, *attachment, *signals).run(channel, *count);
-  (void)attachment->node().close();
+  (void)attachment->node().close().get();
   return outcome;
 }
 

@@ -78,7 +78,8 @@ std::optional<store::JoinKeys> load_pending_keys(const StatePaths& paths) {
 // If a hub enrolled us but its response was lost, a retry with the same keys succeeds.
 bool may_be_enrolled(const Error& error) {
   return error.code == Errc::kHubUnreachable || error.code == Errc::kTimeout ||
-         error.code == Errc::kDenied || error.code == Errc::kClock;
+         error.code == Errc::kDenied || error.code == Errc::kClock ||
+         error.code == Errc::kCancelled;
 }
 
 // A token that is bound to a name works even on a host whose own name is unusable.
@@ -125,6 +126,7 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
       options.timeout, options.on_progress};
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, io::environment);
   request.uplinks = config.uplinks;
+  request.is_canceled = options.is_canceled;
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
   enrollment.chain = std::move(redeemed->chain);

@@ -258,8 +258,10 @@ int main(int argc, char** argv) {
         stderr);
     return 2;
   }
-  auto node = ginnel::Node::join(
-      {.token = ginnel::token_from_env(), .name = arguments->name, .dir = arguments->dir});
+  auto node =
+      ginnel::Node::join(
+          {.token = ginnel::token_from_env(), .name = arguments->name, .dir = arguments->dir})
+          .get();
   if (!node) return fail(node.error());
   return arguments->is_sender ? send_all(*node, *arguments) : check_all(*node, *arguments);
 }

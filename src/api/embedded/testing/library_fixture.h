@@ -27,7 +27,7 @@ class Library : public ::testing::TestWithParam<Loop> {
   }
   Result<Node, Error> open() {
     for (;;) {
-      auto node = Node::open({.dir = dir_, .listen = "127.0.0.1:0", .loop = GetParam()});
+      auto node = Node::open({.dir = dir_, .listen = "127.0.0.1:0", .loop = GetParam()}).get();
       // Retry if a port is busy: a hub also binds port + 1, which may be in use.
       if (node || node.error().code != Errc::kPortBusy) return node;
     }
