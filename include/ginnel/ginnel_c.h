@@ -835,6 +835,7 @@ typedef struct ginnel_result {
   size_t unhandled;            /**< See ginnel_shutdown. */
   ginnel_node* node;           /**< The started node, which the caller must close. */
   ginnel_outbox* outbox;       /**< The opened outbox, which the caller must free. */
+  double rtt_seconds;          /**< Of a ping. */
 } ginnel_result;
 /** Receives the result of a future. */
 typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);

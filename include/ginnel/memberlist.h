@@ -10,7 +10,8 @@
 ///
 /// Implements the memberlist wire protocol over UDP and TCP, TCP only, or a custom Transport. All
 /// methods are thread-safe and may be called from handlers. Handlers run serially on the member's
-/// thread, so a slow handler delays the member. Handlers must not throw.
+/// thread, so a slow handler delays the member. Handlers must not throw. Calls that wait return a
+/// Future (see future.h). A handler can use then(), but waiting fails the call with kUsage.
 ///
 /// After fork(), the member is unusable in the child: calls fail with kClosed, sockets are closed
 /// and the destructor does nothing. The parent is unaffected.
@@ -182,15 +183,15 @@ class GINNEL_EXPORT Memberlist {
   ~Memberlist();
 
   /// Performs a push/pull with each address ("ADDR[:PORT]" or "HOST[:PORT]") and returns how many
-  /// responded. Tries once; use set() to keep retrying.
+  /// responded. Tries once; use set() to keep retrying. Resolves host names before it returns.
   ///
   /// Errors: kUnreachable (none responded), kNameTaken, kWrongApp, kTimeout, kClosed, kUsage
-  /// (invalid address, or called from a handler).
-  Result<std::size_t, Error> join(const std::vector<std::string>& addresses,
-                                  Nanoseconds timeout = std::chrono::seconds(10));
+  /// (invalid address).
+  Future<Result<std::size_t, Error>> join(const std::vector<std::string>& addresses,
+                                          Nanoseconds timeout = std::chrono::seconds(10));
   /// Broadcasts a leave message and waits for it to propagate. The member keeps responding until
   /// shutdown().
-  Result<void, Error> leave(Nanoseconds timeout = std::chrono::seconds(5));
+  Future<Result<void, Error>> leave(Nanoseconds timeout = std::chrono::seconds(5));
   /// Stops immediately. Without a prior leave(), other members detect this as a failure. Later
   /// calls fail with kClosed.
   void shutdown();
@@ -215,11 +216,12 @@ class GINNEL_EXPORT Memberlist {
   ///
   /// Errors: kUnknownPeer, kTooLarge, kUsage (empty message), kWrongApp (Serf), kClosed.
   Result<void, Error> send_best_effort(std::string_view name, std::span<const std::byte> message);
-  /// Sends over a stream and blocks until the member has received the whole message.
+  /// Sends over a stream and waits until the member has received the whole message.
   ///
-  /// Errors: those of send_best_effort(), kUnreachable, kTimeout, kUsage (called from a handler).
-  Result<void, Error> send_reliable(std::string_view name, std::span<const std::byte> message,
-                                    Nanoseconds timeout = std::chrono::seconds(10));
+  /// Errors: those of send_best_effort(), kUnreachable, kTimeout.
+  Future<Result<void, Error>> send_reliable(std::string_view name,
+                                            std::span<const std::byte> message,
+                                            Nanoseconds timeout = std::chrono::seconds(10));
   /// Like send_best_effort(), but addressed by "ADDR[:PORT]".
   Result<void, Error> send_to(const std::string& address, std::span<const std::byte> message);
   /// Queues a broadcast, like memberlist's QueueBroadcast. It is sent to many members, which do not
@@ -227,14 +229,15 @@ class GINNEL_EXPORT Memberlist {
   Result<void, Error> broadcast(std::span<const std::byte> message, std::string_view subject = {});
   /// Pings a member and returns the RTT.
   ///
-  /// Errors: kUnknownPeer, kUnreachable, kClosed, kUsage (called from a handler).
-  Result<Nanoseconds, Error> ping(std::string_view name);
-  /// Sends a query (see query.h) and blocks until it ends.
+  /// Errors: kUnknownPeer, kUnreachable, kClosed.
+  Future<Result<Nanoseconds, Error>> ping(std::string_view name);
+  /// Sends a query (see query.h) and collects the responses.
   ///
   /// Errors: kWrongApp (app "none"), kTooLarge, kWouldBlock (256 pending), kClosed, kUsage (invalid
-  /// name, timeout or pattern, or called from a handler).
-  Result<QueryResult, Error> query(std::string_view name, std::span<const std::byte> data = {},
-                                   const QueryOptions& options = {});
+  /// name, timeout or pattern).
+  Future<Result<QueryResult, Error>> query(std::string_view name,
+                                           std::span<const std::byte> data = {},
+                                           const QueryOptions& options = {});
   /// Subscribes to queries with this name, or with a prefix followed by `*`. Request::from() is
   /// nil, and the sender's name is not authenticated.
   Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
@@ -258,7 +261,7 @@ class GINNEL_EXPORT Memberlist {
   /// Sets the single cluster-wide value, like pekonode's Publish.
   ///
   /// Errors: those of Metadata::publish().
-  Result<void, Error> publish(std::span<const std::byte> data);
+  Future<Result<void, Error>> publish(std::span<const std::byte> data);
   /// Returns the cluster-wide value, or nullopt if none was published.
   std::optional<Data> read() const;
   /// Stops acknowledging probes and refuting suspicions, so that other members soon mark this one

@@ -109,15 +109,15 @@ GINNEL_EXPORT ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlis
 /** Shuts the member down and frees it. */
 GINNEL_EXPORT void ginnel_memberlist_free(ginnel_memberlist* list);
 
-/** Joins through `addresses`, and stores how many responded in `*joined` unless that is NULL. */
-GINNEL_EXPORT int ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
-                                         int64_t timeout_ms, size_t* joined, ginnel_error* error);
+/** Joins through `addresses`. The result has the `count` of those that responded. */
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_join(ginnel_memberlist* list,
+                                                    const char* const* addresses,
+                                                    int64_t timeout_ms);
 /** Keeps trying to join `address`, like Memberlist::set(). */
 GINNEL_EXPORT int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address,
                                              ginnel_error* error);
 /** Announces that this member is leaving, and waits for that to propagate. */
-GINNEL_EXPORT int ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms,
-                                          ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms);
 /** Replaces this member's metadata (at most 512 bytes). */
 GINNEL_EXPORT int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data,
                                                 size_t size, ginnel_error* error);
@@ -126,9 +126,9 @@ GINNEL_EXPORT int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, co
                                                      const void* data, size_t size,
                                                      ginnel_error* error);
 /** Sends a message over a stream, and waits until the member has received it. */
-GINNEL_EXPORT int ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name,
-                                                  const void* data, size_t size, int64_t timeout_ms,
-                                                  ginnel_error* error);
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_send_reliable(ginnel_memberlist* list,
+                                                             const char* name, const void* data,
+                                                             size_t size, int64_t timeout_ms);
 /** Sends one datagram to "ADDR[:PORT]". */
 GINNEL_EXPORT int ginnel_memberlist_send_to(ginnel_memberlist* list, const char* address,
                                             const void* data, size_t size, ginnel_error* error);
@@ -136,9 +136,8 @@ GINNEL_EXPORT int ginnel_memberlist_send_to(ginnel_memberlist* list, const char*
 GINNEL_EXPORT int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data,
                                               size_t size, const char* subject,
                                               ginnel_error* error);
-/** Pings a member and stores the RTT. */
-GINNEL_EXPORT int ginnel_memberlist_ping(ginnel_memberlist* list, const char* name,
-                                         double* rtt_seconds, ginnel_error* error);
+/** Pings a member. The result has the `rtt_seconds`. */
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_ping(ginnel_memberlist* list, const char* name);
 /** Adds a key of 16, 24 or 32 bytes to the local keyring. */
 GINNEL_EXPORT int ginnel_memberlist_add_key(ginnel_memberlist* list, const void* data, size_t size,
                                             ginnel_error* error);
@@ -162,7 +161,7 @@ GINNEL_EXPORT int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip
 /** Stores the Lifeguard health score; 0 is healthy. */
 GINNEL_EXPORT int ginnel_memberlist_health_score(ginnel_memberlist* list, int* score,
                                                  ginnel_error* error);
-/** Like ginnel_query(), but blocks, and returns a future that is ready. */
+/** Like ginnel_query(). */
 GINNEL_EXPORT ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name,
                                                      const void* data, size_t size,
                                                      const ginnel_query_options* options);

@@ -13,8 +13,7 @@
 /// read-modify-write can lose updates even under a lock.
 ///
 /// A write completes once it is on this member's disk, so it survives a crash. If it is canceled,
-/// it may still take effect, and writes that overlap may do so in any order. The calls of a
-/// Memberlist block, and return futures that are ready. Ephemeral nodes and
+/// it may still take effect, and writes that overlap may do so in any order. Ephemeral nodes and
 /// standalone members without a directory save nothing. Once replicated, an entry outlives its
 /// writer.
 ///

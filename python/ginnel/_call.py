@@ -10,7 +10,6 @@ import logging
 import math
 import os
 import sys
-import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Mapping
@@ -144,49 +143,6 @@ def wait_in_slices(timeout: float | None, attempt: Callable[[int], T]) -> T:
         result = attempt(milliseconds(min(remaining, SLICE_SECONDS)))
         if result or remaining == 0:
             return result
-
-
-def run_interruptibly(work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
-    """Runs the blocking call work() in a helper thread, so that Ctrl-C can interrupt the caller.
-
-    After an interruption, the eventual result is passed to cleanup().
-    """
-    if threading.current_thread() is not threading.main_thread():
-        return work()  # signals only reach the main thread
-    results: list[tuple[Any, Exception | None]] = []
-    interrupted: list[bool] = []
-    finished, lock = threading.Event(), threading.Lock()
-
-    def run() -> None:
-        try:
-            results.append((work(), None))
-        except Exception as error:
-            results.append((None, error))
-        with lock:
-            finished.set()
-        if interrupted and cleanup and results[0][0]:
-            cleanup(results[0][0])
-
-    thread = threading.Thread(target=run, daemon=True)
-    try:
-        thread.start()
-    except RuntimeError:  # the interpreter is shutting down
-        return work()
-    try:
-        while not finished.wait(SLICE_SECONDS):  # on Windows, Ctrl-C does not interrupt a wait
-            pass
-    except BaseException:
-        with lock:
-            if not finished.is_set():
-                interrupted.append(True)
-                raise
-        if cleanup and results[0][0]:
-            cleanup(results[0][0])
-        raise
-    result, error = results[0]
-    if error:
-        raise error
-    return result
 
 
 def reject_async(handler: object) -> None:

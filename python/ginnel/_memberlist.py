@@ -10,7 +10,8 @@ from typing import Any, NamedTuple
 from . import _native
 from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
                     create_handle, decode, from_string_array, log_callback, milliseconds, reject_async,
-                    retired_callbacks, run_interruptibly, to_bytes, to_string_array)
+                    retired_callbacks, to_bytes, to_string_array)
+from ._future import Future, blocking, start, to_none
 from ._handle import Subscription, SubscriptionOwner
 from ._message import Request
 from ._metadata import Metadata
@@ -135,19 +136,20 @@ class Memberlist(SubscriptionOwner):
             retired_callbacks.append(self._options)
             lib.ginnel_memberlist_free(self._handle)
 
-    def join(self, *addresses: str, timeout: float = 10) -> int:
+    @blocking
+    def join(self, *addresses: str, timeout: float = 10) -> Future[int]:
         """Tries each `HOST[:PORT]` once and returns how many responded. Fails if none did."""
-        joined = c.c_size_t()
-        self._wait(lib.ginnel_memberlist_join, to_string_array(addresses), milliseconds(timeout), joined)
-        return joined.value
+        return Future(lib.ginnel_memberlist_join(self._handle, to_string_array(addresses), milliseconds(timeout)),
+                      lambda result: result.count)
 
     def add_seed(self, address: str) -> None:
         """Keeps trying to join `address` whenever no member has it."""
         check(lib.ginnel_memberlist_add_seed, self._handle, c_string(address))
 
-    def leave(self, timeout: float = 5) -> None:
+    @blocking
+    def leave(self, timeout: float = 5) -> Future[None]:
         """Announces that this member is leaving, and waits for that to propagate."""
-        self._wait(lib.ginnel_memberlist_leave, milliseconds(timeout))
+        return Future(lib.ginnel_memberlist_leave(self._handle, milliseconds(timeout)), to_none)
 
     def shutdown(self) -> None:
         """Stops immediately. Without a prior `leave()`, the others see a failure."""
@@ -177,9 +179,11 @@ class Memberlist(SubscriptionOwner):
         """Sends one datagram to a member."""
         check(lib.ginnel_memberlist_send_best_effort, self._handle, c_string(name), *_sized(data))
 
-    def send_reliable(self, name: str, data: Data, timeout: float = 10) -> None:
+    @blocking
+    def send_reliable(self, name: str, data: Data, timeout: float = 10) -> Future[None]:
         """Sends a message over a stream, and waits until the member has received it."""
-        self._wait(lib.ginnel_memberlist_send_reliable, c_string(name), *_sized(data), milliseconds(timeout))
+        return Future(lib.ginnel_memberlist_send_reliable(self._handle, c_string(name), *_sized(data), milliseconds(timeout)),
+                      to_none)
 
     def send_to(self, address: str, data: Data) -> None:
         """Sends one datagram to `ADDR[:PORT]`."""
@@ -189,17 +193,16 @@ class Memberlist(SubscriptionOwner):
         """Queues a broadcast, which replaces a queued one with the same `subject`."""
         check(lib.ginnel_memberlist_broadcast, self._handle, *_sized(data), c_string(subject))
 
-    def ping(self, name: str) -> float:
+    @blocking
+    def ping(self, name: str) -> Future[float]:
         """Pings a member and returns the RTT."""
-        rtt = c.c_double()
-        self._wait(lib.ginnel_memberlist_ping, c_string(name), rtt)
-        return rtt.value
+        return Future(lib.ginnel_memberlist_ping(self._handle, c_string(name)), lambda result: result.rtt_seconds)
 
+    @blocking
     def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
-              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> QueryResult:
+              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> Future[QueryResult]:
         """Like `Node.query()`. Fails with `Code.WRONG_APP` if the app is `none`."""
-        return run_interruptibly(lambda: start_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout,
-                                                     members, tags, max_responses).result())
+        return start_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout, members, tags, max_responses)
 
     def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Like `Node.on_query()`. `handler` runs on the member's own thread, so it must return quickly."""
@@ -240,17 +243,15 @@ class Memberlist(SubscriptionOwner):
         """The eventually consistent `Metadata` store."""
         return Metadata(self, lambda: lib.ginnel_memberlist_metadata(self._handle))
 
-    def publish(self, data: Data) -> None:
+    @blocking
+    def publish(self, data: Data) -> Future[None]:
         """Sets the single cluster-wide value, like pekonode's Publish."""
-        self.metadata.publish(data)
+        return start(self.metadata.publish, data)
 
     def read(self) -> bytes | None:
         """Returns the cluster-wide value, or None."""
         value = self.metadata.read()
         return value.data if value else None
-
-    def _wait(self, function: CFunction, *arguments: Any) -> None:
-        run_interruptibly(lambda: check(function, self._handle, *arguments))
 
 
 def _sized(data: Data) -> tuple[bytes, int]:

@@ -2,15 +2,14 @@
 from __future__ import annotations
 
 import ctypes as c
-import functools
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, Handler, c_callback, c_string, copy_data, create_handle, from_c_string,
-                    milliseconds, run_interruptibly, to_bytes)
+                    milliseconds, to_bytes)
 from ._future import Future, blocking, to_list, to_none
-from ._handle import NodeHandle, Subscription, SubscriptionOwner
+from ._handle import Subscription, SubscriptionOwner
 from ._native import lib
 
 
@@ -78,9 +77,7 @@ class Metadata:
 
         Until then, reads may miss existing keys. Fails with `Code.CLOCK` if clock skew keeps entries from this member.
         """
-        begin = functools.partial(lib.ginnel_metadata_wait_synced, self._handle(), milliseconds(timeout))
-        is_blocking = not isinstance(self._owner, NodeHandle)  # like all calls of a Memberlist
-        return Future(run_interruptibly(begin, lib.ginnel_future_free) if is_blocking else begin(), to_none)
+        return Future(lib.ginnel_metadata_wait_synced(self._handle(), milliseconds(timeout)), to_none)
 
     def watch(self, prefix: str, handler: Handler[Value]) -> Subscription:
         """Calls `handler(Value)` for each key that starts with `prefix`, and then for each change.

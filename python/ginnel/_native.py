@@ -120,7 +120,7 @@ class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
                 ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("fd", c.c_int), ("lock", P),
                 ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S),
-                ("count", S), ("unhandled", S), ("node", P), ("outbox", P)]
+                ("count", S), ("unhandled", S), ("node", P), ("outbox", P), ("rtt_seconds", c.c_double)]
 
 
 class Identity(c.Structure):
@@ -340,15 +340,15 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_expired_free": (None, [P, c.c_int]),
     "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
     "ginnel_memberlist_free": (None, [P]),
-    "ginnel_memberlist_join": (c.c_int, [P, c.POINTER(T), I64, c.POINTER(S), E]),
+    "ginnel_memberlist_join": (P, [P, c.POINTER(T), I64]),
     "ginnel_memberlist_add_seed": (c.c_int, [P, T, E]),
-    "ginnel_memberlist_leave": (c.c_int, [P, I64, E]),
+    "ginnel_memberlist_leave": (P, [P, I64]),
     "ginnel_memberlist_update_node": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_send_best_effort": (c.c_int, [P, T, T, S, E]),
-    "ginnel_memberlist_send_reliable": (c.c_int, [P, T, T, S, I64, E]),
+    "ginnel_memberlist_send_reliable": (P, [P, T, T, S, I64]),
     "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
     "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
-    "ginnel_memberlist_ping": (c.c_int, [P, T, c.POINTER(c.c_double), E]),
+    "ginnel_memberlist_ping": (P, [P, T]),
     "ginnel_memberlist_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_memberlist_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),

@@ -37,8 +37,8 @@ ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test
 ginnel_module(memberlist COLD
   SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
     memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
-    memberlist/query_handlers.cc memberlist/tuning.cc
-  DEPS ginnel_api ginnel_runtime_gossip
+    memberlist/tuning.cc
+  DEPS ginnel_backends ginnel_runtime_gossip
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
 add_subdirectory(c)

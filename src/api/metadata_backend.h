@@ -14,8 +14,7 @@ class MetadataBackend {
  public:
   virtual ~MetadataBackend() = default;
 
-  // Null for a Memberlist, whose calls block until they are done.
-  virtual std::shared_ptr<Executor> executor() const { return nullptr; }
+  virtual std::shared_ptr<Executor> executor() const = 0;
   // Deletes the key if there is no value.
   virtual void write(const MetadataKey& key, std::optional<ConstBytes> value,
                      ResultCallback<void> done, const CancelToken& token) = 0;

@@ -34,10 +34,6 @@ class NodeImpl final : public Backend, private LocalMetadata {
   void disconnect(const Linger& linger) override;
 
   Result<void, Error> with_store(const AgentWork& work) override;
-  void retry(Nanoseconds timeout, const CancelToken& token,
-             const std::function<bool(bool)>& attempt) override {
-    executor()->retry(timeout, token, attempt);
-  }
   void save(ResultCallback<void> done) override { driver_->save_metadata(done); }
   Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
     return watch_metadata(prefix, std::move(handler));

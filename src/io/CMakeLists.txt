@@ -24,12 +24,12 @@ endif()
 
 ginnel_module(io
   SOURCES ${platform_sources}
-    egress.cc event_loop.cc loop_thread.cc network_state.cc punched_sockets.cc system_error.cc
+    egress.cc event_loop.cc network_state.cc punched_sockets.cc system_error.cc
     udp_batch.cc sockets/resolve.cc sockets/socket_address.cc sockets/tcp.cc
     sockets/udp_socket.cc
   DEPS ginnel_base Threads::Threads ${platform_libraries}
   TESTS ${platform_tests}
-    event_loop_test.cc file_test.cc loop_thread_test.cc network_state_test.cc
+    event_loop_test.cc file_test.cc network_state_test.cc
     sockets/sockets_test.cc
   TEST_DEPS ginnel_io_testing)
 if(WIN32)

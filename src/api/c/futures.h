@@ -44,6 +44,7 @@ void present_result(ResultView& view, Result<T, Error> result, const auto& prese
 void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t);
 
 inline void present_text(ResultView& view, const std::string& text) { view.text = text.c_str(); }
+inline void present_count(ResultView& view, std::size_t count) { view.count = count; }
 
 // Calls `start`, which returns a Future. Returns null if the arguments are invalid or it throws.
 template <class Present = std::nullptr_t>

@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "api/c/handles.h"
+#include "api/c/futures.h"
 
 namespace ginnel::c {
 namespace {
@@ -174,22 +174,20 @@ ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlist_options* opt
 
 void ginnel_memberlist_free(ginnel_memberlist* list) { delete list; }
 
-int ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
-                           int64_t timeout_ms, size_t* joined, ginnel_error* error) {
-  return call(
-      list && addresses, error,
+ginnel_future* ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
+                                      int64_t timeout_ms) {
+  return start_future(
+      list && addresses,
       [&] { return list->list.join(to_strings(addresses), to_timeout(timeout_ms)); },
-      [&](std::size_t count) {
-        if (joined) *joined = count;
-      });
+      present_count);
 }
 
 int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address, ginnel_error* error) {
   return call(list && address, error, [&] { return list->list.set(address); });
 }
 
-int ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms, ginnel_error* error) {
-  return call(list, error, [&] { return list->list.leave(to_timeout(timeout_ms)); });
+ginnel_future* ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms) {
+  return start_future(list, [&] { return list->list.leave(to_timeout(timeout_ms)); });
 }
 
 int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data, size_t size,
@@ -203,9 +201,9 @@ int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, const char* name
               [&] { return list->list.send_best_effort(name, to_span(data, size)); });
 }
 
-int ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name, const void* data,
-                                    size_t size, int64_t timeout_ms, ginnel_error* error) {
-  return call(list && name, error, [&] {
+ginnel_future* ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name,
+                                               const void* data, size_t size, int64_t timeout_ms) {
+  return start_future(list && name, [&] {
     return list->list.send_reliable(name, to_span(data, size), to_timeout(timeout_ms));
   });
 }
@@ -222,11 +220,10 @@ int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data, size_
               [&] { return list->list.broadcast(to_span(data, size), text_or_empty(subject)); });
 }
 
-int ginnel_memberlist_ping(ginnel_memberlist* list, const char* name, double* rtt_seconds,
-                           ginnel_error* error) {
-  return call(
-      list && name && rtt_seconds, error, [&] { return list->list.ping(name); },
-      [&](std::chrono::duration<double> rtt) { *rtt_seconds = rtt.count(); });
+ginnel_future* ginnel_memberlist_ping(ginnel_memberlist* list, const char* name) {
+  return start_future(
+      list && name, [&] { return list->list.ping(name); },
+      [](ResultView& view, std::chrono::duration<double> rtt) { view.rtt_seconds = rtt.count(); });
 }
 
 int ginnel_memberlist_add_key(ginnel_memberlist* list, const void* data, size_t size,

@@ -54,8 +54,6 @@ void present_dead_letters(ResultView& view, const std::vector<DeadLetter>& lette
   }
 }
 
-void present_count(ResultView& view, std::size_t count) { view.count = count; }
-
 }  // namespace
 }  // namespace ginnel::c
 

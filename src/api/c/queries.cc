@@ -25,12 +25,6 @@ void present_responses(ResultView& view, const QueryResult& result) {
     view.add(ginnel_response{kSize, from.c_str(), 0, data.data(), data.size()});
 }
 
-auto ready_future(Result<QueryResult, Error> result) {
-  const auto state = std::make_shared<api::FutureValue<decltype(result)>>(nullptr, nullptr);
-  state->complete(std::move(result));
-  return Future(state);
-}
-
 auto to_query_handler(ginnel_request_fn handler, void* user) {
   return [handler, user](const Request& query) {
     handler(user, MessageView(query).get(), new ginnel_request{query});
@@ -63,8 +57,7 @@ ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name, ginnel
 ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name, const void* data,
                                        size_t size, const ginnel_query_options* options) {
   const auto run = [&] {
-    return ready_future(
-        list->list.query(name, to_span(data, size), to_query_options(options).value()));
+    return list->list.query(name, to_span(data, size), to_query_options(options).value());
   };
   return start_future(list && name, run, present_responses);
 }

@@ -116,8 +116,8 @@ TEST(LibraryFork, ClosesMemberlistOnlyInChild) {
   const pid_t pid = ::fork();
   if (pid == 0) {
     ::alarm(30);
-    const bool closed = one->join({address}).error().code == Errc::kClosed &&
-                        one->leave().error().code == Errc::kClosed && one->members().empty();
+    const bool closed = one->join({address}).get().error().code == Errc::kClosed &&
+                        one->leave().get().error().code == Errc::kClosed && one->members().empty();
     one->shutdown();
     one.reset();
     ::_exit(closed ? 0 : 1);

@@ -114,7 +114,7 @@ TEST(LibraryHandlers, MemberlistCanBeDestroyedInHandler) {
   };
   one = gossip::Memberlist::create(options).value();
   auto two = gossip::Memberlist::create(member_options("two")).value();
-  (void)two.join({one->address()});
+  (void)two.join({one->address()}).get();
   while (!destroyed) std::this_thread::sleep_for(1ms);
 }
 

@@ -92,7 +92,7 @@ class CallThread {
   std::unique_ptr<std::thread> thread_;
 };
 
-class ThreadedExecutor final : public Executor {
+class ThreadedExecutor : public Executor {
  public:
   explicit ThreadedExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
 
@@ -101,8 +101,8 @@ class ThreadedExecutor final : public Executor {
     handler_thread_ = io::thread_without_signals([this] { run_handlers(); });
   }
   void shutdown() override {
-    io_thread_.join();
-    handler_thread_.join();
+    if (io_thread_.joinable()) io_thread_.join();
+    if (handler_thread_.joinable()) handler_thread_.join();
   }
   Instant now() const override { return io::now(); }
   bool is_forked() const override { return handle_.is_forked(); }
@@ -155,7 +155,7 @@ class ThreadedExecutor final : public Executor {
     stopped_.notify_all();
   }
 
- private:
+ protected:
   void wake_handlers() override { work_.signal(); }
   void wake_waiters() override {
     if (!is_forked()) changes_.signal();
@@ -164,6 +164,7 @@ class ThreadedExecutor final : public Executor {
   void run_io() {
     io_id_ = std::this_thread::get_id();
     events_.run();
+    if (is_forked()) return;  // a handler on this thread called fork(), and this is the child
     handle_.detach();
     io_id_ = std::thread::id();
     finished_ = true;
@@ -190,6 +191,39 @@ class ThreadedExecutor final : public Executor {
   std::atomic<bool> finished_{false};  // the loop runs no more tasks
   std::atomic<bool> stopped_{false};
 };
+
+class SingleThreadedExecutor final : public ThreadedExecutor {
+ public:
+  SingleThreadedExecutor(io::EventLoop& events, Task on_stopped)
+      : ThreadedExecutor(events), on_stopped_(std::move(on_stopped)) {}
+
+  void start() override {
+    io_thread_ = io::thread_without_signals([this] {
+      handler_id_ = std::this_thread::get_id();
+      run_io();
+      if (is_forked()) return;
+      on_stopped_();
+      finish_handlers();
+      handler_id_ = std::thread::id();
+    });
+  }
+  Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) override {
+    if (!in_handler()) return ThreadedExecutor::future_step(ready, max_wait);
+    return Fail(Error{Errc::kUsage, "cannot block inside a callback", "use Future::then()"});
+  }
+
+ private:
+  void wake_handlers() override {
+    post([this] {
+      while (run_handler()) {
+      }
+    });
+  }
+
+  const Task on_stopped_;
+};
+
+void warn_on_stderr(const std::string& text) { std::fprintf(stderr, "ginnel: %s\n", text.c_str()); }
 
 class PolledExecutor final : public InlineExecutor {
  public:
@@ -287,8 +321,14 @@ std::shared_ptr<Executor> make_executor(io::EventLoop& events, Loop loop) {
   } else {
     out = std::make_shared<ThreadedExecutor>(events);
   }
-  out->on_warning(
-      [](const std::string& text) { std::fprintf(stderr, "ginnel: %s\n", text.c_str()); });
+  out->on_warning(warn_on_stderr);
+  return out;
+}
+
+std::shared_ptr<Executor> make_single_threaded_executor(io::EventLoop& events,
+                                                        Executor::Task on_stopped) {
+  const auto out = std::make_shared<SingleThreadedExecutor>(events, std::move(on_stopped));
+  out->on_warning(warn_on_stderr);
   return out;
 }
 

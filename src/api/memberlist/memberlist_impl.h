@@ -1,14 +1,14 @@
-// The implementation of Memberlist: a driver on its own thread, and the blocking calls into it.
+// The implementation of Memberlist: a driver on its own thread, and the calls into it.
 //
 // Delegate callbacks run on that thread with no lock held.
 #pragma once
 #include <ginnel/memberlist.h>
 
+#include "api/broker/query_protocol.h"
+#include "api/listener.h"
 #include "api/local_metadata.h"
 #include "api/memberlist/metadata_watchers.h"
-#include "api/memberlist/query_handlers.h"
 #include "io/file.h"
-#include "io/loop_thread.h"
 #include "proto/swim/queries.h"
 #include "runtime/gossip/member_driver.h"
 
@@ -16,11 +16,6 @@ namespace ginnel::gossip {
 
 inline Error shutdown_error(std::string_view operation) {
   return {Errc::kClosed, std::string(operation) + ": memberlist is shut down", ""};
-}
-
-// Serf would misread a raw message as one of its own.
-inline Error raw_message_error(const std::string& operation) {
-  return {Errc::kWrongApp, operation + ": raw messages are not supported in a serf cluster", ""};
 }
 
 class MemberlistImpl final : public api::LocalMetadata {
@@ -31,68 +26,63 @@ class MemberlistImpl final : public api::LocalMetadata {
   MemberlistImpl& operator=(const MemberlistImpl&) = delete;
 
   using Work = std::function<void(swim::Agent&, Instant)>;
+  using EventHandler = std::function<void(const swim::AgentEvent&)>;
+
+  std::shared_ptr<api::Executor> executor() const override { return executor_; }
   // Runs `work` on the member's thread and waits for it, or runs it inline within a callback.
   // Returns false after shutdown.
   bool with_agent(const Work& work);
-  // Re-evaluates `condition` after each event. Returns false on timeout.
-  bool wait_until(const std::function<bool()>& condition, Nanoseconds timeout);
-  bool on_loop_thread() const { return thread_.is_current_thread(); }
+  // Like with_agent(), for work that can fail.
+  Result<void, Error> run(std::string_view operation,
+                          const std::function<Result<void, Error>(swim::Agent&, Instant)>& work);
   void shutdown();
   // Destroys `impl`. Within a callback this is deferred to another thread, since the loop thread
   // cannot join itself. In a forked child, `impl` is leaked.
   static void destroy(std::unique_ptr<MemberlistImpl> impl);
 
-  Result<std::size_t, Error> join(const std::vector<std::string>& addresses, Nanoseconds timeout);
-  Result<void, Error> leave(Nanoseconds timeout);
-  Result<void, Error> send_reliable(std::string_view name, ConstBytes message, Nanoseconds timeout);
-  Result<Nanoseconds, Error> ping(std::string_view name);
-  Result<QueryResult, Error> query(std::string_view name, ConstBytes data,
-                                   const QueryOptions& options);
-  Subscription on_query(std::string_view name, QueryHandlers::Handler handler);
-  Result<void, Error> add_seed(const std::string& address);
   Subscription watch(const api::MetadataKey& prefix, SharedHandler handler) override;
+  Subscription on_query(std::string_view pattern, api::Listener<Request>::Handler handler);
+
+  // --- The member's thread
+
+  // Passes each event to `on_event` until the call has ended, or else calls `on_timeout`.
+  void await(Nanoseconds timeout, const api::CancelToken& token, EventHandler on_event,
+             api::Executor::Task on_timeout);
+  swim::QueryCollector& queries() { return queries_; }
+  SeedJoiner& seeds() { return driver_->seeds(); }
+  // Starts to leave. Returns true if that has already propagated.
+  bool leave(Instant now);
 
  private:
-  struct PendingJoin {
-    bool done = false;
-    std::optional<Error> failed;
-  };
-
   explicit MemberlistImpl(Delegate delegate) : delegate_(std::move(delegate)) {}
   Result<void, Error> open(MemberlistOptions options);
   Result<void, Error> open_directory(const std::string& path);
-  bool is_forked() const { return driver_ && driver_->loop().is_forked(); }
+  void release_resources();
   void handle(const swim::AgentEvent& event);
   void handle(const swim::Event& event);
-  void handle_outcome(const swim::Event& event);
-  void request_approval(const swim::AliveApprovalRequest& request);
   void request_approval(const swim::MergeApprovalRequest& request);
-  void complete_join(const Endpoint& via, std::optional<Error> failed);
   swim::Swim::Delegate make_swim_delegate() const;
   Result<void, Error> with_store(const AgentWork& work) override;
-  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout);
-  void retry(Nanoseconds timeout, const api::CancelToken& token,
-             const std::function<bool(bool)>& attempt) override;
+  bool can_wait() const override { return !executor_->in_handler(); }
   void save(api::ResultCallback<void> done) override;
-  void notify_watchers();
+  void notify_watchers() { watchers_.deliver(driver_->agent().shared().store()); }
 
   Delegate delegate_;
   LogHandler log_;
   std::optional<io::LockFile> lock_;  // of the directory
   std::unique_ptr<MemberDriver> driver_;
-  io::LoopThread thread_;
+  std::shared_ptr<api::Executor> executor_;  // muted to suppress callbacks
+  std::once_flag joined_;
+  api::ListenerList<broker::IncomingQuery> query_handlers_;
 
-  // Loop thread only.
-  std::map<Endpoint, PendingJoin> pending_joins_;
-  std::map<swim::StreamId, std::optional<bool>> pending_sends_;  // the result, once known
-  std::map<std::string, std::optional<swim::PingDone>> pending_pings_;
+  // The member's thread only.
+  std::vector<std::weak_ptr<EventHandler>> waiters_;  // owned by the executor's retries
   MetadataWatchers watchers_;
   swim::QueryCollector queries_;
-  std::optional<QueryHandlers> query_handlers_;  // set with the driver
   bool has_left_ = false;
-  bool released_ = false;  // suppresses callbacks
 };
 
 MemberSnapshot to_public_member(const swim::MemberInfo& member);
+Error join_error(const swim::JoinFailed& failed);
 
 }  // namespace ginnel::gossip

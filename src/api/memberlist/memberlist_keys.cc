@@ -23,16 +23,12 @@ Result<void, Error> change_key(MemberlistImpl& impl, std::string_view operation,
                                std::span<const std::byte> bytes, const KeyRingOp& change) {
   auto key = parse_key(bytes);
   if (!key) return Fail(key.error());
-  Result<void, Error> out =
-      Fail(Error{Errc::kClosed, std::string(operation) + ": memberlist is shut down", ""});
-  impl.with_agent([&](swim::Agent& agent, Instant) {
+  return impl.run(operation, [&](swim::Agent& agent, Instant) -> Result<void, Error> {
     const auto result = change(agent.keys(), *std::move(key));
-    out = {};
-    if (result) return;
+    if (result) return {};
     const std::string reason(key_error_message(result.error()));
-    out = Fail(Error{Errc::kRefused, std::string(operation) + ": " + reason, ""});
+    return Fail(Error{Errc::kRefused, std::string(operation) + ": " + reason, ""});
   });
-  return out;
 }
 
 }  // namespace

@@ -65,16 +65,16 @@ TEST(Memberlist, JoinsSendsAndSharesData) {
   Memberlist b = Memberlist::create(make_options("b")).value();
   ASSERT_EQ(b.join({a.address()}).value(), 1u);
   EXPECT_TRUE(eventually([&] { return a.members().size() == 2 && b.get().size() == 2; }));
-  ASSERT_TRUE(b.send_reliable("a", bytes("stream")));
+  ASSERT_TRUE(b.send_reliable("a", bytes("stream")).get());
   ASSERT_TRUE(b.send_best_effort("a", bytes("datagram")));
   EXPECT_TRUE(eventually([&] {
     const std::lock_guard lock(mutex);
     return received.contains("stream") && received.contains("datagram");
   }));
-  EXPECT_EQ(b.send_reliable("nobody", bytes("x")).error().code, Errc::kUnknownPeer);
+  EXPECT_EQ(b.send_reliable("nobody", bytes("x")).get().error().code, Errc::kUnknownPeer);
 
   EXPECT_FALSE(b.read());
-  ASSERT_TRUE(a.publish(bytes("blob")));
+  ASSERT_TRUE(a.publish(bytes("blob")).get());
   EXPECT_TRUE(eventually([&] { return text(b.read()) == "blob"; }));
   ASSERT_TRUE(a.metadata().put("k", bytes("1")).get());
   EXPECT_TRUE(eventually([&] { return value(b, "k") == "1"; }));
@@ -84,7 +84,7 @@ TEST(Memberlist, JoinsSendsAndSharesData) {
 
   ASSERT_TRUE(a.update_node(bytes("meta")));
   EXPECT_TRUE(eventually([&] { return text(b.members()[0].meta) == "meta"; }));
-  ASSERT_TRUE(b.leave());
+  ASSERT_TRUE(b.leave().get());
   EXPECT_TRUE(eventually([&] { return a.members().size() == 1; }));
   EXPECT_EQ(a.all_members()[1].state, MemberState::kLeft);
 }
@@ -94,7 +94,7 @@ TEST(Memberlist, AnswersQueries) {
   {
     Memberlist a = Memberlist::create(make_options("a")).value();
     Memberlist b = Memberlist::create(make_options("b")).value();
-    ASSERT_TRUE(b.join({a.address()}));
+    ASSERT_TRUE(b.join({a.address()}).get());
     const auto keeper = a.on_query("load.cpu", [&](const Request& query) { kept = query; });
     const auto largest = a.on_query("load.*", [](const Request& query) {
       std::string response = query.text() + std::string(query.from_name()) + std::string(1024, '.');
@@ -117,7 +117,7 @@ TEST(Memberlist, DelegateCanRejectMerge) {
     return std::ranges::count(members, "a", &MemberSnapshot::name) == 0;
   };
   Memberlist b = Memberlist::create(options).value();
-  EXPECT_EQ(b.join({a.address()}).error().code, Errc::kDenied);
+  EXPECT_EQ(b.join({a.address()}).get().error().code, Errc::kDenied);
 }
 
 // Covers the equivalents of pekonode's Set, Stop and Start.
@@ -152,7 +152,7 @@ TEST(Memberlist, WorksOverTcpOnly) {
     EXPECT_TRUE(b.broadcast(bytes("a rumor")));
     return has_datagram && has_broadcast;
   }));
-  ASSERT_TRUE(b.leave());
+  ASSERT_TRUE(b.leave().get());
   EXPECT_TRUE(eventually([&] { return a.members().size() == 1; }));
 }
 
@@ -200,11 +200,11 @@ TEST(Memberlist, InvokesMembershipCallbacks) {
   options.delegate.on_leave = record("leave ");
   Memberlist a = Memberlist::create(options).value();
   Memberlist b = Memberlist::create(make_options("b")).value();
-  ASSERT_TRUE(b.join({a.address()}));
+  ASSERT_TRUE(b.join({a.address()}).get());
   ASSERT_TRUE(eventually([&] { return a.members().size() == 2; }));
   ASSERT_TRUE(b.update_node(bytes("m")));
   ASSERT_TRUE(eventually([&] { return text(a.members()[1].meta) == "m"; }));
-  ASSERT_TRUE(b.leave());
+  ASSERT_TRUE(b.leave().get());
   ASSERT_TRUE(eventually([&] { return a.members().size() == 1; }));
   EXPECT_TRUE(eventually([&] {
     const std::lock_guard lock(mutex);
@@ -234,10 +234,10 @@ TEST(Memberlist, ExchangesDelegateStateAndAckPayload) {
     options.delegate.local_state = [](bool) { return to_data("state of b"); };
     options.delegate.ack_payload = [] { return to_data("payload"); };
     Memberlist b = Memberlist::create(options).value();
-    ASSERT_TRUE(b.join({a.address()}));
+    ASSERT_TRUE(b.join({a.address()}).get());
     EXPECT_TRUE(eventually([&] { return states == 1 && pings > 0; })) << app;
-    EXPECT_TRUE(eventually([&] { return a.ping("b").value_or(0ns) > 0ns; }));
-    EXPECT_EQ(a.ping("nobody").error().code, Errc::kUnknownPeer);
+    EXPECT_TRUE(eventually([&] { return a.ping("b").get().value_or(0ns) > 0ns; }));
+    EXPECT_EQ(a.ping("nobody").get().error().code, Errc::kUnknownPeer);
   }
 }
 
@@ -249,11 +249,11 @@ TEST(Memberlist, RejectsIncompatibleDelegateProtocol) {
   options.name = "b";
   options.delegate_protocol = {3, 4, 3};
   Memberlist b = Memberlist::create(options).value();
-  EXPECT_TRUE(b.join({a.address()}));
+  EXPECT_TRUE(b.join({a.address()}).get());
   options.name = "c";
   options.delegate_protocol = {4, 4, 4};
   Memberlist c = Memberlist::create(options).value();
-  EXPECT_EQ(c.join({a.address()}).error().code, Errc::kWrongApp);
+  EXPECT_EQ(c.join({a.address()}).get().error().code, Errc::kWrongApp);
 }
 
 // See the upstream issues memberlist#140 and memberlist#217.
@@ -261,9 +261,9 @@ TEST(Memberlist, RejoinsAfterLeave) {
   Memberlist a = Memberlist::create(make_options("a")).value();
   Memberlist b = Memberlist::create(make_options("b")).value();
   for (int i = 0; i < 2; ++i) {
-    ASSERT_TRUE(b.join({a.address()}));
+    ASSERT_TRUE(b.join({a.address()}).get());
     ASSERT_TRUE(eventually([&] { return a.members().size() == 2; }));
-    ASSERT_TRUE(b.leave());
+    ASSERT_TRUE(b.leave().get());
     ASSERT_TRUE(eventually([&] { return a.members().size() == 1; }));
   }
 }
@@ -277,7 +277,7 @@ TEST(Memberlist, RotatesKeysAtRuntime) {
   Memberlist a = Memberlist::create(options).value();
   options.name = "b";
   Memberlist b = Memberlist::create(options).value();
-  ASSERT_TRUE(b.join({a.address()}));
+  ASSERT_TRUE(b.join({a.address()}).get());
   for (Memberlist* member : {&a, &b}) ASSERT_TRUE(member->add_key(key(2)));
   for (Memberlist* member : {&a, &b}) ASSERT_TRUE(member->use_key(key(2)));
   EXPECT_EQ(a.remove_key(key(2)).error().code, Errc::kRefused);  // the key is in use
@@ -285,8 +285,8 @@ TEST(Memberlist, RotatesKeysAtRuntime) {
   EXPECT_EQ(a.key_ring(), std::vector<Data>{key(2)});
   EXPECT_EQ(a.use_key(key(1)).error().code, Errc::kRefused);  // there is no such key
   EXPECT_EQ(a.add_key(bytes("short")).error().code, Errc::kUsage);
-  EXPECT_TRUE(b.send_reliable("a", bytes("x")));
-  EXPECT_TRUE(eventually([&] { return static_cast<bool>(b.ping("a")); }));
+  EXPECT_TRUE(b.send_reliable("a", bytes("x")).get());
+  EXPECT_TRUE(eventually([&] { return static_cast<bool>(b.ping("a").get()); }));
 }
 
 // serf#292, memberlist#59: the three steps in memberlist's documentation, without a restart.
@@ -295,14 +295,14 @@ TEST(Memberlist, EnablesEncryptionWithoutDowntime) {
   for (const char* name : {"a", "b", "c"}) {
     all.push_back(Memberlist::create(make_options(name)).value());
     if (all.size() > 1) {
-      ASSERT_TRUE(all.back().join({all[0].address()}));
+      ASSERT_TRUE(all.back().join({all[0].address()}).get());
     }
   }
   const auto all_reach_all = [&] {
     for (Memberlist& from : all) {
       for (Memberlist& to : all) {
         if (&from == &to) continue;
-        EXPECT_TRUE(from.send_reliable(to.name(), bytes("x")));
+        EXPECT_TRUE(from.send_reliable(to.name(), bytes("x")).get());
       }
     }
   };
@@ -322,7 +322,7 @@ TEST(Memberlist, EnablesEncryptionWithoutDowntime) {
   step([](Memberlist& m) { m.require_encryption(false, true); });
   step([](Memberlist& m) { m.require_encryption(true, true); });
   Memberlist outsider = Memberlist::create(make_options("outsider")).value();
-  EXPECT_FALSE(outsider.join({all[0].address()}, 5s));
+  EXPECT_FALSE(outsider.join({all[0].address()}, 5s).get());
 }
 
 TEST(Memberlist, DelegateCanRejectMember) {
@@ -330,16 +330,16 @@ TEST(Memberlist, DelegateCanRejectMember) {
   options.delegate.accept_alive = [](const MemberSnapshot& member) { return member.name != "b"; };
   Memberlist a = Memberlist::create(options).value();
   Memberlist b = Memberlist::create(make_options("b")).value();
-  (void)b.join({a.address()});
+  (void)b.join({a.address()}).get();
   Memberlist c = Memberlist::create(make_options("c")).value();
-  ASSERT_TRUE(c.join({a.address()}));
+  ASSERT_TRUE(c.join({a.address()}).get());
   EXPECT_TRUE(eventually([&] { return a.members().size() == 2; }));
   EXPECT_EQ(a.members()[1].name, "c");
 }
 
 TEST(Memberlist, FailsOnUnreachableSeedAndAfterShutdown) {
   Memberlist a = Memberlist::create(make_options("a")).value();
-  EXPECT_FALSE(a.join({"127.0.0.1:1"}, 3s));
+  EXPECT_FALSE(a.join({"127.0.0.1:1"}, 3s).get());
   a.shutdown();
   EXPECT_EQ(a.update_node(bytes("m")).error().code, Errc::kClosed);
   EXPECT_TRUE(a.members().empty());
@@ -425,7 +425,7 @@ TEST(Memberlist, WorksOverCustomTransport) {
   const std::string big(300'000, 'v');
   ASSERT_TRUE(a.metadata().put("big", bytes(big)).get());
   EXPECT_TRUE(eventually([&] { return value(b, "big") == big; }));
-  EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s));
+  EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s).get());
 }
 
 TEST(Memberlist, SendsToAddressOfNonMember) {
@@ -445,9 +445,10 @@ TEST(Memberlist, RejectsRawMessagesInSerfCluster) {
   Memberlist a = Memberlist::create(options).value();
   options.name = "b";
   Memberlist b = Memberlist::create(options).value();
-  ASSERT_TRUE(b.join({a.address()}));
-  for (const auto& sent : {b.send_reliable("a", bytes("x")), b.send_best_effort("a", bytes("x")),
-                           b.send_to(a.address(), bytes("x")), b.broadcast(bytes("x"))}) {
+  ASSERT_TRUE(b.join({a.address()}).get());
+  for (const auto& sent :
+       {b.send_reliable("a", bytes("x")).get(), b.send_best_effort("a", bytes("x")),
+        b.send_to(a.address(), bytes("x")), b.broadcast(bytes("x"))}) {
     ASSERT_FALSE(sent);
     EXPECT_EQ(sent.error().code, Errc::kWrongApp);
   }
@@ -508,7 +509,7 @@ TEST(Memberlist, LogsMembershipChanges) {
     if (level == LogLevel::kInfo && line == expected) logged = true;
   };
   Memberlist b = Memberlist::create(options).value();
-  ASSERT_TRUE(b.join({a.address()}));
+  ASSERT_TRUE(b.join({a.address()}).get());
   EXPECT_TRUE(eventually([&] { return logged.load(); }));
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 #include <ginnel/metadata.h>
 
+#include "api/executor.h"
 #include "proto/swim/agent.h"
 
 namespace ginnel::gossip {
@@ -9,11 +10,12 @@ namespace ginnel::gossip {
 class MetadataWatchers {
  public:
   // The subscription may be canceled from any thread, and may outlive this object.
-  Subscription add(const swim::metadata::Key& prefix, SharedHandler handler);
+  Subscription add(const std::shared_ptr<api::Executor>& executor,
+                   const swim::metadata::Key& prefix, SharedHandler handler);
   // Returns true if deliver() is due.
   bool handle(const swim::AgentEvent& event);
-  // Calls the handlers until they have seen all of `store` or `is_stopped` returns true.
-  void deliver(const swim::metadata::Store& store, const std::function<bool()>& is_stopped);
+  // Calls the handlers until they have seen all of `store`.
+  void deliver(const swim::metadata::Store& store);
 
  private:
   struct Watcher;
