@@ -1,10 +1,9 @@
 // A node's sockets are served on its I/O thread. That needs no further thread, works with an
 // external loop, and closes the bridge's descriptors in a forked child.
-#include "api/sockets/socket_table.h"
-
 #include <charconv>
 #include <list>
 
+#include "api/backend.h"
 #include "api/sockets/port_forwarder.h"
 #include "api/sockets/port_service.h"
 #include "io/linux/private_socket.h"
@@ -13,6 +12,10 @@
 
 namespace ginnel::api {
 namespace {
+
+using DialCallback = ResultCallback<Socket>;
+
+Error zero_port_error() { return {Errc::kUsage, "a port must be from 1 to 65535", ""}; }
 
 Socket to_socket(io::Fd fd) {
   io::set_blocking(fd.get());
@@ -47,7 +50,7 @@ class SocketTable final : public Backend::Dependent {
       : executor_(backend.executor()), client_(backend.client()), loop_(*executor_->event_loop()) {}
 
   // Calls `work` on the I/O thread. Returns false if the node is closed.
-  static bool with(Backend& backend, const std::function<void(SocketTable&)>& work);
+  static bool with(Backend* backend, const std::function<void(SocketTable&)>& work);
 
   Result<ListeningSocket, Error> listen(std::uint16_t port);
   Result<SocketPath, Error> forward(const PeerPort& to, Nanoseconds timeout);
@@ -79,7 +82,9 @@ class SocketTable final : public Backend::Dependent {
   bool is_closed_ = false;
 };
 
-bool SocketTable::with(Backend& backend, const std::function<void(SocketTable&)>& work) {
+bool SocketTable::with(Backend* owner, const std::function<void(SocketTable&)>& work) {
+  if (!owner) return false;
+  Backend& backend = *owner;
   bool is_open = false;
   backend.executor()->call([&] {
     if (!backend.sockets() && backend.executor()->event_loop()) {
@@ -262,42 +267,53 @@ void SocketTable::close() {
 }
 
 }  // namespace
+}  // namespace ginnel::api
 
-Result<ListeningSocket, Error> listen(Backend& backend, std::uint16_t port) {
-  Result<ListeningSocket, Error> out = Fail(node_closed_error());
-  SocketTable::with(backend, [&](SocketTable& table) { out = table.listen(port); });
-  if (out) (void)backend.client().query({});  // waits until the node has the subscription
+namespace ginnel {
+
+using api::SocketTable;
+
+Result<ListeningSocket, Error> Node::listen(std::uint16_t port) {
+  if (port == 0) return Fail(api::zero_port_error());
+  Result<ListeningSocket, Error> out = Fail(api::node_closed_error());
+  SocketTable::with(impl_.get(), [&](SocketTable& table) { out = table.listen(port); });
+  if (out) (void)impl_->client().query({});  // waits until the node has the subscription
   return out;
 }
 
-Result<SocketPath, Error> forward(Backend& backend, std::string_view peer, std::uint16_t port,
-                                  Nanoseconds timeout) {
-  Result<SocketPath, Error> out = Fail(node_closed_error());
-  const PeerPort to{std::string(peer), port};
-  SocketTable::with(backend, [&](SocketTable& table) { out = table.forward(to, timeout); });
+Result<SocketPath, Error> Node::forward(std::string_view peer, std::uint16_t port,
+                                        Nanoseconds timeout) {
+  if (port == 0) return Fail(api::zero_port_error());
+  Result<SocketPath, Error> out = Fail(api::node_closed_error());
+  const api::PeerPort to{std::string(peer), port};
+  SocketTable::with(impl_.get(), [&](SocketTable& table) { out = table.forward(to, timeout); });
   return out;
 }
 
-void dial(Backend& backend, std::string_view peer, std::uint16_t port, Nanoseconds timeout,
-          const DialCallback& done, const CancelToken& token) {
-  const PeerPort to{std::string(peer), port};
-  if (!SocketTable::with(backend,
-                         [&](SocketTable& table) { table.dial(to, timeout, done, token); }))
-    done(Fail(node_closed_error()));
+Future<Result<Socket, Error>> Node::dial(std::string_view peer, std::uint16_t port,
+                                         Nanoseconds timeout) {
+  const api::PeerPort to{std::string(peer), port};
+  return api::start_call<Socket>(impl_.get(), [&](const auto& done, const auto& token) {
+    if (port == 0) return done(Fail(api::zero_port_error()));
+    if (!SocketTable::with(impl_.get(),
+                           [&](SocketTable& table) { table.dial(to, timeout, done, token); }))
+      done(Fail(api::node_closed_error()));
+  });
 }
 
-Result<PeerIdentity, Error> whois(Backend& backend, std::string_view address) {
+Result<PeerIdentity, Error> Node::whois(std::string_view remote_address) {
+  std::string_view address = remote_address;
   constexpr std::string_view kScheme = "unix:";
   if (address.starts_with(kScheme)) address.remove_prefix(kScheme.size());
   std::optional<PeerIdentity> found;
-  if (!SocketTable::with(backend, [&](SocketTable& table) { found = table.identity(address); }))
-    return Fail(node_closed_error());
+  if (!SocketTable::with(impl_.get(), [&](SocketTable& table) { found = table.identity(address); }))
+    return Fail(api::node_closed_error());
   if (found) return *std::move(found);
   return Fail(Error{Errc::kUnknownPeer, "the connection is not from a peer, or was truncated", ""});
 }
 
-Result<PeerIdentity, Error> whois(Backend& backend, int socket) {
-  return whois(backend, io::own_peer_address(socket));
+Result<PeerIdentity, Error> Node::whois(int accepted_socket) {
+  return whois(io::own_peer_address(accepted_socket));
 }
 
-}  // namespace ginnel::api
+}  // namespace ginnel

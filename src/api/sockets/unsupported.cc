@@ -1,7 +1,7 @@
 // Windows lacks the Unix sockets and the credentials on which these calls rely.
-#include "api/sockets/socket_table.h"
+#include "api/backend.h"
 
-namespace ginnel::api {
+namespace ginnel {
 namespace {
 
 Error unsupported_error() {
@@ -11,18 +11,18 @@ Error unsupported_error() {
 
 }  // namespace
 
-Result<ListeningSocket, Error> listen(Backend&, std::uint16_t) { return Fail(unsupported_error()); }
+Result<ListeningSocket, Error> Node::listen(std::uint16_t) { return Fail(unsupported_error()); }
 
-Result<SocketPath, Error> forward(Backend&, std::string_view, std::uint16_t, Nanoseconds) {
+Result<SocketPath, Error> Node::forward(std::string_view, std::uint16_t, Nanoseconds) {
   return Fail(unsupported_error());
 }
 
-void dial(Backend&, std::string_view, std::uint16_t, Nanoseconds, const DialCallback& done,
-          const CancelToken&) {
-  done(Fail(unsupported_error()));
+Future<Result<Socket, Error>> Node::dial(std::string_view, std::uint16_t, Nanoseconds) {
+  return api::start_call<Socket>(
+      impl_.get(), [](const auto& done, const auto&) { done(Fail(unsupported_error())); });
 }
 
-Result<PeerIdentity, Error> whois(Backend&, std::string_view) { return Fail(unsupported_error()); }
-Result<PeerIdentity, Error> whois(Backend&, int) { return Fail(unsupported_error()); }
+Result<PeerIdentity, Error> Node::whois(std::string_view) { return Fail(unsupported_error()); }
+Result<PeerIdentity, Error> Node::whois(int) { return Fail(unsupported_error()); }
 
-}  // namespace ginnel::api
+}  // namespace ginnel
