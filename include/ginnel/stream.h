@@ -38,15 +38,6 @@ class GINNEL_EXPORT Stream {
  public:
   /// For internal use; call Node::open_stream().
   explicit Stream(std::shared_ptr<api::StreamHandle> impl);
-  /// Creates another handle to the same stream.
-  Stream(const Stream&);
-  /// Move constructor.
-  Stream(Stream&&) noexcept;
-  /// Copy assignment.
-  Stream& operator=(const Stream&);
-  /// Move assignment.
-  Stream& operator=(Stream&&) noexcept;
-  ~Stream();
 
   /// Returns the remote node's Id.
   Id peer() const;

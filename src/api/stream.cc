@@ -1,38 +1,32 @@
 #include <ginnel/stream.h>
 
 #include "api/client/stream_table.h"
+#include "api/completion.h"
 
 namespace ginnel {
 namespace {
-
-Error no_stream() { return {Errc::kClosed, "this Stream was moved from", ""}; }
 
 using StreamDirection = api::StreamTable::Direction;
 
 }  // namespace
 
 Stream::Stream(std::shared_ptr<api::StreamHandle> impl) : impl_(std::move(impl)) {}
-Stream::Stream(const Stream&) = default;
-Stream::Stream(Stream&&) noexcept = default;
-Stream& Stream::operator=(const Stream&) = default;
-Stream& Stream::operator=(Stream&&) noexcept = default;
-Stream::~Stream() = default;
 
 Id Stream::peer() const { return impl_ ? impl_->peer : Id(); }
 std::string Stream::channel() const { return impl_ ? impl_->channel : ""; }
 
 Result<std::size_t, Error> Stream::write(std::span<const std::byte> data) {
-  if (!impl_) return Fail(no_stream());
+  if (!impl_) return Fail(api::moved_from_error());
   return impl_->table->write(*impl_->state, data);
 }
 
 Result<std::size_t, Error> Stream::read(std::span<std::byte> buffer) {
-  if (!impl_) return Fail(no_stream());
+  if (!impl_) return Fail(api::moved_from_error());
   return impl_->table->read(*impl_->state, buffer);
 }
 
 Result<void, Error> Stream::finish() {
-  if (!impl_) return Fail(no_stream());
+  if (!impl_) return Fail(api::moved_from_error());
   return impl_->table->finish(*impl_->state);
 }
 

@@ -67,10 +67,6 @@ int copy_error(ginnel_error* out, ginnel_error full) {
   return full.code;
 }
 
-int set_result(ginnel_error* out, const Result<void, Error>& result) {
-  return result ? GINNEL_OK : set_error(out, result.error());
-}
-
 int usage_error(ginnel_error* out, const char* text) {
   return set_error(out, {Errc::kUsage, text, "see ginnel_c.h"});
 }

@@ -68,7 +68,6 @@ Errc to_errc(int code);
 int set_error(ginnel_error* out, const Error& error);
 int copy_error(ginnel_error* out, ginnel_error full);
 ginnel_error to_c_error(const Error& error);
-int set_result(ginnel_error* out, const Result<void, Error>& result);
 int usage_error(ginnel_error* out, const char* text);
 
 template <class Function>
@@ -107,6 +106,7 @@ std::vector<std::string> to_strings(const char* const* list);
 // The inverse of to_strings() and to_tag_map(). The result points into the argument.
 std::vector<const char*> to_c_strings(const std::vector<std::string>& list);
 std::vector<const char*> to_c_strings(const std::map<std::string, std::string>& pairs);
+std::function<void(const Request&)> to_request_handler(ginnel_request_fn handler, void* user);
 LogHandler to_log_handler(ginnel_log_fn log, void* user);
 // `pairs` is NULL, or name, value, ..., NULL. Returns nullopt if a value is missing.
 std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs);
@@ -130,7 +130,7 @@ ginnel_subscription* subscribe(bool args_valid, ginnel_error* error, Subscribe&&
     if (!args_valid)
       return usage_error(error, "node, string and callback arguments must not be NULL");
     Subscription subscription = function();
-    if (!subscription.status()) return set_result(error, subscription.status());
+    if (!subscription.status()) return set_error(error, subscription.status().error());
     out = new ginnel_subscription{std::move(subscription)};
     return GINNEL_OK;
   });

@@ -12,7 +12,17 @@ void present_reply(ResultView& view, const Message& reply) {
   view.reply = view.make<MessageView>(reply).get();
 }
 
+auto to_message_handler(ginnel_message_fn handler, void* user) {
+  return [handler, user](const Message& message) { handler(user, MessageView(message).get()); };
+}
+
 }  // namespace
+
+std::function<void(const Request&)> to_request_handler(ginnel_request_fn handler, void* user) {
+  return [handler, user](const Request& request) {
+    handler(user, MessageView(request).get(), new ginnel_request{request});
+  };
+}
 
 MessageView::MessageView(const Message& message)
     : message_(message),
@@ -100,19 +110,14 @@ ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer, const ch
 ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
                                        ginnel_message_fn handler, void* user, ginnel_error* error) {
   return subscribe(node && channel && handler, error, [&] {
-    return node->node.on_message(channel, [handler, user](const ginnel::Message& message) {
-      handler(user, MessageView(message).get());
-    });
+    return node->node.on_message(channel, to_message_handler(handler, user));
   });
 }
 
 ginnel_subscription* ginnel_observe(ginnel_node* node, const char* channel,
                                     ginnel_message_fn handler, void* user, ginnel_error* error) {
-  return subscribe(node && channel && handler, error, [&] {
-    return node->node.observe(channel, [handler, user](const ginnel::Message& message) {
-      handler(user, MessageView(message).get());
-    });
-  });
+  return subscribe(node && channel && handler, error,
+                   [&] { return node->node.observe(channel, to_message_handler(handler, user)); });
 }
 
 ginnel_delivery* ginnel_defer(const ginnel_message* message) {
@@ -175,24 +180,16 @@ void ginnel_unsubscribe(ginnel_subscription* subscription) { delete subscription
 ginnel_subscription* ginnel_on_request(ginnel_node* node, const char* channel,
                                        ginnel_request_fn handler, void* user, ginnel_error* error) {
   return subscribe(node && channel && handler, error, [&] {
-    return node->node.on_request(channel, [handler, user](const ginnel::Request& request) {
-      handler(user, MessageView(request).get(), new ginnel_request{request});
-    });
+    return node->node.on_request(channel, to_request_handler(handler, user));
   });
 }
 
 int ginnel_reply(ginnel_request* request, const void* data, size_t size, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!request) return usage_error(error, "request is NULL");
-    return set_result(error, request->request.reply(to_span(data, size)));
-  });
+  return call(request, error, [&] { return request->request.reply(to_span(data, size)); });
 }
 
 int ginnel_reject(ginnel_request* request, int code, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!request) return usage_error(error, "request is NULL");
-    return set_result(error, request->request.fail(to_errc(code)));
-  });
+  return call(request, error, [&] { return request->request.fail(to_errc(code)); });
 }
 
 int ginnel_fail(ginnel_request* request, uint32_t application_code, const char* text,

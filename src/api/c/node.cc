@@ -171,10 +171,8 @@ int64_t ginnel_next_deadline_ms(const ginnel_node* node) {
 }
 
 int ginnel_poll(ginnel_node* node, int64_t wait_ms, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node) return usage_error(error, "node is NULL");
-    const auto wait = wait_ms == 0 ? std::chrono::nanoseconds(0) : to_timeout(wait_ms);
-    return set_result(error, node->node.poll(std::chrono::steady_clock::now() + wait));
+  return call(node, error, [&] {
+    return node->node.poll(std::chrono::steady_clock::now() + to_timeout(wait_ms));
   });
 }
 

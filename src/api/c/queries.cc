@@ -25,12 +25,6 @@ void present_responses(ResultView& view, const QueryResult& result) {
     view.add(ginnel_response{kSize, from.c_str(), 0, data.data(), data.size()});
 }
 
-auto to_query_handler(ginnel_request_fn handler, void* user) {
-  return [handler, user](const Request& query) {
-    handler(user, MessageView(query).get(), new ginnel_request{query});
-  };
-}
-
 }  // namespace
 }  // namespace ginnel::c
 
@@ -51,7 +45,7 @@ ginnel_future* ginnel_query(ginnel_node* node, const char* name, const void* dat
 ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name, ginnel_request_fn handler,
                                      void* user, ginnel_error* error) {
   return subscribe(node && name && handler, error,
-                   [&] { return node->node.on_query(name, to_query_handler(handler, user)); });
+                   [&] { return node->node.on_query(name, to_request_handler(handler, user)); });
 }
 
 ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name, const void* data,
@@ -66,7 +60,7 @@ ginnel_subscription* ginnel_memberlist_on_query(ginnel_memberlist* list, const c
                                                 ginnel_request_fn handler, void* user,
                                                 ginnel_error* error) {
   return subscribe(list && name && handler, error,
-                   [&] { return list->list.on_query(name, to_query_handler(handler, user)); });
+                   [&] { return list->list.on_query(name, to_request_handler(handler, user)); });
 }
 
 }  // extern "C"

@@ -174,10 +174,7 @@ int ginnel_stream_read(ginnel_stream* stream, void* buffer, size_t size, int64_t
 }
 
 int ginnel_stream_finish(ginnel_stream* stream, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!stream) return usage_error(error, "stream is NULL");
-    return set_result(error, stream->stream.finish());
-  });
+  return call(stream, error, [&] { return stream->stream.finish(); });
 }
 
 void ginnel_stream_reset(ginnel_stream* stream) {
