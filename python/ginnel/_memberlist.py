@@ -182,8 +182,8 @@ class Memberlist(SubscriptionOwner):
     @blocking
     def send_reliable(self, name: str, data: Data, timeout: float = 10) -> Future[None]:
         """Sends a message over a stream, and waits until the member has received it."""
-        return Future(lib.ginnel_memberlist_send_reliable(self._handle, c_string(name), *_sized(data), milliseconds(timeout)),
-                      to_none)
+        call = lib.ginnel_memberlist_send_reliable(self._handle, c_string(name), *_sized(data), milliseconds(timeout))
+        return Future(call, to_none)
 
     def send_to(self, address: str, data: Data) -> None:
         """Sends one datagram to `ADDR[:PORT]`."""

@@ -14,9 +14,8 @@ from typing import Any
 from . import _native, _socket, _types
 from ._admin import Admin
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
-                    c_callback, c_string, check_in_slices, decode, get_string, log_callback,
-                    milliseconds, reject_async, retired_callbacks, to_bytes, to_pair_array,
-                    to_string_array)
+                    c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds, reject_async,
+                    retired_callbacks, to_bytes, to_pair_array, to_string_array)
 from ._future import Future, ThreadFuture, blocking, start, to_none
 from ._handle import NodeHandle, Subscription
 from ._kv import Kv
@@ -172,7 +171,8 @@ class Node(NodeHandle):
         if self._external:
             self._free()  # deferred by poll() until the handler returns
         else:
-            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger).result()), daemon=False).start()
+            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger).result()),
+                             daemon=False).start()
         return _nothing_undelivered()
 
     def _shut_down(self, handle: int | None, linger: float | None) -> Future[int]:
@@ -461,7 +461,7 @@ class Node(NodeHandle):
     @blocking
     def master(self) -> Future[Master | None]:
         """Returns the current `Master`, or None if there is none."""
-        return Future(lib.ginnel_get_master(self._checked_handle()), lambda result: next(iter(_types.to_masters(result)), None))
+        return Future(lib.ginnel_get_master(self._checked_handle()), _types.to_current_master)
 
     def on_master(self, handler: Handler[Master | None]) -> Subscription:
         """Calls `handler` with the current `Master` or None, shortly after this call and on every

@@ -193,6 +193,10 @@ def to_master(view: Any) -> Master | None:
     return Master(decode(view[0].id), decode(view[0].name), view[0].fence, bool(view[0].here)) if view else None
 
 
+def to_current_master(result: Any) -> Master | None:
+    return next(iter(to_list(c.POINTER(_native.Master), to_master)(result)), None)
+
+
 def to_member(view: Any) -> Member:
     member = view[0]
     tags = from_string_array(member.tags)
@@ -222,6 +226,5 @@ def to_endpoints(result: Any) -> Endpoints:
 to_ids = to_list(c.c_char_p, lambda text: decode(text.value))
 to_peers = to_list(c.POINTER(_native.Peer), to_peer)
 to_hubs = to_list(c.POINTER(_native.Hub), to_hub)
-to_masters = to_list(c.POINTER(_native.Master), to_master)
 to_attempts = to_list(c.POINTER(_native.Attempt), to_attempt)
 to_members = to_list(c.POINTER(_native.Member), to_member)

@@ -14,7 +14,7 @@ from support.daemon import join, start_peer
 from support.polling import TIMEOUT, wait_for
 
 WAITS = 300
-BLOCKING_THREADS_MAX = 4
+STARTS = 30  # fewer, because each one has threads and files
 COMMAND = re.compile(r"(^|[ `(])(ginnel |--)[a-z]")
 
 
@@ -81,7 +81,6 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
         outbox = await node.open_outbox(f"{workdir}/outbox.db")
         await outbox.send("nobody", "x", "")
         await node.send("nobody", "x", bytes(5 << 20))  # fills the window
-        await until(lambda: threading.active_count() == python_threads)
         descriptors, admin, large = count("fd"), node.admin(), bytes(100_000)
         waits = {
             "request": lambda: node.request("nobody", "x", large, None),
@@ -112,25 +111,83 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
             "metadata.put": lambda: node.metadata.put("x", ""),
             "admin.invite": admin.invite,
             "admin.revoke": lambda: admin.revoke("nobody"),
+            "peers": node.peers,
+            "hubs": node.hubs,
+            "master": node.master,
+            "change_tags": lambda: node.change_tags({"rack": "7"}),
+            "metadata.get": lambda: node.metadata.get("x"),
+            "metadata.keys": node.metadata.keys,
+            "metadata.read": node.metadata.read,
+            "outbox.close": outbox.close,
         }
         for name, wait in waits.items():
             saving_threads = int(name == "metadata.put")  # an embedded node starts one to write its file
             assert await cancel_waits(api, name, wait, saving_threads) == WAITS, name
         assert mode == "embedded" or count("fd") <= descriptors  # an embedded node is dialing its hub
-        for name, wait in {"peers": node.peers, "attach": lambda: api.aio.Node.attach(workdir, timeout=None)}.items():
-            await cancel_waits(api, name, wait, BLOCKING_THREADS_MAX)
+        receivers = [node.messages(str(number)) for number in range(WAITS)]  # only one waits for a hung daemon
         os.kill(stopped.process.pid, signal.SIGCONT)
-        await until(lambda: threading.active_count() == python_threads)
 
         # The canceled calls had filled the limits of each of these.
         assert await node.wait_online(TIMEOUT)
         (await node.lock("x", TIMEOUT)).release()
         await node.kv.put("x", large, timeout=TIMEOUT)
         assert await node.members()
+        await node.send(node.name, str(WAITS - 1), "")
+        await anext(receivers[-1])
         await node.close(0)
 
-    python_threads = threading.active_count()
     exit_stack.callback(os.kill, stopped.process.pid, signal.SIGCONT)
+    asyncio.run(test())
+
+
+@pytest.mark.parametrize("kind", ["join", "attach to no daemon", "attach to a stopped daemon", "open_outbox"])
+def test_canceled_starts_leave_nothing_behind(api, hub, workdir, kind):
+    token = hub.invite(STARTS)
+
+    async def test():
+        start = {
+            "join": lambda name: api.aio.Node.join(token, name, f"{workdir}/{name}", timeout=3600),
+            "attach to no daemon": lambda name: api.aio.Node.attach(f"{workdir}/{name}", timeout=None),
+            "attach to a stopped daemon": lambda _: api.aio.Node.attach(hub.dir, timeout=None),
+            "open_outbox": lambda name: node.open_outbox(f"{workdir}/{name}"),
+        }[kind]
+        names = [f"n{number}" for number in range(STARTS)]
+        node = await api.aio.Node.attach(hub.dir)
+        hub.stop(signal.SIGSTOP)
+        threads, descriptors = count("task"), count("fd")
+        tasks = [asyncio.ensure_future(start(name)) for name in names]
+        await asyncio.sleep(0)
+        if kind == "join":
+            await until(lambda: any(os.path.exists(f"{workdir}/{name}") for name in names))
+        for task in tasks:
+            task.cancel()
+        outcomes = await asyncio.wait_for(asyncio.gather(*tasks, return_exceptions=True), TIMEOUT)
+        assert all(isinstance(outcome, asyncio.CancelledError) for outcome in outcomes), outcomes
+        await until(lambda: count("task") <= threads and count("fd") <= descriptors)
+        hub.stop(signal.SIGCONT)
+        if kind != "attach to no daemon":  # neither the files nor the token nor the name are blocked
+            await (await start(names[0])).close()
+        await node.close()
+
+    asyncio.run(test())
+
+
+def test_canceled_close_ends_the_linger_time(api, opener, sender):
+    async def test():
+        threads = count("task")
+        node = await opener(api.aio.Node)
+        accepted = node.streams("idle")
+        opening = api.start(sender.open_stream, node.name, "idle", TIMEOUT)
+        streams = await anext(accepted), opening.result()
+        closing = asyncio.ensure_future(node.close(3600))
+        await asyncio.sleep(0)
+        closing.cancel()
+        await asyncio.wait([closing], timeout=TIMEOUT)
+        assert closing.cancelled()
+        await until(lambda: count("task") <= threads)
+        with pytest.raises(api.GinnelError):
+            streams[1].read()
+
     asyncio.run(test())
 
 

@@ -41,6 +41,13 @@ TEST_F(CAbiTest, AttachFailsWithoutDaemon) {
   EXPECT_EQ(error_.code, GINNEL_E_NOT_RUNNING);
 }
 
+TEST_F(CAbiTest, WaitForTheDaemonCanBeCanceled) {
+  ginnel_future* const attaching = ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, -1);
+  ginnel_future_cancel(attaching);
+  EXPECT_EQ(ginnel_await_node(attaching, &error_), nullptr);
+  EXPECT_EQ(error_.code, GINNEL_E_CANCELLED);
+}
+
 TEST_F(CAbiTest, ErrorArgumentMayBeNull) {
   EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), nullptr), nullptr);
   EXPECT_EQ(ginnel_await_node(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0), nullptr),

@@ -47,6 +47,29 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
   EXPECT_EQ(hub.admin().tag("db", {}, {"role"}).get().error().code, Errc::kRevoked);
 }
 
+TEST_P(Library, CanceledJoinCanBeRepeated) {
+  const Options hub_options{.name = "hub", .dir = dir_ + "/hub", .listen = "127.0.0.1:0"};
+  const Options options{.token = Node::create(hub_options).value().admin().invite().value(),
+                        .name = "late",
+                        .dir = dir_ + "/late",
+                        .listen = "127.0.0.1:0",
+                        .timeout = 1h,
+                        .loop = GetParam()};
+  auto joining = Node::join(options);
+  EXPECT_EQ(joining.wait_for(10ms), std::future_status::timeout);  // the hub is closed
+  joining.cancel();
+  EXPECT_EQ(joining.get().error().code, Errc::kCancelled);
+  const Node hub = Node::create(hub_options).value();
+  EXPECT_EQ(Node::join(options).value().name(), "late");
+}
+
+TEST_P(Library, DestructorWaitsForAPendingClose) {
+  auto closing = node_->close();
+  node_.reset();
+  EXPECT_TRUE(open());
+  EXPECT_TRUE(closing.get());
+}
+
 TEST_P(Library, HandlerCanBlock) {
   run_in_handler([&] {
     EXPECT_TRUE(node_->in_handler());
@@ -102,6 +125,20 @@ INSTANTIATE_TEST_SUITE_P(, Library, ::testing::Values(Loop::kManaged, Loop::kExt
                          [](const auto& loop) {
                            return loop.param == Loop::kManaged ? "Managed" : "External";
                          });
+
+// No other member responds, so each query waits for its timeout.
+TEST(LibraryHandlers, MemberlistCallsEndWithoutTheirTimeout) {
+  auto member = gossip::Memberlist::create(member_options("one")).value();
+  const auto query = [&] { return member.query("x", {}, {.timeout = 1h}); };
+  auto canceled = query();
+  std::promise<Errc> in_handler, after_shutdown;
+  canceled.then([&](const auto&) { in_handler.set_value(query().get().error().code); });
+  canceled.cancel();
+  EXPECT_EQ(in_handler.get_future().get(), Errc::kUsage);
+  query().then([&](const auto& result) { after_shutdown.set_value(result.error().code); });
+  member.shutdown();
+  EXPECT_EQ(after_shutdown.get_future().get(), Errc::kClosed);
+}
 
 TEST(LibraryHandlers, MemberlistCanBeDestroyedInHandler) {
   std::optional<gossip::Memberlist> one;
