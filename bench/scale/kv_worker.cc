@@ -66,8 +66,8 @@ class Fleet {
   }
   void wait_for_hubs(int count) {
     wait_for_each([&](const ginnel::Node& node) {
-      return std::ranges::count(node.hubs(), ginnel::PeerState::kOnline, &ginnel::HubInfo::state) ==
-             count;
+      return std::ranges::count(node.hubs().value(), ginnel::PeerState::kOnline,
+                                &ginnel::HubInfo::state) == count;
     });
   }
   void wait_for_members(int count) {
@@ -125,7 +125,8 @@ class Fleet {
                                       .dir = directory_ + "/" + name_of(number),
                                       .listen = address + ":" + std::to_string(10'000 + number),
                                       .timeout = 60s,
-                                      .loop = ginnel::Loop::kExternal});
+                                      .loop = ginnel::Loop::kExternal})
+                      .get();
     exit_on_error(joined);
     return *std::move(joined);
   }

@@ -120,7 +120,7 @@ class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
                 ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("fd", c.c_int), ("lock", P),
                 ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S),
-                ("count", S)]
+                ("count", S), ("unhandled", S), ("node", P), ("outbox", P), ("rtt_seconds", c.c_double)]
 
 
 class Identity(c.Structure):
@@ -147,7 +147,6 @@ UndeliveredFn = c.CFUNCTYPE(None, P, c.POINTER(Undelivered))
 WritableFn = c.CFUNCTYPE(None, P, c.c_char_p, c.c_char_p)
 RequestFn = c.CFUNCTYPE(None, P, c.POINTER(Message), P)
 PeerFn = c.CFUNCTYPE(None, P, c.POINTER(Peer))
-HubFn = c.CFUNCTYPE(None, P, c.POINTER(Hub))
 ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
 StreamFn = c.CFUNCTYPE(None, P, P)
@@ -156,7 +155,6 @@ ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
 KvEntryFn = c.CFUNCTYPE(None, P, c.POINTER(KvEntry))
 KvStatusFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
-TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
 ExpiredFn = c.CFUNCTYPE(None, P, c.POINTER(Expired))
@@ -202,9 +200,9 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_code_name": (T, [c.c_int]),
     "ginnel_version": (T, []),
     "ginnel_abi_version": (c.c_int, []),
-    "ginnel_join": (P, [c.POINTER(Options), E]),
-    "ginnel_open": (P, [c.POINTER(Options), E]),
-    "ginnel_attach": (P, [T, c.c_int, I64, E]),
+    "ginnel_join": (P, [c.POINTER(Options)]),
+    "ginnel_open": (P, [c.POINTER(Options)]),
+    "ginnel_attach": (P, [T, c.c_int, I64]),
     "ginnel_close": (None, [P]),
     "ginnel_id": (S, [P, P, S]),
     "ginnel_name": (S, [P, P, S]),
@@ -263,39 +261,38 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_node_metadata": (P, [P]),
     "ginnel_metadata_put": (P, [P, T, T, S]),
     "ginnel_metadata_delete": (P, [P, T]),
-    "ginnel_metadata_get": (c.c_int, [P, T, ValueFn, P, E]),
-    "ginnel_metadata_keys": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_metadata_get": (P, [P, T]),
+    "ginnel_metadata_keys": (P, [P, T]),
     "ginnel_metadata_watch": (P, [P, T, ValueFn, P, E]),
     "ginnel_metadata_publish": (P, [P, T, S]),
-    "ginnel_metadata_read": (c.c_int, [P, ValueFn, P, E]),
+    "ginnel_metadata_read": (P, [P]),
     "ginnel_metadata_watch_published": (P, [P, ValueFn, P, E]),
-    "ginnel_get_master": (c.c_int, [P, MasterFn, P, E]),
+    "ginnel_get_master": (P, [P]),
     "ginnel_on_master": (P, [P, MasterFn, P, E]),
     "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P]),
     "ginnel_lock_fence": (c.c_uint64, [P]),
     "ginnel_lock_is_held": (c.c_int, [P]),
     "ginnel_lock_free": (None, [P]),
-    "ginnel_peers": (c.c_int, [P, PeerFn, P, E]),
+    "ginnel_peers": (P, [P]),
     "ginnel_on_path": (P, [P, PeerFn, P, E]),
     "ginnel_why": (P, [P, T]),
     "ginnel_endpoints": (P, [P, T, I64]),
     "ginnel_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_on_query": (P, [P, T, RequestFn, P, E]),
-    "ginnel_hubs": (c.c_int, [P, HubFn, P, E]),
+    "ginnel_hubs": (P, [P]),
     "ginnel_members": (P, [P]),
     "ginnel_on_member": (P, [P, MemberFn, P, E]),
     "ginnel_on_connection": (P, [P, ConnectionFn, P, E]),
-    "ginnel_change_tags": (c.c_int, [P, c.POINTER(T), c.POINTER(T), E]),
+    "ginnel_change_tags": (P, [P, c.POINTER(T), c.POINTER(T)]),
     "ginnel_run": (None, [P]),
     "ginnel_in_callback": (c.c_int, [P]),
     "ginnel_stop": (None, [P]),
     "ginnel_fd": (c.c_int, [P]),
     "ginnel_next_deadline_ms": (I64, [P]),
     "ginnel_poll": (c.c_int, [P, I64, E]),
-    "ginnel_create": (P, [c.POINTER(Options), E]),
+    "ginnel_create": (P, [c.POINTER(Options)]),
     "ginnel_drain": (P, [P, I64]),
-    "ginnel_unhandled": (S, [P]),
-    "ginnel_shutdown": (c.c_int, [P, I64, c.POINTER(S), E]),
+    "ginnel_shutdown": (P, [P, I64]),
     "ginnel_admin_invite": (P, [P, c.POINTER(Invitation)]),
     "ginnel_admin_cancel_invite": (P, [P, T, c.c_int, T]),
     "ginnel_admin_revoke": (P, [P, T, T]),
@@ -329,28 +326,29 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_future_then": (None, [P, ResultFn, P]),
     "ginnel_future_cancel": (None, [P]),
     "ginnel_await": (c.c_int, [P, E]),
+    "ginnel_await_node": (P, [P, E]),
     "ginnel_future_free": (None, [P]),
-    "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions), E]),
+    "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions)]),
     "ginnel_outbox_send": (P, [P, T, T, T, S, I64, T]),
     "ginnel_outbox_dead_letters": (P, [P, S]),
     "ginnel_outbox_retry_dead_letter": (P, [P, T]),
     "ginnel_outbox_remove_dead_letter": (P, [P, T]),
     "ginnel_outbox_flush": (P, [P, I64]),
     "ginnel_outbox_pending": (S, [P]),
-    "ginnel_outbox_close": (None, [P]),
+    "ginnel_outbox_close": (P, [P]),
     "ginnel_outbox_free": (None, [P]),
     "ginnel_expired_free": (None, [P, c.c_int]),
     "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
     "ginnel_memberlist_free": (None, [P]),
-    "ginnel_memberlist_join": (c.c_int, [P, c.POINTER(T), I64, c.POINTER(S), E]),
+    "ginnel_memberlist_join": (P, [P, c.POINTER(T), I64]),
     "ginnel_memberlist_add_seed": (c.c_int, [P, T, E]),
-    "ginnel_memberlist_leave": (c.c_int, [P, I64, E]),
+    "ginnel_memberlist_leave": (P, [P, I64]),
     "ginnel_memberlist_update_node": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_send_best_effort": (c.c_int, [P, T, T, S, E]),
-    "ginnel_memberlist_send_reliable": (c.c_int, [P, T, T, S, I64, E]),
+    "ginnel_memberlist_send_reliable": (P, [P, T, T, S, I64]),
     "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
     "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
-    "ginnel_memberlist_ping": (c.c_int, [P, T, c.POINTER(c.c_double), E]),
+    "ginnel_memberlist_ping": (P, [P, T]),
     "ginnel_memberlist_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_memberlist_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),

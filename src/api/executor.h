@@ -28,6 +28,9 @@ inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
 inline Error canceled_error() { return {Errc::kCancelled, "the call was canceled", ""}; }
+inline Error daemon_timeout_error() {
+  return {Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"};
+}
 
 // Keeps the state behind a public handle alive until the end of the statement. For each call that
 // runs or destroys handlers, since those may destroy the handle.
@@ -38,6 +41,7 @@ std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
 
 // Lets a call react to Future::cancel(). Null if the call has no future.
 using CancelToken = std::shared_ptr<FutureState>;
+inline bool is_canceled(const CancelToken& token) { return token && token->is_cancel_requested(); }
 
 class Executor : public std::enable_shared_from_this<Executor> {
  public:
@@ -109,6 +113,11 @@ class Executor : public std::enable_shared_from_this<Executor> {
 
   // --- Waiting
 
+  // Runs `task`, which blocks, on a thread of its own. With an external loop, runs it now.
+  virtual FutureState::ThreadWait spawn(Task task) {
+    task();
+    return {};
+  }
   // Calls `attempt` until it returns true: now, and then on the I/O thread whenever wait_until()
   // would check. Its argument is true once `timeout` has passed, and it must then return true.
   // Cancellation and shutdown() destroy it.
@@ -156,6 +165,19 @@ class Executor : public std::enable_shared_from_this<Executor> {
   HandlerQueue queue_;
   std::atomic<bool> muted_{false};
   std::function<void(const std::string&)> warn_;
+};
+
+// The time for which closing may still wait. Canceling the call ends it.
+struct Linger {
+  Executor& executor;
+  Instant deadline;
+  CancelToken token;
+
+  Nanoseconds remaining() const { return is_canceled(token) ? 0ns : deadline - executor.now(); }
+  void wait(const Executor::Condition& condition, Nanoseconds timeout,
+            Executor::Handlers handlers = Executor::Handlers::kRun) const {
+    executor.wait_until([&] { return is_canceled(token) || condition(); }, timeout, handlers);
+  }
 };
 
 }  // namespace ginnel::api

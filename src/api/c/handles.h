@@ -31,13 +31,8 @@ class Pinnable {
   std::shared_ptr<Handle> self_;  // the application's reference
 };
 
-// How the handles and calls that may outlive a node refer to it.
-struct NodeLink {
-  explicit NodeLink(ginnel_node* open) : node(open) {}
-
-  std::atomic<ginnel_node*> node;          // null once closing starts
-  std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
-};
+// How the streams that may outlive a node refer to it. Null once closing starts.
+using NodeLink = std::atomic<ginnel_node*>;
 
 }  // namespace ginnel::c
 
@@ -45,8 +40,7 @@ struct ginnel_metadata {
   std::function<ginnel::Metadata()> store;
 };
 struct ginnel_node {
-  ginnel_node(ginnel::Node opened, bool is_external)
-      : external(is_external), node(std::move(opened)) {}
+  explicit ginnel_node(ginnel::Node opened) : external(opened.fd() >= 0), node(std::move(opened)) {}
 
   const bool external;  // GINNEL_LOOP_EXTERNAL
   const std::shared_ptr<ginnel::c::NodeLink> link = std::make_shared<ginnel::c::NodeLink>(this);
@@ -74,7 +68,6 @@ Errc to_errc(int code);
 int set_error(ginnel_error* out, const Error& error);
 int copy_error(ginnel_error* out, ginnel_error full);
 ginnel_error to_c_error(const Error& error);
-int set_result(ginnel_error* out, const Result<void, Error>& result);
 int usage_error(ginnel_error* out, const char* text);
 
 template <class Function>
@@ -110,6 +103,10 @@ std::size_t copy_text(const std::string& text, char* out, std::size_t size);
 
 // `list` is NULL or NULL-terminated.
 std::vector<std::string> to_strings(const char* const* list);
+// The inverse of to_strings() and to_tag_map(). The result points into the argument.
+std::vector<const char*> to_c_strings(const std::vector<std::string>& list);
+std::vector<const char*> to_c_strings(const std::map<std::string, std::string>& pairs);
+std::function<void(const Request&)> to_request_handler(ginnel_request_fn handler, void* user);
 LogHandler to_log_handler(ginnel_log_fn log, void* user);
 // `pairs` is NULL, or name, value, ..., NULL. Returns nullopt if a value is missing.
 std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs);
@@ -133,7 +130,7 @@ ginnel_subscription* subscribe(bool args_valid, ginnel_error* error, Subscribe&&
     if (!args_valid)
       return usage_error(error, "node, string and callback arguments must not be NULL");
     Subscription subscription = function();
-    if (!subscription.status()) return set_result(error, subscription.status());
+    if (!subscription.status()) return set_error(error, subscription.status().error());
     out = new ginnel_subscription{std::move(subscription)};
     return GINNEL_OK;
   });

@@ -91,7 +91,7 @@ auto retry_while_blocked(ginnel_stream& stream, ReadySignal& signal,
     const auto now = SteadyClock::now();
     if (result || result.error().code != Errc::kWouldBlock || now >= deadline) return result;
     if (stream.stream.in_handler()) return decltype(result)(Fail(callback_deadlock_error()));
-    if (ginnel_node* const node = stream.polled ? stream.polled->node.load() : nullptr) {
+    if (ginnel_node* const node = stream.polled ? stream.polled->load() : nullptr) {
       poll_once(node->node, deadline);
       if (stream.is_released())
         return decltype(result)(Fail(Error{Errc::kClosed, "a callback freed the stream", ""}));
@@ -174,10 +174,7 @@ int ginnel_stream_read(ginnel_stream* stream, void* buffer, size_t size, int64_t
 }
 
 int ginnel_stream_finish(ginnel_stream* stream, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!stream) return usage_error(error, "stream is NULL");
-    return set_result(error, stream->stream.finish());
-  });
+  return call(stream, error, [&] { return stream->stream.finish(); });
 }
 
 void ginnel_stream_reset(ginnel_stream* stream) {
