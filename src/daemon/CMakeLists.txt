@@ -45,7 +45,7 @@ ginnel_module(daemon_host COLD
   SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
     dns/name_publisher.cc dns/query_resolver.cc dns/resolver_probe.cc dns/short_names.cc
     dns/split_monitor.cc
-    dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
+    dns/upstream_query.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc host_network/time_servers.cc
@@ -53,7 +53,6 @@ ginnel_module(daemon_host COLD
   DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
-    host_network/device_drift_test.cc
     host_network/time_servers_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)

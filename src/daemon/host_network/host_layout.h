@@ -7,13 +7,20 @@
 #pragma once
 #include <map>
 #include <set>
+#include <vector>
 
 #include "base/route_rule.h"
-#include "daemon/host_network/device_drift.h"
+#include "io/network_state.h"
 
 namespace ginnel::daemon {
 
 using Ranges = std::set<Prefix>;
+
+struct NetworkView {
+  std::span<const io::Interface> interfaces;
+  std::span<const io::InterfaceAddress> addresses;
+  std::span<const io::Route> routes;
+};
 
 bool is_covered(const Prefix& range, const Ranges& by);
 // Unlike Prefix::overlaps(), never matches across address families.

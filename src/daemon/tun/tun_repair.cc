@@ -2,33 +2,44 @@
 
 #include <algorithm>
 
-#include "daemon/host_network/device_drift.h"
-
 namespace ginnel::daemon {
 namespace {
 
-constexpr std::uint8_t kHostPrefixBits = 128;
+bool is_supported(const TunLink& tun, const Address& address) {
+  return address.is_v4() || tun.families().v6;
+}
 
-DeviceSetup desired_setup(const TunLink& tun) {
+// The kernel adds the route to an address's subnet, but it can be deleted independently.
+std::vector<Prefix> missing_routes(const TunLink& tun, const runtime::HostNetwork& actual) {
   const io::TunSetup setup = tun.setup();
-  const bool v6 = io::has_ipv6(tun.device().name());
-  DeviceSetup out{.index = tun.device().index(), .mtu_bytes = setup.mtu_bytes};
-  for (const io::InterfaceAddress& entry : setup.addresses) {
-    if (!v6 && !entry.address.is_v4()) continue;
-    out.addresses.push_back(entry);
-    // Also track the address's subnet route. The kernel adds it with the address, but it can be
-    // deleted independently.
-    if (entry.length < kHostPrefixBits)
-      out.routes.push_back(Prefix::make(entry.address, entry.length));
-  }
-  for (const io::Route& route : setup.routes) {
-    if (v6 || route.target.address.is_v4()) out.routes.push_back(route.target);
+  std::vector<Prefix> out;
+  for (const auto& own : setup.addresses) out.push_back(Prefix::make(own.address, own.length));
+  for (const io::Route& route : setup.routes) out.push_back(route.target);
+  std::erase_if(out, [&](const Prefix& range) { return !is_supported(tun, range.address); });
+  for (const io::Route& route : actual.routes) {
+    if (route.index == tun.device().index() && route.is_unicast()) std::erase(out, route.target);
   }
   return out;
 }
 
-DeviceDrift tun_drift(const TunLink& tun, const runtime::HostNetwork& network) {
-  return find_drift(desired_setup(tun), {network.interfaces, network.addresses, network.routes});
+// Describes the first difference, which may have caused others. Empty if there is none.
+std::string find_drift(const TunLink& tun, const runtime::HostNetwork& actual) {
+  const io::TunSetup setup = tun.setup();
+  const auto link =
+      std::ranges::find(actual.interfaces, tun.device().index(), &io::Interface::index);
+  if (link == actual.interfaces.end()) return "";  // the daemon is about to restart
+  if (!link->up) return "the link was set down";
+  if (link->mtu_bytes != setup.mtu_bytes)
+    return "the MTU was changed to " + std::to_string(link->mtu_bytes);
+  for (const io::InterfaceAddress& own : setup.addresses) {
+    const auto is_same = [&](const io::InterfaceAddress& other) {
+      return other.index == link->index && other.address == own.address;
+    };
+    if (is_supported(tun, own.address) && std::ranges::none_of(actual.addresses, is_same))
+      return "address " + own.address.text() + " was removed";
+  }
+  const std::vector<Prefix> routes = missing_routes(tun, actual);
+  return routes.empty() ? "" : "route " + routes.front().text() + " was removed";
 }
 
 // Adding an address also adds its route, so re-read the routes before adding the missing ones.
@@ -38,7 +49,7 @@ Result<void, Error> restore_device(const TunLink& tun) {
   if (auto done = tun.device().configure(**netlink, tun.setup()); !done) return done;
   const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
-  for (const Prefix& route : tun_drift(tun, *network).routes) {
+  for (const Prefix& route : missing_routes(tun, *network)) {
     const auto added = (*netlink)->add_route(
         {.target = route, .index = tun.device().index(), .initial_cwnd = io::kTunInitialCwnd});
     if (!added) return added;
@@ -49,8 +60,8 @@ Result<void, Error> restore_device(const TunLink& tun) {
 }  // namespace
 
 Repair repair_device(const TunLink& tun, const runtime::HostNetwork& cached) {
-  if (!tun_drift(tun, cached).any()) return {};
-  Repair out{tun_drift(tun, runtime::read_host_network().value_or(cached)).text};
+  if (find_drift(tun, cached).empty()) return {};
+  Repair out{find_drift(tun, runtime::read_host_network().value_or(cached))};
   if (out.drift.empty()) return out;
   if (const auto done = restore_device(tun); !done) out.failure = done.error();
   return out;
