@@ -1,8 +1,18 @@
 # The daemon's units share one list of sandboxing directives.
 file(READ hardening.conf GINNEL_UNIT_HARDENING)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hardening.conf)
-foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-kill-switch@.service)
+foreach(unit ginnel.service ginnel@.service)
   configure_file(${unit}.in ${unit} @ONLY)
+endforeach()
+
+function(configure_kill_switch instance of_node config_dir state_dir dir_flag)
+  configure_file(ginnel-kill-switch.service.in ginnel-kill-switch${instance}.service @ONLY)
+endfunction()
+set(node_dir /var/lib/ginnel-nodes/%i)
+configure_kill_switch("" "" /etc/ginnel /var/lib/ginnel "")
+configure_kill_switch(@ " for node %i" ${node_dir} ${node_dir} "--dir ${node_dir} ")
+
+foreach(unit ginnel.service ginnel@.service ginnel-kill-switch.service ginnel-kill-switch@.service)
   # The path of the program is known only at install time, because of `cmake --install --prefix`.
   string(CONFIGURE [[
     get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
