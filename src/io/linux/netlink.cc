@@ -44,10 +44,11 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
   header.rtm_dst_len = wire_length(target, route.target.length);
   header.rtm_table = RT_TABLE_UNSPEC;  // the 32-bit id goes in RTA_TABLE
   header.rtm_type = static_cast<std::uint8_t>(route.type);
-  // A throw route needs link scope, or the kernel skips it when it resolves a gateway. On removal,
-  // RT_SCOPE_NOWHERE matches any scope.
-  const unsigned char scope =
-      on_link && route.type != RouteType::kUnreachable ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+  // The kernel resolves the gateway of a new route only through routes with link scope. The
+  // tunnel's policy routes must not qualify, or `ip route add default via GATEWAY` would select the
+  // tunnel. On removal, RT_SCOPE_NOWHERE matches any scope.
+  const bool is_policy_route = is_overlay_table(route.table) && route.source.is_unspecified();
+  const unsigned char scope = on_link && !is_policy_route ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
   header.rtm_scope = type == RTM_DELROUTE ? static_cast<unsigned char>(RT_SCOPE_NOWHERE) : scope;
   header.rtm_protocol = type == RTM_DELROUTE ? std::uint8_t{RTPROT_UNSPEC} : route.protocol;
   NetlinkRequest request(type, flags, header);
