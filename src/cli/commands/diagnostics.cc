@@ -55,7 +55,6 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   }
   for (const doc::Problem& entry : status->health) {
     if (entry.code == "E_WITNESS") out.lacks_witness = true;
-    if (entry.code == "E_HOST_CHANGED") out.host_changes.push_back(entry.text);
     const std::string_view code = intern_code(entry.code);
     if (code.empty()) continue;
     const bool is_warning = entry.severity == "warning";

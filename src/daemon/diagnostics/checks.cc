@@ -4,6 +4,7 @@
 
 #include "base/hub_errors.h"
 #include "daemon/diagnostics/tcp_survey.h"
+#include "daemon/tun/persistent_device.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -114,13 +115,11 @@ Check check_capability(const HostFacts& host, const NodeFacts& node, const Daemo
           "AmbientCapabilities=CAP_NET_ADMIN in the unit"};
 }
 
+// add_daemon_problems() reports what the daemon cannot restore.
 Check check_host_changes(const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_HOST_CHANGED";
-  if (!daemon) return ok(kCode, "host configuration: not checked (the daemon is not running)");
-  if (daemon->host_changes.empty()) return ok(kCode, "host configuration is intact");
-  return {kCode, Severity::kError, join_with_commas(daemon->host_changes),
-          "find the program responsible (`ginnel events` shows the times) and configure it to "
-          "ignore ginnel's device and DNS settings"};
+  return ok("E_HOST_CHANGED", daemon
+                                  ? "host configuration is intact"
+                                  : "host configuration: not checked (the daemon is not running)");
 }
 
 Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
@@ -129,12 +128,16 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   if (!node.cidr && daemon) return ok(kCode, "overlay range: not checked (no stored enrollment)");
   if (!node.cidr) return ok(kCode, "overlay range: not checked (not joined)");
   if (!host.network) return ok(kCode, "overlay range: not checked (cannot read host routes)");
-  io::InterfaceIndex own{};  // the daemon's device
+  io::InterfaceIndex own{};  // the daemon's device, or the one that it has left
   bool has_ipv4 = false;
   for (const io::InterfaceAddress& entry : host.network->addresses) {
-    const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
-    if (daemon && ours) own = entry.index;
-    if (daemon && ours && entry.address.is_v4()) has_ipv4 = true;
+    if (std::ranges::count(node.addresses, entry.address.text()) == 0) continue;
+    const auto is_left = [&](const io::Interface& link) {
+      return link.index == entry.index && ginnel::daemon::PersistentDevice::is_detached(link);
+    };
+    if (!daemon && std::ranges::none_of(host.network->interfaces, is_left)) continue;
+    own = entry.index;
+    has_ipv4 |= entry.address.is_v4();
   }
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);

@@ -15,10 +15,8 @@ inline constexpr Nanoseconds kClockWarning = 30s;
 // Status reported by the running daemon.
 struct DaemonView {
   bool tun = false;
-  std::string listen;          // "udp://[::]:7700"
-  bool lacks_witness = false;  // two hubs and no tiebreaker
-  // Host settings that the daemon cannot restore (E_HOST_CHANGED).
-  std::vector<std::string> host_changes{};
+  std::string listen;             // "udp://[::]:7700"
+  bool lacks_witness = false;     // two hubs and no tiebreaker
   std::vector<Check> problems{};  // from its health report
   std::string selected_uplink{};
   std::optional<std::string> reached_at{};  // by the nodes registered with this hub

@@ -238,8 +238,10 @@ TEST(CheckState, UnrestoredHostChangeIsError) {
   EXPECT_EQ(check_host_changes(kNoDaemon).severity, Severity::kOk);
   EXPECT_EQ(check_host_changes(kDaemonWithTun).severity, Severity::kOk);
   DaemonView drifted = *kDaemonWithTun;
-  drifted.host_changes = {"the TUN device ginnel0: the route 10.66.0.0/16 was removed"};
-  const Check found = check_host_changes(drifted);
+  drifted.problems = {{"E_HOST_CHANGED", Severity::kError, "route 10.66.0.0/16 was removed", ""}};
+  std::vector<Check> checks{check_host_changes(drifted)};
+  add_daemon_problems(drifted, checks);
+  const Check& found = checks.front();
   EXPECT_EQ(found.severity, Severity::kError);
   EXPECT_THAT(found.text, HasSubstr("10.66.0.0/16 was removed"));
 }
