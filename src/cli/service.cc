@@ -1,6 +1,7 @@
 #include "cli/service.h"
 
 #include "io/linux/child_process.h"
+#include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
 namespace {
@@ -34,13 +35,19 @@ std::optional<std::string> managing_unit(const Context& context, const store::St
       run_systemctl({"show", "--property=LoadState,InvocationID", unit}).value_or("");
   const char* invocation = context.get_environment("INVOCATION_ID");
   const bool is_inside = invocation && *invocation && state.find(invocation) != state.npos;
-  if (is_inside || state.find("LoadState=loaded") == state.npos) return std::nullopt;
+  // A masked or broken unit counts, so that the daemon does not silently run outside its sandbox.
+  const bool is_installed =
+      state.find("LoadState=") != state.npos && state.find("LoadState=not-found") == state.npos;
+  if (is_inside || !is_installed) return std::nullopt;
   return unit;
 }
 
 Result<void, Error> control_unit(const std::string& action, const std::string& unit) {
-  if (const auto done = run_systemctl({action, unit}); !done) return Fail(done.error());
-  return {};
+  const auto done = run_systemctl({action, unit});
+  if (done) return {};
+  // A daemon that fails to start leaves its error as the unit's status.
+  const auto status = run_systemctl({"show", "--property=StatusText", "--value", unit});
+  return Fail(local_api::parse_error_document(status.value_or("")).value_or(done.error()));
 }
 
 }  // namespace ginnel::cli

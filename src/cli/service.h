@@ -13,7 +13,8 @@ namespace ginnel::cli {
 // Returns the installed unit that manages this node. Returns nullopt if there is none, if the
 // caller is not root, or if the caller is one of the unit's own commands.
 std::optional<std::string> managing_unit(const Context& context, const store::StatePaths& paths);
-// Runs `systemctl ACTION UNIT`, which waits for the result. Errors: kInternal.
+// Runs `systemctl ACTION UNIT`, which waits for the result. Errors: kInternal, and those of
+// daemon::run_daemon().
 Result<void, Error> control_unit(const std::string& action, const std::string& unit);
 
 }  // namespace ginnel::cli

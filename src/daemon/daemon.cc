@@ -8,7 +8,6 @@
 #include "daemon/forwarding_plane.h"
 #include "daemon/heap_trim.h"
 #include "daemon/host_network/nftables.h"
-#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/proxy_names.h"
@@ -146,6 +145,11 @@ Result<void, Error> Daemon::open() {
   });
 }
 
+Daemon::Exit Daemon::run() {
+  engine_.run();
+  return exit_.value_or(Exit::kStop);
+}
+
 void Daemon::on_disconnect(const local_api::Responder& caller, std::function<void()> task) {
   caller.on_cancelled([this, &loop = loop(), task = std::move(task)] {
     loop.post_unbounded([this, task] {
@@ -230,9 +234,7 @@ Result<void, Error> Daemon::open_tun() {
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
   if (uses_kill_switch(engine_)) {
-    if (!block_internet(store().directory(), config(), engine_.startup_state().get_environment,
-                        {.is_running = true}))
-      return Fail(std::move(error));
+    if (!apply_kill_switch_without_tun()) return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);
@@ -286,7 +288,7 @@ Result<void, Error> Daemon::activate_tun() {
 }
 
 void Daemon::open_names() {
-  if (!tun_ || tun_error_) return;
+  if (!tun_) return;
   NamePublisherOptions options;
   options.link = tun_->device().index().value();
   options.addresses = tun_->reachable(node().self().addresses);
@@ -314,35 +316,36 @@ void Daemon::open_names() {
 
 void Daemon::open_routes() {
   remember_assigned_exit(engine_);
-  HostJournal::undo_leftovers(store().directory(),
-                              uses_kill_switch(engine_) ? KillSwitch::kKeep : KillSwitch::kLift);
+  HostJournal::undo_leftovers(store().directory());
+  if (!uses_kill_switch(engine_)) (void)kill_switch_.lift();
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
     emit(NodeEvents::plain("route", text, event_time()));
   };
   routes_ = std::make_unique<RouteManager>(
-      engine_, *tun_, RouteManager::Callbacks{[this] { request_repair(0s); }, report_route});
+      engine_, *tun_, kill_switch_,
+      RouteManager::Callbacks{[this] { request_repair(0s); }, report_route});
 }
 
+// The forwarding threads, the gateway and DNS all refer to the device, so everything starts again.
 void Daemon::on_tun_deleted() {
-  routes_.reset();
-  node().routes().set_policy(io::now(), {});
-  names_.reset();
-  tun_error_ = Error{Errc::kNoTun, "the device was deleted", "ginnel down, then ginnel up"};
-  spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
+  if (!tun_ || exit_) return;
+  spdlog::warn("restarting, because the TUN device was deleted [{}]", kHostChanged);
+  leave();
+  exit_ = Exit::kRestart;
 }
 
 // Called when the node's overlay address changes.
 void Daemon::update_tun_addresses() {
   names_changed();
-  if (!tun_ || tun_error_) return;
-  if (routes_) routes_->update();  // protects the new address before it exists
+  if (!routes_) return;
+  routes_->update();  // protects the new address before it exists
   if (const auto moved = tun_->change_addresses(node().self().addresses); !moved) {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));
   }
-  if (routes_) routes_->update();
+  routes_->update();
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
@@ -373,6 +376,7 @@ void Daemon::sample_traffic() {
 const DropLog& Daemon::sample_drops() {
   DropCounts counts = engine_drops(engine_);
   if (routes_) counts.merge(routes_->firewall_drops());
+  for (const auto& [reason, count] : kill_switch_.drops()) counts[reason] += count;
   for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
   if (control_) counts["local_api_limit"] = control_->drops();
   if (web_ui_) counts["http_limit"] = web_ui_->drops();
@@ -487,9 +491,13 @@ void Daemon::watch_host() {
 // The firewall comes first, because it protects the device's addresses.
 void Daemon::start_reconciler() {
   if (!tun_ && !tun_error_) return;  // tun.enable = "no" leaves the host alone
+  const auto repair_kill_switch = [this] {
+    if (!routes_) (void)apply_kill_switch_without_tun();  // otherwise the first step applies it
+    return kill_switch_.take_repair();
+  };
   std::vector<Reconciler::Step> steps{
-      {"the firewall and routes",
-       [this] { return routes_ ? routes_->repair() : repair_kill_switch(); }},
+      {"the firewall and routes", [this] { return routes_ ? routes_->repair() : Repair(); }},
+      {"the kill switch", repair_kill_switch},
       {"the TUN device",
        [this] { return routes_ ? repair_device(*tun_, routes_->network()) : Repair(); }},
       {"peer names", [this] { return names_ ? names_->repair() : Repair(); }}};
@@ -503,20 +511,14 @@ void Daemon::request_repair(Nanoseconds delay) {
   if (reconciler_) reconciler_->schedule(delay);
 }
 
-bool Daemon::has_kill_switch() const {
-  return routes_ ? routes_->has_kill_switch()
-                 : NftTable(kill_switch_table_name(store().directory())).has_rules();
-}
-
-// Without a TUN device, the kill switch is all that the daemon maintains on the host.
-Repair Daemon::repair_kill_switch() {
-  if (!uses_kill_switch(engine_) || has_kill_switch()) return {};
-  const auto done = block_internet(store().directory(), config(),
-                                   engine_.startup_state().get_environment, {.is_running = true});
-  return {"the kill switch is missing", done ? std::nullopt : std::optional(done.error())};
+Result<void, Error> Daemon::apply_kill_switch_without_tun() {
+  if (!uses_kill_switch(engine_)) return kill_switch_.lift();
+  return kill_switch_.block(KillSwitch::Purpose::kConnect, config(),
+                            engine_.startup_state().get_environment);
 }
 
 void Daemon::leave() {
+  exit_ = Exit::kStop;
   emit(NodeEvents::plain("leaving", "leaving the network", event_time()));
   engine_.leave();
 }
@@ -566,15 +568,14 @@ void Daemon::log(const node::Notice& notice) {
 }
 
 std::vector<Address> Daemon::tun_addresses() const {
-  if (!tun_ || tun_error_) return {};
+  if (!tun_) return {};
   return tun_->reachable(node().self().addresses);
 }
 
 DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   registry_checks_.update(node(), delay);
   DaemonInfo out = engine_info(engine_, started_, warnings_, registry_checks_, rates_);
-  out.tun = tun_ && !tun_error_;
-  out.userspace = is_userspace();
+  out.tun = tun_ != nullptr;
   out.tun_error = tun_error_;
   if (out.tun) std::ranges::copy(tun_->skipped_ranges(), std::back_inserter(out.conflicts));
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));

@@ -46,7 +46,9 @@ class Daemon {
   // Errors: kPortBusy, kAddressInUse, kPermission, kAlreadyRunning, kFile, kNoTun (tun.enable =
   // "yes").
   Result<void, Error> open();
-  void run() { engine_.run(); }
+  // The caller is to replace a daemon whose TUN device was deleted.
+  enum class Exit : std::uint8_t { kStop, kRestart };
+  Exit run();
 
   // For local API handlers, on the event loop thread:
   runtime::Engine& engine() { return engine_; }
@@ -72,8 +74,7 @@ class Daemon {
   gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
-  // Asks the kernel whether the kill switch's rules are in place.
-  bool has_kill_switch() const;
+  const KillSwitch& kill_switch() const { return kill_switch_; }
   const NodeWebUi& web_ui() const { return *web_ui_; }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
   // Null if names are not published on this host.
@@ -123,7 +124,7 @@ class Daemon {
   void log_start() const;
   void start_reconciler();
   void request_repair(Nanoseconds delay);
-  Repair repair_kill_switch();
+  Result<void, Error> apply_kill_switch_without_tun();
   void open_names();
   bool has_dns_server() const { return overlay_dns_.server() || (names_ && names_->server()); }
   void open_routes();
@@ -154,8 +155,10 @@ class Daemon {
   io::Alarm memory_alarm_;
   EtcdBackend etcd_{engine_};
   std::optional<Error> tun_error_;
+  std::optional<Exit> exit_;  // set while leaving
+  KillSwitch kill_switch_{store().directory()};
   std::optional<Reconciler> reconciler_;
-  std::unique_ptr<RouteManager> routes_;  // set while a TUN device is up
+  std::unique_ptr<RouteManager> routes_;  // null without a TUN device
   node::LookupWaiter lookups_;
   OverlayDns overlay_dns_{engine_, routes_, lookups_, [this] {
                             if (names_) names_->resume();

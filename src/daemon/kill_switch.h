@@ -1,6 +1,8 @@
-// Applies routes.kill_switch while there is no RouteManager: during boot and startup, after a
-// failed start and without a TUN device.
+// Implements routes.kill_switch; see docs/design/host-network.md.
 #pragma once
+#include "daemon/host_network/firewall.h"
+#include "daemon/host_network/host_routes.h"
+#include "daemon/host_network/reconciler.h"
 #include "runtime/config_file.h"
 #include "runtime/setup.h"
 #include "runtime/store/state_paths.h"
@@ -11,20 +13,54 @@ namespace ginnel::daemon {
 inline constexpr const char* kKillSwitchNote =
     "; the kill switch blocks internet access until `ginnel down --unblock`";
 
-// An attempt to enroll, or to run without a TUN device, which needs further exceptions.
+// An attempt to enroll, which needs further exceptions.
 struct JoinProgress {
   const runtime::JoinOptions* options = nullptr;  // null if the node is not enrolling
   std::optional<Errc> failure{};                  // unset before the attempt
-  bool is_running = false;
 };
 
-// The caller must hold the directory's lock. Errors: kInternal, kPermission.
-Result<void, Error> block_internet(const std::filesystem::path& state_directory,
-                                   const config::Config& config,
-                                   const runtime::GetEnvironment& get_environment,
-                                   const JoinProgress& join = {});
+// A node's kill switch: an nftables table, a copy of it for the next boot, and unreachable routes.
+// They outlive this object. Changes are idempotent, and need the state directory's lock. Errors: as
+// NftTable and io::Netlink. Not thread-safe.
+class KillSwitch {
+ public:
+  explicit KillSwitch(const std::filesystem::path& state_directory);
+
+  // With a TUN device, whose routes include the unreachable one.
+  Result<void, Error> load(Firewall firewall);
+  Result<void, Error> unload();
+  // Without one. The routes have no exceptions for DNS and NTP, so a node that must connect omits
+  // them, unless nft fails.
+  enum class Purpose : std::uint8_t { kStayDown, kConnect };
+  Result<void, Error> block(Purpose purpose, const config::Config& config,
+                            const runtime::GetEnvironment& get_environment,
+                            const JoinProgress& join = {});
+  Result<void, Error> lift();
+
+  // These ask the kernel whether all of the rules are in place, and whether anything is.
+  bool is_intact() const { return table_.has_rules() && !table_.is_damaged(); }
+  bool is_blocking() const { return table_.has_rules() || routes_.blocking_table(); }
+  // Describes a kill switch of another node, or one that was saved from an earlier installation.
+  std::optional<Error> find_foreign() const;
+  // What the changes since the previous call have repaired, or the latest has failed to do.
+  Repair take_repair();
+  NftCounters drops() const { return table_.drops(); }
+
+ private:
+  Result<void, Error> load_table(const std::string& body);
+
+  std::filesystem::path directory_;
+  std::uint32_t routing_table_;
+  NftTable table_;
+  HostRoutes routes_;
+  std::optional<std::set<std::uint16_t>> tcp_servers_;  // set while the table is loaded
+  bool was_damaged_ = false;
+  std::optional<Error> failure_;
+};
+
 // Blocks, and returns true, if a node that is not running uses the kill switch. If its
-// configuration is invalid, it also counts that the kill switch was last on. Errors: as above.
+// configuration is invalid, it also counts that the kill switch was last on. Lifts one that was
+// turned off. Errors: as KillSwitch.
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
                                                  const runtime::GetEnvironment& get_environment,
                                                  const JoinProgress& join = {});

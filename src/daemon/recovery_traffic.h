@@ -5,8 +5,7 @@
 
 namespace ginnel::daemon {
 
-// `routers` holds the router in use for each range. The names omit the time servers. Event loop
-// thread only.
+// `routers` holds the router in use for each range. Event loop thread only.
 RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewall,
                                  const std::map<Prefix, Id>& routers);
 

@@ -156,12 +156,13 @@ Error route_conflict_error(const Prefix& range, const node::LocalRange& local) {
           "if these are different subnets, renumber one of them"};
 }
 
-RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callbacks callbacks)
+RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, KillSwitch& kill_switch,
+                           Callbacks callbacks)
     : engine_(engine),
       tun_(tun),
+      kill_switch_(kill_switch),
       callbacks_(std::move(callbacks)),
-      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back(),
-            tun.device().name(), tun.is_persistent()),
+      host_(engine.startup_state().store.directory(), tun.device().name(), tun.is_persistent()),
       monitor_(tun.device()) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
@@ -185,11 +186,13 @@ void RouteManager::members_changed() {
 void RouteManager::reconcile() {
   const bool had_failed = router_failure().has_value();
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
-  if (firewall_.recovery.needs_time) firewall_.recovery.names.merge(time_servers_.names(io::now()));
   update_guest_resolvers();
-  outcome_ =
-      host_.apply(io::now(), firewall_, network_.interfaces,
-                  {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_)});
+  const bool has_kill_switch = uses_kill_switch(engine_);
+  outcome_ = host_.apply(firewall_, network_.interfaces,
+                         {.has_ipv6 = tun_.families().v6, .kill_switch = has_kill_switch});
+  // The main table now blocks new flows, so none can start after the kill switch has listed the
+  // TCP servers. A failure is reported by its own step of the Reconciler.
+  (void)(has_kill_switch ? kill_switch_.load(firewall_) : kill_switch_.unload());
   report_side_effects();
   if (router_failure().has_value() != had_failed) update_policy();
   if (tun_.is_active() && !router_failure())

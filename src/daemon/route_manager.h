@@ -8,7 +8,7 @@
 #include "daemon/forwarding_monitor.h"
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
-#include "daemon/host_network/time_servers.h"
+#include "daemon/kill_switch.h"
 #include "daemon/tun/tun_link.h"
 #include "runtime/engine/engine.h"
 #include "runtime/hub_sources.h"
@@ -22,7 +22,8 @@ class RouteManager {
     std::function<void(const std::string&)> on_route_change;  // a new router or side effect
   };
 
-  RouteManager(runtime::Engine& engine, const TunLink& tun, Callbacks callbacks);
+  RouteManager(runtime::Engine& engine, const TunLink& tun, KillSwitch& kill_switch,
+               Callbacks callbacks);
 
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
@@ -32,7 +33,6 @@ class RouteManager {
   // The Reconciler's step for the firewall, forwarding and routes.
   Repair repair();
   const runtime::HostNetwork& network() const { return network_; }
-  bool has_kill_switch() const { return host_.has_kill_switch(); }
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
   NftCounters firewall_drops() const { return host_.drops(); }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
@@ -83,12 +83,12 @@ class RouteManager {
 
   runtime::Engine& engine_;
   const TunLink& tun_;
+  KillSwitch& kill_switch_;
   Callbacks callbacks_;
   HostConfigurator host_;
   ForwardingMonitor monitor_;
   runtime::HostNetwork network_;
   Firewall firewall_;
-  TimeServerCache time_servers_;
   std::set<Address> dns_addresses_;
   std::set<Address> foreign_resolvers_;  // those on which another program has port 53
   HostConfigurator::Outcome outcome_;

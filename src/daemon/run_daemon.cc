@@ -7,13 +7,14 @@
 #include "daemon/log/log.h"
 #include "daemon/systemd/systemd.h"
 #include "io/linux/descriptor_limit.h"
+#include "runtime/local_api/error_document.h"
 
 namespace ginnel::daemon {
 namespace {
 
 const char* read_environment(const char* name) { return getenv(name); }
 
-Result<void, Error> load_and_run(const DaemonOptions& options) {
+Result<Daemon::Exit, Error> load_and_run(const DaemonOptions& options, bool is_restart) {
   auto prepared = options.ephemeral
                       ? runtime::join_ephemeral_with_socket(*options.ephemeral, read_environment)
                       : runtime::load_startup_state(options.paths, read_environment);
@@ -23,12 +24,12 @@ Result<void, Error> load_and_run(const DaemonOptions& options) {
   const local_api::LineRing log;
   open_log(prepared->config.loaded.config.log, &log);
   Daemon daemon(*std::move(prepared), options.paths.socket, log);
-  if (auto opened = daemon.open(); !opened) return opened;
-  if (options.on_ready) options.on_ready();
+  if (auto opened = daemon.open(); !opened) return Fail(opened.error());
+  if (options.on_ready && !is_restart) options.on_ready();
   systemd::notify("READY=1");
-  daemon.run();
-  systemd::notify("STOPPING=1");
-  return {};
+  const Daemon::Exit exit = daemon.run();
+  if (exit == Daemon::Exit::kStop) systemd::notify("STOPPING=1");
+  return exit;
 }
 
 }  // namespace
@@ -37,13 +38,15 @@ Result<void, Error> run_daemon(const DaemonOptions& options) {
   const runtime::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
   // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
   (void)block_internet_if_configured(options.paths, read_environment, {join});
-  const auto done = load_and_run(options);
+  auto done = load_and_run(options, false);
+  while (done && *done == Daemon::Exit::kRestart) done = load_and_run(options, true);
   if (done) return {};
   Error error = done.error();
   const auto blocked =
       block_internet_if_configured(options.paths, read_environment, {join, error.code});
   if (!blocked) error.text += "; cannot apply routes.kill_switch: " + blocked.error().text;
   if (blocked && *blocked) error.text += kKillSwitchNote;
+  systemd::notify(("STATUS=" + local_api::error_document(error)).c_str());  // for `ginnel up`
   return Fail(std::move(error));
 }
 

@@ -366,6 +366,16 @@ def test_lan_starts_to_overlap_the_overlay(lab, length):
     assert not lab.leaks(gateway)
 
 
+def test_new_gateways_do_not_resolve_to_the_tunnel(lab):
+    laptop = lab.laptop
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(OFFICE[0], EVERYTHING[0])
+    for network in ("10.1.0", "198.51.100"):  # an accepted subnet, and a public one
+        laptop.ns.ip([f"address add {network}.77/24 dev eth0", f"route add default via {network}.1 metric 9"])
+        assert "dev eth0" in laptop.ns.run("ip", "route", "show", "default", "metric", "9")
+        laptop.ns.ip(["route del default metric 9"])
+
+
 def test_restart_without_a_hub_does_not_leak(lab):
     lab.route(*OFFICE)
     lab.laptop.stop()
@@ -393,6 +403,7 @@ def test_kill_switch(lab):
     lab.route(*EVERYTHING)
     laptop.kill()
     lab.assert_blocked()
+    assert "E_ADDRESS_IN_USE" not in laptop.cli("doctor", check=False), "its own device is no conflict"
     laptop.cli("down", check=False)  # as the systemd unit does before each start
     lab.assert_blocked()
     laptop.ns.run("nft", "flush ruleset")
@@ -427,8 +438,109 @@ def test_kill_switch_that_fails_to_load_is_reported(lab):
     command = shlex.join(laptop.command("up", "--block-only"))
     output = call("unshare", "-m", "sh", "-c", f"mount --bind /bin/false /usr/sbin/nft && ! {command} 2>&1")
     assert "nft failed" in output
-    assert not lab.leaks(WEB[0]), "the route does not depend on nft"
-    assert_reaches(laptop.ns, CAFE[0])
+    assert not lab.leaks(*WEB), "the routes do not depend on nft"
+    laptop.ns.sysctl(FORWARDING)
+    assert not lab.leaks(*WEB, sender=lab.attach(laptop, 17))
+    assert_reaches(laptop.ns, *CAFE)
+    assert lab.leaks(WEB[0], source=LAPTOP[0]), "IPv4 servers can still reply"
+    assert not Path(laptop.dir, "state/kill-switch.nft").exists(), "nft would reject a ruleset that includes it"
+
+
+def test_kill_switch_that_cannot_be_turned_on_is_an_error(lab):
+    laptop = lab.laptop
+    lab.route(*EVERYTHING)
+    in_mounts_of(laptop.process, "mount --bind /bin/false /usr/sbin/nft")
+    configure(laptop, "routes.kill_switch", "true")
+    errors = wait_for("an error", lambda: [entry for entry in laptop.status()["health"] if entry["severity"] == "error"])
+    assert "kill switch" in errors[0]["text"] and "nft failed" in errors[0]["text"]
+    in_mounts_of(laptop.process, "umount /usr/sbin/nft")
+    wait_for("it recovers", lambda: "kill switch" not in str(laptop.status()["health"]))
+    assert laptop.status()["exit"]["kill_switch"]
+
+
+def test_kill_switch_has_no_loopholes(lab):
+    def raw_socket(ns, address):
+        with ns.entered():
+            out = lab.stack.enter_context(socket.socket(socket.AF_INET6, socket.SOCK_RAW, 253))
+        out.bind((address, 0))
+        out.settimeout(TIMEOUT)
+        return out
+
+    def arrives(receiver):
+        return bool(select.select([receiver], [], [], 0.3)[0])
+
+    laptop = lab.laptop
+    lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
+    assert_reaches(laptop.ns, WEB[1])
+    local, remote = raw_socket(laptop.ns, LAPTOP[1]), raw_socket(lab.web, WEB[1])
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    remote.sendto(b"x", (LAPTOP[1], 0))
+    local.recv(1)
+    with contextlib.suppress(PermissionError):
+        local.sendto(b"secret", (WEB[1], 0))
+    assert not arrives(remote), "a flow of another protocol that predates the kill switch"
+
+    container = lab.start_container(laptop)
+    laptop.stop()
+    with lab.web.socket(socket.AF_INET6) as server, container.socket(socket.AF_INET6) as client:
+        server.bind((WEB[1], 547))
+        client.bind(("", 546))
+        assert_reaches(container, "fd17::1")
+        client.sendto(b"secret", (WEB[1], 547))
+        assert not arrives(server), "a container that uses the ports of DHCP"
+    with lab.cafe.socket(socket.AF_INET) as server, laptop.ns.socket(socket.AF_INET) as client:
+        lab.cafe.ip(["address add 198.51.100.67 dev lo"])
+        server.bind(("198.51.100.67", 67))
+        server.settimeout(TIMEOUT)
+        client.bind((LAPTOP[0], 68))
+        client.sendto(b"renew", server.getsockname())
+        assert server.recv(5) == b"renew"
+
+
+@pytest.mark.requires("dnsmasq")
+@pytest.mark.skipif(not Path("/proc/sys/net/bridge").exists(), reason="needs br_netfilter")
+def test_bridged_guests_keep_their_own_gateway(lab):
+    laptop = lab.laptop
+    guest, routed = lab.attach(laptop, 17), lab.attach(laptop, 18)
+    laptop.ns.sysctl({"net/bridge/bridge-nf-call-iptables": 1, "net/ipv4/ip_forward": 1})
+    laptop.stop()
+    laptop.ns.ip(["link add br0 up type bridge",
+                  *(f"{command} {port}{rest}" for port in ("eth0", "net17", "net18")
+                    for command, rest in (("address flush", ""), ("link set", " master br0"))),
+                  f"address add {LAPTOP[0]}/24 dev br0", f"route add default via {CAFE[0]}"])
+    lab.cafe.ip(["neighbor flush all"])
+    for ns, host, gateway in ((guest, 50, CAFE[0]), (routed, 51, LAPTOP[0])):
+        ns.ip(["address flush eth0", f"address add 192.168.10.{host}/24 dev eth0", f"route add default via {gateway}"])
+        ns.sysctl({"net/ipv4/conf/all/accept_redirects": 0, "net/ipv4/conf/eth0/accept_redirects": 0})
+    lab.start_dnsmasq(lab.cafe, HUB[0])
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.up()
+    lab.route(OFFICE[0], EVERYTHING[0])
+    assert_reaches(guest, WEB[0])
+    assert observed_source(guest, lab.web, WEB[0]) != HUB[0]
+    wait_for("the guest's resolver responds", lambda: query_dns(guest, CAFE[0], "web.example") == HUB[0])
+    assert lab.leaks(PRINTER[0], sender=guest)
+    assert_reaches(routed, LAPTOP[0])
+    assert not lab.leaks(WEB[0], PRINTER[0], sender=routed) and not lab.leaks(WEB[0], device="br0")
+    laptop.kill()
+    laptop.cli("down", "--unblock")
+    assert not laptop.ns.run("nft", "list ruleset")
+
+
+def test_marks_affect_only_strict_reverse_path_filters(lab):
+    """Elsewhere, src_valid_mark would only break transparent proxies."""
+    def uses_marks():
+        lab.laptop.cli("config", "reload")
+        return lab.laptop.ns.run("sysctl", "-n", "net.ipv4.conf.eth0.src_valid_mark").strip() == "1"
+
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 2})
+    lab.route(EVERYTHING[0])
+    assert not uses_marks()
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1, "net/ipv4/conf/eth0/rp_filter": 1})
+    assert uses_marks()
+    lab.laptop.cli("route", "rm", EVERYTHING[0])
+    assert not uses_marks()
 
 
 def test_kill_switch_keeps_only_incoming_connections(lab):
@@ -523,9 +635,14 @@ def test_kill_switch_without_a_tun_device(lab):
         laptop.up()
     assert not lab.leaks(*WEB)
     assert_reaches(laptop.ns, *CAFE)
-    laptop.ns.run("nft", "flush ruleset")
-    wait_for("the kill switch is repaired", lambda: laptop.status()["exit"]["kill_switch"])
-    lab.assert_blocked()
+    for command in ("flush ruleset", f"flush chain inet {laptop.ns.run('nft', 'list tables').split()[-1]} outbound"):
+        laptop.ns.run("nft", command)
+        wait_for("the kill switch is repaired", lambda: laptop.status()["exit"]["kill_switch"])
+        lab.assert_blocked()
+    configure(laptop, "routes.kill_switch", "false")
+    wait_for("it can be turned off", lambda: lab.leaks(*WEB) == WEB)
+    configure(laptop, "routes.kill_switch", "true")
+    wait_for("and on again", lambda: laptop.status()["exit"]["kill_switch"])
     laptop.stop()
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)

@@ -2,14 +2,19 @@
 
 A stopped daemon leaves nothing but the kill switch.
 """
+import contextlib
+import os
 import random
 import re
+import shlex
 import shutil
 import signal
 
 import pytest
 
 from support.host_lab import CAFE, EVERYTHING, OFFICE, PRINTER, WEB, Lab, assert_reaches, configure
+from support.mesh import NodeFailed
+from support.netns import call
 from support.polling import wait_for
 from support.resolved import Resolved
 
@@ -60,6 +65,17 @@ def test_random_disturbances_are_repaired(lab):
         answer = host.run("getent", "ahosts", "hub.lab.ginnel.internal", check=False)
         return host_state(laptop) == desired and backend() == "systemd-resolved" and lab.hub.addresses[0] in answer
 
+    def delete_device():
+        ns.ip(["link del ginnel0"])
+        lab.assert_blocked()
+        wait_for("the device is back", lambda: "ginnel0" in ns.run("ip", "link"))
+        wait_for("the daemon responds", responds)
+
+    def responds():
+        with contextlib.suppress(NodeFailed):
+            return laptop.status()
+        return None
+
     def stop_resolved():
         host.process.kill()
         host.process.wait()
@@ -81,6 +97,7 @@ def test_random_disturbances_are_repaired(lab):
 
     # test_host_changes.py covers the main table. See docs/design/host-network.md for the local one.
     commands = ["nft flush ruleset", "nft flush chain inet ginnel0_main outbound",
+                "nft flush chain inet $(nft list tables | grep -o 'ginnel.*_kill_switch') outbound",
                 "nft add table inet ginnel0_main '{ flags dormant; }'",
                 "for v in -4 -6; do ip $v route show table all dev ginnel0 | grep 'table 77' |"
                 "  while read -r route; do ip $v route del $route dev ginnel0; done; done",
@@ -92,9 +109,13 @@ def test_random_disturbances_are_repaired(lab):
     print("seed", seed)
     generator = random.Random(seed)
     generator.shuffle(disturbances)
+    bursts = [[delete_device]]  # alone, because it checks that the kill switch covers the restart
     while disturbances:
-        for _ in range(min(generator.randint(1, 3), len(disturbances))):
-            disturbances.pop()()
+        bursts.append([disturbances.pop() for _ in range(min(generator.randint(1, 3), len(disturbances)))])
+    generator.shuffle(bursts)
+    for burst in bursts:
+        for disturb in burst:
+            disturb()
         wait_for("the host is repaired", is_repaired)
         assert laptop.status()["exit"]["kill_switch"]
         lab.assert_blocked()
@@ -128,8 +149,44 @@ def test_saved_rulesets_load_without_the_device(lab):
     assert_reaches(lab.laptop.ns, *PRINTER, *WEB)
 
 
+def test_kill_switch_of_a_restored_state_directory(lab):
+    laptop, state = lab.laptop, f"{lab.laptop.dir}/state"
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    saved = laptop.ns.run("nft", "list ruleset")
+    laptop.stop()
+    shutil.copytree(state, f"{laptop.dir}-clone/state")
+    laptop.ns.run(laptop.binary, "--dir", f"{laptop.dir}-clone", "down", "--unblock")
+    lab.assert_blocked()
+    laptop.cli("down", "--unblock")
+    shutil.move(state, state + ".old")
+    shutil.copytree(state + ".old", state)
+    load(laptop, saved)
+    laptop.cli("down", "--unblock")
+    assert not tables(laptop)
+
+    load(laptop, re.sub(r"ginnel_\d+_", "ginnel_1_", saved))  # as saved before a reinstallation
+    remedy = "nft delete table inet ginnel_1_kill_switch"
+    assert remedy in laptop.cli("doctor", check=False)
+    assert remedy in call("sh", "-c", shlex.join(laptop.command("down", "--unblock")) + " 2>&1")
+    laptop.ns.run(*remedy.split())
+    assert not tables(laptop)
+
+
+def test_boot_lifts_a_kill_switch_that_was_turned_off(lab):
+    laptop = lab.laptop
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    assert "kill switch blocks" not in laptop.cli("doctor", check=False)
+    laptop.cli("down")
+    laptop.cli("config", "set", "routes.kill_switch", "false")
+    laptop.cli("up", "--block-only")
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
+    assert not os.path.exists(f"{laptop.dir}/state/kill-switch.nft")
+
+
 def test_ephemeral_router_leaves_no_tables(lab):
-    """Its state directory, after which the tables are named, does not exist when it starts."""
+    """Its state directory, which stores the number in the tables' names, does not exist when it starts."""
     laptop = lab.laptop
     laptop.cli("route", "add", "192.168.10.0/24")
     laptop.cli("down")

@@ -1,5 +1,6 @@
 """The host's protections let through what the tunnel needs to come up, and nothing else."""
 import contextlib
+import select
 
 import pytest
 
@@ -82,6 +83,31 @@ def test_wrong_clock_lets_only_ntp_through(lab, skew_library, years):
     laptop.stop()
     laptop.up()
     assert not ntp_source(lab, WEB[0]) and not query_dns(laptop.ns, CAFE[0], "time.example")
+
+
+def test_only_system_users_query_public_resolvers_directly(lab):
+    """Otherwise any user could reveal the host's address, by sending a hub's name to its own server."""
+    def query(user, address, source=""):
+        message = b"\0\7\1\0\0\1" + bytes(6) + b"\x08ipv4only\x04arpa\0\0\1\0\1"
+        lab.laptop.ns.run("setpriv", "--reuid", str(user), "/usr/bin/python3", "-Sc", (
+            f"import socket; s = socket.socket({int(family_of(address))}, socket.SOCK_DGRAM); "
+            f"s.bind(({source!r}, 0)); s.sendto({message!r}, ({address!r}, 53))"), check=False)
+
+    def is_direct(user, address, source):
+        with lab.web.socket(family_of(address)) as server:
+            server.bind((address, 53))
+            query(user, address, source)
+            return select.select([server], [], [], 0.5)[0] and server.recvfrom(99)[1][0] not in HUB
+
+    lab.route(*EVERYTHING)
+    for change in (lambda: None, lab.laptop.stop):
+        change()
+        for address, source in zip(WEB, LAPTOP):
+            wait_for("a system user's query passes", lambda: is_direct(100, address, source))
+            assert not is_direct(65534, address, source) and not is_direct(1000, address, "")
+        logged = lab.dns_log.read_text().count("ipv4only")
+        query(65534, CAFE[0])  # as NetworkManager's dnsmasq does
+        wait_for("the LAN's resolver is asked", lambda: lab.dns_log.read_text().count("ipv4only") > logged)
 
 
 def test_laptop_on_an_accepted_subnet(lab):

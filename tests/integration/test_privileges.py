@@ -3,6 +3,7 @@ import os
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -141,6 +142,23 @@ END""")
         machine.run(f"export GINNEL_DIR={directory}; ginnel init --hub --public 127.0.0.1:7700; ginnel up; ginnel down")
     assert machine.run("cat /run/calls").splitlines() == [
         "start ginnel.service", "stop ginnel.service", "start ginnel@lab.service", "stop ginnel@lab.service"]
+
+
+def test_up_reports_why_the_unit_failed(machine):
+    machine.init()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(f"/proc/{machine.holder.pid}/root/run/notify")
+        manager.settimeout(TIMEOUT)
+        machine.run("echo '[syntax error' >> /etc/ginnel/ginnel.toml; ! NOTIFY_SOCKET=/run/notify ginnel up --foreground")
+        status = manager.recv(4096).decode().removeprefix("STATUS=")
+    machine.run(f"""echo {shlex.quote(status)} > /run/status
+mkdir -p /run/systemd/system; cat > /run/bin/systemctl <<'END'; chmod +x /run/bin/systemctl
+#!/bin/sh
+case "$*" in *StatusText*) cat /run/status;; show*) echo LoadState=masked;; *) echo Job failed; exit 1;; esac
+END""")
+    result = machine.call("ginnel up")
+    assert result.returncode == 7 and "ginnel.toml" in result.stderr, result
+    assert "Job failed" in machine.call("echo > /run/status; ginnel up").stderr
 
 
 def test_file_capability_extends_to_nft(machine):

@@ -84,14 +84,14 @@ class Lab:
     def wait_for_state(self, subnet, state):
         wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
 
-    def leaks(self, *addresses, source="", device=""):
+    def leaks(self, *addresses, source="", device="", sender=None):
         """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
         def leaks_to(address):
             before = self.cafe.run("nft", "list table inet leaks")
-            with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
-                sender.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, device.encode())
-                sender.bind((source, 0))
-                sender.sendto(b"secret", (address, 4444))
+            with (sender or self.laptop.ns).socket(family_of(address)) as client, contextlib.suppress(OSError):
+                client.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, device.encode())
+                client.bind((source, 0))
+                client.sendto(b"secret", (address, 4444))
             return self.cafe.run("nft", "list table inet leaks") != before
         return tuple(filter(leaks_to, addresses))
 

@@ -583,7 +583,8 @@ std::vector<Command> setup_commands() {
        .run = run_up,
        .notes = "Succeeds if the node is already running, except with --foreground. The token is "
                 "redeemed only if the node has no identity or its certificate has expired. "
-                "If a systemd unit is installed for this node, root starts the unit."},
+                "If a systemd unit is installed for this node, root starts the unit, which "
+                "does not inherit environment variables such as HTTPS_PROXY."},
   };
   for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
   for (Command& command : shutdown_commands()) out.push_back(std::move(command));

@@ -10,6 +10,7 @@
 #include "cli/service.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/host_network/host_journal.h"
+#include "daemon/kill_switch.h"
 #include "daemon/tun/persistent_device.h"
 #include "io/file.h"
 #include "runtime/ephemeral_lock.h"
@@ -99,10 +100,16 @@ int report_stopped(Context& context, const Arguments& arguments, bool changed) {
   return 0;
 }
 
-Outcome lift_kill_switch(const std::filesystem::path& state) {
-  daemon::HostJournal::undo_leftovers(state, daemon::KillSwitch::kLift);
-  if (!daemon::HostJournal::is_blocking(state)) return 0;
-  return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
+Outcome lift_kill_switch(Context& context, const Arguments& arguments) {
+  const auto state = state_paths(context, arguments).state;
+  daemon::HostJournal::undo_leftovers(state);
+  daemon::KillSwitch kill_switch(state);
+  (void)kill_switch.lift();
+  if (kill_switch.is_blocking())
+    return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
+  if (const auto foreign = kill_switch.find_foreign())
+    print_note(context, arguments, foreign->text + "; " + foreign->hint);
+  return 0;
 }
 
 Result<daemon::DeviceRemoval, Error> device_flag(const Arguments& arguments) {
@@ -129,11 +136,10 @@ Outcome run_down(Context& context, const Arguments& arguments) {
   const auto removal = device_flag(arguments);
   if (!removal) return Fail(removal.error());
   const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
-  const auto state = state_paths(context, arguments).state;
-  const bool is_blocking = daemon::HostJournal::is_blocking(state);
+  const bool is_blocking = daemon::KillSwitch(state_paths(context, arguments).state).is_blocking();
   const bool unblock = is_blocking && arguments.has("--unblock");
   if (unblock || (stopped && arguments.has("--unblock"))) {
-    if (auto lifted = lift_kill_switch(state); !lifted) return lifted;
+    if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
   } else if (is_blocking && !arguments.json) {
     context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
   }
@@ -172,7 +178,7 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   const auto removal = forget ? daemon::DeviceRemoval::kAlways : daemon::DeviceRemoval::kIfUnused;
   if (auto removed = remove_device(context, arguments, removal); !removed) return removed;
   if (!forget) return report_stopped(context, arguments, *left);
-  if (auto lifted = lift_kill_switch(paths.state); !lifted) return lifted;
+  if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state, ignored))
     return report_stopped(context, arguments, *left);

@@ -175,8 +175,7 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
 std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& broken) const {
   if (!uses_exit(daemon_.engine())) return std::nullopt;
   const RouteManager* manager = daemon_.routes();
-  doc::Exit out{.state = manager || daemon_.is_userspace() ? "waiting" : "failed",
-                .kill_switch = daemon_.has_kill_switch()};
+  doc::Exit out{.state = "waiting", .kill_switch = daemon_.kill_switch().is_intact()};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
   if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
     out.via = lookup_peer(daemon_.node(), route->router).name;
@@ -195,8 +194,7 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   const node::Node& node = daemon_.node();
   const RouteManager* manager = daemon_.routes();
   const auto address = Address::parse(target);
-  if (!address || (!manager && !daemon_.is_userspace()) ||
-      any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
+  if (!address || any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
     return std::nullopt;
   const std::string device = manager ? manager->device() : "userspace";
   const std::string interface = manager ? manager->egress_interface(*address)

@@ -29,7 +29,7 @@ class RouteApi {
     std::optional<Id> router;
   };
   // Describes where packets for an address go. Returns nullopt if `target` is not an address
-  // outside the overlay, or if the TUN device was deleted.
+  // outside the overlay.
   std::optional<Explanation> explain(const std::string& target) const;
 
  private:

@@ -178,6 +178,8 @@ Check check_reverse_path(const HostFacts& host) {
 // The daemon probes the kernel, and add_daemon_problems() reports what it finds.
 Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   constexpr std::string_view kCode = "E_FORWARDING";
+  if (const auto& foreign = node.foreign_kill_switch)
+    return {kCode, Severity::kWarning, foreign->text, foreign->hint};
   if (node.kill_switch_blocks) {
     return {kCode, Severity::kWarning,
             "the kill switch blocks internet access while the tunnel is down",

@@ -6,7 +6,7 @@
 #include "daemon/diagnostics/host_facts.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/diagnostics/tcp_survey.h"
-#include "daemon/host_network/host_journal.h"
+#include "daemon/kill_switch.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -92,7 +92,9 @@ Diagnosis diagnose(const DoctorOptions& options) {
     }
   }
   if (!node.joined) node.hubs = options.daemon_hubs;
-  node.kill_switch_blocks = ginnel::daemon::HostJournal::is_blocking(options.paths.state);
+  const ginnel::daemon::KillSwitch kill_switch(options.paths.state);
+  node.kill_switch_blocks = !(daemon && daemon->tun) && kill_switch.is_blocking();
+  node.foreign_kill_switch = kill_switch.find_foreign();
   const auto bind_error = try_bind(node, daemon);
   Survey survey =
       survey_hubs(node.hubs, {.bind = bind_address(node),

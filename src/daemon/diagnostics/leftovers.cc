@@ -1,30 +1,20 @@
 #include "daemon/diagnostics/leftovers.h"
 
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/tun/persistent_device.h"
-#include "io/fd.h"
+#include "io/linux/local_socket.h"
 
 namespace ginnel::diagnostics {
 namespace {
 
 // A socket file with no listener fails immediately with ECONNREFUSED.
 bool is_stale_socket(const std::filesystem::path& path) {
-  sockaddr_un name{};
-  name.sun_family = AF_UNIX;
-  const std::string text = path.string();
-  if (text.size() >= sizeof name.sun_path) return false;
-  std::memcpy(name.sun_path, text.data(), text.size());
-  const io::Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  return fd && ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0 &&
-         errno == ECONNREFUSED;
+  return !io::connect_local(path, io::ConnectMode::kNonBlocking) && errno == ECONNREFUSED;
 }
 
 }  // namespace
@@ -44,7 +34,7 @@ std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {
     const auto done = daemon::remove_stale_names(daemon::kHostsPath);
     out.push_back(done ? "removed stale entries from /etc/hosts" : "failed: " + done.error().text);
   }
-  if (daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kKeep))
+  if (daemon::HostJournal::undo_leftovers(paths.state))
     out.push_back("reverted the forwarding settings and routing rules of a killed node");
   (void)daemon::PersistentDevice(paths.state).release(daemon::DeviceRemoval::kNever);
   if (is_stale_socket(paths.socket) && ::unlink(paths.socket.c_str()) == 0)

@@ -38,6 +38,7 @@ struct NodeFacts {
   bool hub = false;
   runtime::HeldKeys keys;
   bool kill_switch_blocks = false;
+  std::optional<Error> foreign_kill_switch;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
   std::vector<std::string> addresses;       // overlay addresses
   std::optional<std::uint16_t> saved_port;  // the port a peer last used

@@ -25,9 +25,13 @@ constexpr std::uint32_t kOutsideBit = 0x0800'0000;
 // Another bit: this host has accepted the TCP connection.
 constexpr std::uint32_t kAcceptedBit = 0x0400'0000;
 
+// Replaces the underlay mark on a frame while it crosses a bridge.
+constexpr std::uint32_t kBridgedMark = 0x68;
+
 constexpr const char* kToPort = "meta l4proto { tcp, udp } th dport";
 
-// The users of time daemons: system accounts, and systemd's dynamic ones.
+// The users of time daemons, resolvers and DHCP clients: system accounts, and systemd's dynamic
+// ones.
 constexpr const char* kSystemUser = "meta skuid { 0-999, 61184-65519 }";
 // A client-mode NTP packet (RFC 5905 section 7.3), and NTS key establishment (RFC 8915).
 constexpr std::array kTimeRequests = {"udp dport 123 udp length >= 56 @th,64,8 & 7 == 3",
@@ -35,14 +39,16 @@ constexpr std::array kTimeRequests = {"udp dport 123 udp length >= 56 @th,64,8 &
 
 const char* ip_keyword(const Address& address) { return address.is_v4() ? "ip" : "ip6"; }
 
-std::string is_underlay_packet() {
-  return fmt::format("meta mark & {} == {}", io::kUnderlayMarkMask, io::kUnderlayMark);
+std::string has_mark(std::uint32_t mark) {
+  return fmt::format("meta mark & {} == {}", io::kUnderlayMarkMask, mark);
 }
 
-std::string bypass_tunnel() {
-  return fmt::format("meta mark set meta mark & {} | {}", ~io::kUnderlayMarkMask,
-                     io::kUnderlayMark);
+std::string set_mark(std::uint32_t mark) {
+  return fmt::format("meta mark set meta mark & {} | {}", ~io::kUnderlayMarkMask, mark);
 }
+
+std::string is_underlay_packet() { return has_mark(io::kUnderlayMark); }
+std::string bypass_tunnel() { return set_mark(io::kUnderlayMark); }
 
 // Lists the ranges of one family as a set. Old versions of nft reject overlapping elements.
 std::string set_of(const Ranges& ranges, bool is_v4) {
@@ -105,6 +111,7 @@ class TableWriter {
   enum class Lifetime : std::uint8_t { kDaemon, kPersistent };
   void egress(Lifetime lifetime);
   void address_guard();
+  void mark_bridged();
   void dns_port();
   void router();
   void forwarding_guard();
@@ -125,6 +132,8 @@ class TableWriter {
   void only_accepted_tcp();
   void stop_earlier_flows();
   void block_dns(Lifetime lifetime);
+  void recovery_queries(const std::string& action);
+  void accept_bridged() { rule("{} accept", has_mark(kBridgedMark)); }
   void count(const std::string& side, int priority);
   void redirect_dns(const char* egress_interface);
 
@@ -221,6 +230,7 @@ void TableWriter::ingress() {
   if (!host_.trusted.empty())
     match("iifname " + names_of(host_.trusted), "daddr", firewall_.own, "goto from_guest");
   to(firewall_.own, drop("lan_to_overlay"));
+  accept_bridged();
   rule("fib daddr oifname != {} accept", tun_);
   check_reverse_path();
 
@@ -236,7 +246,10 @@ void TableWriter::ingress() {
 
 // Drops whatever the routing rules should have sent into the tunnel.
 void TableWriter::egress(Lifetime lifetime) {
-  if (lifetime == Lifetime::kPersistent) only_accepted_tcp();
+  if (lifetime == Lifetime::kPersistent) {
+    only_accepted_tcp();
+    recovery_queries("accept");
+  }
   chain("to_overlay");
   match_overlay_lans("oifname", "daddr", "return");
   rule("{}", drop("overlay_leak"));
@@ -245,17 +258,18 @@ void TableWriter::egress(Lifetime lifetime) {
   rule("oifname {} accept", tun_);
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
   if (scope_.subnets.empty() && !scope_.uses_exit) return;
+  accept_bridged();
   if (lifetime == Lifetime::kPersistent && scope_.uses_exit) {
     // reply_marks() also marks a routed guest's replies, which must pass stop_earlier_flows().
     for (const char* others :
-         {"meta l4proto != { tcp, udp }", "ct status snat,dnat", "fib saddr type local"})
+         {"meta l4proto { icmp, icmpv6 }", "ct status snat,dnat", "fib saddr type local"})
       rule("{} {} accept", is_underlay_packet(), others);
   } else {
     rule("{} accept", is_underlay_packet());
   }
   rule("oif lo accept");
   rule("icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept");
-  rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} accept");  // DHCP
+  rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} {} accept", kSystemUser);  // DHCP
   if (!firewall_.advertised.empty()) rule("iifname {} accept", tun_);
   to(scope_.local, "accept");
   if (scope_.uses_exit) block_dns(lifetime);
@@ -269,11 +283,22 @@ void TableWriter::egress(Lifetime lifetime) {
   if (scope_.uses_exit) egress_with_exit(lifetime);
 }
 
+// Any user may ask a private resolver, as NetworkManager's dnsmasq does. A query to any server
+// would reveal the host's address, and can carry further data.
+void TableWriter::recovery_queries(const std::string& action) {
+  chain("recovery_queries");
+  rule("{} {}", kSystemUser, action);
+  rule("meta skuid {} {}", firewall_.recovery.user, action);
+  to(Ranges(kNonPublicIpv4.begin(), kNonPublicIpv4.end()), action);
+  rule("ip6 daddr {{ fc00::/7, fe80::/10 }} {}", action);
+}
+
 void TableWriter::block_dns(Lifetime lifetime) {
   const std::string block = fmt::format("{} {{ 53, 853 }} {}", kToPort, drop("dns_leak"));
   if (lifetime == Lifetime::kPersistent) {
     // A node whose certificate has expired must find its hub to enroll again.
-    for (const std::string& name : firewall_.recovery.names) rule("{} accept", query_for(name));
+    for (const std::string& name : firewall_.recovery.names)
+      rule("{} jump recovery_queries", query_for(name));
     // Nothing updates this table when an uplink appears.
     rule("{} {}", host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal), block);
   } else if (!host_.uplinks.empty()) {
@@ -300,7 +325,7 @@ void TableWriter::stop_earlier_flows() {
   rule("meta l4proto tcp goto accepted_tcp");
   for (const auto& [first, last] : firewall_.udp_servers)
     rule("udp sport >= {} udp sport <= {} ct direction reply accept", first, last);
-  rule("meta l4proto udp {}", drop("exit_leak"));
+  rule("meta l4proto != {{ icmp, icmpv6 }} {}", drop("exit_leak"));
 }
 
 void TableWriter::egress_with_exit(Lifetime lifetime) {
@@ -342,6 +367,16 @@ void TableWriter::address_guard() {
   rule("oifname != {} {}", names_of(allowed), drop("overlay_leak"));
   chain("outbound", "filter", "postrouting", kLast);
   match(fmt::format("oifname != {}", tun_), "saddr", firewall_.own, "goto from_own");
+}
+
+// br_netfilter hides the packet type from the inet tables. A frame that reaches this host after
+// all, through NAT or another bridge, loses the mark.
+void TableWriter::mark_bridged() {
+  chain("mark_bridged", "filter", "prerouting", kBeforeConntrack);
+  rule("meta pkttype != host {}", set_mark(kBridgedMark));
+  rule("meta pkttype host {} {}", has_mark(kBridgedMark), set_mark(0));
+  chain("unmark_local", "filter", "input", kBeforeConntrack);
+  rule("{} {}", has_mark(kBridgedMark), set_mark(0));
 }
 
 // Rewrites the port statelessly, so that a hub does not have to track the packets that it relays.
@@ -473,6 +508,7 @@ void TableWriter::counters() {
 // Replies leave the way their connection arrived, even if they come from a container.
 void TableWriter::reply_marks() {
   chain("inbound_marks", "filter", "prerouting", kAfterDnat);
+  accept_bridged();
   rule("iifname {} accept", tun_);
   rule("ct direction reply ct mark & {} != 0 {}", kOutsideBit, bypass_tunnel());
   if (!scope_.uses_exit) return;
@@ -486,8 +522,9 @@ void TableWriter::reply_marks() {
 void TableWriter::recovery() {
   const RecoveryTraffic& traffic = firewall_.recovery;
   const std::string bypass = set_outside() + " " + bypass_tunnel();
+  recovery_queries(bypass);
   chain("recovery_marks");
-  for (const std::string& name : traffic.names) rule("{} {}", query_for(name), bypass);
+  for (const std::string& name : traffic.names) rule("{} jump recovery_queries", query_for(name));
   for (const char* request : kTimeRequests) {
     if (traffic.needs_time) rule("{} {} {}", request, kSystemUser, bypass);
   }
@@ -531,6 +568,7 @@ void TableWriter::exit_dns() {
   chain("host_dns", "nat", "output", kAfterDnat);
   redirect_dns("oifname");
   chain("container_dns", "nat", "prerouting", kAfterDnat);
+  accept_bridged();
   rule("iifname {} accept", tun_);
   redirect_dns("fib daddr oifname");
 
@@ -611,6 +649,12 @@ std::string Firewall::forwarding_table() const {
 std::string Firewall::guard_table() const {
   TableWriter table(*this);
   table.address_guard();
+  return table.finish();
+}
+
+std::string Firewall::bridge_table() const {
+  TableWriter table(*this);
+  if (scope.uses_exit || !scope.subnets.empty()) table.mark_bridged();
   return table.finish();
 }
 

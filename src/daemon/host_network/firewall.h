@@ -27,6 +27,7 @@ struct GuardedInterfaces {
 // The traffic that bypasses the tunnel, because the tunnel cannot come up without it.
 struct RecoveryTraffic {
   std::set<std::string> names;  // DNS queries for these
+  std::uint32_t user = 0;       // the daemon's, which may send them like a system user
   bool needs_time = false;      // NTP requests of system users
   Ranges stranded;              // the accepted subnets whose servers may be contacted directly
 };
@@ -58,6 +59,9 @@ struct Firewall {
   std::string forwarding_table() const;
   // Blocks the traffic that belongs in the tunnel on all other interfaces.
   std::string kill_switch_table() const;
+  // For the bridge family: marks the frames that the host only bridges, which keep their own
+  // gateway. Empty if the other tables would not affect them.
+  std::string bridge_table() const;
   // Protects the addresses that remain on the device after the daemon has exited.
   std::string guard_table() const;
 };

@@ -4,16 +4,18 @@
 
 #include <algorithm>
 #include <fstream>
+#include <sstream>
 
 #include "daemon/host_network/host_routes.h"
-#include "daemon/host_network/nftables.h"
 #include "io/file.h"
+#include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
 namespace {
 
 constexpr const char* kJournalName = "host-changes";  // must match store::kHostJournalFile
-constexpr const char* kNoProcess = "-";
+// Replaces the host and the process in a journal that has no changes.
+constexpr const char* kNoChanges = "- -";
 constexpr const char* kNetSysctlDirectory = "/proc/sys/net/";
 
 // Identifies the current boot and network namespace. A journal written in another is ignored.
@@ -32,20 +34,22 @@ bool is_forwarding_setting(const std::string& key) {
           key.ends_with("/src_valid_mark") || key.ends_with("/rp_filter"));
 }
 
-struct Leftovers {
+struct JournalFile {
   std::string host, process;
   std::uint32_t routing_table = 0;
-  bool has_kill_switch = false;
   std::vector<std::pair<std::string, int>> sysctls;
 };
 
-std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
+std::optional<JournalFile> read_journal(const std::filesystem::path& state_directory) {
   std::ifstream file(state_directory / kJournalName);
-  Leftovers out;
-  file >> out.host >> out.process >> out.routing_table >> out.has_kill_switch;
+  JournalFile out;
+  std::filesystem::path origin;
+  file >> out.host >> out.process >> out.routing_table >> origin;
   if (!file || !io::is_overlay_table(out.routing_table)) return std::nullopt;
-  if (out.host != boot_and_netns_id()) return std::nullopt;
-  if (out.process != kNoProcess && io::is_process_running(out.process)) return std::nullopt;
+  // A copy next to the original belongs to another node.
+  std::error_code ignored;
+  if (exists(origin / kJournalName, ignored) && !equivalent(origin, state_directory, ignored))
+    return std::nullopt;
   std::string key;
   for (int value = 0; file >> key >> value;) {
     if (is_forwarding_setting(key)) out.sysctls.emplace_back(key, value);
@@ -53,14 +57,18 @@ std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_direc
   return out;
 }
 
-// Containers that share the host's network may use the same path for different directories.
-std::string table_prefix(const std::filesystem::path& state_directory) {
-  struct stat status{};
-  (void)::stat(state_directory.c_str(), &status);
-  return "ginnel_" + std::to_string(status.st_ino);
+// Best effort: on a full disk, changes leak only if the node also crashes.
+void write_journal(const std::filesystem::path& state_directory, const std::string& writer,
+                   std::uint32_t routing_table, const std::string& sysctls = "") {
+  std::error_code ignored;
+  std::ostringstream text;
+  text << writer << " " << routing_table << " " << absolute(state_directory, ignored) << "\n"
+       << sysctls;
+  (void)io::make_directory(state_directory, 0700);  // an ephemeral node may have none
+  (void)io::write_file(state_directory / kJournalName, bytes_of(text.str()), {.mode = 0600});
 }
 
-// A main table needs a daemon on its device, and a guard table needs the device.
+// A guard table needs its device, and the others also need a daemon on it.
 void remove_orphaned_tables() {
   const std::vector<std::string> tables = nft_table_names();
   const auto netlink = io::Netlink::open();
@@ -69,29 +77,32 @@ void remove_orphaned_tables() {
   if (!links) return;
   for (const std::string& table : tables) {
     const std::string device = table.substr(0, table.find('_'));
-    if (!device.starts_with("ginnel")) continue;
+    if (!device.starts_with("ginnel") || device == "ginnel") continue;
     const auto link = std::ranges::find(*links, device, &io::Interface::name);
-    const bool exists = link != links->end();
-    if ((table == main_table_name(device) && !(exists && link->lower_up)) ||
-        (table == guard_table_name(device) && !exists))
-      (void)NftTable(table).load("");
+    if (link == links->end()) (void)guard_table_of(device).load("");
+    if (link != links->end() && link->lower_up) continue;
+    (void)main_table_of(device).load("");
+    (void)bridge_table_of(device).load("");
   }
-}
-
-bool remove_kill_switch_rules(const std::filesystem::path& state_directory) {
-  std::error_code ignored;
-  std::filesystem::remove(state_directory / kKillSwitchFile, ignored);
-  return NftTable(kill_switch_table_name(state_directory)).load("").has_value();
 }
 
 }  // namespace
 
-std::string forwarding_table_name(const std::filesystem::path& state_directory) {
-  return table_prefix(state_directory) + "_forwarding";
+// Containers that share the host's network may use the same path for different directories. If
+// the directory does not exist yet, their root directories tell them apart.
+std::uint32_t routing_table_of(const std::filesystem::path& state_directory) {
+  if (const auto journal = read_journal(state_directory)) return journal->routing_table;
+  struct stat status{};
+  if (::stat(state_directory.c_str(), &status) != 0) (void)::stat("/", &status);
+  std::error_code ignored;
+  const std::size_t hash =
+      std::hash<std::string>()(std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino) +
+                               weakly_canonical(state_directory, ignored).string());
+  return io::kFirstOverlayTable + static_cast<std::uint32_t>(hash % (io::kOverlayTables / 2) * 2);
 }
 
-std::string kill_switch_table_name(const std::filesystem::path& state_directory) {
-  return table_prefix(state_directory) + "_kill_switch";
+void store_routing_table(const std::filesystem::path& state_directory, std::uint32_t table) {
+  if (!read_journal(state_directory)) write_journal(state_directory, kNoChanges, table);
 }
 
 std::optional<int> read_net_sysctl(const std::string& key) {
@@ -104,50 +115,34 @@ bool write_net_sysctl(const std::string& key, int value) {
   return static_cast<bool>(file << value << std::flush);
 }
 
-HostJournal::HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table)
-    : file_(state_directory / kJournalName), routing_table_(routing_table) {
-  // Take over an active kill switch, whose table differs if the node's identity has changed.
-  const auto leftovers = read_leftovers(state_directory);
-  if (leftovers && leftovers->has_kill_switch) routing_table_ = leftovers->routing_table;
-}
+HostJournal::HostJournal(const std::filesystem::path& state_directory)
+    : directory_(state_directory), routing_table_(routing_table_of(state_directory)) {}
 
 HostJournal::~HostJournal() {
   if (!is_active_) return;
-  restore_sysctls();
-  (void)NftTable(forwarding_table_name(file_.parent_path())).load("");
-  if (has_kill_switch_) {
-    save(kNoProcess);
-    return;
-  }
+  undo_sysctls();
+  (void)forwarding_table().load("");
   // An empty plan removes all routes and rules. On failure, the journal stays for another attempt.
-  if (!remove_kill_switch_rules(file_.parent_path()) || !HostRoutes(routing_table_).apply()) return;
-  std::error_code ignored;
-  std::filesystem::remove(file_, ignored);
+  HostRoutes routes(routing_table_);
+  if (routes.blocking_table() || routes.apply())
+    write_journal(directory_, kNoChanges, routing_table_);
 }
 
-bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action) {
+bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory) {
   remove_orphaned_tables();
-  const auto leftovers = read_leftovers(state_directory);
-  if (!leftovers) {
-    (void)NftTable(forwarding_table_name(state_directory)).load("");
-    if (action == KillSwitch::kLift) remove_kill_switch_rules(state_directory);
-    return false;
+  HostJournal stale(state_directory);
+  const auto journal = read_journal(state_directory);
+  if (!journal || journal->host != boot_and_netns_id()) {
+    (void)stale.forwarding_table().load("");
+  } else if (!io::is_process_running(journal->process)) {
+    stale.is_active_ = true;
+    stale.original_values_ = journal->sysctls;
   }
-  HostJournal stale(state_directory, leftovers->routing_table);
-  stale.is_active_ = true;
-  stale.has_kill_switch_ = leftovers->has_kill_switch && action == KillSwitch::kKeep;
-  stale.original_values_ = leftovers->sysctls;
-  return !stale.has_kill_switch_;
+  return stale.is_active_;
 }
 
-bool HostJournal::is_blocking(const std::filesystem::path& state_directory) {
-  const auto leftovers = read_leftovers(state_directory);
-  return (leftovers && leftovers->has_kill_switch) ||
-         NftTable(kill_switch_table_name(state_directory)).has_rules();
-}
-
-void HostJournal::set_kill_switch(bool is_on) {
-  if (std::exchange(has_kill_switch_, is_on) != is_on) save();
+NftTable HostJournal::forwarding_table() const {
+  return NftTable("ginnel_" + std::to_string(routing_table_) + "_forwarding");
 }
 
 void HostJournal::begin() {
@@ -185,11 +180,7 @@ void HostJournal::undo(const std::string& key) {
 }
 
 void HostJournal::undo_sysctls() {
-  restore_sysctls();
-  save();
-}
-
-void HostJournal::restore_sysctls() {
+  if (original_values_.empty()) return;
   // We never set ip_forward, so if it is on, another program now depends on forwarding.
   const bool others_forward = read_net_sysctl("ipv4/ip_forward") == 1;
   const bool others_forward_ipv6 = read_net_sysctl(kIpv6Forwarding) == 1;
@@ -200,16 +191,15 @@ void HostJournal::restore_sysctls() {
                                : others_forward && key.ends_with("/forwarding");
     if (!is_needed) write_net_sysctl(key, value);
   }
+  save();
 }
 
-// Best effort: on a full disk, changes leak only if the node also crashes.
-void HostJournal::save(const std::string& process) {
-  std::string text = boot_and_netns_id() + " " + process + " " + std::to_string(routing_table_) +
-                     (has_kill_switch_ ? " 1\n" : " 0\n");
+void HostJournal::save() {
+  std::string sysctls;
   for (const auto& [key, value] : original_values_)
-    text += key + " " + std::to_string(value) + "\n";
-  (void)io::make_directory(file_.parent_path(), 0700);  // an ephemeral node may have none
-  (void)io::write_file(file_, bytes_of(text), {.mode = 0600});
+    sysctls += key + " " + std::to_string(value) + "\n";
+  write_journal(directory_, boot_and_netns_id() + " " + io::current_process_identity(),
+                routing_table_, sysctls);
 }
 
 }  // namespace ginnel::daemon

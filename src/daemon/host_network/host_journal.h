@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "io/linux/process_identity.h"
+#include "daemon/host_network/nftables.h"
 
 namespace ginnel::daemon {
 
@@ -19,31 +19,31 @@ inline constexpr const char* kIpv6Forwarding = "ipv6/conf/all/forwarding";
 // The kernel treats any value but 0 alike. Other programs write 1, which shows that they need it.
 inline constexpr int kOwnIpv6Forwarding = 2;
 
-enum class KillSwitch : std::uint8_t { kKeep, kLift };
+// The first of a node's two routing tables. The number also identifies the node's nftables tables.
+// It is derived from the directory until it is stored in the journal, where it survives a reboot, a
+// change of identity and a restore of the directory, so that a node recognizes saved tables.
+std::uint32_t routing_table_of(const std::filesystem::path& state_directory);
+void store_routing_table(const std::filesystem::path& state_directory, std::uint32_t table);
 
-// Table names survive a reboot and a change of identity, so that a node recognizes saved copies.
-inline std::string main_table_name(const std::string& device) { return device + "_main"; }
-inline std::string guard_table_name(const std::string& device) { return device + "_guard"; }
-std::string forwarding_table_name(const std::filesystem::path& state_directory);
-std::string kill_switch_table_name(const std::filesystem::path& state_directory);
-// The kill switch as input for `nft -f`. It exists until the kill switch is lifted.
-inline constexpr const char* kKillSwitchFile = "kill-switch.nft";
+inline NftTable main_table_of(const std::string& device) { return NftTable(device + "_main"); }
+inline NftTable guard_table_of(const std::string& device) { return NftTable(device + "_guard"); }
+inline NftTable bridge_table_of(const std::string& device) {
+  return NftTable(device + "_bridge", "bridge");
+}
 
 class HostJournal {
  public:
-  HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table);
-  // Reverts all changes, except for the table and routes of a kill switch.
+  explicit HostJournal(const std::filesystem::path& state_directory);
+  // Reverts all changes, except for routes that back a kill switch.
   ~HostJournal();
   HostJournal(const HostJournal&) = delete;
 
   // Reverts the changes of a killed node, and deletes stale tables, such as those from a saved
-  // ruleset. Returns false if the journal had no changes, or if a kill switch remains.
-  static bool undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action);
-  // Returns true if the kill switch of a stopped node is blocking traffic.
-  static bool is_blocking(const std::filesystem::path& state_directory);
+  // ruleset. Returns false if the journal had no changes.
+  static bool undo_leftovers(const std::filesystem::path& state_directory);
 
   std::uint32_t routing_table() const { return routing_table_; }
-  void set_kill_switch(bool is_on);
+  NftTable forwarding_table() const;
   // Call before creating a rule or a persistent table.
   void begin();
   // Saves a sysctl's current value, unless one is already saved.
@@ -56,12 +56,10 @@ class HostJournal {
   void undo_sysctls();
 
  private:
-  void restore_sysctls();
-  void save(const std::string& process = io::current_process_identity());
+  void save();
 
-  std::filesystem::path file_;
+  std::filesystem::path directory_;
   std::uint32_t routing_table_;
-  bool has_kill_switch_ = false;
   bool is_active_ = false;
   std::vector<std::pair<std::string, int>> original_values_;
 };

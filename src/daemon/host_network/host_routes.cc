@@ -56,12 +56,32 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
   if (options.kill_switch) add(table_ + 1, {kAllIpv4}, io::RouteType::kUnreachable);
 }
 
-void HostRoutes::plan_block(const HostLayout& host) {
-  routes_ = {{table_, kAllIpv4, io::RouteType::kUnreachable}};
+void HostRoutes::plan_block(const HostLayout& host, Block block) {
+  constexpr Prefix kUniqueLocalIpv6{Address{{0xfc}}, 7};
+  block_ = block;
+  routes_.clear();
+  if (block == Block::kNothing) return;
+  routes_ = {{table_, kAllIpv4, io::RouteType::kUnreachable},
+             {table_, kAllIpv6, io::RouteType::kUnreachable},
+             {table_, kUniqueLocalIpv6, io::RouteType::kThrow}};
   for (const Prefix& range : kNonPublicIpv4) routes_.insert({table_, range, io::RouteType::kThrow});
-  for (const Prefix& range : host.exit_exceptions) {
-    if (range.address.is_v4()) routes_.insert({table_, range, io::RouteType::kThrow});
+  for (const Prefix& range : host.exit_exceptions)
+    routes_.insert({table_, range, io::RouteType::kThrow});
+  // IPv6 retries a failed lookup with a source address, so it cannot tell replies from the rest.
+  host_addresses_ = host.addresses;
+  std::erase_if(host_addresses_, [](const Address& own) { return !own.is_v4(); });
+  if (block == Block::kNewIpv4 || !io::has_ipv6("lo"))
+    std::erase_if(routes_, [](const Entry& entry) { return !entry.target.address.is_v4(); });
+}
+
+std::optional<std::uint32_t> HostRoutes::blocking_table() const {
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return std::nullopt;
+  for (const io::Route& route : (*netlink)->routes().value_or(std::vector<io::Route>())) {
+    const bool is_own = route.table == table_ || route.table == table_ + 1;
+    if (is_own && route.type == io::RouteType::kUnreachable) return route.table;
   }
+  return std::nullopt;
 }
 
 io::Route HostRoutes::to_route(const Entry& entry) const {
@@ -79,14 +99,14 @@ io::Route HostRoutes::to_route(const Entry& entry) const {
 std::set<io::RoutingRule> HostRoutes::desired_rules(std::uint32_t first_priority) const {
   using Mark = io::RoutingRule::Mark;
   const std::uint32_t bypass = overrides_full_tunnel_ ? first_priority + 1 : kLatePriority;
-  // See plan_block(). Unlike a reply, a new connection has no source address yet.
-  if (routes_.contains({table_, kAllIpv4, io::RouteType::kUnreachable})) {
+  // Unlike a reply, a new connection has no source address yet.
+  if (block_ == Block::kNewIpv4) {
     return {{bypass, true, io::kMainTable, Mark::kUnderlay, {}, table_},
             {bypass + 1, true, table_, Mark::kAny, kAllIpv4.address, table_}};
   }
   std::set<io::RoutingRule> out;
   for (const Entry& entry : routes_) {
-    if (entry.type != io::RouteType::kUnicast) continue;
+    if (entry.type == io::RouteType::kThrow) continue;
     const bool v4 = entry.target.address.is_v4();
     const std::uint32_t priority = is_exit(entry.target) ? bypass + 1 : first_priority;
     out.insert({priority, v4, entry.table, Mark::kNotUnderlay, {}, table_});
@@ -101,19 +121,19 @@ std::set<io::RoutingRule> HostRoutes::desired_rules(std::uint32_t first_priority
   return out;
 }
 
-Result<std::string, Error> HostRoutes::apply() {
-  std::string drift;
-  if (is_clean_ && routes_.empty()) return drift;
+Result<void, Error> HostRoutes::apply() {
+  drift_.clear();
+  if (is_clean_ && routes_.empty()) return {};
   is_clean_ = false;
   const auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  if (auto done = apply_routes(**netlink, drift); !done) return Fail(done.error());
-  if (auto done = apply_rules(**netlink, drift); !done) return Fail(done.error());
+  if (auto done = apply_routes(**netlink); !done) return done;
+  if (auto done = apply_rules(**netlink); !done) return done;
   is_clean_ = routes_.empty();
-  return drift;
+  return {};
 }
 
-Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& drift) {
+Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink) {
   const auto all = netlink.routes();
   if (!all) return Fail(all.error());
   std::set<Entry> installed;
@@ -125,7 +145,7 @@ Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& 
     if (!routes_.contains(entry)) (void)netlink.remove_route(route);
   }
   for (const Entry& entry : set_minus(routes_, installed)) {
-    if (applied_routes_.contains(entry)) drift = "route " + entry.target.text() + " was removed";
+    if (applied_routes_.contains(entry)) drift_ = "route " + entry.target.text() + " was removed";
     if (auto done = netlink.add_route(to_route(entry)); !done) return done;
   }
   applied_routes_ = routes_;
@@ -133,7 +153,7 @@ Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& 
 }
 
 // Adds rules in step order and before removing old ones, so that no packet is misrouted in between.
-Result<void, Error> HostRoutes::apply_rules(io::Netlink& netlink, std::string& drift) {
+Result<void, Error> HostRoutes::apply_rules(io::Netlink& netlink) {
   const auto all = netlink.rules();
   if (!all) return Fail(all.error());
   std::set<io::RoutingRule> installed;
@@ -146,7 +166,7 @@ Result<void, Error> HostRoutes::apply_rules(io::Netlink& netlink, std::string& d
   const auto desired = desired_rules(first_priority);
   for (const io::RoutingRule& rule : set_minus(desired, installed)) {
     if (applied_rules_.contains(rule))
-      drift = "routing rule " + std::to_string(rule.priority) + " was removed";
+      drift_ = "routing rule " + std::to_string(rule.priority) + " was removed";
     if (auto done = netlink.add_rule(rule); !done) return done;
   }
   for (const io::RoutingRule& rule : set_minus(installed, desired)) {

@@ -24,13 +24,21 @@ class HostRoutes {
 
   // Sets the desired state, for apply() to install.
   void plan(const TunnelScope& scope, const HostLayout& host, Options options);
-  // Plans an unreachable route for new IPv4 connections to the internet. It needs neither a device
-  // nor the host's addresses, and so works before the network is up.
-  void plan_block(const HostLayout& host);
+  // Plans unreachable routes to the internet. They need neither a device nor the host's addresses,
+  // and so work before the network is up.
+  enum class Block : std::uint8_t {
+    kNothing,
+    kNewIpv4,  // the host's new IPv4 connections
+    kAll,      // also IPv6 and forwarding; only the known IPv4 addresses can reply
+  };
+  void plan_block(const HostLayout& host, Block block);
+  // Asks the kernel which of the two tables has an unreachable route.
+  std::optional<std::uint32_t> blocking_table() const;
   bool is_empty() const { return routes_.empty(); }
-  // Makes the kernel match the plan. Returns a description of something that another program
-  // removed since the previous call, or an empty string. Errors: as io::Netlink.
-  Result<std::string, Error> apply();
+  // Makes the kernel match the plan. Errors: as io::Netlink.
+  Result<void, Error> apply();
+  // Describes something that another program had removed before the latest apply(), if anything.
+  const std::string& drift() const { return drift_; }
 
  private:
   struct Entry {
@@ -44,15 +52,17 @@ class HostRoutes {
 
   io::Route to_route(const Entry& entry) const;
   std::set<io::RoutingRule> desired_rules(std::uint32_t first_priority) const;
-  Result<void, Error> apply_routes(io::Netlink& netlink, std::string& drift);
-  Result<void, Error> apply_rules(io::Netlink& netlink, std::string& drift);
+  Result<void, Error> apply_routes(io::Netlink& netlink);
+  Result<void, Error> apply_rules(io::Netlink& netlink);
 
   std::uint32_t table_;
   io::InterfaceIndex device_;
   std::set<Entry> routes_, applied_routes_;
   std::set<io::RoutingRule> applied_rules_;
   std::set<Address> host_addresses_;
+  std::string drift_;
   bool overrides_full_tunnel_ = false;
+  Block block_ = Block::kNothing;
   bool is_clean_ = false;  // nothing is installed
 };
 

@@ -89,8 +89,8 @@ ByteVector read_snapshot(const std::string& table) {
   static_assert(int{NFTA_RULE_TABLE} == int{NFTA_TABLE_NAME});
   ByteVector out;
   for (const unsigned message : {NFT_MSG_GETTABLE, NFT_MSG_GETRULE}) {
-    dump_objects(message, table, [&](int family, ConstBytes object) {
-      if (family == NFPROTO_INET && string_attribute(object, NFTA_RULE_TABLE) == table)
+    dump_objects(message, table, [&](int, ConstBytes object) {
+      if (string_attribute(object, NFTA_RULE_TABLE) == table)
         out.insert(out.end(), object.begin(), object.end());
     });
   }
@@ -100,7 +100,7 @@ ByteVector read_snapshot(const std::string& table) {
 }  // namespace
 
 std::string NftTable::script(const std::string& body) const {
-  const std::string table = "table inet " + name_;
+  const std::string table = "table " + family_ + " " + name_;
   return "add " + table + "\ndelete " + table + "\n" +
          (body.empty() ? "" : table + " {\n" + body + "}\n");
 }

@@ -1,4 +1,4 @@
-// Loads tables of the inet family by running nft(8), and queries the kernel over netlink. All calls
+// Loads tables by running nft(8), and queries the kernel over netlink. All calls
 // block. Not thread-safe.
 #pragma once
 #include <ginnel/error.h>
@@ -19,7 +19,8 @@ using NftCounters = std::map<std::string, std::uint64_t>;
 // A table that remains until load() deletes it, in this or another process.
 class NftTable {
  public:
-  explicit NftTable(std::string name) : name_(std::move(name)) {}
+  explicit NftTable(std::string name, std::string family = "inet")
+      : name_(std::move(name)), family_(std::move(family)) {}
 
   // Replaces the contents atomically, unless they are already in place. An empty body deletes the
   // table. Errors: kPermission (nft is missing or failed).
@@ -37,7 +38,7 @@ class NftTable {
   std::uint64_t version() const { return version_; }
 
  private:
-  std::string name_;
+  std::string name_, family_;
   std::optional<std::string> body_;  // unknown at first
   ByteVector snapshot_;              // the kernel's form of body_
   std::uint64_t version_ = 0;

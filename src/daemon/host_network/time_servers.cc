@@ -51,13 +51,4 @@ std::set<std::string> read_time_servers() {
   return parse_time_servers(text);
 }
 
-std::set<std::string> TimeServerCache::names(Instant now) {
-  if (now >= expires_) {
-    names_ = read_time_servers();
-    expires_ = now + lifetime_;
-    lifetime_ = std::min<Nanoseconds>(2 * lifetime_, 60s);
-  }
-  return names_;
-}
-
 }  // namespace ginnel::daemon

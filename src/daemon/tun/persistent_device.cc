@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include "daemon/host_network/host_journal.h"
-#include "daemon/host_network/nftables.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -25,17 +24,18 @@ std::string find_dependent(io::InterfaceIndex device, std::span<const io::Interf
   return "";
 }
 
-Result<void, Error> remove_addresses(io::Netlink& netlink, io::InterfaceIndex device) {
+}  // namespace
+
+Result<void, Error> remove_addresses(io::Netlink& netlink, io::InterfaceIndex device,
+                                     const std::vector<Address>& except) {
   const auto addresses = netlink.addresses();
   if (!addresses) return Fail(addresses.error());
   for (const io::InterfaceAddress& own : *addresses) {
-    if (own.index != device) continue;
+    if (own.index != device || std::ranges::count(except, own.address) > 0) continue;
     if (auto done = netlink.remove_address(own); !done) return done;
   }
   return {};
 }
-
-}  // namespace
 
 PersistentDevice::PersistentDevice(const std::filesystem::path& state_directory) {
   std::error_code ignored;
@@ -108,7 +108,7 @@ Result<void, Error> PersistentDevice::release(DeviceRemoval removal) const {
   }
   const auto done = removal == DeviceRemoval::kNever ? remove_addresses(netlink, link->index)
                                                      : netlink.remove_link(link->index);
-  return done ? NftTable(guard_table_name(link->name)).load("") : done;
+  return done ? guard_table_of(link->name).load("") : done;
 }
 
 }  // namespace ginnel::daemon

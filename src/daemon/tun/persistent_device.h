@@ -10,6 +10,10 @@ namespace ginnel::daemon {
 // A device is unused if no other interface, and no route of another program, refers to it.
 enum class DeviceRemoval : std::uint8_t { kNever, kIfUnused, kAlways };
 
+// Errors: as io::Netlink.
+Result<void, Error> remove_addresses(io::Netlink& netlink, io::InterfaceIndex device,
+                                     const std::vector<Address>& except = {});
+
 class PersistentDevice {
  public:
   explicit PersistentDevice(const std::filesystem::path& state_directory);

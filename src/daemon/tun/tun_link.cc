@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "daemon/host_network/host_journal.h"
-#include "daemon/host_network/nftables.h"
 #include "io/linux/netlink.h"
 
 namespace ginnel::daemon {
@@ -61,13 +59,11 @@ std::vector<Address> TunLink::reachable(std::vector<Address> addresses) const {
   return addresses;
 }
 
-void TunLink::skip_conflicting_ranges(const std::vector<io::Interface>& interfaces,
-                                      const std::vector<io::InterfaceAddress>& addresses,
-                                      const std::vector<io::Route>& routes) {
+void TunLink::skip_conflicting_ranges(const runtime::HostNetwork& network) {
   std::span<const io::InterfaceAddress> trusted;
-  if (options_.yields_to_lan) trusted = addresses;
+  if (options_.yields_to_lan) trusted = network.addresses;
   const auto conflict_for = [&](const Prefix& range) {
-    return io::find_range_conflict(range, interfaces, trusted, routes);
+    return io::find_range_conflict(range, network.interfaces, trusted, network.routes);
   };
   if (const auto conflict = conflict_for(options_.overlay_v4)) {
     has_ipv4_ = false;
@@ -98,35 +94,32 @@ io::TunSetup TunLink::setup() const {
 Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& options) {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  const auto interfaces = (*netlink)->interfaces();
-  if (!interfaces) return Fail(interfaces.error());
-  auto addresses = (*netlink)->addresses();
-  if (!addresses) return Fail(addresses.error());
-  auto routes = (*netlink)->routes();
-  if (!routes) return Fail(routes.error());
-  for (const io::Interface& link : *interfaces) {
+  auto network = runtime::read_host_network();
+  if (!network) return Fail(network.error());
+  for (const io::Interface& link : network->interfaces) {
     if (!PersistentDevice::is_detached(link)) continue;
     const auto is_on_link = [&](const auto& entry) { return entry.index == link.index; };
-    std::erase_if(*addresses, is_on_link);
-    std::erase_if(*routes, is_on_link);
+    std::erase_if(network->addresses, is_on_link);
+    std::erase_if(network->routes, is_on_link);
   }
   std::unique_ptr<TunLink> out(new TunLink(options));
-  out->skip_conflicting_ranges(*interfaces, *addresses, *routes);
-  if (auto done = out->attach(*interfaces); !done) return Fail(done.error());
-  if (auto done = out->remove_stale_addresses(**netlink); !done) return Fail(done.error());
+  out->skip_conflicting_ranges(*network);
+  if (auto done = out->attach(network->interfaces); !done) return Fail(done.error());
+  if (out->is_persistent()) {
+    // The firewall is about to stop protecting the other addresses.
+    const auto done =
+        remove_addresses(**netlink, out->tun_->index(), out->reachable(options.addresses));
+    if (!done) return Fail(done.error());
+  }
   if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name()))
     return Fail(out->skipped_ranges_.front());
-  io::TunSetup link_only;
-  link_only.mtu_bytes = options.mtu_bytes;
+  const io::TunSetup link_only{.mtu_bytes = options.mtu_bytes};
   if (auto done = out->tun_->configure(**netlink, link_only); !done) return Fail(done.error());
   return out;
 }
 
 TunLink::~TunLink() {
   if (!tun_ || !options_.persistence) return;
-  const auto netlink = io::Netlink::open();
-  const bool was_deleted = netlink && !(*netlink)->tun_users(tun_->index()).owner;
-  if (was_deleted) (void)NftTable(guard_table_name(tun_->name())).load("");
   tun_.reset();
   (void)options_.persistence->release(DeviceRemoval::kNever);
 }
@@ -154,19 +147,6 @@ Result<void, Error> TunLink::attach(const std::vector<io::Interface>& interfaces
   return {};
 }
 
-// The firewall is about to stop protecting them.
-Result<void, Error> TunLink::remove_stale_addresses(io::Netlink& netlink) const {
-  if (!options_.persistence) return {};
-  const auto addresses = netlink.addresses();
-  if (!addresses) return Fail(addresses.error());
-  const std::vector<Address> current = reachable(options_.addresses);
-  for (const io::InterfaceAddress& own : *addresses) {
-    if (own.index != tun_->index() || std::ranges::count(current, own.address) > 0) continue;
-    if (auto done = netlink.remove_address(own); !done) return done;
-  }
-  return {};
-}
-
 Result<void, Error> TunLink::activate() {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
@@ -180,15 +160,9 @@ Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addres
   if (!netlink) return Fail(netlink.error());
   // Store skipped addresses too: extra_routes() needs the network's range either way.
   const auto before = reachable(std::exchange(options_.addresses, addresses));
-  const auto after = reachable(addresses);
-  for (const Address& address : after) {
-    if (std::ranges::count(before, address) > 0) continue;
-    const auto added = (*netlink)->add_address(
-        {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});
-    if (!added) return added;
-  }
+  if (auto done = tun_->configure(**netlink, setup()); !done) return done;
   for (const Address& address : before) {
-    if (std::ranges::count(after, address) > 0) continue;
+    if (std::ranges::count(addresses, address) > 0) continue;
     (void)(*netlink)->remove_address(
         {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});
   }

@@ -12,6 +12,7 @@
 #include "dataplane/receiver.h"
 #include "io/linux/netlink.h"
 #include "io/linux/tun.h"
+#include "runtime/engine/host_network.h"
 
 namespace ginnel::daemon {
 
@@ -54,10 +55,7 @@ class TunLink {
  private:
   explicit TunLink(TunLinkOptions options) : options_(std::move(options)) {}
   Result<void, Error> attach(const std::vector<io::Interface>& interfaces);
-  Result<void, Error> remove_stale_addresses(io::Netlink& netlink) const;
-  void skip_conflicting_ranges(const std::vector<io::Interface>& interfaces,
-                               const std::vector<io::InterfaceAddress>& addresses,
-                               const std::vector<io::Route>& routes);
+  void skip_conflicting_ranges(const runtime::HostNetwork& network);
 
   TunLinkOptions options_;
   std::unique_ptr<io::Tun> tun_;

@@ -55,8 +55,7 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
   };
   if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
   if (auto problem = info.tun_error) {
-    const std::string effect = info.userspace ? "using userspace networking" : "messages only";
-    problem->text = "no TUN device, " + effect + ": " + problem->text;
+    problem->text = "no TUN device, using userspace networking: " + problem->text;
     if (problem->hint.empty()) problem->hint = hint_for("E_NO_TUN");
     warn("E_NO_TUN", *problem);
   }

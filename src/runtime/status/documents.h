@@ -25,7 +25,6 @@ struct DaemonInfo {
   std::map<std::string, std::string> unused_uplinks;  // the reason, by name
   std::string web_ui_url;                             // empty if disabled
   bool tun = false;
-  bool userspace = false;          // the userspace stack replaces the TUN device
   std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;
