@@ -54,6 +54,8 @@ def test_random_disturbances_are_repaired(lab):
     stale = ns.run("nft", "list ruleset")
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*OFFICE, *EVERYTHING)
+    laptop.stop()  # the kill switch lists the TCP servers when it starts, as it will after delete_device()
+    laptop.up()
     assert_reaches(ns, *PRINTER, *WEB)
     laptop.cli("config", "reload")
     desired = host_state(laptop)
