@@ -151,7 +151,7 @@ def test_up_reports_why_the_unit_failed(machine):
         manager.settimeout(TIMEOUT)
         machine.run("echo '[syntax error' >> /etc/ginnel/ginnel.toml; ! NOTIFY_SOCKET=/run/notify ginnel up --foreground")
         status = manager.recv(4096).decode().removeprefix("STATUS=")
-    machine.run(f"""echo {shlex.quote(status)} > /run/status
+    machine.run(f"""printf "%s\\n" {shlex.quote(status)} > /run/status
 mkdir -p /run/systemd/system; cat > /run/bin/systemctl <<'END'; chmod +x /run/bin/systemctl
 #!/bin/sh
 case "$*" in *StatusText*) cat /run/status;; show*) echo LoadState=masked;; *) echo Job failed; exit 1;; esac
