@@ -413,6 +413,26 @@ def test_kill_switch(lab):
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
 
+def test_blocking_routes_survive_networkd_and_a_start(lab):
+    """They are the only protection if nft fails."""
+    laptop = lab.laptop
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(EVERYTHING[0])
+    laptop.cli("down", "--unblock")
+    laptop.cli("up", "--block-only")
+    routes = laptop.ns.run("ip", "-4", "route", "show", "table", "all", "type", "unreachable")
+    assert "proto kernel" in routes, "systemd-networkd deletes the others when it configures a link"
+
+    with laptop.ns.entered():
+        monitor = lab.stack.enter_context(socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE))
+    ipv4_routes_and_rules, del_route, new_rule, unreachable = 0xc0, 25, 32, 7  # see rtnetlink(7)
+    monitor.bind((0, ipv4_routes_and_rules))
+    monitor.settimeout(TIMEOUT)
+    laptop.up()
+    while (message := monitor.recv(4096))[4] != new_rule:
+        assert (message[4], message[23]) != (del_route, unreachable), "its replacement has no rule yet"
+
+
 def test_kill_switch_that_fails_to_load_is_reported(lab):
     laptop = lab.laptop
     configure(laptop, "routes.kill_switch", "true")

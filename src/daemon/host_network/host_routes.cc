@@ -65,13 +65,16 @@ void HostRoutes::plan_block(const HostLayout& host) {
 }
 
 io::Route HostRoutes::to_route(const Entry& entry) const {
-  return {.target = entry.target,
-          .index = entry.source.is_unspecified() ? device_ : entry.lan,
-          .source = entry.source,
-          .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
-          .table = entry.table,
-          .type = entry.type,
-          .initial_cwnd = entry.source.is_unspecified() ? io::kTunInitialCwnd : 0};
+  return {
+      .target = entry.target,
+      .index = entry.source.is_unspecified() ? device_ : entry.lan,
+      .source = entry.source,
+      .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
+      .table = entry.table,
+      .type = entry.type,
+      // systemd-networkd deletes unknown routes without a device, unless they are the kernel's.
+      .protocol = entry.type == io::RouteType::kUnicast ? io::kGinnelProtocol : io::kKernelProtocol,
+      .initial_cwnd = entry.source.is_unspecified() ? io::kTunInitialCwnd : 0};
 }
 
 // Two full tunnels would each carry the other's encrypted packets, in a loop. In that case, all
@@ -107,29 +110,39 @@ Result<std::string, Error> HostRoutes::apply() {
   is_clean_ = false;
   const auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  if (auto done = apply_routes(**netlink, drift); !done) return Fail(done.error());
+  const auto stale_blocks = apply_routes(**netlink, drift);
+  if (!stale_blocks) return Fail(stale_blocks.error());
   if (auto done = apply_rules(**netlink, drift); !done) return Fail(done.error());
+  for (const io::Route& route : *stale_blocks) (void)(*netlink)->remove_route(route);
   is_clean_ = routes_.empty();
   return drift;
 }
 
-Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& drift) {
+// Returns the unreachable routes to remove, which must block until the new rules are in place.
+Result<std::vector<io::Route>, Error> HostRoutes::apply_routes(io::Netlink& netlink,
+                                                               std::string& drift) {
   const auto all = netlink.routes();
   if (!all) return Fail(all.error());
   std::set<Entry> installed;
+  std::vector<io::Route> stale_blocks;
   for (const io::Route& route : *all) {
     if (route.table != table_ && route.table != table_ + 1) continue;
     const auto lan = route.source.is_unspecified() ? io::InterfaceIndex() : route.index;
     const Entry entry{route.table, route.target, route.type, lan, route.source};
     installed.insert(entry);
-    if (!routes_.contains(entry)) (void)netlink.remove_route(route);
+    if (routes_.contains(entry)) continue;
+    if (route.type == io::RouteType::kUnreachable) {
+      stale_blocks.push_back(route);
+    } else {
+      (void)netlink.remove_route(route);
+    }
   }
   for (const Entry& entry : set_minus(routes_, installed)) {
     if (applied_routes_.contains(entry)) drift = "route " + entry.target.text() + " was removed";
-    if (auto done = netlink.add_route(to_route(entry)); !done) return done;
+    if (auto done = netlink.add_route(to_route(entry)); !done) return Fail(done.error());
   }
   applied_routes_ = routes_;
-  return {};
+  return stale_blocks;
 }
 
 // Adds rules in step order and before removing old ones, so that no packet is misrouted in between.

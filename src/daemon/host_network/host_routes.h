@@ -44,7 +44,7 @@ class HostRoutes {
 
   io::Route to_route(const Entry& entry) const;
   std::set<io::RoutingRule> desired_rules(std::uint32_t first_priority) const;
-  Result<void, Error> apply_routes(io::Netlink& netlink, std::string& drift);
+  Result<std::vector<io::Route>, Error> apply_routes(io::Netlink& netlink, std::string& drift);
   Result<void, Error> apply_rules(io::Netlink& netlink, std::string& drift);
 
   std::uint32_t table_;
