@@ -24,6 +24,7 @@ from support import SOURCE_DIR
 from support.lab import World
 from support.mesh import PORT, Node
 from support.netns import CommandFailed, call
+from support.vm import SHELL, TIMEOUT, VirtualMachine
 from support.wg_handshakes import Watcher
 
 pytestmark = [
@@ -40,18 +41,12 @@ PASSIVE_PORT, ECHO_PORT = 51820, 7
 REKEY_AFTER_TIME = 120
 PINGS_PER_SECOND = 5
 TRANSFER_BYTES = 4_000_000
-TIMEOUT = 300  # seconds per step; emulation is slow on a loaded host
 
-# Runs each line received on the second serial port and reports its exit status.
 INIT = """#!/bin/busybox sh
 /bin/busybox mount -t proc proc /proc
 /bin/busybox --install -s /bin
 mount -t devtmpfs dev /dev
-exec </dev/ttyS1 >/dev/ttyS1 2>&1
-stty raw -echo
-echo "exit=0"
-while read -r line; do sh -ec "$line" </dev/null; echo "exit=$?"; done
-"""
+""" + SHELL
 
 
 def fetch_kernel(cache):
@@ -112,47 +107,16 @@ def build_initramfs(directory, kernel):
     return archive
 
 
-class VirtualMachine:
-    """A VM on `tap0` of a namespace, with a TCP echo server. The World terminates it on exit."""
-
-    def __init__(self, ns, directory, kernel):
-        self.serial, remote = socket.socketpair()
-        self.serial.settimeout(TIMEOUT)
-        self.lines = self.serial.makefile(errors="replace")
-        with remote:
-            self.process = subprocess.Popen(ns.command(
-                "qemu-system-x86_64", "-accel", "tcg", "-m", "256", "-nodefaults", "-no-reboot",
-                "-cpu", "qemu64,+rdrand",  # WireGuard blocks until the kernel's RNG is seeded
-                "-display", "none", "-kernel", next(kernel.rglob("vmlinuz*")),
-                "-initrd", build_initramfs(directory, kernel),
-                "-append", "console=ttyS0 panic=-1 no_timer_check cryptomgr.notests",
-                "-serial", f"file:{directory}/console.log",
-                "-chardev", f"socket,id=shell,fd={remote.fileno()}", "-serial", "chardev:shell",
-                "-netdev", "tap,id=net,ifname=tap0,script=no,downscript=no",
-                "-device", "virtio-net-pci,netdev=net,romfile="),
-                stdin=subprocess.DEVNULL, pass_fds=[remote.fileno()])
-        self._read_result("boot")
-        self.run("for module in /modules/*; do insmod $module; done",
-                 f"ip address add {EXPORTED_UNDERLAY}/24 dev eth0",
-                 f"ip address add {PASSIVE_UNDERLAY}/24 dev eth0",
-                 "ip link set eth0 up",
-                 f"nc -ll -p {ECHO_PORT} -e cat &")
-
-    def run(self, *commands):
-        """Runs shell commands in the VM and returns their output."""
-        script = "; ".join(commands)
-        self.serial.sendall(script.encode() + b"\n")
-        return self._read_result(script)
-
-    def _read_result(self, step):
-        output = ""
-        for line in self.lines:
-            if line == "exit=0\n":
-                return output.strip()
-            output += line
-            if line.startswith("exit="):
-                break
-        raise CommandFailed(f"VM: {step}: {output or 'QEMU exited'}")
+def boot(ns, directory, kernel):
+    """Returns a VM with a TCP echo server."""
+    vm = VirtualMachine(ns, directory / "console.log", "-accel", "tcg", "-m", "256",
+                        "-kernel", next(kernel.rglob("vmlinuz*")), "-initrd", build_initramfs(directory, kernel))
+    vm.run("for module in /modules/*; do insmod $module; done",
+           f"ip address add {EXPORTED_UNDERLAY}/24 dev eth0",
+           f"ip address add {PASSIVE_UNDERLAY}/24 dev eth0",
+           "ip link set eth0 up",
+           f"nc -ll -p {ECHO_PORT} -e cat &")
+    return vm
 
 
 @dataclass
@@ -261,7 +225,7 @@ def test_kernel_wireguard(ginnel, workdir):
         ns = world.hubs[0].ns
         ns.ip(["tuntap add tap0 mode tap", f"address add {HUB_UNDERLAY}/24 dev tap0",
                "link set tap0 up"])
-        vm = VirtualMachine(ns, directory, kernel)
+        vm = boot(ns, directory, kernel)
         print(f"kernel {vm.run('uname -r')}", flush=True)
         hub = Node(ginnel, ns, directory, "hub")
         clients = start_hub(hub)

@@ -186,16 +186,22 @@ class GuideRunner:
                                    env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         return process, lambda: os.pread(log.fileno(), 1 << 20, 0).decode(errors="replace")
 
-    def _run_step(self, step):
-        """Returns (error or None, output)."""
+    def _execute(self, step):
+        """Returns (exit code or None after a timeout, output)."""
         process, output = self._start(step)
         try:
-            code = process.wait(SECONDS)
+            return process.wait(SECONDS), output()
         except subprocess.TimeoutExpired:
-            return "timed out", output()
+            return None, output()
+
+    def _run_step(self, step):
+        """Returns (error or None, output)."""
+        code, output = self._execute(step)
+        if code is None:
+            return "timed out", output
         if (code != 0) != step.has_marker("fails") or code == 127:
-            return f"exit {code}", output()
-        return self._check_output(step, output())
+            return f"exit {code}", output
+        return self._check_output(step, output)
 
     @staticmethod
     def _check_output(step, output):
