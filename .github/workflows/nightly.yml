@@ -14,8 +14,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [clang-tidy, coverage, mutants, model, churn, debian-12, debian-13, clang, library, arm64, armhf,
-              packages, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
+        job: [clang-tidy, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
+              armhf, packages, vm, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
               sanitizers, fuzz]
     container:
       image: debian:12

@@ -2,8 +2,8 @@
 
 PACKAGES holds the output of `./dev package`. `bob` is the Debian container, behind a NAT; `hub` and `alice` run
 the static binary. The debootstrap result is cached in DEBIAN_ROOT. The steps use the format of support/guides.py.
+test_boot.py covers what needs a real boot, such as the kill switch.
 """
-import contextlib
 import os
 import re
 import subprocess
@@ -88,35 +88,6 @@ Unpacking ginnel … over
 bob$ for unit in ginnel ginnel@lab; do [ /proc/$(systemctl show -P MainPID $unit)/exe -ef /usr/bin/ginnel ] || exit; done
 alice$ ginnel ping bob --until-direct   # after a moment
 alice$ touch done && test -s pause      # after a moment
-"""
-# Stands in for a network manager, and runs before the daemon. The container's interface is up from the start.
-PROBE_UNIT = """
-[Unit]
-After=network-pre.target
-Before=ginnel.service
-[Service]
-Type=oneshot
-ExecStart=sh -c 'ping -c 1 -W 1 203.0.113.2 && echo leaked > /run/probe || echo blocked > /run/probe'
-[Install]
-WantedBy=multi-user.target
-"""
-PING_INTERNET = "ping -c 1 -W 1 -I eth0 203.0.113.2"
-BEFORE_BOOT = f"""
-hub$ ginnel route add 0.0.0.0/0
-bob$ ginnel route accept 0.0.0.0/0 --via hub   # after a moment
-bob$ ginnel down --device remove && ! systemctl is-active ginnel && ginnel config set routes.kill_switch true
-bob$ cp probe.service /etc/systemd/system && systemctl enable probe nftables
-bob$ {PING_INTERNET} && ! nft list tables | grep ginnel
-"""
-AFTER_BOOT = f"""
-bob$ systemctl is-active ginnel && ping -c 1 -W 1 203.0.113.2   # after a moment
-bob$ cat /run/probe
-blocked
-bob$ kill -9 $(systemctl show -P MainPID ginnel) && ! {PING_INTERNET}
-bob$ systemctl stop ginnel && ! {PING_INTERNET}
-bob$ ! grep -s /ginnel.service /proc/[0-9]*/cgroup | grep .
-bob$ systemctl disable --now probe nftables && systemctl start ginnel && ginnel route rm 0.0.0.0/0
-bob$ ginnel config set routes.kill_switch false && ginnel config reload && {PING_INTERNET}
 """
 LIBRARIES = f"""
 bob$ {APT} install ./libginnel3_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
@@ -208,7 +179,7 @@ class Container:
 
 def write_files(directory, packages):
     project = "cmake_minimum_required(VERSION 3.25)\nproject(mine CXX)\nadd_executable(my_program my.cc)\n"
-    for name, text in {"echo.py": ECHO, "probe.service": PROBE_UNIT, "my.py": first_block("README.md", "python"),
+    for name, text in {"echo.py": ECHO, "my.py": first_block("README.md", "python"),
                        "my.cc": first_block("docs/guides/library.md", "cpp").replace("carol", "dave"),
                        "CMakeLists.txt": project + first_block("docs/guides/library.md", "cmake")}.items():
         with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
@@ -223,16 +194,11 @@ def test_package_lifecycle(workdir, exit_stack, monkeypatch):
     make_debian(DEBIAN_ROOT, workdir + "/bob", PACKAGES)
     runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
     write_files(runner.workdir, PACKAGES)
-    running = exit_stack.enter_context(contextlib.ExitStack())
-
-    def boot():
-        running.close()
-        runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, running)
+    runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
 
     def run_steps(text, description=""):
         runner.follow(parse_steps(text.strip()))
         print(description)
-    boot()
     run_steps(INSTALL, "apt installs it, and nothing runs yet")
     run_steps(first_block("README.md", "console").replace("203.0.113.9", "203.0.113.2"), "the README's commands")
     run_steps(SERVICES, "ginnel.service takes the node over, and ginnel@lab runs beside it")
@@ -241,9 +207,6 @@ def test_package_lifecycle(workdir, exit_stack, monkeypatch):
         run_steps(OPEN_SSH)
         run_steps(UPGRADE)
         print(f"an upgrade restarts both; an open ssh pauses for {sh(f'cat {runner.workdir}/pause')} s")
-    run_steps(BEFORE_BOOT)
-    boot()
-    run_steps(AFTER_BOOT, "the kill switch holds during a boot, after a crash and after a stop")
     run_steps(ROUTES, "subnet routing works within the unit's sandbox")
     run_steps(LIBRARIES, "a C program links; C++ and Python programs send a message")
     run_steps(REMOVE, "remove leaves no process, device, route, firewall rule, name or program file")
