@@ -187,9 +187,10 @@ void RouteManager::reconcile() {
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
   if (firewall_.recovery.needs_time) firewall_.recovery.names.merge(time_servers_.names(io::now()));
   update_guest_resolvers();
-  outcome_ =
-      host_.apply(io::now(), firewall_, network_.interfaces,
-                  {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_)});
+  outcome_ = host_.apply(io::now(), firewall_, network_.interfaces,
+                         {.has_ipv6 = tun_.families().v6,
+                          .kill_switch = uses_kill_switch(engine_),
+                          .has_addresses = tun_.is_active()});
   report_side_effects();
   if (router_failure().has_value() != had_failed) update_policy();
   if (tun_.is_active() && !router_failure())

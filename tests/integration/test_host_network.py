@@ -433,6 +433,22 @@ def test_blocking_routes_survive_networkd_and_a_start(lab):
         assert (message[4], message[23]) != (del_route, unreachable), "its replacement has no rule yet"
 
 
+def test_start_without_a_firewall_does_not_leak(lab):
+    laptop = lab.laptop
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(EVERYTHING[0])
+    laptop.cli("down", "--unblock", "--device", "remove")
+    with mount_namespace():
+        call("mount", "--bind", "/bin/false", "/usr/sbin/nft")
+        laptop.cli("up", "--block-only", check=False)
+        laptop.launch()
+    while laptop.process.poll() is None:
+        with laptop.ns.socket() as sender, contextlib.suppress(OSError):
+            sender.connect((WEB[0], 4444))
+            assert sender.getsockname()[0] != LAPTOP[0]
+    assert "cannot protect the overlay" in laptop.tail()
+
+
 def test_kill_switch_that_fails_to_load_is_reported(lab):
     laptop = lab.laptop
     configure(laptop, "routes.kill_switch", "true")

@@ -85,6 +85,9 @@ HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewal
   if (firewall.scope.uses_exit || !firewall.recovery.stranded.empty())
     use_marks_for_reverse_paths(firewall.host, interfaces);
   loosen_reverse_paths(firewall.host);
+  // A route through a device without addresses selects a host address as the source, with which the
+  // packet then bypasses the tunnel. Only the firewall would stop it.
+  if (out.firewall && !options.has_addresses) return out;
   if (const auto drift = routes_.apply(); !drift) {
     out.routes = drift.error();
   } else if (!drift->empty()) {

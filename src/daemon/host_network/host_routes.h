@@ -17,6 +17,7 @@ class HostRoutes {
   struct Options {
     bool has_ipv6 = true;
     bool kill_switch = false;
+    bool has_addresses = true;  // the device has been activated
   };
 
   // Owns the routing tables `table` and `table` + 1.
