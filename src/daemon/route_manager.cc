@@ -189,7 +189,9 @@ void RouteManager::reconcile() {
   update_guest_resolvers();
   const bool has_kill_switch = uses_kill_switch(engine_);
   outcome_ = host_.apply(firewall_, network_.interfaces,
-                         {.has_ipv6 = tun_.families().v6, .kill_switch = has_kill_switch});
+                         {.has_ipv6 = tun_.families().v6,
+                          .kill_switch = has_kill_switch,
+                          .has_addresses = tun_.is_active()});
   // The main table now blocks new flows, so none can start after the kill switch has listed the
   // TCP servers. A failure is reported by its own step of the Reconciler.
   (void)(has_kill_switch ? kill_switch_.load(firewall_) : kill_switch_.unload());

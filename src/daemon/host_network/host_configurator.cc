@@ -47,6 +47,9 @@ HostConfigurator::Outcome HostConfigurator::apply(Firewall& firewall,
   }
   loosen_reverse_paths(firewall.host);
   use_marks_for_reverse_paths(firewall);
+  // A route through a device without addresses selects a host address as the source, with which the
+  // packet then bypasses the tunnel. Only the firewall would stop it.
+  if (out.firewall && !options.has_addresses) return out;
   if (const auto done = routes_.apply(); !done) out.routes = done.error();
   if (!routes_.drift().empty()) out.drift = routes_.drift();
   return out;

@@ -17,6 +17,7 @@ class HostRoutes {
   struct Options {
     bool has_ipv6 = true;
     bool kill_switch = false;
+    bool has_addresses = true;  // the device has been activated
   };
 
   // Owns the routing tables `table` and `table` + 1.
@@ -52,7 +53,7 @@ class HostRoutes {
 
   io::Route to_route(const Entry& entry) const;
   std::set<io::RoutingRule> desired_rules(std::uint32_t first_priority) const;
-  Result<void, Error> apply_routes(io::Netlink& netlink);
+  Result<std::vector<io::Route>, Error> apply_routes(io::Netlink& netlink);
   Result<void, Error> apply_rules(io::Netlink& netlink);
 
   std::uint32_t table_;
