@@ -104,8 +104,8 @@ Result<void, Error> KillSwitch::block(Purpose purpose, const config::Config& con
     routes_.plan_block(firewall.host, block);
     return routes_.apply();
   };
-  // This comes first, so that it blocks even if nft hangs.
-  if (!must_connect) (void)route(HostRoutes::Block::kNewIpv4);
+  // This comes first, so that it blocks even if nft hangs. An earlier route may block more.
+  if (!must_connect && !routes_.blocking_table()) (void)route(HostRoutes::Block::kNewIpv4);
   if (auto done = load(firewall); !done) {
     (void)route(HostRoutes::Block::kAll);
     return done;

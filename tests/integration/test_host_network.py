@@ -454,9 +454,10 @@ def test_start_without_a_firewall_does_not_leak(lab):
         laptop.cli("up", "--block-only", check=False)
         laptop.launch()
     while laptop.process.poll() is None:
-        with laptop.ns.socket() as sender, contextlib.suppress(OSError):
-            sender.connect((WEB[0], 4444))
-            assert sender.getsockname()[0] != LAPTOP[0]
+        for address, source in zip(WEB, LAPTOP):
+            with laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
+                sender.connect((address, 4444))
+                assert sender.getsockname()[0] != source
     assert "cannot protect the overlay" in laptop.tail()
 
 

@@ -202,7 +202,7 @@ Unpacking ginnel … over
 {NO_LEAK}
 """
 BREAK_NFT = "bob$ mv /usr/sbin/nft /root && install broken-nft /usr/sbin/nft"
-# Only routes block, which covers neither IPv6 nor the LAN's DNS server.
+# Only routes block, which do not cover the LAN's DNS server.
 # The daemon keeps failing to start until nft works.
 FAILED_KILL_SWITCH = f"""
 bob$ test -e /run/nft-hangs && systemctl is-active sysinit.target   # after a moment
@@ -218,7 +218,7 @@ cannot apply routes.kill_switch: nft failed: Error: broken
 bob$ ! ginnel status && probe && mv /root/nft /usr/sbin/nft
 {TUNNEL_WORKS}
 kill switch on
-bob-router$ nft flush set inet capture ipv6 && nft flush set inet capture dns
+bob-router$ nft flush set inet capture dns
 {NO_LEAK}
 """
 USE_NETWORK_MANAGER = "bob$ systemctl disable systemd-networkd && systemctl enable NetworkManager firewalld"
