@@ -1,7 +1,6 @@
 #include "daemon/dns/hosts_text.h"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <optional>
 
@@ -24,12 +23,10 @@ std::optional<HostsBlock> parse_begin(std::string_view line) {
   const std::size_t begin = line.find(kBegin);
   if (!line.starts_with(kMark) || begin == std::string_view::npos || begin < kMark.size())
     return std::nullopt;
-  HostsBlock out{.id = line.substr(kMark.size(), begin - kMark.size()), .process = {}};
   std::string_view rest = line.substr(begin + kBegin.size());
-  while (!rest.empty() && (rest.back() == '\n' || rest.back() == ' ')) rest.remove_suffix(1);
-  while (!rest.empty() && rest.front() == ' ') rest.remove_prefix(1);
-  out.process = rest;
-  return out;
+  rest = rest.substr(0, rest.find_last_not_of(" \n") + 1);
+  rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
+  return HostsBlock{.id = line.substr(kMark.size(), begin - kMark.size()), .process = rest};
 }
 
 // The size of the block at the start of `text`. If the end line is missing, only the first line
@@ -134,9 +131,7 @@ std::set<std::string> names_in_hosts(std::string_view text, const std::set<std::
   std::set<std::string> out;
   for_each_line(others, [&](std::string_view line) {
     for_each_name(line, [&](std::string_view, std::string_view word) {
-      std::string name(word);
-      std::ranges::transform(name, name.begin(),
-                             [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+      std::string name = wire::canonical_dns_name(word);
       if (names.contains(name)) out.insert(std::move(name));
     });
   });

@@ -67,7 +67,9 @@ NameTable::NameTable(std::string_view network, Sources sources)
   }
   add_records();
   for (auto& [name, member] : sources.members) set_member(name, std::move(member));
-  add_aliases();
+  for (const auto& [name, target] : settings_.aliases) {
+    if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
+  }
   for (const auto& [domain, resolvers] : settings_.split) {
     // The address is for documentation (RFC 5737). Reverse zones have no addresses.
     if (!domain.ends_with(".arpa"))
@@ -140,12 +142,6 @@ void NameTable::add_records() {
     for (const Address& address : own) {
       if (address.is_private()) pointers_.try_emplace(reverse_name(address), name);
     }
-  }
-}
-
-void NameTable::add_aliases() {
-  for (const auto& [name, target] : settings_.aliases) {
-    if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
   }
 }
 

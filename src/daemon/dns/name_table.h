@@ -70,7 +70,6 @@ class NameTable {
  private:
   void remove_member(const std::string& name);
   void add_records();
-  void add_aliases();
   std::string key_of(const std::string& name) const;
   std::optional<dns::Response> lookup_reverse(const std::string& name) const;
   bool is_in_reverse_zone(std::string_view name) const;

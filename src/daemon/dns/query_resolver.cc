@@ -2,6 +2,8 @@
 #include <arpa/nameser.h>
 #include <netdb.h>
 #include <resolv.h>
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -29,23 +31,19 @@ class Resolver {
   }
   Resolver(const Resolver&) = delete;
 
+  std::vector<std::string> search_domains() const {
+    return {std::begin(state_.dnsrch), std::ranges::find(state_.dnsrch, nullptr)};
+  }
   // The name itself and with each search domain appended (resolv.conf(5)). Of two ginnel networks,
   // the earlier one in the list keeps a name, so that their servers never wait for each other.
   std::set<std::string> candidates(const std::string& name, const std::string& own_domain) const {
     std::set<std::string> out{name};
     bool is_past_own = false;
-    for (const char* const* next = state_.dnsrch; *next != nullptr; ++next) {
-      const std::string domain = *next;
+    for (const std::string& domain : search_domains()) {
       is_past_own = is_past_own || domain == own_domain;
       if (is_past_own && is_ginnel_name(domain)) continue;
       if (!domain.empty() && domain != ".") out.insert(name + "." + domain);
     }
-    return out;
-  }
-  std::string search_domains() const {
-    std::string out;
-    for (const char* const* next = state_.dnsrch; *next != nullptr; ++next)
-      out += (out.empty() ? "" : " ") + std::string(*next);
     return out;
   }
   NameStatus query(const std::string& name, ns_type type, const std::vector<Address>& own);
@@ -56,38 +54,25 @@ class Resolver {
   bool ready_;
 };
 
-std::optional<Address> address_of(const ns_rr& record) {
-  const auto* bytes = ns_rr_rdata(record);
-  if (ns_rr_type(record) == ns_t_a && ns_rr_rdlen(record) == 4)
-    return Address::v4(bytes[0], bytes[1], bytes[2], bytes[3]);
-  if (ns_rr_type(record) != ns_t_aaaa || ns_rr_rdlen(record) != 16) return std::nullopt;
-  Address out;
-  std::copy_n(bytes, 16, out.bytes.begin());
-  return out;
-}
-
 NameStatus Resolver::query(const std::string& name, ns_type type, const std::vector<Address>& own) {
   std::array<unsigned char, kResponseBytesMax> response{};
   const int size = ::res_nquery(&state_, name.c_str(), ns_c_in, type, response.data(),
                                 static_cast<int>(response.size()));
   if (size < 0) return state_.res_h_errno == TRY_AGAIN ? NameStatus::kUnknown : NameStatus::kUnused;
-  ns_msg message;
-  if (::ns_initparse(response.data(), std::min(size, static_cast<int>(response.size())),
-                     &message) != 0)
-    return NameStatus::kUnused;
-  for (int i = 0; i < ns_msg_count(message, ns_s_an); ++i) {
-    ns_rr record;
-    if (::ns_parserr(&message, ns_s_an, i, &record) != 0) break;
-    const auto address = address_of(record);
+  const auto length = std::min(static_cast<std::size_t>(size), response.size());
+  const auto found = dns::parse_addresses(std::as_bytes(std::span(response).first(length)));
+  for (const Address& address : found.value_or(std::vector<Address>())) {
     // A local DNS server may serve our own /etc/hosts entry, which is not a conflict.
-    if (address && std::ranges::count(own, *address) == 0) return NameStatus::kInUse;
+    if (std::ranges::count(own, address) == 0) return NameStatus::kInUse;
   }
   return NameStatus::kUnused;
 }
 
 }  // namespace
 
-std::string read_search_domains() { return Resolver().search_domains(); }
+std::string read_search_domains() {
+  return fmt::format("{}", fmt::join(Resolver().search_domains(), " "));
+}
 
 NameStatus query_resolver(const std::string& own_domain, const std::string& name,
                           const std::vector<Address>& own) {

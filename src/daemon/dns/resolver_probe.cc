@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <thread>
 
 #include "io/clock.h"
 #include "io/resolve.h"
@@ -50,8 +49,7 @@ void ResolverProbe::start_lookup() {
   std::packaged_task<std::vector<Endpoint>()> task([name = name_] { return io::resolve(name, 0); });
   lookup_ = task.get_future();
   try {
-    const io::SignalsBlocked blocked;
-    std::thread(std::move(task)).detach();
+    io::thread_without_signals(std::move(task)).detach();
   } catch (const std::system_error&) {
     lookup_ = {};  // retried by the alarm
   }

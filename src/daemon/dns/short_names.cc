@@ -1,22 +1,16 @@
 #include "daemon/dns/short_names.h"
 
-#include <unistd.h>
-
-#include <array>
-#include <condition_variable>
 #include <mutex>
-#include <thread>
 
 #include "io/clock.h"
+#include "io/host.h"
 #include "io/signals_blocked.h"
 
 namespace ginnel::daemon {
 namespace {
 
 bool is_own_host_name(std::string_view name) {
-  std::array<char, 256> own{};
-  if (::gethostname(own.data(), own.size() - 1) != 0) return false;
-  const std::string_view host(own.data());
+  const std::string host = io::host_name();
   return host.substr(0, host.find('.')) == name;
 }
 
@@ -30,32 +24,25 @@ bool is_free(NameStatus status) {
 
 }  // namespace
 
+// A lookup cannot be canceled, so its thread may outlive the object and the loop.
 struct ShortNames::Shared {
-  Lookup lookup;  // immutable
-  io::EventLoop* loop = nullptr;
   std::mutex mutex;
-  std::condition_variable wake;
-  // The mutex guards the members below.
-  ShortNames* owner = nullptr;  // null once it is destroyed
-  NameTable::Names queue;
+  ShortNames* owner = nullptr;  // null once it is destroyed; only the loop's thread changes it
 };
 
 ShortNames::ShortNames(io::EventLoop& loop, std::function<void()> changed, Lookup lookup,
                        Remembered remembered)
-    : changed_(std::move(changed)),
+    : loop_(loop),
+      lookup_(std::move(lookup)),
+      changed_(std::move(changed)),
       remembered_(std::move(remembered)),
       shared_(std::make_shared<Shared>()) {
-  shared_->lookup = std::move(lookup);
-  shared_->loop = &loop;
   shared_->owner = this;
-  const io::SignalsBlocked blocked;
-  std::thread([shared = shared_] { run(shared); }).detach();
 }
 
 ShortNames::~ShortNames() {
   const std::lock_guard lock(shared_->mutex);
   shared_->owner = nullptr;
-  shared_->wake.notify_all();
 }
 
 std::optional<bool> ShortNames::check(const std::string& name, const std::vector<Address>& own) {
@@ -128,41 +115,36 @@ ShortNames::NameSet ShortNames::claimed_by_other_networks() const {
 }
 
 void ShortNames::start_check(const std::string& name, const std::vector<Address>& own) {
-  if (!pending_.insert(name).second) return;
-  const std::lock_guard lock(shared_->mutex);
-  shared_->queue[name] = own;
-  shared_->wake.notify_all();
+  if (pending_.emplace(name, own).second && pending_.size() == 1) look_up_next();
 }
 
-void ShortNames::handle_results(const std::map<std::string, NameStatus>& results) {
-  for (const auto& [name, status] : results) {
-    const Nanoseconds lifetime = status == NameStatus::kUnknown ? kRetryInterval : kRecheckInterval;
-    checked_.insert_or_assign(name, Checked{status, io::now() + lifetime});
+void ShortNames::look_up_next() {
+  const auto report = [shared = shared_, name = pending_.begin()->first](NameStatus status) {
+    const std::lock_guard lock(shared->mutex);
+    if (!shared->owner) return;
+    shared->owner->loop_.post_unbounded([=] {
+      if (shared->owner) shared->owner->handle_result(name, status);
+    });
+  };
+  const auto look_up = std::bind_front(lookup_, pending_.begin()->first, pending_.begin()->second);
+  try {
+    io::thread_without_signals([=] { report(look_up()); }).detach();
+  } catch (const std::system_error&) {
+    report(NameStatus::kUnknown);
+  }
+}
+
+void ShortNames::handle_result(const std::string& name, NameStatus status) {
+  if (status == NameStatus::kUnknown) {
+    // DNS is down and each lookup takes seconds, so skip the other names.
+    for (const auto& [other, own] : std::exchange(pending_, {}))
+      checked_.insert_or_assign(other, Checked{status, io::now() + kRetryInterval});
+  } else {
+    checked_.insert_or_assign(name, Checked{status, io::now() + kRecheckInterval});
     pending_.erase(name);
   }
+  if (!pending_.empty()) look_up_next();
   changed_();
-}
-
-void ShortNames::run(const std::shared_ptr<Shared>& shared) {
-  std::unique_lock lock(shared->mutex);
-  while (true) {
-    shared->wake.wait(lock, [&] { return !shared->owner || !shared->queue.empty(); });
-    if (!shared->owner) return;
-    const auto next = shared->queue.extract(shared->queue.begin());
-    lock.unlock();
-    const NameStatus status = shared->lookup(next.key(), next.mapped());
-    lock.lock();
-    if (!shared->owner) return;
-    std::map<std::string, NameStatus> results{{next.key(), status}};
-    if (status == NameStatus::kUnknown) {
-      // DNS is down and each lookup takes seconds, so skip the other names.
-      for (const auto& [name, own] : std::exchange(shared->queue, {})) results[name] = status;
-    }
-    // Only the loop's thread changes `owner`.
-    shared->loop->post_unbounded([shared, results = std::move(results)] {
-      if (shared->owner) shared->owner->handle_results(results);
-    });
-  }
 }
 
 }  // namespace ginnel::daemon

@@ -2,8 +2,9 @@
 // Peer names are chosen by other people, so they must not shadow an existing name. But a check
 // reveals the name to the host's DNS servers, which may be a café's.
 //
-// Reserved names (`localhost`, `wpad`) and the local hostname are always excluded. A background
-// thread checks other names. If no DNS server responds, a name counts as available for the moment.
+// Reserved names (`localhost`, `wpad`) and the local hostname are always excluded. Other names
+// are checked one at a time on a background thread. If no DNS server responds, a name counts as
+// available for the moment.
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once
@@ -77,15 +78,17 @@ class ShortNames {
     Instant expires_at;
   };
   struct Shared;
-  static void run(const std::shared_ptr<Shared>& shared);
   void start_check(const std::string& name, const std::vector<Address>& own);
-  void handle_results(const std::map<std::string, NameStatus>& results);
+  void look_up_next();
+  void handle_result(const std::string& name, NameStatus status);
   void recheck(const NameTable& table, const std::string& search_domains);
   bool select_self_chosen(const std::string& name, const std::vector<Address>& own, bool may_check);
 
+  io::EventLoop& loop_;
+  Lookup lookup_;
   std::function<void()> changed_;
   std::map<std::string, Checked> checked_;
-  NameSet pending_;
+  NameTable::Names pending_;  // one of them is being looked up
   Remembered remembered_;
   std::size_t unchecked_ = 0;
   std::shared_ptr<Shared> shared_;  // shared with the thread

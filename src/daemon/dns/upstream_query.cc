@@ -8,16 +8,15 @@
 namespace ginnel::daemon {
 
 void ResolverHealth::record_failure(Instant now, const Endpoint& resolver) {
-  std::erase_if(failed_, [&](const Outage& outage) { return outage.resolver == resolver; });
-  if (failed_.size() == kFailuresMax) failed_.erase(failed_.begin());
-  failed_.push_back({resolver, now + kHoldDown});
+  std::erase_if(retry_at_, [&](const auto& entry) { return entry.second <= now; });
+  retry_at_[resolver] = now + kHoldDown;
 }
 
 std::vector<Endpoint> ResolverHealth::best_first(Instant now,
                                                  std::vector<Endpoint> resolvers) const {
-  for (const auto& [failed, retry_at] : failed_) {
-    if (now < retry_at && std::erase(resolvers, failed) > 0) resolvers.push_back(failed);
-  }
+  std::ranges::stable_sort(resolvers, {}, [&](const Endpoint& resolver) {
+    return retry_at_.contains(resolver) ? std::max(now, retry_at_.at(resolver)) : now;
+  });
   return resolvers;
 }
 

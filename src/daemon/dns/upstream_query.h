@@ -3,6 +3,8 @@
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once
+#include <map>
+
 #include "daemon/dns/dns_socket.h"
 
 namespace ginnel::daemon {
@@ -16,14 +18,7 @@ class ResolverHealth {
   std::vector<Endpoint> best_first(Instant now, std::vector<Endpoint> resolvers) const;
 
  private:
-  static constexpr std::size_t kFailuresMax = 64;  // older ones are forgotten
-
-  struct Outage {
-    Endpoint resolver;
-    Instant retry_at;
-  };
-
-  std::vector<Outage> failed_;  // oldest first
+  std::map<Endpoint, Instant> retry_at_;  // expired entries are removed when one is added
 };
 
 class UpstreamQuery {
