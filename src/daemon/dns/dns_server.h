@@ -22,12 +22,15 @@ struct DnsServerOptions {
   std::function<std::vector<Endpoint>()> host_resolvers;
   // If set, the clients that it rejects get answers only from `names`.
   std::function<bool(const Address&)> may_recurse{};
-  // If set, called with the name of each forwarded query to which no resolver responded.
+  // If set, called with the name of each query for which no resolver was usable or responded.
   std::function<void(const std::string&)> on_no_response{};
   // If set, called before `names` is asked for a name. If it returns false, the query waits for
   // DnsServer::resume().
   std::function<bool(const std::string&)> prepare{};
 };
+
+// The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
+inline constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.conf";
 
 // Reads the servers from a file in the format of resolv.conf(5).
 std::vector<Endpoint> read_resolv_conf(const char* path);

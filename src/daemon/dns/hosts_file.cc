@@ -3,12 +3,10 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <functional>
 
 #include "daemon/dns/hosts_text.h"
@@ -25,20 +23,6 @@ Error file_error(const std::filesystem::path& path, int error_number) {
   return {denied ? Errc::kPermission : Errc::kFile,
           "cannot write names to " + path.string() + ": " + io::errno_text(error_number),
           "make it writable, or set dns.names = \"off\""};
-}
-
-std::optional<std::string> read_all(int fd) {
-  struct stat status{};
-  if (::fstat(fd, &status) != 0) return std::nullopt;
-  if (status.st_size > static_cast<off_t>(kHostsBytesMax)) {
-    errno = EFBIG;
-    return std::nullopt;
-  }
-  std::string out(static_cast<std::size_t>(status.st_size), '\0');
-  const ssize_t got = ::pread(fd, out.data(), out.size(), 0);
-  if (got < 0) return std::nullopt;
-  out.resize(static_cast<std::size_t>(got));
-  return out;
 }
 
 // Writes before truncating, so that readers never see a short file.
@@ -59,21 +43,21 @@ Result<void, Error> edit_file(const std::filesystem::path& path, int flags,
   const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
   if (!fd) return Fail(file_error(path, errno));
   if (::flock(fd.get(), LOCK_EX) != 0) return Fail(file_error(path, errno));
-  const auto text = read_all(fd.get());
-  if (!text) return Fail(file_error(path, errno));
-  const std::string edited = edit(*text);
-  if (edited != *text && !write_all(fd.get(), edited)) return Fail(file_error(path, errno));
-  return {};
-}
-
-std::string read_hosts_text(const std::filesystem::path& path) {
   const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
-  return bytes ? std::string(as_string_view(*bytes)) : std::string();
+  if (!bytes) return Fail(bytes.error());
+  const std::string text(as_string_view(*bytes)), edited = edit(text);
+  if (edited != text && !write_all(fd.get(), edited)) return Fail(file_error(path, errno));
+  return {};
 }
 
 bool is_stale_block(const HostsBlock& block) { return !io::is_process_running(block.process); }
 
 }  // namespace
+
+std::string read_system_file(const std::filesystem::path& path) {
+  const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
+  return bytes ? std::string(as_string_view(*bytes)) : std::string();
+}
 
 HostsFile::HostsFile(std::filesystem::path path, const Id& id)
     : path_(std::move(path)), id_(id), process_(io::current_process_identity()) {}
@@ -81,7 +65,7 @@ HostsFile::HostsFile(std::filesystem::path path, const Id& id)
 Result<void, Error> HostsFile::write(const std::string& lines) {
   const bool unchanged =
       lines == desired_ &&
-      conflicting_short_names(foreign_text(read_hosts_text(path_)), lines) == conflicts_;
+      conflicting_short_names(foreign_text(read_system_file(path_)), lines) == conflicts_;
   return unchanged ? Result<void, Error>() : replace(lines);
 }
 
@@ -115,7 +99,7 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
 
 bool HostsFile::is_intact() const {
   return written_.empty() ||
-         read_hosts_text(path_).find(hosts_block(id_, process_, written_)) != std::string::npos;
+         read_system_file(path_).find(hosts_block(id_, process_, written_)) != std::string::npos;
 }
 
 void HostsFile::request_access() const {
@@ -128,12 +112,8 @@ void HostsFile::request_access() const {
 HostsFile::~HostsFile() { (void)write(""); }
 
 bool has_stale_names(const std::filesystem::path& path) {
-  bool any = false;
-  (void)without_blocks(read_hosts_text(path), [&](const HostsBlock& block) {
-    any = any || is_stale_block(block);
-    return false;
-  });
-  return any;
+  const std::string text = read_system_file(path);
+  return without_blocks(text, is_stale_block) != text;
 }
 
 Result<void, Error> remove_stale_names(const std::filesystem::path& path) {

@@ -18,12 +18,14 @@ namespace ginnel::daemon {
 inline constexpr std::size_t kHostsBytesMax = std::size_t{4} << 20;
 inline constexpr const char* kHostsPath = "/etc/hosts";
 
+// Returns an empty string if the file cannot be read, or exceeds kHostsBytesMax.
+std::string read_system_file(const std::filesystem::path& path);
+
 class HostsFile {
  public:
   HostsFile(std::filesystem::path path, const Id& id);
   ~HostsFile();
   HostsFile(const HostsFile&) = delete;
-  HostsFile& operator=(const HostsFile&) = delete;
 
   // Writes `lines` if they changed, omitting short names already claimed by another network. Leaves
   // the file unchanged on failure. Errors: kFile, kPermission.

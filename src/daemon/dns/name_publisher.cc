@@ -1,12 +1,12 @@
 #include "daemon/dns/name_publisher.h"
 
+#include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
 #include "base/peer_spec.h"
 #include "base/token_bucket.h"
 #include "daemon/dns/hosts_text.h"
 #include "io/clock.h"
-#include "io/file.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -17,18 +17,8 @@ constexpr Nanoseconds kCheckInterval = 60s;
 constexpr Nanoseconds kResolvedRetryInterval = 5s;
 // Each write of /etc/hosts covers all names.
 constexpr TokenBucket kPublishLimit{16, 2s};
-// The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
-constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.conf";
-
-std::string read_system_file(const char* path) {
-  const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
-  return bytes ? std::string(as_string_view(*bytes)) : std::string();
-}
 
 void warn(const Error& error) { spdlog::warn("names: {} [{}]", error.text, code_name(error.code)); }
-void warn_on_error(const Result<void, Error>& done) {
-  if (!done) warn(done.error());
-}
 
 }  // namespace
 
@@ -45,8 +35,8 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
             schedule_publish();
           },
           std::bind_front(query_resolver, table_.search_domain()), options.remembered),
-      probe_(loop, [this] { suspect_drift(); }),
-      settings_probe_(loop, [] {}) {
+      probe_(loop, [this] { handle_failed_lookup(); }),
+      settings_probe_(loop, [this] { handle_failed_lookup(); }) {
   probe_.set_names({{options.name + "." + table_.domain(), options.addresses}});
   publish_alarm_ = loop_.add_alarm([this] {
     kPublishLimit.try_consume(io::now(), publish_bucket_);
@@ -65,7 +55,7 @@ NamePublisher::~NamePublisher() {
 // Returns true if the backend has changed.
 bool NamePublisher::choose_backend() {
   if (hosts_ && io::now() < next_resolved_attempt_) return false;
-  auto resolved = connect_split_dns(read_system_file("/etc/resolv.conf"),
+  auto resolved = Resolved::connect(read_system_file("/etc/resolv.conf"),
                                     read_system_file("/etc/nsswitch.conf"));
   if (resolved && resolved_ && resolved_->is_running()) return false;
   if (resolved_) spdlog::warn("names: systemd-resolved is no longer available");
@@ -85,7 +75,7 @@ bool NamePublisher::choose_backend() {
   return true;
 }
 
-Result<void, Error> NamePublisher::open_resolved(std::unique_ptr<SplitDns> resolved) {
+Result<void, Error> NamePublisher::open_resolved(std::unique_ptr<Resolved> resolved) {
   // The port is ephemeral, because other programs may bind port 53 on all addresses.
   const Address own = options_.addresses.front();
   auto server =
@@ -119,13 +109,12 @@ void NamePublisher::close_hosts() {
   write_error_.reset();
 }
 
-Result<void, Error> NamePublisher::set_link(SplitDns& resolved, const DnsServer& server) const {
+Result<void, Error> NamePublisher::set_link(Resolved& resolved, const DnsServer& server) const {
   return resolved.set_link(
-      {options_.link, {server.local()}, table_.routing_domains(), table_.search_domain()});
+      {options_.link, server.local(), table_.routing_domains(), table_.search_domain()});
 }
 
 void NamePublisher::open_hosts() {
-  if (!split_domains_.empty()) spdlog::warn("names: {}", kNoSplitDnsInHosts);
   hosts_.emplace(kHostsPath, options_.id);
   hosts_->request_access();
   auto watch = io::FileWatch::open(kHostsPath);
@@ -137,12 +126,10 @@ void NamePublisher::open_hosts() {
 }
 
 void NamePublisher::set(NameTable::Sources sources) {
-  const bool had_split_domains = !std::exchange(split_domains_, sources.settings.split).empty();
-  if (hosts_ && !split_domains_.empty() && !had_split_domains)
-    spdlog::warn("names: {}", kNoSplitDnsInHosts);
+  split_domains_ = sources.settings.split;
   const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
   if (resolved_ && table_.routing_domains() != before.routing_domains()) {
-    warn_on_error(set_link(*resolved_, *server_));
+    if (const auto done = set_link(*resolved_, *server_); !done) warn(done.error());
     suspect_drift();
   }
   publish();
@@ -157,7 +144,7 @@ bool NamePublisher::is_published(std::string_view name) {
   if (hosts_ && short_names_.is_pending(name)) return false;
   if (name.empty()) return true;
   const bool is_written = !hosts_ || (written_ && !write_error_);
-  return table_.names().contains(name) && is_written && is_intact();
+  return table_.names().contains(name) && is_written && is_intact().value_or(true);
 }
 
 void NamePublisher::schedule_publish() {
@@ -218,12 +205,8 @@ std::optional<Error> NamePublisher::conflict_error() const {
   const std::set<std::string> names =
       hosts_ ? hosts_->conflicting_names() : short_names_.claimed_by_other_networks();
   if (names.empty()) return std::nullopt;
-  std::string list;
-  std::size_t shown = 0;
-  for (const std::string& name : names) {
-    if (shown++ == kShown) break;
-    list += (list.empty() ? "" : ", ") + name;
-  }
+  const auto shown_end = std::ranges::next(names.begin(), kShown, names.end());
+  std::string list = fmt::format("{}", fmt::join(names.begin(), shown_end, ", "));
   if (names.size() > kShown) list += " and " + std::to_string(names.size() - kShown) + " more";
   return Error{
       Errc::kNameClash, "short names already used by another network on this host: " + list,
@@ -253,7 +236,12 @@ std::optional<Error> NamePublisher::resolution_error() const {
 std::optional<Error> NamePublisher::split_domain_error() const {
   if (!hosts_ || split_domains_.empty()) return std::nullopt;
   const std::vector<Endpoint> servers = read_resolv_conf("/etc/resolv.conf");
+  const auto is_usable = [&](const Endpoint& resolver) {
+    return !options_.addresses.empty() && options_.may_forward(options_.addresses[0], resolver);
+  };
   for (const auto& [domain, resolvers] : split_domains_) {
+    // Without a route, this host is not meant to use the domain.
+    if (std::ranges::none_of(resolvers, is_usable)) continue;
     if (!servers.empty() && std::ranges::count(resolvers, servers.front()) > 0) continue;
     return Error{Errc::kUnreachable, domain + ": " + kNoSplitDnsInHosts,
                  "install systemd-resolved"};
@@ -267,7 +255,14 @@ void NamePublisher::suspect_drift() {
   request_repair_();
 }
 
-bool NamePublisher::is_intact() { return hosts_ ? hosts_->is_intact() : resolved_->is_set(); }
+void NamePublisher::handle_failed_lookup() {
+  has_failed_lookup_ = true;
+  suspect_drift();
+}
+
+std::optional<bool> NamePublisher::is_intact() {
+  return hosts_ ? hosts_->is_intact() : resolved_->is_set();
+}
 
 Repair NamePublisher::repair() {
   // A blocking call may have consumed the signal that would have made fd() readable.
@@ -276,10 +271,15 @@ Repair NamePublisher::repair() {
   const bool has_switched = (is_due || hosts_) && choose_backend();
   if (!is_due && !has_switched) return {};
   Repair out;
-  if (!is_intact()) {
+  const std::optional<bool> is_set = is_intact();
+  if (is_set == false) {
     out.drift =
         hosts_ ? "another program overwrote /etc/hosts" : "systemd-resolved lost its link settings";
-    if (auto done = hosts_ ? hosts_->rewrite() : resolved_->reapply(); !done)
+  }
+  // Only a lookup shows whether the link's other settings are in effect.
+  const bool is_suspect = std::exchange(has_failed_lookup_, false) && resolved_ && is_set == true;
+  if (is_set == false || is_suspect) {
+    if (auto done = hosts_ ? hosts_->rewrite() : set_link(*resolved_, *server_); !done)
       out.failure = done.error();
   }
   publish();  // other hosts entries may have changed

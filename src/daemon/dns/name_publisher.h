@@ -8,9 +8,9 @@
 
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/hosts_file.h"
+#include "daemon/dns/resolved.h"
 #include "daemon/dns/resolver_probe.h"
 #include "daemon/dns/short_names.h"
-#include "daemon/dns/split_dns.h"
 #include "daemon/host_network/reconciler.h"
 #include "io/linux/file_watch.h"
 
@@ -66,18 +66,20 @@ class NamePublisher {
 
  private:
   bool choose_backend();
-  Result<void, Error> open_resolved(std::unique_ptr<SplitDns> resolved);
+  Result<void, Error> open_resolved(std::unique_ptr<Resolved> resolved);
   void close_resolved();
   void open_hosts();
   void close_hosts();
-  Result<void, Error> set_link(SplitDns& resolved, const DnsServer& server) const;
+  Result<void, Error> set_link(Resolved& resolved, const DnsServer& server) const;
   void publish();
   void schedule_publish();
   bool prepare(const std::string& name);
   ShortNames::NameSet select_short_names();
   void write_hosts(const std::set<std::string>& short_names);
   void suspect_drift();
-  bool is_intact();
+  void handle_failed_lookup();
+  // Returns nullopt if systemd-resolved does not respond.
+  std::optional<bool> is_intact();
 
   io::EventLoop& loop_;
   NamePublisherOptions options_;
@@ -88,13 +90,14 @@ class NamePublisher {
   ResolverProbe settings_probe_;
   decltype(wire::DnsSettings::split) split_domains_;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_
-  std::unique_ptr<SplitDns> resolved_;  // null when using /etc/hosts
+  std::unique_ptr<Resolved> resolved_;  // null when using /etc/hosts
   Instant next_resolved_attempt_;
   std::optional<HostsFile> hosts_;
   std::unique_ptr<io::FileWatch> hosts_watch_;  // null if the file cannot be watched
   bool written_ = false;                        // at least one write succeeded
   std::optional<Error> write_error_;            // likewise, but the last one failed
   Instant next_check_;
+  bool has_failed_lookup_ = false;  // since the last check
   io::Alarm publish_alarm_;
   Instant publish_bucket_;
 };

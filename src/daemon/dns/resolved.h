@@ -1,49 +1,54 @@
 // Configures split DNS in systemd-resolved over D-Bus (org.freedesktop.resolve1(5)), like
 // `resolvectl dns` and `resolvectl domain`. The destructor reverts the link.
 //
-// Not thread-safe. Each call blocks for up to kCallTimeout.
+// Not thread-safe. Each call blocks for up to two seconds.
 #pragma once
 #include <ginnel/error.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/address.h"
-#include "base/instant.h"
-#include "daemon/dns/split_dns.h"
 
 struct sd_bus;
 
 namespace ginnel::daemon {
 
-class Resolved final : public SplitDns {
- public:
-  static constexpr Nanoseconds kCallTimeout = 2s;
+struct LinkDnsConfig {
+  std::uint32_t link = 0;  // interface index
+  Endpoint server;
+  std::vector<std::string> domains;  // routing domains: matching queries go to `server`
+  std::string search_domain;         // likewise, and appended to single-label names
+};
 
-  // Errors: kNotRunning (there is no system bus, or systemd-resolved is not on it).
-  static Result<std::unique_ptr<Resolved>, Error> connect();
+class Resolved {
+ public:
+  // Returns null unless the service runs, the given contents of resolv.conf or nsswitch.conf select
+  // it, and this build supports it.
+  static std::unique_ptr<Resolved> connect(std::string_view resolv_conf,
+                                           std::string_view nsswitch_conf);
   // Takes ownership of an open bus. For tests.
   explicit Resolved(sd_bus* bus);
-  ~Resolved() override;
+  ~Resolved();
   Resolved(const Resolved&) = delete;
 
-  Result<void, Error> set_link(const LinkDnsConfig& names) override;
-  Result<void, Error> reapply() override { return set_link(LinkDnsConfig(names_)); }
-  int fd() const override;
-  bool take_changes() override;
-  bool is_set() override;
-  bool is_running() override;
+  // Errors: kPermission, kInternal. On error the link is reverted.
+  Result<void, Error> set_link(const LinkDnsConfig& config);
+  // Readable when take_changes() should be called.
+  int fd() const;
+  // Returns true if the service has restarted or its settings have changed.
+  bool take_changes();
+  // Whether the link still has its domains. Returns nullopt if the service does not respond.
+  std::optional<bool> is_set();
+  bool is_running();
 
  private:
-  Result<void, Error> set_servers(const LinkDnsConfig& names);
-  Result<void, Error> set_domains(const LinkDnsConfig& names);
-  Result<void, Error> set_default_route(std::uint32_t link);
-  Result<void, Error> disable_tls(std::uint32_t link);
   void revert();
 
   sd_bus* bus_;
-  LinkDnsConfig names_;
+  LinkDnsConfig config_;
   bool needs_revert_ = false;
   bool changed_ = false;
 };

@@ -141,7 +141,7 @@ class FakeResolved {
 };
 
 const LinkDnsConfig kNames{
-    7, {{Address::v4(10, 66, 0, 2), 5300}}, {"home.ginnel.internal"}, "bare.home.ginnel.internal"};
+    7, {Address::v4(10, 66, 0, 2), 5300}, {"home.ginnel.internal"}, "bare.home.ginnel.internal"};
 
 TEST(Resolved, ConfiguresAndRevertsLink) {
   FakeResolved fake;
@@ -149,11 +149,12 @@ TEST(Resolved, ConfiguresAndRevertsLink) {
     Resolved resolved(fake.client());
     ASSERT_TRUE(resolved.set_link(kNames));
   }
-  EXPECT_EQ(fake.calls(), (std::vector<std::string>{
-                              "SetLinkDNSOverTLS is 7", "SetLinkDNSEx ia(iayqs) 7 2 0a420002:5300",
-                              "SetLinkDomains ia(sb) 7 home.ginnel.internal routed "
-                              "bare.home.ginnel.internal searched",
-                              "SetLinkDefaultRoute ib 7", "RevertLink i 7"}));
+  EXPECT_EQ(fake.calls(),
+            (std::vector<std::string>{"SetLinkDNSOverTLS is 7", "SetLinkDNSSEC is 7",
+                                      "SetLinkDNSEx ia(iayqs) 7 2 0a420002:5300",
+                                      "SetLinkDomains ia(sb) 7 home.ginnel.internal routed "
+                                      "bare.home.ginnel.internal searched",
+                                      "SetLinkDefaultRoute ib 7", "RevertLink i 7"}));
 }
 
 TEST(Resolved, DetectsRestartAndReapplies) {
@@ -162,15 +163,15 @@ TEST(Resolved, DetectsRestartAndReapplies) {
     Resolved resolved(fake.client());
     ASSERT_TRUE(resolved.set_link(kNames));
     EXPECT_FALSE(resolved.take_changes());
-    EXPECT_TRUE(resolved.is_set());
+    EXPECT_EQ(resolved.is_set(), true);
     fake.restart();
-    ASSERT_TRUE(resolved.reapply());  // triggers the restart
+    ASSERT_TRUE(resolved.set_link(kNames));  // triggers the restart
     EXPECT_TRUE(resolved.take_changes());
     EXPECT_FALSE(resolved.take_changes());
-    ASSERT_TRUE(resolved.reapply());
-    EXPECT_TRUE(resolved.is_set());
+    ASSERT_TRUE(resolved.set_link(kNames));
+    EXPECT_EQ(resolved.is_set(), true);
   }
-  EXPECT_EQ(fake.calls().size(), 13u);
+  EXPECT_EQ(fake.calls().size(), 16u);
 }
 
 TEST(Resolved, AccessDeniedRevertsLink) {
@@ -183,7 +184,7 @@ TEST(Resolved, AccessDeniedRevertsLink) {
     EXPECT_EQ(done.error().text, "systemd-resolved, SetLinkDomains: not you");
   }
   EXPECT_EQ(fake.calls().back(), "RevertLink i 7");
-  EXPECT_EQ(fake.calls().size(), 4u);
+  EXPECT_EQ(fake.calls().size(), 5u);
 }
 
 TEST(Resolved, DetectsUseFromHostConfig) {

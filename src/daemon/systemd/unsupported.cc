@@ -1,6 +1,6 @@
 // Used when GINNEL_WITH_SYSTEMD is off: the daemon logs to stderr and publishes names in
 // /etc/hosts.
-#include "daemon/dns/split_dns.h"
+#include "daemon/dns/resolved.h"
 #include "daemon/systemd/systemd.h"
 
 namespace ginnel {
@@ -9,8 +9,16 @@ void systemd::notify(const char*) {}
 
 std::shared_ptr<spdlog::sinks::sink> systemd::journal_sink() { return nullptr; }
 
-std::unique_ptr<daemon::SplitDns> daemon::connect_split_dns(std::string_view, std::string_view) {
+std::unique_ptr<daemon::Resolved> daemon::Resolved::connect(std::string_view, std::string_view) {
   return nullptr;
 }
+
+// These are never called, because no object exists.
+daemon::Resolved::~Resolved() = default;
+Result<void, Error> daemon::Resolved::set_link(const LinkDnsConfig&) { return {}; }
+int daemon::Resolved::fd() const { return -1; }
+bool daemon::Resolved::take_changes() { return false; }
+std::optional<bool> daemon::Resolved::is_set() { return false; }
+bool daemon::Resolved::is_running() { return false; }
 
 }  // namespace ginnel
