@@ -63,6 +63,11 @@ std::optional<Address> sample_address(const Prefix& range, const Ranges& exclude
                                                          : std::nullopt;
 }
 
+Error unshared_exit_error(const std::string& interface) {
+  return {Errc::kUnreachable, "the exit node is not shared with the hosts on " + interface,
+          "if you trust them, add " + interface + " to tun.trusted_interfaces"};
+}
+
 void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& network,
                               const NftTable& table) {
   const std::vector<AdvertisedRoute>& routes = firewall.advertised;
@@ -71,10 +76,14 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
   std::erase_if(states_, [&](const auto& entry) {
     return std::ranges::count(routes, entry.first, &AdvertisedRoute::range) == 0;
   });
-  if (routes.empty() && !firewall.scope.uses_exit && firewall.routed_lans.empty()) return;
+  const bool accepts_routes = firewall.scope.uses_exit || !firewall.scope.subnets.empty();
+  if (routes.empty() && !accepts_routes && firewall.routed_lans.empty()) return;
   const auto netlink = io::Netlink::open();
   if (!netlink) return;
-  if (std::exchange(table_version_, table.version()) != table.version()) counters_.clear();
+  if (std::exchange(table_version_, table.version()) != table.version()) {
+    counters_.clear();
+    evidence_until_.clear();
+  }
   std::vector<Probe> probes;
   for (const AdvertisedRoute& route : routes) {
     if (is_disconnected(network, route.range)) {
@@ -93,23 +102,33 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
       blocked_.emplace(routes[i].range, *std::move(error));
   }
   check_lans(firewall);
+  // A new route may be the remedy, even if it leaves the table unchanged.
+  if (std::exchange(routed_lans_, firewall.routed_lans) != routed_lans_) evidence_until_.clear();
 }
 
 void ForwardingMonitor::check_lans(const Firewall& firewall) {
-  // Once any connection has passed, the firewall denies the others by design.
-  const std::string to_exit = kLanToExitCounter;
-  if (counters_[to_exit + "_after"] == 0 && counters_[to_exit + "_before"] >= kDropChecksMin) {
-    lan_problems_.push_back(
-        {Errc::kDenied, "the host firewall keeps the hosts behind this one from the exit node",
-         "allow forwarding from the LAN to " + tun_.name() + ", as it is allowed to the uplink"});
+  if (never_passes(kLanToExitCounter)) {
+    lan_problems_.push_back({Errc::kDenied,
+                             "the host firewall drops packets from the LAN to the exit node",
+                             firewall_fix(NftHook::kForward, tun_.name(), true)});
   }
-  const Instant now = io::now();
-  if (has_increased(kUnmasqueradedCounter)) unmasqueraded_until_ = now + kTrafficEvidenceLifetime;
-  // A new route may be the remedy.
-  if (std::exchange(routed_lans_, firewall.routed_lans) != routed_lans_) unmasqueraded_until_ = now;
-  if (now >= unmasqueraded_until_) return;
+  for (const auto index : firewall.host.downlinks) {
+    if (never_passes(kUnsharedCounter + std::to_string(index.value())))
+      lan_problems_.push_back(unshared_exit_error(firewall.host.names.at(index)));
+  }
+  if (has_increased_recently(kLanTlsCounter)) {
+    lan_problems_.push_back({Errc::kDenied, "the exit node cannot carry DNS over TLS to the LAN",
+                             "use a public DNS server, or add the LAN's to routes.local"});
+  }
+  if (has_increased_recently(kAsymmetricCounter)) {
+    lan_problems_.push_back(
+        {Errc::kUnreachable,
+         "hosts in an accepted subnet connect outside the tunnel, and get no replies",
+         "if this host reaches that subnet without a router, add it to routes.local"});
+  }
+  if (!has_increased_recently(kUnmasqueradedCounter)) return;
   for (const Address& own : firewall.host.addresses) {
-    if (!is_covered(Prefix::host(own), routed_lans_)) continue;
+    if (!is_covered(Prefix::host(own), firewall.routed_lans)) continue;
     lan_problems_.push_back(
         {Errc::kUnreachable,
          "a member cannot answer on " + own.text() + " through a router that does not masquerade",
@@ -164,6 +183,17 @@ ForwardingMonitor::Probe ForwardingMonitor::send_probe(io::Netlink& netlink,
 // A lower value means that the table was reloaded.
 bool ForwardingMonitor::has_increased(const std::string& counter) {
   return counters_[counter] != 0 && counters_[counter] != previous_[counter];
+}
+
+bool ForwardingMonitor::has_increased_recently(const std::string& counter) {
+  if (has_increased(counter)) evidence_until_[counter] = io::now() + kTrafficEvidenceLifetime;
+  return io::now() < evidence_until_[counter];
+}
+
+// Once any of the traffic has passed, the rest fails for another reason, or by design.
+bool ForwardingMonitor::never_passes(const std::string& traffic) {
+  return has_increased_recently(traffic + "_before") &&
+         counters_[traffic + "_before"] >= kDropChecksMin && counters_[traffic + "_after"] == 0;
 }
 
 std::optional<bool> ForwardingMonitor::passes(const std::string& traffic) {

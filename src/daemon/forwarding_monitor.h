@@ -12,6 +12,7 @@ namespace ginnel::daemon {
 
 // Returns an address in `range` that is not in `excluded`, if one of a few candidates qualifies.
 std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded);
+Error unshared_exit_error(const std::string& interface);
 
 class ForwardingMonitor {
  public:
@@ -52,6 +53,8 @@ class ForwardingMonitor {
   std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe);
   void check_lans(const Firewall& firewall);
   bool has_increased(const std::string& counter);
+  bool has_increased_recently(const std::string& counter);
+  bool never_passes(const std::string& traffic);
   // Returns nullopt if there was no such traffic since the previous check.
   std::optional<bool> passes(const std::string& traffic);
   std::optional<bool> connections_pass(const std::string& number);
@@ -62,8 +65,8 @@ class ForwardingMonitor {
   std::map<Prefix, RouteState> states_;
   std::map<Prefix, Error> blocked_;
   std::vector<Error> lan_problems_;
-  Ranges routed_lans_;  // at the previous check
-  Instant unmasqueraded_until_;
+  Ranges routed_lans_;                             // at the previous check
+  std::map<std::string, Instant> evidence_until_;  // by counter; a new table may be the remedy
 };
 
 }  // namespace ginnel::daemon

@@ -354,6 +354,12 @@ std::vector<Error> RouteManager::side_effects() const {
     out.push_back({Errc::kUnreachable,
                    "DNS goes through the exit node, which does not know the LAN's names",
                    "to keep using a DNS server, add it to routes.local"});
+    for (const auto index : firewall_.host.downlinks) {
+      const std::string& name = firewall_.host.names.at(index);
+      const bool forwards = read_net_sysctl("ipv4/conf/" + name + "/forwarding") == 1;
+      if (forwards && !firewall_.host.trusted.contains(index))
+        out.push_back(unshared_exit_error(name));
+    }
   } else if (engine_.config().routes.kill_switch) {
     out.push_back({Errc::kUnreachable,
                    "without an exit node, the kill switch does not cover internet traffic",

@@ -113,11 +113,14 @@ class TableWriter {
   void recovery();
   void exit_dns();
   void share_exit();
+  void count_downlinks();
   void count_unmasqueraded();
+  void count_asymmetric();
   std::string finish() const { return text_.empty() ? "" : declarations_ + text_ + "}\n"; }
 
  private:
   void from_tunnel();
+  void for_internet(const std::set<io::InterfaceIndex>& sources, const std::string& action);
   void check_reverse_path();
   void track_allowed_flows(int priority);
   void from_guest();
@@ -460,7 +463,7 @@ void TableWriter::count(const std::string& side, int priority) {
   if (std::ranges::none_of(firewall_.advertised, is_exit, &AdvertisedRoute::range)) return;
   chain("count_dns" + side, "filter", "input", priority);
   for (const char* version : {"4", "6"}) {
-    rule("iifname {} meta nfproto ipv{} udp dport {} {}", tun_, version, kOverlayDnsPort,
+    rule("iifname {} meta nfproto ipv{} {} {} {}", tun_, version, kToPort, kOverlayDnsPort,
          counter("dns" + (version + side)));
   }
 }
@@ -530,6 +533,8 @@ void TableWriter::redirect_dns(const char* egress_interface) {
 void TableWriter::exit_dns() {
   chain("host_dns", "nat", "output", kAfterDnat);
   redirect_dns("oifname");
+  for (const auto uplink : host_.uplinks)
+    rule("oifname {} tcp dport 853 {}", name_of(uplink), counter(kLanTlsCounter));
   chain("container_dns", "nat", "prerouting", kAfterDnat);
   rule("iifname {} accept", tun_);
   redirect_dns("fib daddr oifname");
@@ -542,27 +547,42 @@ void TableWriter::exit_dns() {
   }
 }
 
+// Matches what the exit node would carry for the hosts on these interfaces; see also exit_dns().
+void TableWriter::for_internet(const std::set<io::InterfaceIndex>& sources,
+                               const std::string& action) {
+  rule("iifname != {} accept", names_of(sources));
+  rule("oifname != {} accept", tun_);
+  to(scope_.subnets, "accept");
+  for (const Prefix& all : {kAllIpv4, kAllIpv6}) rule("{} {}", to_route(all), action);
+  rule("ct status dnat {} {} {}", kToPort, kOverlayDnsPort, action);
+}
+
 // The exit node accepts only this node's addresses, and the host's own NAT rules usually name its
 // uplink. Only the internet is shared, since other destinations would take the hosts for this node.
+// An interface must be trusted, because a DHCP server can make any address look like a router's.
 void TableWriter::share_exit() {
-  if (host_.downlinks.empty()) return;
-  const auto for_internet = [&](const std::string& action) {
-    rule("iifname != {} accept", names_of(host_.downlinks));
-    rule("oifname != {} accept", tun_);
-    to(scope_.subnets, "accept");
-    for (const Prefix& all : {kAllIpv4, kAllIpv6}) rule("{} {}", to_route(all), action);
-  };
+  if (host_.trusted.empty()) return;
   chain("lan_source", "nat", "postrouting", kSnat);
-  for_internet("masquerade");
-  rule("ct status dnat {} {} masquerade", kToPort, kOverlayDnsPort);  // see exit_dns()
+  for_internet(host_.trusted, "masquerade");
+}
+
+void TableWriter::count_downlinks() {
+  if (host_.downlinks.empty()) return;
   for (const auto& [side, priority] : {std::pair("_before", kFirst), std::pair("_after", kLast)}) {
     chain(std::string("count_lan") + side, "filter", "forward", priority);
-    for_internet("ct state new " + counter(std::string(kLanToExitCounter) + side));
+    for_internet(host_.downlinks, "ct state new " + counter(std::string(kLanToExitCounter) + side));
   }
-  // A LAN with public addresses is otherwise routed into the tunnel.
-  chain("lan_replies", "filter", "prerouting", kAfterDnat);
-  to(host_.public_lans,
-     fmt::format("iifname {} ct direction reply ct status snat {}", tun_, bypass_tunnel()));
+  // Replies show that the host's own NAT, or a route that the exit node accepts, makes it work.
+  for (const auto index : host_.downlinks) {
+    if (host_.trusted.contains(index)) continue;
+    const std::string name = kUnsharedCounter + std::to_string(index.value());
+    chain("count_" + name, "filter", "forward", kLast);
+    rule("ct status assured accept");
+    for (const Prefix& all : {kAllIpv4, kAllIpv6})
+      rule("iifname {} oifname {} ct direction reply ct original {} {}", tun_, name_of(index),
+           to_route(all), counter(name + "_after"));
+    for_internet({index}, "ct state new " + counter(name + "_before"));
+  }
 }
 
 // Replies to these sources would enter the tunnel from an address that the peer rejects.
@@ -576,6 +596,15 @@ void TableWriter::count_unmasqueraded() {
   chain("routed_lans", "filter", "prerouting", kBeforeConntrack - 1);
   to(firewall_.routed_lans,
      "iif != lo iifname != \"ginnel*\" fib daddr type local goto from_router");
+}
+
+// The replies would enter the tunnel as well. UDP does not count, since it may be the tunnel's own.
+void TableWriter::count_asymmetric() {
+  chain("from_subnets", "filter", "prerouting", kBeforeConntrack - 1);
+  rule("iifname \"ginnel*\" accept");
+  from(host_.subnet_exceptions, "accept");
+  from(scope_.subnets, "tcp flags & (syn | ack) == syn iif != lo fib daddr type local " +
+                           counter(kAsymmetricCounter));
 }
 
 }  // namespace
@@ -597,8 +626,10 @@ std::string Firewall::main_table() const {
   if (scope.uses_exit) {
     table.exit_dns();
     table.share_exit();
+    table.count_downlinks();
   }
   if (!routed_lans.empty()) table.count_unmasqueraded();
+  if (!scope.subnets.empty()) table.count_asymmetric();
   return table.finish();
 }
 

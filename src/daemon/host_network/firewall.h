@@ -13,11 +13,17 @@ inline constexpr std::uint16_t kProbePort = 9;
 // Exists in a kill switch table that lets NTP through.
 inline constexpr const char* kTimeCounter = "time_requests";
 
-// Count new connections from the hosts behind this one to the exit node, with the suffixes _before
-// and _after.
+// Count new connections from the downlinks to the exit node, with the suffixes _before and _after.
 inline constexpr const char* kLanToExitCounter = "lan_to_exit";
+// With the index of an untrusted downlink and the same suffixes, count its connections that enter
+// the tunnel, and the replies.
+inline constexpr const char* kUnsharedCounter = "unshared";
 // Counts packets that a subnet router has forwarded to this host without masquerading.
 inline constexpr const char* kUnmasqueradedCounter = "unmasqueraded";
+// Counts connections from an accepted subnet that arrive outside the tunnel.
+inline constexpr const char* kAsymmetricCounter = "asymmetric";
+// Counts this host's attempts to use DNS over TLS on an uplink's LAN despite the exit node.
+inline constexpr const char* kLanTlsCounter = "lan_dns_over_tls";
 
 // The interfaces from which the host forwards only because this node enabled it.
 struct GuardedInterfaces {

@@ -51,8 +51,9 @@ class LayoutBuilder {
       if (own.index == scope.device || !is_routable(Prefix::host(own.address))) continue;
       add_address(own);
       const io::Interface& link = links_[own.index];
-      if (is_trusted(link) || !(is_multipath_ || link.tunnel || gateways.contains(own.index)))
-        out_.downlinks.insert(own.index);
+      const bool is_lan = !gateways.contains(own.index) && !has_only_guests(link, interfaces_);
+      const bool is_listed = io::matches_interface(scope.trusted_interfaces, link.name);
+      if (link.up && !link.loopback && (is_lan || is_listed)) out_.downlinks.insert(own.index);
     }
     for (const io::Interface& link : network.interfaces) {
       out_.names[link.index] = link.name;

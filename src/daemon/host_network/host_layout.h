@@ -54,7 +54,7 @@ struct HostLayout {
   std::set<Address> addresses;
   std::map<io::InterfaceIndex, std::string> names;
   std::set<io::InterfaceIndex> uplinks;    // as opposed to container bridges and other VPNs
-  std::set<io::InterfaceIndex> downlinks;  // configured, and not the way to the internet
+  std::set<io::InterfaceIndex> downlinks;  // may lead to a LAN for which the host is the router
   bool contests_overlay = false;           // another route could capture overlay addresses
   bool has_full_tunnel = false;            // another VPN has a default route in its own table
 
