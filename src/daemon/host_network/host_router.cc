@@ -54,17 +54,16 @@ Result<void, Error> HostRouter::enable(const Firewall& firewall,
 }
 
 // IPv6 forwarding is host-wide and overwrites the per-interface settings. It also makes the host
-// ignore router advertisements, and so lose its default route, unless accept_ra is 2.
+// ignore router advertisements, and so lose its default route, unless accept_ra is 2. That also
+// applies to interfaces that appear later.
 Result<void, Error> HostRouter::enable_ipv6(io::InterfaceIndex device,
                                             std::span<const io::Interface> interfaces) {
-  if (read_net_sysctl(kIpv6Forwarding) != 0) return {};
   for (const io::Interface& interface : interfaces) {
     const std::string directory = "ipv6/conf/" + interface.name + "/";
-    if (read_net_sysctl(directory + "forwarding") == 1) {
-      journal_.record(directory + "forwarding");
-    } else if (read_net_sysctl(directory + "accept_ra") == 1 && interface.index != device) {
-      if (auto done = journal_.set(directory + "accept_ra", 2); !done) return done;
-    }
+    if (read_net_sysctl(directory + "forwarding") == 1) journal_.record(directory + "forwarding");
+    if (journal_.has_recorded(directory + "forwarding") || interface.index == device) continue;
+    if (read_net_sysctl(directory + "accept_ra") != 1) continue;
+    if (auto done = journal_.set(directory + "accept_ra", 2); !done) return done;
   }
   return journal_.set(kIpv6Forwarding, kOwnIpv6Forwarding);
 }
