@@ -133,7 +133,8 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   bool has_ipv4 = false;
   for (const io::InterfaceAddress& entry : host.network->addresses) {
     const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
-    if (daemon && ours) own = entry.index;
+    // The device outlives a crash, and no LAN has the node's random IPv6 address.
+    if (ours && (daemon || !entry.address.is_v4())) own = entry.index;
     if (daemon && ours && entry.address.is_v4()) has_ipv4 = true;
   }
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
