@@ -220,9 +220,9 @@ constexpr std::array kChecks = {
                    "forwarded packets, another program's routing rule takes precedence, or "
                    "nftables is unavailable. `ginnel status` shows the cause and how to fix it."},
     CheckParagraph{"E_NO_ROUTER",
-                   "A subnet route or exit node that a node accepts, or that the policy assigns to "
-                   "it, has no router: all are offline, revoked or no longer advertise it. Hubs "
-                   "report this for their peers. See `ginnel route ls` on the affected node."},
+                   "A subnet route or exit node has no working router: all are offline or blocked, "
+                   "or none advertises what the policy assigns. A hub checks every assigned route, "
+                   "and warns when a peer lacks another. See `ginnel route ls`."},
     CheckParagraph{"E_UDP_BUFFERS",
                    "The system limit on socket receive buffers is low, so packet bursts may be "
                    "dropped. `ginnel doctor --fix` raises net.core.rmem_max and wmem_max until "

@@ -363,7 +363,7 @@ void Daemon::sample_traffic() {
   route_coverage_.check(engine_, now - started_);
   if (now >= next_health_report_) {
     sample_drops();
-    if (has_dns_server()) overlay_dns_.check_split_resolvers();
+    overlay_dns_.check_resolvers(has_dns_server());
     next_health_report_ = now + kHealthInterval;
     report_health(engine_, status_info(RegistryChecks::kReportDelay));
   }
@@ -552,10 +552,6 @@ void Daemon::publish_name(const Id& peer) {
   }
 }
 
-std::vector<Error> Daemon::split_dns_problems() const {
-  return has_dns_server() ? overlay_dns_.split_problems() : std::vector<Error>();
-}
-
 void Daemon::log(const node::Notice& notice) {
   const std::string code = notice.code.empty() ? "" : " [" + notice.code + "]";
   switch (notice.level) {
@@ -581,16 +577,17 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (names_) out.names_error = names_->resolution_error();
-  if (!out.names_error && has_dns_server()) out.names_error = overlay_dns_.resolver_error();
+  if (!out.names_error) out.names_error = overlay_dns_.resolver_error();
   if (!out.names_error && names_) out.names_error = names_->split_domain_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();
     out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
   }
-  out.missing_routers = route_coverage_.problems();
+  out.missing_routers = route_coverage_.outages();
+  std::ranges::copy(route_coverage_.stale_rules(), std::back_inserter(out.route_problems));
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
-  for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
+  std::ranges::copy(overlay_dns_.split_problems(), std::back_inserter(out.route_problems));
   if (reconciler_) {
     for (const Reconciler::Step& step : reconciler_->steps()) {
       if (!step.problem.empty())

@@ -79,7 +79,6 @@ class Daemon {
   // Null if names are not published on this host.
   const NamePublisher* name_publisher() const { return names_.get(); }
   // Empty if this node runs no DNS server.
-  std::vector<Error> split_dns_problems() const;
   const std::filesystem::path& config_path() const { return engine_.startup_state().config.path; }
   const TrafficRates& rates() const { return rates_; }
   std::uint16_t port() const { return engine_.local().port; }

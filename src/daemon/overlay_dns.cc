@@ -5,6 +5,18 @@
 #include "io/clock.h"
 
 namespace ginnel::daemon {
+namespace {
+
+// How long a failed query shows that its domain is in use.
+constexpr Nanoseconds kMissedDomainLifetime = 5min;
+
+std::vector<Endpoint> host_resolvers() {
+  std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");
+  if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});  // as in resolv.conf(5)
+  return out;
+}
+
+}  // namespace
 
 // Hubs also know who holds the names of offline nodes, but publish only those of their peers.
 std::optional<NameTable::Member> OverlayDns::member(const std::string& name) const {
@@ -129,36 +141,60 @@ std::vector<Error> OverlayDns::split_problems() const {
   std::vector<Error> out;
   const auto is_usable = [&](const Endpoint& resolver) { return has_route_to(resolver.address); };
   for (const auto& [domain, resolvers] : engine_.node().dns().split) {
-    if (std::ranges::any_of(resolvers, is_usable)) continue;
+    if (!missed_until_.contains(domain) || std::ranges::any_of(resolvers, is_usable)) continue;
     out.push_back({Errc::kUnreachable,
                    "names in " + domain +
                        " do not resolve: no active route leads to its resolver " +
                        resolvers.front().address.text(),
-                   "accept one with `ginnel route accept`"});
+                   "see `ginnel route ls`, and accept a route if there is none"});
   }
   return out;
 }
 
 // It is no fault if the access rules keep this node from a resolver.
-void OverlayDns::check_split_resolvers() {
+void OverlayDns::check_resolvers(bool forwards_queries) {
+  std::erase_if(missed_until_, [](const auto& entry) { return entry.second <= io::now(); });
+  if (!forwards_queries) return monitor_.reset();
   SplitMonitor::Domains domains = engine_.node().dns().split;
   const auto is_unusable = [&](const Endpoint& resolver) {
     return !has_route_to(resolver.address) ||
            !is_allowed(engine_.node().self().addresses.front(), resolver);
   };
   for (auto& [domain, resolvers] : domains) std::erase_if(resolvers, is_unusable);
+  if (is_exit_node() && missed_until_.contains(kInternetDomain))
+    domains.emplace(kInternetDomain, host_resolvers());
   if (!monitor_) monitor_.emplace(engine_.loop());
   monitor_->check(domains);
 }
 
-std::optional<Error> OverlayDns::resolver_error() const {
+void OverlayDns::handle_no_response(const std::string& name) {
+  std::string missed;  // the longest matching domain
   for (const auto& [domain, resolvers] : engine_.node().dns().split) {
-    if (!monitor_ || !monitor_->is_down(domain)) continue;
-    const std::string address = resolvers.front().address.text();
-    return Error{Errc::kUnreachable, "no resolver of " + domain + " responds",
-                 "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
+    if (wire::is_in_domain(name, domain) && domain.size() > missed.size()) missed = domain;
   }
-  return std::nullopt;
+  if (missed.empty()) missed = kInternetDomain;
+  missed_until_[missed] = io::now() + kMissedDomainLifetime;
+  if (monitor_) monitor_->suspect(missed);
+}
+
+std::optional<Error> OverlayDns::resolver_error() const {
+  const node::Node& node = engine_.node();
+  const auto is_hidden = [&](const Address& server) {
+    if (!any_covers(node.local_endpoints().overlay(), Prefix::host(server))) return false;
+    // Pins also cover offline members, and routes cover other nodes' WireGuard clients.
+    const bool is_member = node.pins().addresses().contains(server) ||
+                           node.resolve(server.text()) || node.routes().has_route(server) ||
+                           any_covers(node.sessions().wg_client_prefixes(), Prefix::host(server));
+    return !is_member && routes_ && routes_->egress_interface(server) == routes_->device();
+  };
+  for (const char* file : {"/etc/resolv.conf", kUplinkResolvConf}) {
+    for (const auto& [server, port] : read_resolv_conf(file)) {
+      if (!is_hidden(server)) continue;
+      return Error{Errc::kAddressInUse, "the overlay hides this host's DNS server " + server.text(),
+                   "use another DNS server, or create the network with a different --cidr"};
+    }
+  }
+  return monitor_ ? monitor_->failure() : std::nullopt;
 }
 
 bool OverlayDns::is_exit_node() const {
@@ -220,11 +256,6 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
     if (std::ranges::any_of(engine_.node().routes().policy().advertised, is_exit)) return true;
     const node::Session* peer = engine_.node().wg_clients().find_by_address(source);
     return peer ? peer->has_mesh_access() : is_local_client(source);
-  };
-  const auto host_resolvers = [] {
-    std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");
-    if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});  // as in resolv.conf(5)
-    return out;
   };
   return DnsServer::open(
       engine_.loop(),

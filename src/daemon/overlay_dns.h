@@ -31,15 +31,13 @@ class OverlayDns {
 
   // A ResolverFilter. The resolver needs a route, and the access rules must let `client` query it.
   bool may_forward(const Address& client, const Endpoint& resolver) const;
-  // One error for each split domain whose resolvers this node cannot use.
+  // One error for each split domain that was queried recently, but has no usable resolver.
   std::vector<Error> split_problems() const;
-  // Call every few seconds while this node forwards queries.
-  void check_split_resolvers();
+  // Call every few seconds. Checks nothing unless this node forwards queries.
+  void check_resolvers(bool forwards_queries);
   // See DnsServerOptions::on_no_response.
-  void handle_no_response(const std::string& name) {
-    if (monitor_) monitor_->suspect(name);
-  }
-  // Set while the resolvers of a split domain have a route, but do not respond.
+  void handle_no_response(const std::string& name);
+  // Set while resolvers have a route but do not respond, or while the overlay hides the host's.
   std::optional<Error> resolver_error() const;
 
   bool is_needed() const;
@@ -70,6 +68,7 @@ class OverlayDns {
   std::optional<SplitMonitor> monitor_;              // needs the engine to be open
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;
+  std::map<std::string, Instant> missed_until_;  // by domain, after a query has failed
 };
 
 }  // namespace ginnel::daemon

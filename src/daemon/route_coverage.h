@@ -9,11 +9,14 @@ class RouteCoverage {
  public:
   // Call periodically. Logs each problem when it appears.
   void check(const runtime::Engine& engine, Nanoseconds uptime);
-  const std::vector<Error>& problems() const { return problems_; }
+  // The routes that this node uses and, on a hub, all those that the policy assigns.
+  const std::vector<Error>& outages() const { return outages_; }
+  // The rules in `routes.accept` that select no router. Only this node's owner can correct them.
+  const std::vector<Error>& stale_rules() const { return stale_rules_; }
 
  private:
   std::optional<bool> had_assigned_exit_;  // since the kill switch was turned on; persistent
-  std::vector<Error> problems_;
+  std::vector<Error> outages_, stale_rules_;
 };
 
 }  // namespace ginnel::daemon

@@ -80,8 +80,9 @@ DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& q
   std::vector<Endpoint> resolvers = names.split_resolvers(query.name);
   if (resolvers.empty()) return {{dns::Rcode::kRefused}, options_.host_resolvers()};
   std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });
-  if (resolvers.empty()) return refuse();
-  return {{dns::Rcode::kRefused}, std::move(resolvers)};
+  if (!resolvers.empty()) return {{dns::Rcode::kRefused}, std::move(resolvers)};
+  if (options_.on_no_response) options_.on_no_response(query.name);
+  return refuse();
 }
 
 DnsServer::Decision DnsServer::refuse() {

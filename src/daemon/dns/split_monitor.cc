@@ -34,15 +34,15 @@ void SplitMonitor::check(const Domains& domains) {
   }
 }
 
-void SplitMonitor::suspect(const std::string& name) {
-  for (auto& [domain, state] : states_) {
-    if (wire::is_in_domain(name, domain)) state.next_check = {};
+std::optional<Error> SplitMonitor::failure() const {
+  for (const auto& [domain, state] : states_) {
+    if (state.failures < kSplitFailuresMax) continue;
+    const std::string address = state.resolvers.front().address.text();
+    const std::string names = domain == kInternetDomain ? "the internet's names" : domain;
+    return Error{Errc::kUnreachable, "no resolver of " + names + " responds",
+                 "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
   }
-}
-
-bool SplitMonitor::is_down(const std::string& domain) const {
-  const auto found = states_.find(domain);
-  return found != states_.end() && found->second.failures == kSplitFailuresMax;
+  return std::nullopt;
 }
 
 }  // namespace ginnel::daemon

@@ -8,6 +8,9 @@
 
 namespace ginnel::daemon {
 
+// Stands for all names outside the split domains (RFC 2606).
+inline constexpr const char* kInternetDomain = "example.org";
+
 class SplitMonitor {
  public:
   using Domains = wire::DnsSettings::ByName<std::vector<Endpoint>>;
@@ -17,10 +20,12 @@ class SplitMonitor {
 
   // Call every few seconds, with the resolvers that this node may query.
   void check(const Domains& domains);
-  // Moves the next check forward, because a client's query for `name` got no response.
-  void suspect(const std::string& name);
-  // True if none of the domain's resolvers responded to consecutive checks.
-  bool is_down(const std::string& domain) const;
+  // Moves the next check forward, because a client's query got no response.
+  void suspect(const std::string& domain) {
+    if (states_.contains(domain)) states_[domain].next_check = {};
+  }
+  // Set if none of a domain's resolvers responded to consecutive checks.
+  std::optional<Error> failure() const;
 
  private:
   struct State {

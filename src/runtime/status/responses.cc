@@ -167,8 +167,9 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   const auto [confirmed, problem] = node.hub().reachability();
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem) out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, problem->hint});
+  // Any member can send such a report, so it is not an error of the hub.
   if (const auto peers = peers_reporting(node, kNoRouterCode); !peers.empty()) {
-    out.health.push_back({kNoRouterCode, "error",
+    out.health.push_back({kNoRouterCode, "warning",
                           "a route has no router on " + std::to_string(peers.size()) +
                               (peers.size() == 1 ? " peer" : " peers"),
                           "ginnel nodes --search E_NO_ROUTER"});
