@@ -94,6 +94,7 @@ def test_systemd_resolved(lab):
     laptop.up()
     wait_for("names are published", lambda: laptop.json("policy", "show")["published_in"] == "systemd-resolved")
     expect(host, "git.example.com", ["10.1.0.8"])
+    assert not reports_missing_route(laptop), "nothing has used the domain"
     expect(host, "secret.corp.example", "REFUSED")
     wait_for("the missing route is reported", lambda: reports_missing_route(laptop))
     for name in ("vpn.corp.example", "pages.git.example.com", "notcorp.example"):
@@ -155,6 +156,24 @@ def test_settings_without_effect_are_reported(lab):
     wait_for("the problem ends", lambda: not problem())
 
 
+@pytest.mark.requires("dbus-daemon", "busctl")
+def test_link_ignores_dnssec_and_regains_its_server(lab):
+    laptop = lab.laptop
+    host = Resolved(lab.stack, laptop.ns, CAFE[0])
+    host.process.kill()
+    host.process.wait()
+    host.run("sh", "-c", "echo DNSSEC=yes >> /etc/systemd/resolved.conf")
+    host.start()
+    laptop.stop()
+    laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
+    laptop.up()
+    expect(host, "git.example.com", ["10.1.0.8"])
+    index = laptop.ns.run("ip", "-o", "link", "show", "ginnel0").split(":")[0]
+    host.run("busctl", "call", "org.freedesktop.resolve1", "/org/freedesktop/resolve1",
+             "org.freedesktop.resolve1.Manager", "SetLinkDNS", "ia(iay)", index, "0")
+    expect(host, f"printer.{DOMAIN}", ["10.1.0.9"])
+
+
 @pytest.mark.requires("wg", "wireguard-go")
 def test_wireguard_client(lab):
     lab.start_hub_resolver()
@@ -186,6 +205,8 @@ def test_hosts_file(lab):
     assert f"hub.{DOMAIN}" in getent(hub.addresses[0]), "an alias must not take over the reverse lookup"
     shown = laptop.cli("policy", "show")
     assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
+    assert "split domains need" not in str(laptop.status()["health"]), "it has no route to the resolver"
+    lab.route(OFFICE[0])
     wait_for("the hub learns of it",
              lambda: "split domains need" in str(hub.json("nodes", "--name", laptop.name)["nodes"][0]["health"]))
 
