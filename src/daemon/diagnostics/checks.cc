@@ -130,13 +130,10 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   io::InterfaceIndex own{};  // the daemon's device, or the one that it has left
   bool has_ipv4 = false;
   for (const io::InterfaceAddress& entry : host.network->addresses) {
-    if (std::ranges::count(node.addresses, entry.address.text()) == 0) continue;
-    const auto is_left = [&](const io::Interface& link) {
-      return link.index == entry.index && ginnel::daemon::PersistentDevice::is_detached(link);
-    };
-    if (!daemon && std::ranges::none_of(host.network->interfaces, is_left)) continue;
-    own = entry.index;
-    has_ipv4 |= entry.address.is_v4();
+    const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
+    // The device outlives a crash, and no LAN has the node's random IPv6 address.
+    if (ours && (daemon || !entry.address.is_v4())) own = entry.index;
+    if (daemon && ours && entry.address.is_v4()) has_ipv4 = true;
   }
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);
