@@ -5,7 +5,6 @@
 #include "base/hub_errors.h"
 #include "base/join_text.h"
 #include "daemon/diagnostics/tcp_survey.h"
-#include "daemon/tun/persistent_device.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
