@@ -35,8 +35,19 @@ struct Fragment {
   }
 };
 
-using Fragments = std::vector<Fragment>;  // of one packet, in order
+// The fragments of one packet, in order. Never allocates, because the forwarding threads use it.
+class Fragments {
+ public:
+  void push_back(const Fragment& fragment) { parts_[size_++] = fragment; }
+  std::size_t size() const { return size_; }
+  const Fragment& operator[](std::size_t i) const { return parts_[i]; }
+  const Fragment* begin() const { return parts_.data(); }
+  const Fragment* end() const { return parts_.data() + size_; }
 
+ private:
+  std::array<Fragment, kFragmentsMax> parts_;
+  std::size_t size_ = 0;
+};
 // Splits `packet` into two or more frames of at most `frame_bytes_max` bytes, including headers.
 // Returns nullopt if it needs more than kFragmentsMax or is shorter than two bytes.
 std::optional<Fragments> split(ConstBytes packet, std::uint32_t packet_id,
