@@ -43,10 +43,10 @@ void StreamTable::write(swim::StreamId id, ByteVector bytes) {
   }
   pending_bytes_ += bytes.size();
   // Drop what was sent, since a busy connection may never drain.
-  const ConstBytes unsent = ConstBytes(connection.pending).subspan(connection.sent);
-  bytes.insert(bytes.begin(), unsent.begin(), unsent.end());
-  connection.pending = std::move(bytes);
-  connection.sent = 0;
+  ByteVector& pending = connection.pending;
+  const auto sent = static_cast<std::ptrdiff_t>(std::exchange(connection.sent, 0));
+  pending.erase(pending.begin(), pending.begin() + sent);
+  pending.insert(pending.end(), bytes.begin(), bytes.end());
   if (!flush(connection)) return handle_end(id, swim::StreamEnd::kFailed);
   set_interest(connection);
 }
