@@ -1,10 +1,13 @@
 """Calls in progress. Each method that waits is written once, as a function that returns a Future."""
 from __future__ import annotations
 
+import copy
 import ctypes as c
 import functools
 import itertools
+import os
 import time
+import weakref
 from collections.abc import Callable
 from typing import Any, ClassVar, Generic, ParamSpec, cast
 
@@ -84,39 +87,61 @@ class Future(Generic[T]):
 class ThreadFuture(Future[T]):
     """A call on a thread of its own, which ends only once it has undone its work; see future.h.
 
-    `release` gets a result that arrives despite the caller's interruption.
+    `release` gets a result that nobody takes, because the caller was interrupted or has dropped the future.
+    At exit, the call is canceled, unless it has a `linger` time to finish.
     """
 
-    unfinished: ClassVar[set[ThreadFuture[Any]]] = set()  # keeps their callbacks alive
+    unfinished: ClassVar[weakref.WeakSet[ThreadFuture[Any]]] = weakref.WeakSet()
 
     def __init__(self, handle: int | None, convert: Callable[[Any], T], release: Handler[T],
-                 tolerate: Callable[[GinnelError], bool] = lambda _: False) -> None:
+                 tolerate: Callable[[GinnelError], bool] = lambda _: False, linger: float = 0) -> None:
         super().__init__(handle, convert, tolerate)
-        self._release = release
+        self._release, self._linger, self._pid = release, linger, os.getpid()
         self.unfinished.add(self)
 
     @classmethod
     def end_all(cls) -> None:
         """Ends the threads that would otherwise call into a finalized interpreter."""
-        for call in list(cls.unfinished):
-            call.cancel()
+        calls = list(cls.unfinished)
+        deadline = time.monotonic() + max((call._linger for call in calls), default=0) + _UNDO_SECONDS
+        for call in calls:
+            if not call._linger:
+                call.cancel()
             if not call._is_taken:
-                call.then(to_none)
-        deadline = time.monotonic() + _UNDO_SECONDS
+                call.then(call._discard)
         while cls.unfinished and time.monotonic() < deadline:
             time.sleep(0.01)
 
+    def result(self) -> T:
+        try:
+            return super().result()
+        finally:
+            self.unfinished.discard(self)
+
+    def then(self, done: Handler[T | GinnelError]) -> None:
+        def finish(outcome: T | GinnelError) -> None:
+            try:
+                done(outcome)
+            finally:
+                self.unfinished.discard(self)
+
+        reject_async(done)
+        super().then(finish)
+
     def _abandon(self) -> None:
         self.cancel()
-        outcome = self._outcome(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(self._handle, ms))[0])
+        self._discard(self._outcome(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(self._handle, ms))[0]))
+
+    def _discard(self, outcome: T | GinnelError) -> None:
         if not isinstance(outcome, Exception):
             self._release(outcome)
 
-    def _value(self, result: _native.Result) -> T:
-        try:
-            return super()._value(result)
-        finally:
-            self.unfinished.discard(self)
+    def __del__(self) -> None:
+        if self._is_taken or lib is None or self._pid != os.getpid():
+            return super().__del__()
+        successor = copy.copy(self)  # takes over the handle, because an object is finalized only once
+        self.unfinished.add(successor)
+        successor.then(successor._discard)
 
 
 def blocking(begin: Callable[P, Future[T]]) -> Callable[P, T]:

@@ -79,7 +79,8 @@ class Node(NodeHandle):
              receive_buffer_bytes: int = 0, linger: float = 10) -> Future[Node]:
         """Starts and returns a node, first enrolling it if the state directory has no identity.
 
-        The node connects in the background; see `wait_online()`. A canceled call can be repeated with the same token.
+        The node connects in the background; see `wait_online()`. A canceled call can be repeated with the same token,
+        unless that is ephemeral: the identity is then lost, and may have taken one of its uses.
 
         - `token`: a token from `Admin.invite()`; only needed to enroll.
         - `name`: the node name. Defaults to the host name.
@@ -184,8 +185,9 @@ class Node(NodeHandle):
                 warnings.warn(f"the node was closed with {result.unhandled} unhandled messages", RuntimeWarning)
             return result.count
 
-        call = lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger))
-        return ThreadFuture(call, finish, _warn_undelivered, tolerate=lambda _: True)
+        linger = self._linger if linger is None else linger
+        call = lib.ginnel_shutdown(handle, milliseconds(linger))
+        return ThreadFuture(call, finish, _warn_undelivered, tolerate=lambda _: True, linger=linger)
 
     def _mark_closed(self, in_background: bool = False) -> None:
         self._handle = None

@@ -5,6 +5,8 @@ import os
 import queue
 import re
 import signal
+import subprocess
+import sys
 import threading
 import uuid
 
@@ -189,6 +191,36 @@ def test_canceled_close_ends_the_linger_time(api, opener, sender):
             streams[1].read()
 
     asyncio.run(test())
+
+
+def test_dropped_futures_finish_and_release_their_results(api, workdir):
+    def succeeds(call):
+        with contextlib.suppress(api.GinnelError):
+            return call()
+
+    api.start(api.Node.create, "solo", f"{workdir}/solo", "127.0.0.1:0")
+    wait_for("the dropped node is closed", lambda: not api._future.ThreadFuture.unfinished)
+    node = wait_for("its directory is free", lambda: succeeds(lambda: api.Node.open(dir=f"{workdir}/solo")))
+    api.start(node.open_outbox)
+    wait_for("the dropped outbox is closed", lambda: not api._future.ThreadFuture.unfinished)
+    node.open_outbox().close()
+    api.start(node.close)
+    node.run()
+
+
+CLOSING_AT_EXIT = """
+import sys, ginnel
+node = ginnel.Node.create("solo", sys.argv[1], "127.0.0.1:0", linger=1)
+node.send("solo", "nobody-listens", "hello")
+closing = ginnel.start(node.close)
+"""
+
+
+@pytest.mark.parametrize("ending", ["", "del closing"])
+def test_close_that_is_pending_at_exit_reports_its_losses(artifact, workdir, ending):
+    done = subprocess.run([sys.executable, "-c", CLOSING_AT_EXIT + ending, f"{workdir}/solo"], capture_output=True,
+                          text=True, timeout=TIMEOUT, env={**os.environ, "PYTHONPATH": str(artifact("python"))})
+    assert done.returncode == 0 and "1 undelivered" in done.stderr, done.stderr
 
 
 def test_future_reports_its_cancellation(api, sender):
