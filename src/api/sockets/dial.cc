@@ -53,6 +53,7 @@ void Dial::advance() {
 
 void Dial::open() {
   const auto opened = [&loop = loop_, weak = std::weak_ptr(self_)](Result<Stream, Error> result) {
+    if (result) StreamConnection::mark_as_socket(*result);
     loop.post_unbounded([weak, stream = std::move(result)] {
       if (const auto self = weak.lock()) (*self)->handle_opened(stream);
     });
