@@ -43,6 +43,20 @@ std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
 using CancelToken = std::shared_ptr<FutureState>;
 inline bool is_canceled(const CancelToken& token) { return token && token->is_cancel_requested(); }
 
+// Runs application code. Returns false, after telling `warn`, if it throws an exception.
+bool invoke_handler(const auto& code, const auto& warn) {
+  try {
+    code();
+    return true;
+  } catch (const std::exception& exception) {
+    warn(std::string("a handler threw an exception: ") + exception.what());
+  } catch (...) {
+    if (!std::current_exception()) throw;  // pthread_exit() is unwinding the stack
+    warn("a handler threw an exception");
+  }
+  return false;
+}
+
 class Executor : public std::enable_shared_from_this<Executor> {
  public:
   using Task = std::function<void()>;
@@ -87,18 +101,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   void mute() { muted_ = true; }
   bool is_muted() const { return muted_ || is_forked(); }
 
-  // Runs application code. Returns false, after logging it, if it throws an exception.
   bool invoke(const auto& code) {
-    try {
-      code();
-      return true;
-    } catch (const std::exception& exception) {
-      warn(std::string("a handler threw an exception: ") + exception.what());
-    } catch (...) {
-      if (!std::current_exception()) throw;  // pthread_exit() is unwinding the stack
-      warn("a handler threw an exception");
-    }
-    return false;
+    return invoke_handler(code, [this](const std::string& text) { warn(text); });
   }
   // Sets the destination of problems that no call can return. Call it before start().
   void on_warning(std::function<void(const std::string&)> sink) { warn_ = std::move(sink); }

@@ -63,6 +63,20 @@ TEST_P(Library, CanceledJoinCanBeRepeated) {
   EXPECT_EQ(Node::join(options).value().name(), "late");
 }
 
+TEST_P(Library, CallbackOfAStartMayThrow) {
+  const Options options{.name = "hub", .dir = dir_ + "/hub", .listen = "127.0.0.1:0"};
+  const std::string token = Node::create(options).value().admin().invite().value();
+  auto joining = Node::join({.token = token, .name = "late", .dir = dir_ + "/late", .timeout = 1h});
+  std::promise<void> called;
+  joining.then([&called](const Result<Node, Error>&) {
+    called.set_value();
+    throw std::runtime_error("expected");
+  });
+  joining.cancel();
+  called.get_future().wait();
+  EXPECT_TRUE(Node::create(options).get());
+}
+
 TEST_P(Library, DestructorWaitsForAPendingClose) {
   auto closing = node_->close();
   node_.reset();

@@ -340,8 +340,9 @@ Future<Result<Node, Error>> start_node(
     const std::function<Result<Node, Error>(const CancelToken&)>& start) {
   return make_future<Result<Node, Error>>(
       nullptr, failure<Node>, [&](ResultCallback<Node> done, const CancelToken& token) {
-        token->set_thread(
-            spawn_thread(blocking_task(std::bind_front(start, token), std::move(done), token)));
+        // There is no handler thread yet, so the task also runs the callback of then().
+        const auto task = blocking_task(std::bind_front(start, token), std::move(done), token);
+        token->set_thread(spawn_thread([task] { invoke_handler(task, warn_on_stderr); }));
       });
 }
 
