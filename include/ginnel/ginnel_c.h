@@ -797,8 +797,9 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* out
                                                               const char* id);
 /** Returns the number of stored messages, without the dead letters. */
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
-/** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
- * delivery. Other threads may still use the handle, and get GINNEL_E_CLOSED. */
+/** Commits pending calls and releases the file; wait for the result before reopening it. Blocks
+ * while `on_expired` is running, but does not wait for delivery. Other threads may still use the
+ * handle, and get GINNEL_E_CLOSED. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_close(ginnel_outbox* outbox);
 /** Closes and frees an outbox. */
 GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);

@@ -11,7 +11,8 @@
 /// Implements the memberlist wire protocol over UDP and TCP, TCP only, or a custom Transport. All
 /// methods are thread-safe and may be called from handlers. Handlers run serially on the member's
 /// thread, so a slow handler delays the member. Handlers must not throw. Calls that wait return a
-/// Future (see future.h). A handler can use then(), but waiting fails the call with kUsage.
+/// Future (see future.h). A handler can use then(), but waiting cancels the call, which may still
+/// take effect, and yields kUsage.
 ///
 /// After fork(), the member is unusable in the child: calls fail with kClosed, sockets are closed
 /// and the destructor does nothing. The parent is unaffected.

@@ -145,7 +145,8 @@ class GINNEL_EXPORT Node {
  public:
   /// Starts a node, first enrolling with `token` if the state directory has no identity. Ends
   /// once the identity is ready; the node connects in the background. A canceled call keeps the
-  /// keys or the identity that it has stored, so it can be repeated with the same token.
+  /// keys or the identity that it has stored, so it can be repeated with the same token. An
+  /// ephemeral node stores nothing, so its canceled call may have spent one use of the token.
   ///
   /// Errors: kTokenMalformed, kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken,
   /// kHubUnreachable, kPortBusy, kKeyUnreadable, kKeyFileMode, kPermission, kFile, kConfig*

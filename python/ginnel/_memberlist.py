@@ -101,6 +101,8 @@ class Memberlist(SubscriptionOwner):
 
     The arguments are the fields of the C++ `MemberlistOptions`. `tuning` maps the names of `Tuning` fields
     to counts or seconds, and `log` is as in `Node.join()`. Leaving a `with` block calls `shutdown()`.
+
+    In a handler, use `ginnel.start()` for calls that wait. They otherwise raise `Code.USAGE`, but may still take effect.
     """
 
     def __init__(self, name: str | None = None, bind: str = "0.0.0.0:7946", *, advertise: str | None = None,
