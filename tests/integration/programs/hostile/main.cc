@@ -16,7 +16,6 @@
 #include <thread>
 
 #include "base/drain.h"
-#include "base/reader.h"
 #include "insider.h"
 #include "io/clock.h"
 #include "io/entropy.h"
@@ -25,6 +24,7 @@
 #include "node/node.h"
 #include "outsider.h"
 #include "proc_stats.h"
+#include "proto/records/codec.h"
 #include "runtime/outbox.h"
 #include "runtime/redeem.h"
 
@@ -129,22 +129,7 @@ Target make_hub_target(const Options& options, Seeds& seeds, Rng& rng) {
 
 // --- Enrolling the target peer
 
-// A record in the hub's persisted peer list.
-struct RegisteredPeer {
-  crypto::SessionPublic key;
-  Endpoint endpoint;
-};
-std::optional<RegisteredPeer> parse_first_peer(ConstBytes stored) {
-  Reader r(stored);
-  (void)r.u8();
-  const auto key = crypto::SessionPublic::from(r.take(crypto::kKeyBytes));
-  const Address address{r.array<16>()};
-  const std::uint16_t port = r.u16be();
-  if (!r.ok() || !key) return std::nullopt;
-  return RegisteredPeer{*key, {address, port}};
-}
-
-RegisteredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socket, Rng& rng) {
+node::StoredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socket, Rng& rng) {
   node::Config config;
   config.network_name = "lure";
   config.overlay_v4 = *Prefix::parse("10.67.0.0/16");
@@ -153,7 +138,7 @@ RegisteredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socke
   std::cout << "token " << value_or_die(hub.admin().invite(io::now(), {})) << std::endl;
   runtime::SocketOutbox outbox(socket, nullptr);
   io::ReceiveBatch batch(16, 4096);
-  std::optional<RegisteredPeer> out;
+  std::optional<node::StoredPeer> out;
   const Instant end = io::now() + 60s;
   while (!out && io::now() < end) {
     for (const io::Received& datagram : socket.receive(batch)) {
@@ -166,7 +151,7 @@ RegisteredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socke
       if (!request) return;
       hub.handle_stored(request->ticket);
       if (request->name.starts_with(node::kRegistrationRowPrefix))
-        out = parse_first_peer(request->bytes);
+        out = records::decode<node::StoredPeer>(request->bytes);
     });
     outbox.flush();
     std::this_thread::sleep_for(1ms);
@@ -183,7 +168,7 @@ Target make_peer_target(Seeds& seeds, Rng& rng) {
                 .key = {},
                 .udp = std::make_unique<BatchSocket>(),
                 .insider = nullptr};
-  const RegisteredPeer victim = await_victim(own, target.udp->socket(), rng);
+  const node::StoredPeer victim = await_victim(own, target.udp->socket(), rng);
   target.endpoint = victim.endpoint;
   target.key = victim.key;
   target.insider = std::make_unique<Insider>(
