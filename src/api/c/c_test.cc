@@ -41,12 +41,14 @@ TEST_F(CAbiTest, AttachFailsWithoutDaemon) {
   EXPECT_EQ(error_.code, GINNEL_E_NOT_RUNNING);
 }
 
+#ifndef _WIN32  // there is no daemon to wait for
 TEST_F(CAbiTest, WaitForTheDaemonCanBeCanceled) {
   ginnel_future* const attaching = ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, -1);
   ginnel_future_cancel(attaching);
   EXPECT_EQ(ginnel_await_node(attaching, &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_CANCELLED);
 }
+#endif
 
 TEST_F(CAbiTest, ErrorArgumentMayBeNull) {
   EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), nullptr), nullptr);
