@@ -45,7 +45,9 @@ class HistoryTest : public AdministeredNetwork {
           ASSERT_TRUE(admin().revoke(now(), id, {.retires_name = false, .is_unlisted = true}));
           break;
         default:
-          if (i == 3) ASSERT_TRUE(admin().tag(now(), id, {{"state", "lost"}}, {}));
+          if (i == 3) {
+            ASSERT_TRUE(admin().tag(now(), id, {{"state", "lost"}}, {}));
+          }
       }
     }
     wait(1s);
