@@ -7,7 +7,7 @@ endif()
 
 # Runtime support shared by embedded nodes and the daemon.
 ginnel_module(runtime COLD
-  SOURCES config_file.cc host_name.cc keys.cc redeem.cc startup_state.cc ${linux_sources}
+  SOURCES host_name.cc keys.cc redeem.cc startup_state.cc ${linux_sources}
     local_api/error_document.cc local_api/http_client.cc local_api/page.cc
     local_api/percent_encoding.cc setup/init.cc
     setup/join.cc setup/join_attempt.cc setup/node_directory.cc
@@ -29,11 +29,11 @@ ginnel_module(runtime_engine
   DEPS ginnel_node ginnel_runtime_host ginnel_runtime_tcp_transport)
 target_compile_definitions(ginnel_runtime_engine PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
-# The engine's state files, hub addresses and port mappings.
+# The engine's configuration and state files, hub addresses and port mappings.
 ginnel_module(runtime_host COLD
-  SOURCES hub_sources.cc portmap/lan.cc portmap/report.cc portmap/router_link.cc store/enrollment.cc
-    store/key_file.cc store/metadata_file.cc store/database.cc store/signing_key_file.cc
-    store/state_paths.cc store/state_store.cc
+  SOURCES config_file.cc hub_sources.cc portmap/lan.cc portmap/report.cc portmap/router_link.cc
+    store/enrollment.cc store/key_file.cc store/metadata_file.cc store/database.cc
+    store/signing_key_file.cc store/state_paths.cc store/state_store.cc
   DEPS ginnel_io ginnel_node_core ginnel_portmap ginnel_runtime_config nlohmann_json::nlohmann_json
     PkgConfig::GINNEL_SQLITE)
 
