@@ -151,8 +151,8 @@ class GINNEL_EXPORT Node {
   /// Errors: kTokenMalformed, kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken,
   /// kHubUnreachable, kPortBusy, kKeyUnreadable, kKeyFileMode, kPermission, kFile, kConfig*
   /// (invalid ginnel.toml), kNotJoined (no identity and no token), kAlreadyRunning (directory in
-  /// use by another process), kExists (directory belongs to a different name), kUsage (invalid name
-  /// or listen address).
+  /// use by another process), kExists (directory belongs to a different name), kWrongNetwork (or to
+  /// another network than the token), kUsage (invalid name or listen address).
   static Future<Result<Node, Error>> join(const Options& options);
   /// Starts a hub, first creating a network if the state directory has no identity.
   ///

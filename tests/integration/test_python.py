@@ -168,6 +168,14 @@ def test_hub_keeps_its_identity_and_port(api, workdir):
         api.Node.join(token, "late", f"{workdir}/late").close()
 
 
+def test_join_rejects_a_token_for_another_network(api, origin, workdir):
+    spent, directory = origin.admin().invite(), f"{workdir}/settled"
+    api.Node.join(spent, "settled", directory).close()
+    with api.Node.create("other", f"{workdir}/other", ANY_PORT) as other, fails_with("E_WRONG_NETWORK"):
+        api.Node.join(other.admin().invite(), "settled", directory)
+    api.Node.join(spent, "settled", directory).close()
+
+
 def test_metadata_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
     for key in ("kept", "changed", "removed"):
         origin.metadata.put(f"cfg/{key}", "1")

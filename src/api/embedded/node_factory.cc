@@ -11,6 +11,7 @@
 #include "io/host.h"
 #include "io/path.h"
 #include "io/tcp.h"
+#include "proto/wire/token.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/values.h"
 #include "runtime/host_name.h"
@@ -109,7 +110,15 @@ Result<NewAddresses, Error> choose_addresses(const Options& options,
 }
 
 // Rejects options that contradict the existing node instead of silently ignoring them.
-Result<void, Error> check_role(const Options& options, const StartupState& state) {
+Result<void, Error> check_options(const Options& options, const StartupState& state) {
+  // Other faults of the token do not matter: programs keep passing one that is spent.
+  const auto token = wire::parse_token(options.token);
+  if (token && token->network != state.identity.enrollment.network) {
+    return Fail(Error{Errc::kWrongNetwork,
+                      "the token is for another network than the node in " +
+                          state.config.path.parent_path().string(),
+                      "choose another directory with Options.dir"});
+  }
   const auto& hub = state.config.loaded.config.hub;
   if (options.hub && !hub) return Fail(runtime::not_a_hub_error("Options.hub"));
   if (!hub || options.public_address.empty()) return {};
@@ -170,7 +179,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
                            std::optional<Endpoint> listen, const Options& options,
                            const CancelToken& token) {
   if (api::is_canceled(token)) return Fail(api::canceled_error());
-  if (auto checked = check_role(options, state); !checked) return Fail(checked.error());
+  if (auto checked = check_options(options, state); !checked) return Fail(checked.error());
   config::Config& settings = state.config.loaded.config;
   if (listen && listen->port == 0 && settings.hub && settings.node.listen)
     listen->port = settings.node.listen->port;
