@@ -48,6 +48,7 @@ def main():
     expect("carol chat hello")
     seconds = time.monotonic() - start
     os.environ["PATH"] = f"{home}/venv/bin:{os.environ['PATH']}"
+    os.environ["GINNEL_DIR"] = f"{home}/bob"
     shell("ginnel msg carol 'hello carol' --channel chat --ack")
     expect("hello carol")
     print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel down"))
