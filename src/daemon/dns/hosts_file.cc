@@ -8,6 +8,7 @@
 
 #include <cerrno>
 #include <functional>
+#include <thread>
 
 #include "daemon/dns/hosts_text.h"
 #include "io/fd.h"
@@ -37,12 +38,24 @@ bool write_all(int fd, const std::string& text) {
   return ::ftruncate(fd, static_cast<off_t>(text.size())) == 0;
 }
 
+// Other nodes hold the lock only briefly, but anyone who can read the file can hold it forever.
+Result<void, Error> lock(int fd, const std::filesystem::path& path) {
+  constexpr int kAttempts = 20;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return {};
+    if (errno != EWOULDBLOCK) return Fail(file_error(path, errno));
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  return Fail(Error{Errc::kFile, "cannot write names to " + path.string() + ": it is locked",
+                    "end the process that lslocks shows"});
+}
+
 // Replaces the contents with `edit(contents)` under an exclusive lock.
 Result<void, Error> edit_file(const std::filesystem::path& path, int flags,
                               const std::function<std::string(const std::string&)>& edit) {
   const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
   if (!fd) return Fail(file_error(path, errno));
-  if (::flock(fd.get(), LOCK_EX) != 0) return Fail(file_error(path, errno));
+  if (auto locked = lock(fd.get(), path); !locked) return locked;
   const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
   if (!bytes) return Fail(bytes.error());
   const std::string text(as_string_view(*bytes)), edited = edit(text);

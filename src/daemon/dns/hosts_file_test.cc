@@ -1,12 +1,15 @@
 #include "daemon/dns/hosts_file.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <stdlib.h>
+#include <sys/file.h>
 
 #include <fstream>
 #include <iterator>
 
 #include "daemon/dns/hosts_text.h"
+#include "io/fd.h"
 #include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
@@ -40,6 +43,18 @@ TEST_F(HostsFileTest, WritesBlockAndRemovesItOnDestruction) {
               kBefore + hosts_block(kId, io::current_process_identity(), "10.66.0.3 bob\n"));
   }
   EXPECT_EQ(text(), kBefore);
+}
+
+TEST_F(HostsFileTest, DoesNotWaitForeverForAReadersLock) {
+  HostsFile hosts(path(), kId);
+  {
+    const io::Fd reader(::open(path().c_str(), O_RDONLY));
+    ASSERT_EQ(::flock(reader.get(), LOCK_SH), 0);
+    EXPECT_FALSE(hosts.write("10.66.0.3 bob\n"));
+    EXPECT_EQ(text(), kBefore);
+  }
+  EXPECT_TRUE(hosts.write("10.66.0.3 bob\n"));
+  EXPECT_NE(text(), kBefore);
 }
 
 TEST_F(HostsFileTest, PreservesOtherBlocks) {
