@@ -7,7 +7,7 @@
 namespace ginnel::daemon {
 namespace {
 
-constexpr const char* kAssignedExitFile = "assigned-exit";
+using store::kAssignedExitFile;
 
 // The rule matches no router, so that it only keeps traffic from leaking.
 std::vector<AcceptRule> remembered_rules(const std::filesystem::path& state_directory) {

@@ -429,8 +429,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   }
   if (auto kept = kv::set_store_files_aside(paths.state); !kept) return Fail(kept.error());
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());
-  if (auto erased = store->erase_except({"lock", store::kHostJournalFile, kv::kReplacedDirectory});
-      !erased)
+  if (auto erased = store->erase_except({"lock", kv::kReplacedDirectory}); !erased)
     return Fail(erased.error());
   std::error_code ignored;
   std::filesystem::remove(paths.config_file, ignored);

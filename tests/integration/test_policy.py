@@ -106,3 +106,20 @@ def test_assigned_routes(ginnel, exit_stack):
     with pytest.raises(NodeFailed, match="exited"):
         laptop.up()
     assert not lab.leaks(*WEB)
+
+
+@pytest.mark.netns
+def test_kill_switch_covers_an_assigned_exit_node_after_a_change_of_identity(ginnel, exit_stack):
+    lab = Lab(ginnel, exit_stack)
+    hub, laptop = lab.hub, lab.laptop
+    for subnet in EVERYTHING:
+        hub.cli("route", "add", subnet)
+    hub.cli("policy", "apply", "-", "--confirm", text=assigning(EVERYTHING))
+    lab.wait_for_state(EVERYTHING[0], "active")
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.cli("join", "--new-identity", "--name", "found", "--token-file", "-", text=hub.cli("invite"))
+    hub.kill()
+    assert laptop.json("up", "--block-only")["changed"] and not lab.leaks(*WEB)
+    laptop.up()
+    assert not lab.leaks(*WEB)

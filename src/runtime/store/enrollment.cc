@@ -154,7 +154,7 @@ void erase_join_keys(const StateStore& store) {
 
 Result<void, Error> erase_replaced_identity(const StateStore& store) {
   if (auto erased = store.erase(kEnrollmentFile); !erased) return erased;
-  return store.erase_except({kJoinIdentityKey, kJoinSessionKey, kHostJournalFile});
+  return store.erase_except({kJoinIdentityKey, kJoinSessionKey});
 }
 
 Result<void, Error> save_identity(const StateStore& store, const Identity& identity) {

@@ -11,6 +11,7 @@
 namespace ginnel::store {
 namespace {
 
+constexpr std::string_view kHostFiles[] = {kHostJournalFile, kKillSwitchFile, kAssignedExitFile};
 constexpr std::size_t kStateBytesMax = std::size_t{16} << 20;
 
 bool is_key(std::string_view name) { return name.ends_with(".key"); }
@@ -93,7 +94,9 @@ Result<void, Error> StateStore::erase_except(
     std::initializer_list<std::string_view> preserved) const {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
-    if (std::ranges::find(preserved, entry.path().filename().string()) != preserved.end()) continue;
+    const std::string name = entry.path().filename().string();
+    if (std::ranges::count(preserved, name) > 0 || std::ranges::count(kHostFiles, name) > 0)
+      continue;
     if (entry.is_directory(error)) std::filesystem::remove_all(entry.path(), error);
     if (auto removed = remove_file(entry.path()); !removed) return removed;
   }
@@ -102,6 +105,8 @@ Result<void, Error> StateStore::erase_except(
 
 Result<void, Error> StateStore::erase_all() const {
   if (auto erased = erase_except({}); !erased) return erased;
+  for (const std::string_view name : kHostFiles)
+    if (auto erased = erase(name); !erased) return erased;
   std::error_code error;
   std::filesystem::remove(directory_, error);
   if (error) return Fail(directory_error(directory_, error.default_error_condition().value()));

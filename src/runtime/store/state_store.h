@@ -17,8 +17,10 @@
 namespace ginnel::store {
 
 inline constexpr std::string_view kDatabaseFile = "state.db";
-// Written by daemon::HostJournal. It describes the host, so it must survive a change of identity.
+// The daemon's files that describe and protect the host. They survive a change of identity.
 inline constexpr std::string_view kHostJournalFile = "host-changes";
+inline constexpr std::string_view kKillSwitchFile = "kill-switch.nft";
+inline constexpr std::string_view kAssignedExitFile = "assigned-exit";
 
 // Accepts 1 to 64 characters from a-z, 0-9, ".", "_" and "-", starting with a letter.
 bool is_state_name(std::string_view name);
@@ -47,6 +49,7 @@ class StateStore {
   Result<void, Error> erase(std::string_view name) const;
   // Erases all files and removes the directory.
   Result<void, Error> erase_all() const;
+  // Also preserves the files that describe the host.
   Result<void, Error> erase_except(std::initializer_list<std::string_view> preserved) const;
 
   const std::filesystem::path& directory() const { return directory_; }
