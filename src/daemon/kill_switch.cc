@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/join_text.h"
 #include "daemon/host_network/time_servers.h"
 #include "daemon/route_manager.h"
 #include "io/file.h"
@@ -15,7 +16,7 @@ namespace ginnel::daemon {
 namespace {
 
 // The table as input for `nft -f`. It exists until the kill switch is lifted.
-constexpr const char* kKillSwitchFile = "kill-switch.nft";
+using store::kKillSwitchFile;
 constexpr const char* kKillSwitchSuffix = "_kill_switch";
 
 bool wants_kill_switch(const std::filesystem::path& state_directory, const config::Config& config,
@@ -120,14 +121,20 @@ Result<void, Error> KillSwitch::lift() {
 }
 
 std::optional<Error> KillSwitch::find_foreign() const {
+  std::vector<std::string> commands;
   for (const std::string& name : nft_table_names()) {
-    if (!name.starts_with("ginnel_") || !name.ends_with(kKillSwitchSuffix)) continue;
-    if (name == table_.name()) continue;
-    return Error{Errc::kConflict,
-                 "the kill switch of another node or of a saved ruleset blocks internet access",
-                 "unless a node uses it: nft delete table inet " + name};
+    if (name.starts_with("ginnel_") && name.ends_with(kKillSwitchSuffix) && name != table_.name())
+      commands.push_back("nft delete table inet " + name);
   }
-  return std::nullopt;
+  for (const io::Route& route : HostRoutes::blocking_routes()) {
+    if (route.table == routing_table_ || route.table == routing_table_ + 1) continue;
+    const std::string ip = route.target.address.is_v4() ? "ip" : "ip -6";
+    commands.push_back(ip + " route flush table " + std::to_string(route.table));
+  }
+  if (commands.empty()) return std::nullopt;
+  return Error{Errc::kConflict,
+               "the kill switch of another node or of a saved ruleset blocks internet access",
+               "unless a node uses it: " + join_text(commands, "; ")};
 }
 
 Repair KillSwitch::take_repair() {

@@ -175,6 +175,18 @@ def test_kill_switch_of_a_restored_state_directory(lab):
     assert not tables(laptop)
 
 
+def test_kill_switch_of_a_deleted_state_directory(lab):
+    laptop = lab.laptop
+    configure(laptop, "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    os.rename(f"{laptop.dir}/state", f"{laptop.dir}/state.old")
+    note = call("sh", "-c", shlex.join(laptop.command("down", "--unblock")) + " 2>&1")
+    lab.assert_blocked()
+    laptop.ns.run("sh", "-ec", re.search("unless a node uses it: (.*)", note)[1])
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
+
+
 def test_boot_lifts_a_kill_switch_that_was_turned_off(lab):
     laptop = lab.laptop
     configure(laptop, "routes.kill_switch", "true")

@@ -75,13 +75,19 @@ void HostRoutes::plan_block(const HostLayout& host, Block block) {
 }
 
 std::optional<std::uint32_t> HostRoutes::blocking_table() const {
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return std::nullopt;
-  for (const io::Route& route : (*netlink)->routes().value_or(std::vector<io::Route>())) {
-    const bool is_own = route.table == table_ || route.table == table_ + 1;
-    if (is_own && route.type == io::RouteType::kUnreachable) return route.table;
-  }
+  for (const io::Route& route : blocking_routes())
+    if (route.table == table_ || route.table == table_ + 1) return route.table;
   return std::nullopt;
+}
+
+std::vector<io::Route> HostRoutes::blocking_routes() {
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return {};
+  auto out = (*netlink)->routes().value_or(std::vector<io::Route>());
+  std::erase_if(out, [](const io::Route& route) {
+    return !io::is_overlay_table(route.table) || route.type != io::RouteType::kUnreachable;
+  });
+  return out;
 }
 
 io::Route HostRoutes::to_route(const Entry& entry) const {

@@ -35,6 +35,8 @@ class HostRoutes {
   void plan_block(const HostLayout& host, Block block);
   // Asks the kernel which of the two tables has an unreachable route.
   std::optional<std::uint32_t> blocking_table() const;
+  // Asks the kernel for the unreachable routes of all nodes.
+  static std::vector<io::Route> blocking_routes();
   bool is_empty() const { return routes_.empty(); }
   // Makes the kernel match the plan. Errors: as io::Netlink.
   Result<void, Error> apply();
