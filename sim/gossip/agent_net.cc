@@ -133,9 +133,9 @@ void AgentNet::deliver_on_stream(Packet& packet) {
   }
   const auto it = streams_.find({packet.from, packet.stream});
   if (it == streams_.end()) return;
-  const auto [to, stream] = it->second;
+  const auto [to, far_stream] = it->second;
   if (packet.kind == Packet::Kind::kClose) streams_.erase(it);
-  with_agent(to, [&, stream = stream](swim::Agent& agent) {
+  with_agent(to, [&, stream = far_stream](swim::Agent& agent) {
     if (packet.kind == Packet::Kind::kData) {
       agent.handle_stream_data(now_, stream, packet.bytes);
     } else {

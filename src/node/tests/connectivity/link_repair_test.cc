@@ -566,10 +566,10 @@ TEST_F(NodeLinkRepairTest, SmallMessagesRarelyWaitForRetransmission) {
 TEST_F(NodeLinkRepairTest, MessagesSaturateLossyPath) {
   bob_->node->receiver().subscribe("bulk");
   set_loss(0.03);
-  std::size_t accepted = 0, arrived = 0;
+  std::size_t arrived = 0;
   const ByteVector data(16'000);
   for (int i = 0; i < 5000; ++i) {
-    while (alice_->node->messages().send(wire_.now(), "bob", "bulk", data)) ++accepted;
+    while (alice_->node->messages().send(wire_.now(), "bob", "bulk", data)) continue;
     wire_.run(1ms, [] { return false; });
     arrived += std::exchange(bob_->messages, {}).size();
     bob_->events.clear();

@@ -45,10 +45,10 @@ class AgentCluster {
     Node& node = *nodes_[i];
     TestOutbox outbox;
     drain(node.agent, now_, outbox, [&](AgentEvent event) { handle(i, std::move(event)); });
-    for (auto& [to, bytes] : outbox.out) {
+    for (auto& [to, datagram] : outbox.out) {
       const auto target = find(to);
       if (!target) continue;
-      schedule([this, from = node.endpoint, t = *target, bytes = std::move(bytes)]() mutable {
+      schedule([this, from = node.endpoint, t = *target, bytes = std::move(datagram)]() mutable {
         if (nodes_[t]->dead) return;
         nodes_[t]->agent.handle_datagram(now_, kSocket, from, bytes);
         flush(t);

@@ -217,9 +217,10 @@ class Cluster {
     schedule(options_.delay, [this, i, local_id, action = std::move(action)] {
       const auto it = nodes_[i]->streams.find(local_id);
       if (it == nodes_[i]->streams.end()) return;
-      const auto [other, remote_id] = it->second;
+      const std::size_t other = it->second.first;
+      const StreamId remote_id = it->second.second;
       if (!allows(i, other, true)) return;
-      at_node(other, [this, other = other, remote_id = remote_id, action] {
+      at_node(other, [this, other, remote_id, action] {
         action(other, remote_id);
         drain_node(other);
       });
