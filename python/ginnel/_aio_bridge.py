@@ -336,12 +336,19 @@ class RequestReceiver(InboxReceiver[Request]):
         self._spawn(self.run(respond))
         task, timeout = asyncio.current_task(), asyncio.timeout(None)
         self._running[task] = request
+        loop = asyncio.get_running_loop()
+        timer: asyncio.TimerHandle
 
         def expire(request: Request) -> None:
-            if not request._is_answered:  # a handler may go on working after its reply
+            nonlocal timer
+            if request._is_answered:  # a handler may go on working after its reply
+                return
+            if remaining := request.remaining():  # a loop with a coarse clock, as on Windows, runs timers early
+                timer = loop.call_later(remaining, expire, request)
+            else:
                 timeout.reschedule(0)
 
-        timer = asyncio.get_running_loop().call_later(request.remaining(), expire, request)
+        timer = loop.call_later(request.remaining(), expire, request)
         try:
             async with timeout:
                 await respond(request)
