@@ -21,7 +21,9 @@ if [ "$arch" = arm64 ]; then
   OBJDUMP=$triplet-objdump pytest tests/packaging/test_hardening.py --build-dir=build
   export QEMU_CPU=cortex-a72 # a Raspberry Pi 4; emulating pointer authentication is very slow
 fi
-# qemu-user truncates SO_MEMINFO, which has a socket's drop counter.
+# qemu-user truncates SO_MEMINFO, which has a socket's drop counter, and TCP_INFO.
+# It also lacks SO_ATTACH_REUSEPORT_CBPF.
 export GTEST_FILTER='-*.CountsReceiveBufferDrops*:UdpSocket.CountsDropsOfAllQueues'
+GTEST_FILTER+=':SocketConnectionTest.DetectsDeadClients*:UdpSocket.QueuesLoseNothing*'
 # The two long simulations are too slow under emulation.
 tools/run-tests build -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"
