@@ -127,7 +127,7 @@ std::optional<Error> KillSwitch::find_foreign() const {
       commands.push_back("nft delete table inet " + name);
   }
   for (const io::Route& route : HostRoutes::blocking_routes()) {
-    if (route.table == routing_table_ || route.table == routing_table_ + 1) continue;
+    if (routes_.owns(route.table)) continue;
     const std::string ip = route.target.address.is_v4() ? "ip" : "ip -6";
     commands.push_back(ip + " route flush table " + std::to_string(route.table));
   }

@@ -76,7 +76,7 @@ void HostRoutes::plan_block(const HostLayout& host, Block block) {
 
 std::optional<std::uint32_t> HostRoutes::blocking_table() const {
   for (const io::Route& route : blocking_routes())
-    if (route.table == table_ || route.table == table_ + 1) return route.table;
+    if (owns(route.table)) return route.table;
   return std::nullopt;
 }
 
@@ -151,7 +151,7 @@ Result<std::vector<io::Route>, Error> HostRoutes::apply_routes(io::Netlink& netl
   std::set<Entry> installed;
   std::vector<io::Route> stale_blocks;
   for (const io::Route& route : *all) {
-    if (route.table != table_ && route.table != table_ + 1) continue;
+    if (!owns(route.table)) continue;
     const auto lan = route.source.is_unspecified() ? io::InterfaceIndex() : route.index;
     const Entry entry{route.table, route.target, route.type, lan, route.source};
     installed.insert(entry);

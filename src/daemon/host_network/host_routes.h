@@ -22,6 +22,7 @@ class HostRoutes {
 
   // Owns the routing tables `table` and `table` + 1.
   explicit HostRoutes(std::uint32_t table) : table_(table) {}
+  bool owns(std::uint32_t table) const { return table == table_ || table == table_ + 1; }
 
   // Sets the desired state, for apply() to install.
   void plan(const TunnelScope& scope, const HostLayout& host, Options options);
