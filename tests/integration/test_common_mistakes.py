@@ -45,6 +45,18 @@ def test_setup_commands_report_outcome_and_next_step(ginnel, workdir):
         hub.call("down")
 
 
+def test_hub_without_admin_key_does_not_suggest_inviting(ginnel, workdir):
+    desk, hub = (Daemon(ginnel, os.path.join(workdir, name)) for name in ("desk", "vps"))
+    file = os.path.join(workdir, "vps.node")
+    desk.run("init", "--first-hub", file, "--public", f"127.0.0.1:{free_port()}", "--name", desk.name)
+    hub.run("init", "--from", file)
+    disable_tun(hub)
+    try:
+        assert hub.call("up").stderr.endswith(" status\n")
+    finally:
+        hub.call("down")
+
+
 def test_background_daemon_releases_inherited_file_lock(hub, workdir):
     node, lock = join(hub, "locked"), os.path.join(workdir, "lock")
     subprocess.run(["flock", lock, *node.command("up")], check=True, timeout=TIMEOUT)

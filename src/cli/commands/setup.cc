@@ -351,7 +351,8 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
               << render_health(status->health, {});
   const bool is_lone_hub =
       status->peers.empty() && std::ranges::count(status->hubs, self.id, &doc::Hub::id) > 0;
-  print_next_step(context, arguments, is_lone_hub ? "invite" : "status");
+  const bool can_invite = runtime::held_keys(state_paths(context, arguments)).admin;
+  print_next_step(context, arguments, is_lone_hub && can_invite ? "invite" : "status");
 }
 
 // Waits briefly, so that `ping bob` works immediately after `up`.
