@@ -7,6 +7,7 @@
 #include "daemon/route_manager.h"
 #include "io/file.h"
 #include "io/linux/port_owner.h"
+#include "io/linux/privileges.h"
 #include "proto/wire/token.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/ephemeral_lock.h"
@@ -121,6 +122,8 @@ Result<void, Error> KillSwitch::lift() {
 }
 
 std::optional<Error> KillSwitch::find_foreign() const {
+  // Other users see routes but no firewall tables, and the system's node is not theirs.
+  if (!io::has_capability(CAP_NET_ADMIN)) return std::nullopt;
   std::vector<std::string> commands;
   for (const std::string& name : nft_table_names()) {
     if (name.starts_with("ginnel_") && name.ends_with(kKillSwitchSuffix) && name != table_.name())

@@ -182,6 +182,9 @@ def test_kill_switch_of_a_deleted_state_directory(lab):
     laptop.stop()
     os.rename(f"{laptop.dir}/state", f"{laptop.dir}/state.old")
     note = call("sh", "-c", shlex.join(laptop.command("down", "--unblock")) + " 2>&1")
+    unprivileged = laptop.ns.command("setpriv", "--bounding-set=-net_admin", laptop.binary, "--dir", laptop.dir, "doctor")
+    report = call("sh", "-c", shlex.join(unprivileged) + " 2>&1 || true")
+    assert "CAP_NET_ADMIN" in report and "route flush" not in report
     lab.assert_blocked()
     laptop.ns.run("sh", "-ec", re.search("unless a node uses it: (.*)", note)[1])
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)

@@ -9,23 +9,13 @@
 
 #include "io/fd.h"
 #include "io/linux/netlink.h"
+#include "io/linux/privileges.h"
 #include "io/linux/tun.h"
 #include "io/system_error.h"
 #include "runtime/engine/uplinks.h"
 
 namespace ginnel::diagnostics {
 namespace {
-
-// Reads the effective capabilities from a line such as "CapEff:\t0000003fffffffff" (proc(5)).
-bool has_net_admin() {
-  constexpr unsigned kNetAdmin = 12;  // capabilities(7), linux/capability.h
-  std::ifstream in("/proc/thread-self/status");
-  for (std::string line; std::getline(in, line);) {
-    if (!line.starts_with("CapEff:")) continue;
-    return (std::strtoull(line.c_str() + 7, nullptr, 16) >> kNetAdmin & 1) != 0;
-  }
-  return false;
-}
 
 // Before Linux 6.9 the file is hidden in network namespaces. Fall back to requesting a huge
 // SO_RCVBUF, which the kernel clamps to the limit and then doubles (socket(7)).
@@ -83,7 +73,7 @@ std::optional<std::int64_t> read_sysctl(const std::string& path) {
 
 HostFacts read_host_facts(const HostFactsOptions& options) {
   HostFacts out;
-  out.net_admin = has_net_admin();
+  out.net_admin = io::has_capability(CAP_NET_ADMIN);
   if (options.try_tun) {
     const auto tun = io::Tun::open({});
     if (!tun) out.tun_error = tun.error();

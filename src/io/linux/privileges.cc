@@ -35,6 +35,14 @@ Result<void, Error> restrict_privileges(std::span<const int> retained) {
   return {};
 }
 
+bool has_capability(int capability) {
+  const auto number = static_cast<unsigned long>(capability);
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  return ::syscall(SYS_capget, &header, sets.data()) == 0 &&
+         (sets[number / 32].effective & 1U << number % 32) != 0;
+}
+
 void raise_ambient_capability(int capability) {
   const auto number = static_cast<unsigned long>(capability);
   __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};

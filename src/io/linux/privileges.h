@@ -15,6 +15,9 @@ namespace ginnel::io {
 // kInternal.
 Result<void, Error> restrict_privileges(std::span<const int> retained);
 
+// Whether the capability is effective in this thread.
+bool has_capability(int capability);
+
 // Makes a permitted capability survive exec. Does nothing if the thread lacks it.
 // Async-signal-safe.
 void raise_ambient_capability(int capability);
