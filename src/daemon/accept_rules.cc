@@ -20,6 +20,12 @@ bool has_exit_rule(const std::vector<AcceptRule>& rules) {
   return std::ranges::any_of(rules, &AcceptRule::is_for_exit);
 }
 
+// A node without a policy may not have fetched it yet, as after a change of identity.
+bool knows_assigned_routes(const node::Node& node) {
+  const node::NetworkRules& network = node.access().network();
+  return !network.denies_all() && (network.latest() || node.replication().is_up_to_date());
+}
+
 }  // namespace
 
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
@@ -32,11 +38,10 @@ std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
 }
 
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
-  const node::NetworkRules& network = engine.node().access().network();
   return accept_rules(engine.config().routes,
-                      network.denies_all()
-                          ? remembered_rules(engine.startup_state().store.directory())
-                          : network.assigned_routes());
+                      knows_assigned_routes(engine.node())
+                          ? engine.node().access().network().assigned_routes()
+                          : remembered_rules(engine.startup_state().store.directory()));
 }
 
 bool is_advertised(const node::Node& node, const AcceptRule& rule) {
@@ -54,19 +59,22 @@ std::string revoked_name(const node::Node& node, const std::string& selector) {
 
 bool uses_exit(const runtime::Engine& engine) { return has_exit_rule(accept_rules(engine)); }
 
-void remember_assigned_exit(const runtime::Engine& engine) {
+bool remember_assigned_exit(const runtime::Engine& engine) {
+  if (!knows_assigned_routes(engine.node())) return false;
   const node::NetworkRules& network = engine.node().access().network();
   const std::filesystem::path directory = engine.startup_state().store.directory();
   const bool is_assigned = has_exit_rule(network.assigned_routes());
-  if (network.denies_all() || is_assigned == has_exit_rule(remembered_rules(directory))) return;
+  if (is_assigned == has_exit_rule(remembered_rules(directory))) return false;
   if (!is_assigned) {
     // A restart during a trial brings the exit node back.
     std::error_code ignored;
-    if (!network.rollback_at()) std::filesystem::remove(directory / kAssignedExitFile, ignored);
-  } else if (const auto written = io::write_file(directory / kAssignedExitFile, {});
-             !written && uses_kill_switch(engine)) {
-    spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
+    return !network.rollback_at() &&
+           std::filesystem::remove(directory / kAssignedExitFile, ignored);
   }
+  const auto written = io::write_file(directory / kAssignedExitFile, {});
+  if (!written && uses_kill_switch(engine))
+    spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
+  return written.has_value();
 }
 
 bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory) {

@@ -263,6 +263,12 @@ void Daemon::update_gateway() {
   if (is_userspace()) node().routes().set_policy(io::now(), {.accept = accept_rules(engine_)});
 }
 
+void Daemon::apply_policy() {
+  if (routes_) routes_->update();
+  if (is_userspace()) update_gateway();
+  names_changed();
+}
+
 bool Daemon::is_userspace_peer(const Id& peer) const {
   const auto member = node().cluster().member(peer);
   return member && tun_tag_.is_set_on(*member);
@@ -356,6 +362,8 @@ void Daemon::sample_traffic() {
     if (!events_.is_state_change(peer.id, peer.state)) continue;
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
+  // Nor does it when it learns that the network has no policy.
+  if (!node().access().network().latest() && remember_assigned_exit(engine_)) apply_policy();
   if (node().is_hub()) disk_tag_.publish(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace());
   route_coverage_.check(engine_, now - started_);
@@ -422,9 +430,7 @@ void Daemon::handle(const node::Event& event) {
       if (routes_) routes_->update();
     } else if (std::holds_alternative<node::PolicyChanged>(event)) {
       remember_assigned_exit(engine_);
-      if (routes_) routes_->update();
-      if (is_userspace()) update_gateway();
-      names_changed();
+      apply_policy();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
     } else if (const auto* needed = std::get_if<node::ConfirmationNeeded>(&event)) {

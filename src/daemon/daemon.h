@@ -110,6 +110,7 @@ class Daemon {
   void on_tun_deleted();
   Result<void, Error> open_gateway();
   void update_gateway();
+  void apply_policy();
   void update_tun_addresses();
   void sample_traffic();
   void trim_memory();

@@ -112,14 +112,33 @@ def test_assigned_routes(ginnel, exit_stack):
 def test_kill_switch_covers_an_assigned_exit_node_after_a_change_of_identity(ginnel, exit_stack):
     lab = Lab(ginnel, exit_stack)
     hub, laptop = lab.hub, lab.laptop
+    token = hub.cli("invite")  # does not show that there is a policy
     for subnet in EVERYTHING:
         hub.cli("route", "add", subnet)
     hub.cli("policy", "apply", "-", "--confirm", text=assigning(EVERYTHING))
     lab.wait_for_state(EVERYTHING[0], "active")
     laptop.stop()
     laptop.cli("config", "set", "routes.kill_switch", "true")
-    laptop.cli("join", "--new-identity", "--name", "found", "--token-file", "-", text=hub.cli("invite"))
+    laptop.cli("join", "--new-identity", "--name", "found", "--token-file", "-", text=token)
     hub.kill()
     assert laptop.json("up", "--block-only")["changed"] and not lab.leaks(*WEB)
     laptop.up()
     assert not lab.leaks(*WEB)
+    laptop.stop()
+    laptop.up()
+    assert not lab.leaks(*WEB)
+
+
+@pytest.mark.netns
+def test_former_networks_exit_node_is_forgotten_once_a_hub_has_no_policy(ginnel, exit_stack):
+    lab = Lab(ginnel, exit_stack)
+    hub, laptop = lab.hub, lab.laptop
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    note = Path(laptop.dir, "state/assigned-exit")
+    note.touch()
+    hub.kill()
+    laptop.up()
+    assert not lab.leaks(*WEB)
+    hub.up()
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB and not note.exists())
