@@ -39,23 +39,26 @@ bool write_all(int fd, const std::string& text) {
 }
 
 // Other nodes hold the lock only briefly, but anyone who can read the file can hold it forever.
-Result<void, Error> lock(int fd, const std::filesystem::path& path) {
-  constexpr int kAttempts = 20;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return {};
+constexpr int kLockRetries = 20;
+
+Result<void, Error> lock(int fd, const std::filesystem::path& path, int retries) {
+  while (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return Fail(file_error(path, errno));
+    if (retries-- == 0) {
+      return Fail(Error{Errc::kFile, "cannot write names to " + path.string() + ": it is locked",
+                        "end the process that lslocks shows"});
+    }
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
-  return Fail(Error{Errc::kFile, "cannot write names to " + path.string() + ": it is locked",
-                    "end the process that lslocks shows"});
+  return {};
 }
 
 // Replaces the contents with `edit(contents)` under an exclusive lock.
-Result<void, Error> edit_file(const std::filesystem::path& path, int flags,
+Result<void, Error> edit_file(const std::filesystem::path& path, int flags, int lock_retries,
                               const std::function<std::string(const std::string&)>& edit) {
   const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
   if (!fd) return Fail(file_error(path, errno));
-  if (auto locked = lock(fd.get(), path); !locked) return locked;
+  if (auto locked = lock(fd.get(), path, lock_retries); !locked) return locked;
   const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
   if (!bytes) return Fail(bytes.error());
   const std::string text(as_string_view(*bytes)), edited = edit(text);
@@ -92,7 +95,9 @@ std::string HostsFile::foreign_text(const std::string& text) const {
 Result<void, Error> HostsFile::replace(const std::string& lines) {
   std::set<std::string> conflicts;
   std::string written;
-  const auto done = edit_file(path_, O_CREAT, [&](const std::string& text) {
+  // A lock that is never released must delay the caller only once.
+  const int lock_retries = has_failed_ ? 0 : kLockRetries;
+  const auto done = edit_file(path_, O_CREAT, lock_retries, [&](const std::string& text) {
     std::string out = foreign_text(text);
     if (lines.empty()) return out;
     // Look for conflicts under the file lock, so that two nodes starting together cannot both claim
@@ -102,6 +107,7 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
     if (!out.empty() && out.back() != '\n') out += '\n';
     return out + hosts_block(id_, process_, written);
   });
+  has_failed_ = !done;
   if (done) {
     desired_ = lines;
     conflicts_ = std::move(conflicts);
@@ -131,7 +137,7 @@ bool has_stale_names(const std::filesystem::path& path) {
 
 Result<void, Error> remove_stale_names(const std::filesystem::path& path) {
   if (!has_stale_names(path)) return {};
-  return edit_file(path, 0,
+  return edit_file(path, 0, kLockRetries,
                    [](const std::string& text) { return without_blocks(text, is_stale_block); });
 }
 

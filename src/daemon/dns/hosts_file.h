@@ -49,7 +49,8 @@ class HostsFile {
   std::string process_;  // identifies this process
   std::string desired_;  // passed to the last write()
   std::set<std::string> conflicts_;
-  std::string written_;  // actually written; empty if no block
+  std::string written_;      // actually written; empty if no block
+  bool has_failed_ = false;  // the last write
 };
 
 // Returns true if the file has a block left by a killed node.

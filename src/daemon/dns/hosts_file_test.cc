@@ -50,7 +50,8 @@ TEST_F(HostsFileTest, DoesNotWaitForeverForAReadersLock) {
   {
     const io::Fd reader(::open(path().c_str(), O_RDONLY));
     ASSERT_EQ(::flock(reader.get(), LOCK_SH), 0);
-    EXPECT_FALSE(hosts.write("10.66.0.3 bob\n"));
+    // If each of these waited, the test would time out.
+    for (int attempt = 0; attempt < 10'000; ++attempt) ASSERT_FALSE(hosts.write("10.66.0.3 bob\n"));
     EXPECT_EQ(text(), kBefore);
   }
   EXPECT_TRUE(hosts.write("10.66.0.3 bob\n"));

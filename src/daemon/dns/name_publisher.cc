@@ -228,7 +228,9 @@ std::optional<Error> NamePublisher::resolution_error() const {
         "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
         "loopback traffic";
   } else if (!written_ || write_error_) {
-    hint = "make /etc/hosts writable for the daemon, or set dns.names = \"off\"";
+    hint =
+        "make /etc/hosts writable for the daemon and unlocked (see lslocks), or set dns.names = "
+        "\"off\"";
   }
   return Error{Errc::kUnreachable, failure, hint};
 }
