@@ -51,7 +51,7 @@ enum class Errc : std::uint8_t {
   kReplyFailed,        ///< The remote handler failed.
   kDenied,             ///< The receiver denied the request.
   kExists,             ///< Already exists with different content.
-  kWrongNetwork,       ///< The certificate belongs to another network.
+  kWrongNetwork,       ///< The certificate or token belongs to another network.
   kHubName,            ///< A hub's host name does not resolve.
   kClock,              ///< The clock skew to the hub is too large.
   kHandshake,          ///< The hub is reachable but rejects this node's handshake.
