@@ -50,8 +50,8 @@ TEST_F(HostsFileTest, DoesNotWaitForeverForAReadersLock) {
   {
     const io::Fd reader(::open(path().c_str(), O_RDONLY));
     ASSERT_EQ(::flock(reader.get(), LOCK_SH), 0);
-    // If each of these waited, the test would time out.
-    for (int attempt = 0; attempt < 10'000; ++attempt) ASSERT_FALSE(hosts.write("10.66.0.3 bob\n"));
+    // If each of these waited 100 ms, the test would exceed its timeout of an hour.
+    for (int attempt = 0; attempt < 50'000; ++attempt) ASSERT_FALSE(hosts.write("10.66.0.3 bob\n"));
     EXPECT_EQ(text(), kBefore);
   }
   EXPECT_TRUE(hosts.write("10.66.0.3 bob\n"));
