@@ -18,6 +18,8 @@ std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::P
       if (to.kind == Kind::kTag) out.push_back(directory::tag_key(to.text));
       if (to.kind == Kind::kName) out.push_back(directory::name_key(to.text));
       if (to.kind == Kind::kId) out.push_back(directory::id_key(to.id));
+      if (to.kind == Kind::kSameOwner && !self.owner.empty())
+        out.push_back(directory::owner_key(self.owner));
       if (to.kind == Kind::kOwner)
         out.push_back(directory::owner_key(to.text.substr(acl::kOwnerPrefix.size())));
     }

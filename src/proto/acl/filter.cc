@@ -61,6 +61,7 @@ Filter::Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr
   for_each_rule(policy_, [&](const Rule& rule, std::size_t bit) {
     add_ranges(rule.from, bit, &RuleMasks::from);
     add_ranges(rule.to, bit, &RuleMasks::to);
+    if (rule.is_to_same_owner()) set_bit(to_same_owner_, bit);
   });
   exit_ = internet_ = compute_masks({.is_internet = true});
   for (const Range& range : ranges_) {
@@ -142,10 +143,13 @@ bool Filter::allows_dns(const RuleMasks& from, const RuleMasks& to, std::uint16_
 bool Filter::allows(const RuleMasks& from, const RuleMasks& to, std::uint8_t protocol,
                     std::optional<std::uint16_t> port) const {
   if (port && allows_dns(from, to, *port)) return true;
+  const bool has_same_owner =
+      from.principal && to.principal && from.principal->has_same_owner_as(*to.principal);
   const auto set_allows = [&](const Rules& rules, std::size_t first_bit) {
     for (std::size_t base = 0; base < rules.size(); base += 64) {
       const std::size_t word = (first_bit + base) / 64;
-      for (std::uint64_t matching = from.from[word] & to.to[word]; matching != 0;
+      const std::uint64_t to_rules = to.to[word] | (has_same_owner ? to_same_owner_[word] : 0);
+      for (std::uint64_t matching = from.from[word] & to_rules; matching != 0;
            matching &= matching - 1) {
         const Rule& rule = rules[base + static_cast<std::size_t>(std::countr_zero(matching))];
         if (covers_port(rule, protocol, port)) return true;

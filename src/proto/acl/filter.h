@@ -110,7 +110,8 @@ class Filter {
   bool has_collision_ = false;
   RuleMasks wildcard_;
   RuleMasks internet_;
-  RuleMasks exit_;  // internet_ plus the rules for 0.0.0.0/0 and ::/0
+  RuleMasks exit_;        // internet_ plus the rules for 0.0.0.0/0 and ::/0
+  Mask to_same_owner_{};  // the rules with owner:@same
   std::vector<Range> ranges_;
 };
 

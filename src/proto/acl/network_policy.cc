@@ -59,8 +59,16 @@ std::size_t expanded_size(const NetworkPolicy& policy, const Selectors& selector
   return out;
 }
 
+std::string rule_problem(const NetworkPolicy& policy) {
+  for (const Rule& rule : policy.rules) {
+    if (has_kind(rule.from, SelectorKind::kSameOwner)) return kMisplacedSameOwner;
+  }
+  return "";
+}
+
 std::string group_problem(const NetworkPolicy& policy) {
   for (const Group& group : policy.groups) {
+    if (has_kind(group.members, SelectorKind::kSameOwner)) return kMisplacedSameOwner;
     if (!wire::is_valid_name(group.name))
       return "group names have 1 to 63 characters from a-z, 0-9 and -";
     if (std::ranges::count(policy.groups, group.name, &Group::name) > 1)
@@ -93,7 +101,8 @@ std::string route_problem(const NetworkPolicy& policy) {
     }
     // With *, any member could take the traffic by advertising the range.
     for (const PrincipalSelector& router : policy.expand(route.via)) {
-      if (!router.is_for_members() || router.kind == SelectorKind::kOwner)
+      if (!router.is_for_members() || router.kind == SelectorKind::kOwner ||
+          router.kind == SelectorKind::kAnyOwner)
         return "a route's via must be names, Ids or tags, not " + router.text;
       count += route.ranges.size();
     }
@@ -130,7 +139,7 @@ std::string test_problem(const NetworkPolicy& policy) {
 std::string NetworkPolicy::problem() const {
   if (std::max(rules.size(), groups.size()) > kRulesMax) return "more than 256 rules or groups";
   if (const std::string text = dns.problem(); !text.empty()) return "dns: " + text;
-  for (const auto check : {group_problem, route_problem, test_problem}) {
+  for (const auto check : {rule_problem, group_problem, route_problem, test_problem}) {
     if (std::string text = check(*this); !text.empty()) return text;
   }
   return wire::to_bytes(*this).empty() ? "larger than 80 KiB when encoded" : "";

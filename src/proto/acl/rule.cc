@@ -103,6 +103,9 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
   if (spec == "internet") return PrincipalSelector{Kind::kInternet, original};
   if (spec.find('=') != spec.npos) return PrincipalSelector{Kind::kTag, original};
   if (spec.starts_with(kGroupPrefix)) return PrincipalSelector{Kind::kGroup, original};
+  // Neither is a valid owner's name, so no earlier policy changes its meaning.
+  if (spec == "owner:*") return PrincipalSelector{Kind::kAnyOwner, original};
+  if (spec == "owner:@same") return PrincipalSelector{Kind::kSameOwner, original};
   if (spec.starts_with(kOwnerPrefix) && wire::is_valid_owner(spec.substr(kOwnerPrefix.size())))
     return PrincipalSelector{Kind::kOwner, original};
   if (const auto node = Id::parse(spec)) return PrincipalSelector{Kind::kId, original, *node};
@@ -115,6 +118,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
 bool PrincipalSelector::matches(const Principal& principal) const {
   if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
+  if (kind == Kind::kAnyOwner) return !principal.owner.empty();
   if (kind == Kind::kOwner)
     return principal.owner == std::string_view(text).substr(kOwnerPrefix.size());
   if (kind == Kind::kName) return principal.name == text && principal.holds_name;
@@ -176,6 +180,16 @@ std::string Service::text() const {
 bool any_matches(const std::vector<PrincipalSelector>& selectors, const Principal& principal) {
   return std::ranges::any_of(
       selectors, [&](const PrincipalSelector& selector) { return selector.matches(principal); });
+}
+
+bool has_kind(const std::vector<PrincipalSelector>& selectors, PrincipalSelector::Kind kind) {
+  return std::ranges::count(selectors, kind, &PrincipalSelector::kind) > 0;
+}
+
+bool Rule::connects(const Principal& source, const Principal& destination) const {
+  if (!any_matches(from, source)) return false;
+  return any_matches(to, destination) ||
+         (is_to_same_owner() && source.has_same_owner_as(destination));
 }
 
 bool Rule::covers(const Service& service) const {

@@ -16,6 +16,9 @@ inline constexpr std::size_t kRulesMax = 256;
 inline constexpr std::size_t kSelectorBytesMax = 255;
 inline constexpr std::string_view kGroupPrefix = "group:";
 inline constexpr std::string_view kOwnerPrefix = "owner:";
+inline constexpr const char* kMisplacedSameOwner =
+    "owner:@same can be used only in the `to` of a rule, as in from = [\"*\"], to = "
+    "[\"owner:@same\"]";
 
 // IP protocol numbers. In rules, kIcmp also covers ICMPv6.
 inline constexpr std::uint8_t kIcmp = 1;
@@ -41,16 +44,30 @@ struct Principal {
   static Principal internet_host() {
     return {.addresses = {Address::v4(192, 0, 2, 1)}, .is_internet = true};
   }
+  bool has_same_owner_as(const Principal& other) const {
+    return !owner.empty() && owner == other.owner;
+  }
   // Returns the name, or the address if there is none.
   std::string text() const;
   friend bool operator==(const Principal&, const Principal&) = default;
 };
 
 // An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24", "internet",
-// "owner:ann" or "group:staff". A group matches nothing until NetworkPolicy::expand() has replaced
-// it.
+// "owner:ann", "owner:*" or "group:staff". A group matches nothing until NetworkPolicy::expand()
+// has replaced it. "owner:@same" depends on both ends, so only Rule::connects() evaluates it.
 struct PrincipalSelector {
-  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet, kGroup, kOwner };
+  enum class Kind : std::uint8_t {
+    kAny,
+    kTag,
+    kName,
+    kId,
+    kRange,
+    kInternet,
+    kGroup,
+    kOwner,
+    kAnyOwner,
+    kSameOwner
+  };
   Kind kind = Kind::kAny;
   std::string text;  // original spelling
   Id id{};
@@ -59,7 +76,8 @@ struct PrincipalSelector {
   static std::optional<PrincipalSelector> parse(std::string_view spec);
   bool matches(const Principal& principal) const;
   bool is_for_members() const {
-    return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId || kind == Kind::kOwner;
+    return kind == Kind::kTag || kind == Kind::kName || kind == Kind::kId || kind == Kind::kOwner ||
+           kind == Kind::kAnyOwner;
   }
   friend bool operator==(const PrincipalSelector& a, const PrincipalSelector& b) {
     return a.text == b.text;
@@ -109,15 +127,15 @@ struct Service {
 };
 
 bool any_matches(const std::vector<PrincipalSelector>& selectors, const Principal& principal);
+bool has_kind(const std::vector<PrincipalSelector>& selectors, PrincipalSelector::Kind kind);
 
 struct Rule {
   std::vector<PrincipalSelector> from;
   std::vector<PrincipalSelector> to;
   std::vector<Service> what;
 
-  bool connects(const Principal& source, const Principal& destination) const {
-    return any_matches(from, source) && any_matches(to, destination);
-  }
+  bool connects(const Principal& source, const Principal& destination) const;
+  bool is_to_same_owner() const { return has_kind(to, PrincipalSelector::Kind::kSameOwner); }
   // Returns true if `from` or `to` refers to this node name.
   bool has_name(std::string_view name) const {
     const auto is_named = [&](const PrincipalSelector& selector) {
@@ -126,9 +144,7 @@ struct Rule {
     return std::ranges::any_of(from, is_named) || std::ranges::any_of(to, is_named);
   }
   bool covers(const Service& service) const;
-  bool is_to_everyone() const {
-    return std::ranges::count(to, PrincipalSelector::Kind::kAny, &PrincipalSelector::kind) > 0;
-  }
+  bool is_to_everyone() const { return has_kind(to, PrincipalSelector::Kind::kAny); }
   bool allows(const Principal& source, const Principal& destination, const Service& service) const {
     if (service.is_network_wide() && !is_to_everyone()) return false;
     return covers(service) && connects(source, destination);

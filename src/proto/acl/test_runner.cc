@@ -26,7 +26,7 @@ Principal describe_subject(const NetworkPolicy& policy, const TestSubject& subje
   for (const PrincipalSelector& attribute : subject.attributes) {
     const auto& [kind, text, id, range] = attribute;
     if (kind == kInternet) return Principal::internet_host();
-    if (lookup && kind != kTag && kind != kOwner && kind != kAny) {
+    if (lookup && (kind == kName || kind == kId || kind == kRange)) {
       if (auto member = lookup(text)) return *std::move(member);
     }
     if (kind == kName) out.name = text;
@@ -47,10 +47,13 @@ Principal describe_subject(const NetworkPolicy& policy, const TestSubject& subje
 
 std::vector<TestedPrincipal> describe_subjects(const NetworkPolicy& policy,
                                                const std::vector<TestSubject>& subjects,
-                                               const MemberLookup& lookup) {
+                                               const MemberLookup& lookup,
+                                               const char* sample_owner) {
   std::vector<TestedPrincipal> out;
   const auto add = [&](const TestSubject& subject) {
     out.push_back({subject.text(), describe_subject(policy, subject, lookup)});
+    // A group can contain owner:*, which stands for somebody other than the owner at the other end.
+    if (has_kind(subject.attributes, kAnyOwner)) out.back().principal.owner = sample_owner;
   };
   for (const TestSubject& subject : subjects) {
     if (const Group* group = policy.find_group(subject.attributes.front())) {
@@ -82,6 +85,8 @@ std::optional<TestSubject> TestSubject::parse(std::string_view spec) {
     const auto attribute = PrincipalSelector::parse(word);
     if (!attribute || (word != spec && !attribute->is_for_members() && attribute->kind != kRange))
       return std::nullopt;
+    // Whether two subjects have the same owner matters, so a test has to name the owners.
+    if (attribute->kind == kAnyOwner || attribute->kind == kSameOwner) return std::nullopt;
     if (attribute->kind == kRange && !attribute->range.is_host()) return std::nullopt;
     out.attributes.push_back(*attribute);
     begin += word.size() + 1;
@@ -117,8 +122,9 @@ std::vector<std::string> run_tests(const NetworkPolicy& policy, const MemberLook
   };
   for (const AccessTest& test : policy.tests) {
     ++number;
-    const auto destinations = describe_subjects(policy, test.to, lookup);
-    for (const TestedPrincipal& from : describe_subjects(policy, test.from, lookup)) {
+    const auto destinations = describe_subjects(policy, test.to, lookup, "one owner");
+    for (const TestedPrincipal& from :
+         describe_subjects(policy, test.from, lookup, "another owner")) {
       for (const TestedPrincipal& to : destinations) {
         for (const Service& service : test.allow) check(from, to, service, true);
         for (const Service& service : test.deny) check(from, to, service, false);

@@ -20,11 +20,10 @@ const char* placement_problem(const acl::Rule& rule, acl::RuleSource source) {
   if (std::ranges::any_of(rule.what, &acl::Service::is_network_wide) &&
       (is_local || !rule.is_to_everyone()))
     return "kv, metadata and lock require a rule in the policy file with to = [\"*\"]";
-  const auto is_group = [](const acl::PrincipalSelector& selector) {
-    return selector.kind == acl::PrincipalSelector::Kind::kGroup;
-  };
+  using Kind = acl::PrincipalSelector::Kind;
+  if (acl::has_kind(rule.from, Kind::kSameOwner)) return acl::kMisplacedSameOwner;
   const bool has_group =
-      std::ranges::any_of(rule.from, is_group) || std::ranges::any_of(rule.to, is_group);
+      acl::has_kind(rule.from, Kind::kGroup) || acl::has_kind(rule.to, Kind::kGroup);
   return is_local && has_group ? "groups can be used only in the policy file" : nullptr;
 }
 
