@@ -18,15 +18,20 @@ bool is_valid_row(const std::string& name, ConstBytes value) {
   if (name == "election") return raft::HardState::read(value).has_value();
   if (name == "master") return raft::parse_quorum_certificate(value).has_value();
   if (!name.starts_with(kRecordRowPrefix)) return true;
-  const records::RecordPtr record = records::parse_record(value);
+  // The name ends with the hash, so a body that this release cannot read is newer, not corrupt.
+  const records::RecordPtr record = records::parse_envelope(value);
   return record && row_name(*record) == name;
 }
 
 }  // namespace
 
+// A row must have the same name in a release that does not know its kind, so the kinds after 0.3
+// appear as numbers.
 std::string row_name(const records::Record& record) {
-  return std::string(kRecordRowPrefix) + std::string(record.kind_name()) + "/" +
-         to_hex(bytes_of(record.hash));
+  const std::string kind = record.kind() < records::kind_of<records::NetworkLevel>()
+                               ? std::string(record.kind_name())
+                               : std::to_string(record.kind());
+  return std::string(kRecordRowPrefix) + kind + "/" + to_hex(bytes_of(record.hash));
 }
 
 bool is_policy_row(std::string_view name) { return name.starts_with("record/policy/"); }

@@ -46,8 +46,9 @@ void check_records(const Samples& samples, const Id& self, const std::vector<Rec
   for (const RecordPtr& record : list) {
     const RecordPtr genuine = sign_again(samples, *record);
     GINNEL_ASSERT(genuine && genuine->kind_name() == record->kind_name());
-    if (genuine->hash != record->hash) GINNEL_ASSERT(!is_new(authority.insert(record)));
-    authority.insert(genuine);
+    if (genuine->hash != record->hash)
+      GINNEL_ASSERT(!is_new(authority.insert(parse_unverified(record->bytes()))));
+    authority.insert(parse_unverified(genuine->bytes()));
   }
   for (const Member& member : Registry(authority, {}).members()) {
     (void)authority.tags_of(member.membership);
@@ -77,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const ConstBytes bytes = std::as_bytes(std::span(data, size));
   check_certificate(samples, bytes);
   check_advertisement(bytes);
-  std::vector<RecordPtr> list = parse_records(bytes);
+  std::vector<RecordPtr> list = parse_records(bytes, parse_record);
   append_new(list, {parse_record(bytes)});
   if (list.empty()) return 0;
   for (const Id& self : {samples.hub_id, samples.node_id}) check_records(samples, self, list);

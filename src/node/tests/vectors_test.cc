@@ -122,7 +122,7 @@ TEST(BodyVectors, EveryKindOfRecord) {
     if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes());
     EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
   }
-  EXPECT_EQ(kinds.size(), std::variant_size_v<records::Body>);
+  EXPECT_EQ(kinds.size(), records::kKnownKinds);
   expect_bytes("digest of the records",
                bytes_of(authority.set().digest(records::Audience::kHistory)));
 }

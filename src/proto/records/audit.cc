@@ -365,6 +365,11 @@ class AuditReplay {
            " on " + name_of(x.current);
   }
   std::string describe(const Recovery& x) { return "hub recover " + name_of(x.hub); }
+  std::string describe(const NetworkLevel& x) { return "level " + std::to_string(x.level); }
+  std::string describe(const Opaque& x) {
+    return "unreadable " + std::string(entry_.record->kind_name()) + " record (kind " +
+           std::to_string(x.kind) + ")";
+  }
   std::string describe(const auto&) { return std::string(entry_.record->kind_name()); }
 
   struct Admission {

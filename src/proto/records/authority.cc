@@ -65,7 +65,29 @@ void Authority::rebuild() {
     if (stands(*successor.invitation) && (is_hub(from.issuer) || confirmation_of(from.enrollment)))
       replaced_.insert(former.begin(), former.end());
   }
+  update_level();
   update_audiences();
+}
+
+// Removing the key that raised the level can void that record, while another admin's policy still
+// needs the level. Nodes that would drop that policy must then stay excluded.
+void Authority::update_level() {
+  level_ = kBaseLevel;
+  for (const RecordPtr& record : all<NetworkLevel>())
+    level_ = std::max(level_, record->as<NetworkLevel>().level);
+  for (const std::size_t kind : {kind_of<Policy>(), kind_of<PendingPolicy>()}) {
+    if (const RecordPtr setting = current_setting(kind))
+      level_ = std::max(level_, required_level(setting->body));
+  }
+}
+
+// The others are void, or are policies that a readable one has superseded.
+std::vector<RecordPtr> Authority::unreadable_records() const {
+  std::vector<RecordPtr> out = set_.select(kind_of<Opaque>());
+  std::erase_if(out, [&](const RecordPtr& record) {
+    return set_.find(record->hash)->audience != Audience::kEveryone;
+  });
+  return out;
 }
 
 void Authority::rebuild_admins() {
@@ -286,14 +308,43 @@ Owner Authority::current_owner(const std::string& name) const {
 
 // --- Checkpoints
 
+// Releases must agree on the count even if only one of them can read a record, so the envelope
+// decides: of the kinds after 0.3, an admin's critical ones count. Includes void records.
+std::vector<RecordPtr> Authority::select_counted() const {
+  const auto is_counted = [&](const RecordPtr& record) {
+    if (record->kind() < kind_of<NetworkLevel>())
+      return std::ranges::count(kCountedKinds, record->kind()) > 0;
+    return !record->is_optional() && record->signer != root_key(network_);
+  };
+  std::vector<RecordPtr> out;
+  for (const std::size_t kind : kCountedKinds)
+    std::ranges::copy(set_.select(kind), std::back_inserter(out));
+  for (std::size_t index = kind_of<NetworkLevel>(); index <= kind_of<Opaque>(); ++index)
+    std::ranges::copy_if(set_.select(index), std::back_inserter(out), is_counted);
+  return out;
+}
+
+// Includes void and unreadable ones.
+std::vector<RecordPtr> Authority::select_policies() const {
+  std::vector<RecordPtr> out = set_.select(kind_of<Policy>());
+  for (const RecordPtr& record : set_.select(kind_of<Opaque>())) {
+    if (record->kind() == kind_of<Policy>()) out.push_back(record);
+  }
+  return out;
+}
+
+// May be unreadable.
+RecordPtr Authority::newest_policy() const {
+  std::vector<RecordPtr> policies = select_policies();
+  std::erase_if(policies, [&](const RecordPtr& record) { return !stands(*record); });
+  return newest(policies);
+}
+
 // Those that are listed count through their tombstones.
 std::vector<RecordPtr> Authority::counted_records() const {
-  std::vector<RecordPtr> out;
-  for (const std::size_t kind : kCountedKinds) {
-    for (const RecordPtr& record : set_.select(kind)) {
-      if (stands(*record) && !tombstones_.lists(*record)) out.push_back(record);
-    }
-  }
+  std::vector<RecordPtr> out = select_counted();
+  std::erase_if(
+      out, [&](const RecordPtr& record) { return !stands(*record) || tombstones_.lists(*record); });
   return out;
 }
 
@@ -302,19 +353,15 @@ Checkpoint Authority::checkpoint() const {
   std::erase_if(counted, [&](const RecordPtr& record) {
     return record->signer_type() == SignerType::kAdmin && !is_admin(record->signer);
   });
-  return make_checkpoint(counted, tombstones_, current<Policy>());
+  return make_checkpoint(counted, tombstones_, newest_policy());
 }
 
 Checkpoint Authority::checkpoint_after_removal(const Key& admin, const std::set<Hash>& kept) const {
-  std::vector<RecordPtr> counted;
-  for (const std::size_t kind : kCountedKinds) {
-    for (const RecordPtr& record : set_.select(kind)) {
-      if (kept.contains(record->hash)) counted.push_back(record);
-    }
-  }
+  std::vector<RecordPtr> counted = select_counted();
+  std::erase_if(counted, [&](const RecordPtr& record) { return !kept.contains(record->hash); });
   const TombstoneIndex tombstones(counted);
   std::erase_if(counted, [&](const RecordPtr& record) { return tombstones.lists(*record); });
-  std::vector<RecordPtr> policies = set_.select(kind_of<Policy>());
+  std::vector<RecordPtr> policies = select_policies();
   std::erase_if(policies, [&](const RecordPtr& record) {
     return record->signer == admin ? !kept.contains(record->hash) : !stands(*record);
   });
@@ -322,7 +369,7 @@ Checkpoint Authority::checkpoint_after_removal(const Key& admin, const std::set<
 }
 
 bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const {
-  const RecordPtr policy = current<Policy>();
+  const RecordPtr policy = newest_policy();
   const auto count = std::ranges::count_if(counted, [&](const RecordPtr& record) {
     return record->version <= mark.version && wire::key_hash(record->signer) == mark.signer;
   });

@@ -53,7 +53,8 @@ class Authority {
       : network_(network), self_(self), uses_shared_secret_(uses_shared_secret) {}
 
   // --- Changes
-  Insertion insert(const RecordPtr& record, std::optional<Instant> signed_at = std::nullopt);
+  // Reads an opaque body only after it has verified the signer.
+  Insertion insert(const RecordPtr& received, std::optional<Instant> signed_at = std::nullopt);
   // Adds records from this node's own disk, without verifying or reporting them.
   void load(std::span<const RecordPtr> stored);
   // Withdraws a record that could not be stored, and so was never sent.
@@ -84,6 +85,13 @@ class Authority {
     return newest(all<T>(subject));
   }
   static RecordPtr newest(const std::vector<RecordPtr>& list);
+
+  // --- Compatibility
+  // At most kNewestLevel, because a record of a higher level is unreadable.
+  Level level() const { return level_; }
+  // The records in effect that this release cannot read. Unless one is optional, it may take away
+  // any access, so the node must deny all traffic.
+  std::vector<RecordPtr> unreadable_records() const;
 
   // --- Keys and members
   const std::map<Key, Admin>& admins() const { return admins_; }
@@ -152,10 +160,15 @@ class Authority {
   void rebuild();
   void rebuild_admins();
   void rebuild_hubs(const std::vector<Membership>& candidates);
+  void update_level();
+  std::vector<RecordPtr> select_counted() const;
+  std::vector<RecordPtr> select_policies() const;
+  RecordPtr newest_policy() const;
   std::vector<RecordPtr> counted_records() const;
   bool has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const;
 
   // record_types.cc
+  std::optional<Insertion> reject_envelope(const RecordPtr& envelope) const;
   bool is_or_was_hub(const Id& id) const;
   bool may_lease(const Record& record) const;
   std::optional<Certificate> signer_certificate(const Record& record) const;
@@ -179,6 +192,7 @@ class Authority {
   std::map<Id, Membership> hubs_;
   std::set<Hash> hub_enrollments_;
   std::set<Id> replaced_;
+  Level level_ = kBaseLevel;
   // Large, so only a record of the root key causes it to be rebuilt.
   TombstoneIndex tombstones_;
 };

@@ -4,6 +4,7 @@
 #include <variant>
 #include "crypto/sign.h"
 #include "proto/acl/network_policy.h"
+#include "proto/records/level.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/route_advertisement.h"
 #include "proto/wire/tags.h"
@@ -326,11 +327,32 @@ struct Departure {
   static auto fields(auto& x) { return std::tie(x.certificate); }
 };
 
-// The index is the kind on the wire. A kind comes after those that it depends on.
-using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
-                          Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery,
-                          StoreLocation, Ownership, Offboarding, WgClient, Tombstones, Summary,
-                          Rebinding, Lease, UseCount, HubInfo, Routes, Departure>;
+// --- Signed by the root key or an admin key, like every kind that a later release adds
+
+// The highest standing level applies. The root key signs that of a new network.
+struct NetworkLevel {
+  Level level = kNewestLevel;
+  static auto fields(auto& x) { return std::tie(x.level); }
+};
+
+// Not a kind, but any body in its encoded form. Either its signer has not been verified yet, or
+// this release cannot read it. In a record set, it is always the latter.
+struct Opaque {
+  // A node may ignore a kind that has this bit. All others are critical, as in X.509.
+  static constexpr std::uint32_t kOptionalBit = 0x1000;
+
+  std::uint32_t kind = 0;
+  ByteVector bytes{};
+  static auto fields(auto& x) { return std::tie(x.kind, x.bytes); }
+};
+
+// The index is the kind on the wire, except for Opaque, which stays last. A kind comes after those
+// that it depends on.
+using Body =
+    std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                 Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
+                 Ownership, Offboarding, WgClient, Tombstones, Summary, Rebinding, Lease, UseCount,
+                 HubInfo, Routes, Departure, NetworkLevel, Opaque>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {
@@ -340,5 +362,7 @@ constexpr std::size_t kind_of() {
     return kind_of<T, kIndex + 1>();
   }
 }
+
+inline constexpr std::size_t kKnownKinds = kind_of<Opaque>();
 
 }  // namespace ginnel::records

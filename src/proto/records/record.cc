@@ -17,12 +17,12 @@ struct detail::WireCodec<wire::RouteAdvertisement> {
 
 namespace {
 
-constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
-    "appointment",  "kept",       "removal",    "invitation", "cancellation",
-    "confirmation", "revocation", "tagging",    "naming",     "policy",
-    "pending",      "vote",       "recovery",   "store",      "ownership",
-    "offboarding",  "client",     "tombstones", "summary",    "rebinding",
-    "lease",        "uses",       "hub",        "routes",     "departure"};
+constexpr std::array<std::string_view, kKnownKinds> kKindNames = {
+    "appointment", "kept",      "removal",   "invitation",  "cancellation", "confirmation",
+    "revocation",  "tagging",   "naming",    "policy",      "pending",      "vote",
+    "recovery",    "store",     "ownership", "offboarding", "client",       "tombstones",
+    "summary",     "rebinding", "lease",     "uses",        "hub",          "routes",
+    "departure",   "level"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -86,8 +86,26 @@ struct LimitCheck {
     return wire::is_valid_name(x.name) && x.ipv4.is_v4() && wire::are_valid_tags(x.tags) &&
            (*this)(x.tenure);
   }
+  // A later level is unreadable, so a node that is too old for it fails closed.
+  bool operator()(const NetworkLevel& x) const { return x.level <= kNewestLevel; }
   bool operator()(const auto&) const { return true; }
 };
+
+// Everything that precedes the signature.
+ByteVector encode_unsigned(const Key& signer, const Header& header, const Body& body) {
+  const auto* opaque = std::get_if<Opaque>(&body);
+  if (!opaque) return encode(signer, header.version, header.time, header.previous, body);
+  ByteVector out = encode(signer, header.version, header.time, header.previous, opaque->kind);
+  out.insert(out.end(), opaque->bytes.begin(), opaque->bytes.end());
+  return out;
+}
+
+std::optional<Body> decode_body(const Opaque& opaque) {
+  if (opaque.kind >= kKnownKinds) return std::nullopt;
+  ByteVector bytes = encode(opaque.kind);
+  bytes.insert(bytes.end(), opaque.bytes.begin(), opaque.bytes.end());
+  return decode<Body>(bytes, [](const Body& body) { return std::visit(LimitCheck(), body); });
+}
 
 ByteVector record_signing_input(const crypto::NetworkPublic& network, ConstBytes unsigned_part) {
   return wire::make_signing_input("ginnel record v1", {network.bytes(), unsigned_part});
@@ -106,37 +124,91 @@ std::uint64_t next_version(Wall wall, std::uint64_t last) {
 }
 
 SignerType Record::signer_type() const {
-  if (body.index() < kind_of<Invitation>()) return SignerType::kRoot;
-  if (body.index() < kind_of<Lease>()) return SignerType::kAdmin;
-  return body.index() < kind_of<Routes>() ? SignerType::kHub : SignerType::kNode;
+  if (kind() < kind_of<Invitation>()) return SignerType::kRoot;
+  if (kind() < kind_of<Lease>()) return SignerType::kAdmin;
+  if (kind() < kind_of<Routes>()) return SignerType::kHub;
+  return kind() < kind_of<NetworkLevel>() ? SignerType::kNode : SignerType::kAdmin;
 }
 
-std::string_view Record::kind_name() const { return kKindNames[body.index()]; }
+std::string_view Record::kind_name() const {
+  return kind() < kKnownKinds ? kKindNames[kind()] : "unknown";
+}
 
-ByteVector Record::bytes() const { return encode(*this); }
+ByteVector Record::bytes() const {
+  ByteVector out = encode_unsigned(signer, *this, body);
+  out.insert(out.end(), signature.bytes().begin(), signature.bytes().end());
+  return out;
+}
 
 bool Record::has_valid_signature(const crypto::NetworkPublic& network) const {
-  ByteVector unsigned_part = bytes();
-  unsigned_part.resize(size - crypto::kSignatureBytes);
+  const ByteVector unsigned_part = encode_unsigned(signer, *this, body);
   return crypto::verify(signer, record_signing_input(network, unsigned_part), signature);
 }
 
+RecordPtr parse_envelope(ConstBytes bytes) {
+  if (bytes.size() < crypto::kSignatureBytes || bytes.size() > kRecordBytesMax) return nullptr;
+  const ConstBytes unsigned_part = bytes.first(bytes.size() - crypto::kSignatureBytes);
+  detail::Decoder in{Reader(unsigned_part)};
+  Record out;
+  auto& body = out.body.emplace<Opaque>();
+  in.get(out.signer);
+  in.get(out.version);
+  in.get(out.time);
+  in.get(out.previous);
+  in.get(body.kind);
+  if (!in.reader.ok() || out.time > kSecondsMax) return nullptr;
+  body.bytes = to_vector(in.reader.take(in.reader.remaining()));
+  // A second encoding of the same fields would have a valid signature, but another hash.
+  if (!equal(encode_unsigned(out.signer, out, out.body), unsigned_part)) return nullptr;
+  out.signature = crypto::Signature(bytes.last<crypto::kSignatureBytes>());
+  out.size = bytes.size();
+  out.hash = hash_of(bytes);
+  return std::make_shared<const Record>(std::move(out));
+}
+
+RecordPtr read_body(const RecordPtr& envelope) {
+  auto body = decode_body(envelope->as<Opaque>());
+  if (!body) return envelope->is_administrative() ? envelope : nullptr;
+  const auto out = std::make_shared<Record>(*envelope);
+  out->body = *std::move(body);
+  return out;
+}
+
 RecordPtr parse_record(ConstBytes bytes) {
-  auto record = bytes.size() <= kRecordBytesMax ? decode<Record>(bytes) : std::nullopt;
-  if (!record || record->time > kSecondsMax || !std::visit(LimitCheck(), record->body))
-    return nullptr;
-  record->size = bytes.size();
-  record->hash = hash_of(bytes);
-  return std::make_shared<const Record>(*std::move(record));
+  const RecordPtr envelope = parse_envelope(bytes);
+  return envelope ? read_body(envelope) : nullptr;
+}
+
+// Certificates and tokens must be readable without a record set, and the records of hubs and nodes
+// carry or name their signers' credentials.
+RecordPtr parse_unverified(ConstBytes bytes) {
+  const RecordPtr envelope = parse_envelope(bytes);
+  if (!envelope) return nullptr;
+  const bool is_in_certificates =
+      envelope->kind() == kind_of<Appointment>() || envelope->kind() == kind_of<Invitation>();
+  return is_in_certificates || !envelope->is_administrative() ? read_body(envelope) : envelope;
+}
+
+Level required_level(const Body& body) {
+  constexpr Level kOwnerSelectorsLevel = 2;
+  const auto* pending = std::get_if<PendingPolicy>(&body);
+  const Policy* policy = pending ? &pending->policy : std::get_if<Policy>(&body);
+  if (!policy) return kBaseLevel;
+  const auto is_new = [](const acl::PrincipalSelector& selector) {
+    using Kind = acl::PrincipalSelector::Kind;
+    return selector.kind == Kind::kAnyOwner || selector.kind == Kind::kSameOwner;
+  };
+  return std::ranges::any_of(policy->selectors(), is_new) ? kOwnerSelectorsLevel : kBaseLevel;
 }
 
 RecordPtr sign_record(const SigningKey& key, const crypto::NetworkPublic& network,
                       const Header& header, Body body) {
-  ByteVector bytes =
-      encode(crypto::derive_public_key(key), header.version, header.time, header.previous, body);
+  ByteVector bytes = encode_unsigned(crypto::derive_public_key(key), header, body);
   const crypto::Signature signature = crypto::sign(key, record_signing_input(network, bytes));
   bytes.insert(bytes.end(), signature.bytes().begin(), signature.bytes().end());
-  return parse_record(bytes);
+  // A body that violates a limit would be unreadable, and make every node fail closed.
+  const RecordPtr out = parse_record(bytes);
+  return out && out->body.index() == body.index() ? out : nullptr;
 }
 
 ByteVector encode_records(std::span<const RecordPtr> list) {
@@ -145,12 +217,12 @@ ByteVector encode_records(std::span<const RecordPtr> list) {
   return encode(blobs);
 }
 
-std::vector<RecordPtr> parse_records(ConstBytes bytes) {
+std::vector<RecordPtr> parse_records(ConstBytes bytes, RecordPtr (*parse)(ConstBytes)) {
   const auto blobs = decode<std::vector<ByteVector>>(bytes);
   if (!blobs) return {};
   std::vector<RecordPtr> out;
   for (const ByteVector& blob : *blobs) {
-    if (!out.emplace_back(parse_record(blob))) return {};
+    if (!out.emplace_back(parse(blob))) return {};
   }
   return out;
 }

@@ -2,6 +2,9 @@
 //
 //   signer 32, version, time, previous (optional hash), kind, body, signature 64
 //
+// Everything but the body is the *envelope*. It is frozen, so that every release can verify, store,
+// forward and chain the records of any other.
+//
 // See codec.h for the encoding, and docs/design/authority.md for the design.
 #pragma once
 #include <memory>
@@ -55,26 +58,41 @@ struct Record : Header {
   const T& as() const {
     return std::get<T>(body);
   }
+  // The kind on the wire, even if the body is opaque.
+  std::size_t kind() const { return get_if<Opaque>() ? as<Opaque>().kind : body.index(); }
+  bool is_optional() const { return (kind() & Opaque::kOptionalBit) != 0; }
+  // kAdmin for the kinds that the root key may sign as well.
   SignerType signer_type() const;
   bool is_administrative() const { return signer_type() <= SignerType::kAdmin; }
-  // A lowercase word, such as "revocation".
+  // A lowercase word, such as "revocation" or "unknown".
   std::string_view kind_name() const;
   [[nodiscard]] bool has_valid_signature(const crypto::NetworkPublic& network) const;
-  static auto fields(auto& x) {
-    return std::tie(x.signer, x.version, x.time, x.previous, x.body, x.signature);
-  }
 };
 using RecordPtr = std::shared_ptr<const Record>;
 
-// Returns null if the record is malformed. Does not verify signatures.
+// None of the parsers verifies a signature.
+//
+// Leaves the body opaque. Returns null if the envelope is malformed.
+RecordPtr parse_envelope(ConstBytes bytes);
+// Parses the body of an envelope. An unreadable one stays opaque if the record is administrative,
+// and otherwise the result is null. A policy can be costly to expand, so the signer must be
+// trusted.
+RecordPtr read_body(const RecordPtr& envelope);
+// Both steps, for bytes from this node's own disk or operator.
 RecordPtr parse_record(ConstBytes bytes);
+// For bytes from anyone else. Reads only the bodies that are needed to find out who a signer is, in
+// linear time. Authority::insert() reads the others once it has verified their signers.
+RecordPtr parse_unverified(ConstBytes bytes);
+// The lowest network level at which `body` may be signed.
+Level required_level(const Body& body);
 // Returns null if `body` violates a limit.
 RecordPtr sign_record(const SigningKey& key, const crypto::NetworkPublic& network,
                       const Header& header, Body body);
 
 // A list of records, as in tokens and frames. parse_records() returns none if any is malformed.
 ByteVector encode_records(std::span<const RecordPtr> list);
-std::vector<RecordPtr> parse_records(ConstBytes bytes);
+std::vector<RecordPtr> parse_records(ConstBytes bytes,
+                                     RecordPtr (*parse)(ConstBytes) = parse_unverified);
 // Skips null pointers, and those that are already in `list`.
 void append_new(std::vector<RecordPtr>& list, const std::vector<RecordPtr>& more);
 // Returns lists of at most kHashesPerRecordMax.

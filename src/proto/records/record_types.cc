@@ -17,7 +17,9 @@ bool is_any_of(const Record& record) {
 }
 
 // These are large, so peers keep only the current one of each.
-bool is_setting(const Record& record) { return is_any_of<Policy, PendingPolicy>(record); }
+bool is_setting(const Record& record) {
+  return record.kind() == kind_of<Policy>() || record.kind() == kind_of<PendingPolicy>();
+}
 
 const ByteVector& embedded_certificate(const Record& record) {
   const auto* routes = record.get_if<Routes>();
@@ -41,13 +43,18 @@ bool affects_authority(const RecordSet::Entry& entry) {
   if (const auto* revocation = record.get_if<Revocation>()) return revocation->id.is_hub();
   if (const auto* cancellation = record.get_if<Cancellation>()) return cancellation->revokes_nodes;
   return entry.audience == Audience::kEveryone &&
-         is_any_of<Invitation, Confirmation, Lease>(record);
+         is_any_of<Invitation, Confirmation, Lease, NetworkLevel>(record);
 }
 
 }  // namespace
 
-Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> signed_at) {
-  if (set_.find(record->hash)) return Insertion::kKnown;
+Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> signed_at) {
+  if (set_.find(received->hash)) return Insertion::kKnown;
+  const bool is_envelope = received->get_if<Opaque>() != nullptr;
+  if (is_envelope) {
+    if (const auto rejection = reject_envelope(received)) return *rejection;
+  }
+  const RecordPtr record = is_envelope ? read_body(received) : received;
   RecordSet::Entry entry = make_entry(record);
   entry.signed_at = signed_at;
   entry.audience = audience_of(*record);
@@ -56,7 +63,7 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
   const RecordPtr replaced = find_predecessor(entry);
   if (replaced && precedence_of(record) < precedence_of(replaced)) return Insertion::kKnown;
   if (!replaced && !has_quota(entry)) return Insertion::kOverQuota;
-  if (!verify_signatures(record)) return Insertion::kForged;
+  if (!is_envelope && !verify_signatures(record)) return Insertion::kForged;
 
   if (replaced) set_.erase(replaced->hash);
   set_.add(entry);
@@ -69,6 +76,8 @@ Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> sign
   } else if (is_setting(*record)) {
     update_audiences(set_.select(kind_of<Policy>()));
     update_audiences(set_.select(kind_of<PendingPolicy>()));
+    update_audiences(set_.select(kind_of<Opaque>()));
+    update_level();
   } else if (replaceable_subject(*record)) {
     update_audiences(set_.select(record->body.index(), entry.subject));
   }
@@ -99,6 +108,25 @@ void Authority::retract(const Hash& hash) {
 
 // --- Validation
 
+// Returns nullopt if the body is worth reading, which includes that the signature is valid.
+std::optional<Insertion> Authority::reject_envelope(const RecordPtr& envelope) const {
+  if (!envelope->is_administrative()) return Insertion::kUnauthorized;
+  if (uses_shared_secret_) {
+    // Any member may sign these two for its own clients, which only the body shows.
+    if (envelope->kind() != kind_of<WgClient>() && envelope->kind() != kind_of<Revocation>())
+      return Insertion::kUnauthorized;
+  } else {
+    RecordSet::Entry entry = make_entry(envelope);
+    entry.audience = audience_of(*envelope);
+    if (entry.audience == Audience::kNobody) return Insertion::kUnauthorized;
+    // A policy that is not stored, such as a superseded one on a peer, can be replayed at will.
+    if (entry.audience > own_scope()) return Insertion::kKnown;
+    if (!has_quota(entry)) return Insertion::kOverQuota;
+  }
+  if (!envelope->has_valid_signature(network_)) return Insertion::kForged;
+  return std::nullopt;
+}
+
 bool Authority::stands(const Record& record) const {
   if (uses_shared_secret_) {
     // There are no admins, so a gateway signs for its own clients. See wg_clients().
@@ -118,6 +146,8 @@ bool Authority::stands(const Record& record) const {
              (!removal || std::ranges::all_of(removal->kept, is_present));
     }
     case SignerType::kAdmin:
+      if (record.kind() >= kind_of<NetworkLevel>() && record.signer == root_key(network_))
+        return true;
       return admins_.contains(record.signer) && !is_void(record.signer, record.hash);
     case SignerType::kHub: {
       if (record.get_if<Lease>()) return may_lease(record);
@@ -229,7 +259,7 @@ Audience Authority::audience_of(const Record& record) const {
   if (const auto* lease = record.get_if<Lease>())
     return audience_of(*set_.get(lease->enrollment.invitation));
   if (is_setting(record)) {
-    const RecordPtr latest = current_setting(record.body.index());
+    const RecordPtr latest = current_setting(record.kind());
     return everyone_if(!latest || std::tie(latest->version, latest->hash) <=
                                       std::tie(record.version, record.hash));
   }
@@ -251,9 +281,10 @@ void Authority::update_audiences(const std::vector<RecordPtr>& same_kind) {
   if (same_kind.empty()) return;
   const bool has_history = scope_of(self_) == Audience::kHistory;
   const Record& first = *same_kind.front();
-  const RecordPtr latest = is_setting(first) ? current_setting(first.body.index()) : nullptr;
+  const bool are_settings = is_any_of<Policy, PendingPolicy>(first);
+  const RecordPtr latest = are_settings ? current_setting(first.kind()) : nullptr;
   for (const RecordPtr& record : same_kind) {
-    const bool is_superseded = is_setting(*record) && record != latest && stands(*record);
+    const bool is_superseded = are_settings && record != latest && stands(*record);
     set_.set_audience(record->hash, is_superseded ? Audience::kHistory : audience_of(*record));
     if (is_superseded && !has_history) set_.erase(record->hash);
   }

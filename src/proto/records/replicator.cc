@@ -127,7 +127,7 @@ void Replicator::handle_transfer(Instant now, const Id& peer, Link& link,
                                  const message::Transfer& transfer) {
   std::list<std::pair<RecordPtr, std::optional<Instant>>> waiting;
   for (const auto& [bytes, age_ms] : transfer.items) {
-    RecordPtr record = waiting.size() < kHashesPerMessage ? parse_record(bytes) : nullptr;
+    RecordPtr record = waiting.size() < kHashesPerMessage ? parse_unverified(bytes) : nullptr;
     if (!record) ++drops_.invalid;
     if (record)
       waiting.emplace_back(record, age_ms ? std::optional(now + -(*age_ms * 1ms)) : std::nullopt);

@@ -153,6 +153,8 @@ bool Horizon::is_dropped(const Record& record) const {
 bool Horizon::is_over(const Hash& invitation) const {
   const RecordSet::Entry* entry = authority_.set().find(invitation);
   if (!entry) return true;
+  // After a rollback, the disk can hold leases under an invitation that is unreadable.
+  if (!entry->record->get_if<Invitation>()) return false;
   const Invitation& terms = entry->record->as<Invitation>();
   if (terms.role == Role::kHub || entry->audience == Audience::kEveryone) return false;
   return terms.expiry != 0 && to_wall(terms.expiry) + kLateLeaseGrace <= wall_;

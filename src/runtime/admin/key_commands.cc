@@ -235,7 +235,7 @@ bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& s
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message) {
   const std::vector<records::RecordPtr> list =
-      records::parse_records(decode_base64(message.records));
+      records::parse_records(decode_base64(message.records), records::parse_record);
   const auto* appointed = list.empty() ? nullptr : list.front()->get_if<records::Appointment>();
   const auto* removal = list.empty() ? nullptr : list.back()->get_if<records::Removal>();
   if (!appointed && !removal) return Fail(local_api::malformed_request_error());

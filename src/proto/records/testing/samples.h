@@ -76,6 +76,7 @@ struct Samples {
                      {"hub.example.net:7700"}});
     add(node, Routes{certificate, {{Prefix::host(host)}, {Id(Role::kPeer, {2})}}});
     add(node, Departure{certificate});
+    add(admin, NetworkLevel{2});
   }
 
   /// Returns the record set of `self` with only the hub's membership.
