@@ -9,6 +9,8 @@ namespace {
 
 // Another process holds a lock only while it opens or closes the file.
 constexpr int kKvBusyTimeoutMs = 2000;
+// Stored as `PRAGMA user_version`. The files of 0.3 have the same tables and version 0.
+constexpr std::uint64_t kKvFileVersion = 1;
 
 // SQLite verifies the structure of its file, but not the values in it.
 ByteVector row_checksum(const Entry& row, std::uint64_t revision) {
@@ -45,6 +47,7 @@ Result<void, Error> set_store_files_aside(const std::filesystem::path& directory
 // The file appears atomically, so an existing one without the tables is corrupt.
 Result<void, Error> SqliteStorage::create() const {
   store::SqliteConnection db(":memory:");
+  db.execute("PRAGMA user_version = " + std::to_string(kKvFileVersion));
   db.execute("CREATE TABLE kv (key BLOB PRIMARY KEY, revision INTEGER, checksum BLOB, value BLOB)");
   db.execute("CREATE TABLE counter AS SELECT 0 AS sequence");
   const ByteVector image = db.serialize();
@@ -53,13 +56,19 @@ Result<void, Error> SqliteStorage::create() const {
   return io::write_file(path_, image, {.mode = 0600});
 }
 
-// Returns false if the file does not exist.
-bool SqliteStorage::begin() {
+// Returns false if the file does not exist. Fails if it has a later format.
+Result<bool, Response> SqliteStorage::begin() {
   if (in_transaction_) return true;
   if (db_ && db_->has_moved()) db_.reset();
   if (!db_) {
     if (std::error_code error; !std::filesystem::exists(path_, error) && !error) return false;
     db_.emplace(path_, kKvBusyTimeoutMs);
+    if (query_number("PRAGMA user_version") > kKvFileVersion) {
+      db_.reset();
+      return Fail(
+          failure(Status::kUnavailable,
+                  path_.string() + " was written by a newer release of ginnel; upgrade the hub"));
+    }
     db_->execute("PRAGMA journal_mode = WAL");
     db_->execute("PRAGMA synchronous = FULL");
     is_configured_ = db_->ok();
@@ -98,7 +107,9 @@ Response SqliteStorage::error(Status status) const {
 Result<Storage::View, Response> SqliteStorage::read(const Query& query) {
   View out;
   for (const std::string& key : query.keys) out.found.push_back({key});
-  if (!begin()) return out;
+  const auto exists = begin();
+  if (!exists) return Fail(exists.error());
+  if (!*exists) return out;
   out.sequence = sequence_;
   for (Entry& wanted : out.found) {
     db_->query("SELECT * FROM kv WHERE key = ?", {bytes_of(wanted.key)});
@@ -130,10 +141,12 @@ bool SqliteStorage::is_over_quota() {
 
 // The conditions always hold, because they were read in the same SQLite transaction.
 Result<std::uint64_t, Response> SqliteStorage::commit(const Transaction& transaction) {
-  if (!begin()) {
+  const auto exists = begin();
+  if (!exists) return Fail(exists.error());
+  if (!*exists) {
     if (const auto created = create(); !created)
       return Fail(failure(Status::kUnavailable, created.error().text));
-    if (!begin()) return Fail(failure(Status::kMissing));
+    if (!begin().value_or(false)) return Fail(failure(Status::kMissing));
   }
   if (transaction.needs_quota && is_over_quota())
     return Fail(

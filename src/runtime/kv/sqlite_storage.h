@@ -33,7 +33,7 @@ class SqliteStorage final : public Storage {
   Result<void, Response> sync() override;
 
  private:
-  bool begin();
+  Result<bool, Response> begin();
   void checkpoint();
   Result<void, Error> create() const;
   std::optional<Entry> read_row() const;

@@ -40,6 +40,19 @@ TEST_F(KvSqlite, AFullStoreKeepsItsDataAndRecoversAfterDeletions) {
   EXPECT_EQ(write("more", large), Status::kOk);
 }
 
+TEST_F(KvSqlite, LeavesANewerFileUntouchedAndReadsOneWithoutAVersion) {
+  ASSERT_EQ(write("a", to_vector(bytes_of("precious"))), Status::kOk);
+  reopen();
+  EXPECT_EQ(store::SqliteConnection(file()).execute("PRAGMA user_version"), "1");
+  store::SqliteConnection(file()).execute("PRAGMA user_version = 2");
+  const ByteVector before = io::read_file(file()).value();
+  EXPECT_NE(run(Get{"a"}).detail.find("newer release"), std::string::npos);
+  EXPECT_EQ(write("a", ByteVector()), Status::kUnavailable);
+  EXPECT_EQ(io::read_file(file()).value(), before);
+  store::SqliteConnection(file()).execute("PRAGMA user_version = 0");
+  EXPECT_TRUE(run(Get{"a"}).ok());
+}
+
 TEST_F(KvSqlite, DetectsACorruptValue) {
   ASSERT_EQ(write("a", to_vector(bytes_of("precious"))), Status::kOk);
   reopen();
