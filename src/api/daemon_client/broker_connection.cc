@@ -50,7 +50,9 @@ Result<void, Error> BrokerConnection::connect() {
   });
   if (!watched) return watched;
   std::string request = local_api::format_request(
-      {"POST", "/v1/attach", R"({"version":)" + std::to_string(broker::kProtocolVersion) + "}"});
+      {"POST", "/v1/attach",
+       R"({"version":)" + std::to_string(broker::kProtocolVersionMin) + R"(,"version_max":)" +
+           std::to_string(broker::kProtocolVersion) + "}"});
   request.insert(request.find('\n') + 1, "Connection: Upgrade\r\nUpgrade: ginnel\r\n");
   socket_->output() = to_vector(bytes_of(request));
   client_.handle_reconnect();

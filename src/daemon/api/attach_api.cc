@@ -12,23 +12,27 @@ AttachApi::~AttachApi() {
 
 void AttachApi::attach(const local_api::RoutedRequest& call) {
   const local_api::Responder& responder = call.responder;
-  if (call.body.value("version", 0) != broker::kProtocolVersion) {
-    responder.fail({Errc::kVersion, "the library and the daemon are incompatible",
-                    "install the same version of both"});
+  const int client_min = call.body.value("version", 0);
+  const int version =
+      std::min(call.body.value("version_max", client_min), broker::kProtocolVersion);
+  if (version < std::max(client_min, broker::kProtocolVersionMin)) {
+    responder.fail(
+        {Errc::kVersion, "the library and the daemon are incompatible",
+         client_min > broker::kProtocolVersion ? "upgrade the daemon" : "upgrade the library"});
   } else if (!quota_.has_capacity(call.request.uid)) {
     responder.count_drop();
     responder.fail({Errc::kLimit, "too many attached programs (limit 256, and 128 per user)",
                     "share one Node within each program"});
   } else {
-    responder.upgrade([this, uid = call.request.uid](io::Fd socket) {
-      loop_.post_unbounded([this, uid, fd = std::make_shared<io::Fd>(std::move(socket))] {
-        adopt(std::move(*fd), uid);
+    responder.upgrade([this, version, uid = call.request.uid](io::Fd socket) {
+      loop_.post_unbounded([this, version, uid, fd = std::make_shared<io::Fd>(std::move(socket))] {
+        adopt(std::move(*fd), uid, version);
       });
     });
   }
 }
 
-void AttachApi::adopt(io::Fd socket, uid_t uid) {
+void AttachApi::adopt(io::Fd socket, uid_t uid, int version) {
   if (!quota_.has_capacity(uid)) {
     ++evictions_;
     return;
@@ -36,8 +40,10 @@ void AttachApi::adopt(io::Fd socket, uid_t uid) {
   quota_.add(uid);
   const Handle client =
       clients_.insert(clients_.end(), Attached{local_api::BufferedSocket(std::move(socket)), uid});
-  client->socket.output() = to_vector(bytes_of(
-      "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n\r\n"));
+  client->socket.output() = to_vector(
+      bytes_of("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n"
+               "Ginnel-Version: " +
+               std::to_string(version) + "\r\n\r\n"));
   client->id = broker_.connect(
       [this, client](const broker::Notification& notification) { enqueue(*client, notification); });
   const auto watched =

@@ -37,7 +37,7 @@ class AttachApi {
   };
   using Handle = std::list<Attached>::iterator;
 
-  void adopt(io::Fd socket, uid_t uid);
+  void adopt(io::Fd socket, uid_t uid, int version);
   void enqueue(Attached& client, const broker::Notification& notification);
   bool receive(Attached& client);
   void send(Attached& client);
