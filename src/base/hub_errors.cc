@@ -46,7 +46,7 @@ constexpr std::array kHubErrors = {
         Errc::kWrongNetwork, "the hub belongs to another network",
         "correct network.hubs in ginnel.toml, or join that network with one of its tokens"},
     HubErrorInfo{Errc::kVersion, "the hub and this node have no protocol version in common",
-                 "install the same version of ginnel on both"},
+                 "upgrade the one with the older release; it need not join again"},
 };
 
 std::string replace_first(std::string_view text, std::string_view pattern,

@@ -38,7 +38,7 @@ ginnel_module(cli COLD
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/kv.cc commands/kv_move.cc
     commands/node_attributes.cc commands/pubsub.cc
-    commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
+    commands/level.cc commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
     top/top_view.cc commands/ip.cc commands/nc.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version

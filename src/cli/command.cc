@@ -57,9 +57,10 @@ std::span<const CommandGroup> command_groups() {
       {"Diagnostics", concatenate({diagnostic_commands(), bugreport_commands()})},
       {"Messaging", concatenate({messaging_commands(), pubsub_commands(), request_commands(),
                                  forward_commands(), file_commands()})},
-      {"Administration", concatenate({revoke_commands(), admin_key_commands(), nodes_commands(),
-                                      backup_commands(), node_key_commands(), route_commands(),
-                                      wg_commands(), config_commands(), help_commands()})},
+      {"Administration",
+       concatenate({revoke_commands(), admin_key_commands(), nodes_commands(), level_commands(),
+                    backup_commands(), node_key_commands(), route_commands(), wg_commands(),
+                    config_commands(), help_commands()})},
       {"Stores", concatenate({kv_commands(), metadata_commands()})},
       {"Gossip", concatenate({gossip_commands(), cluster_commands(), cluster_key_commands()})}};
   return kGroups;

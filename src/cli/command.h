@@ -121,6 +121,7 @@ std::vector<Command> forward_commands();
 std::vector<Command> file_commands();
 std::vector<Command> revoke_commands();
 std::vector<Command> admin_key_commands();
+std::vector<Command> level_commands();
 std::vector<Command> nodes_commands();
 std::vector<Command> backup_commands();
 std::vector<Command> node_key_commands();

@@ -65,6 +65,9 @@ constexpr std::array kKeyDescriptions = {
                    "How long a message waits for an unknown peer name to appear, up to 10m."},
     KeyDescription{"network.retain",
                    "How long messages and streams wait for an unresponsive peer, from 1s to 10m."},
+    KeyDescription{
+        "network.ignore_unreadable_through",
+        "For emergencies: allows traffic despite unreadable records signed up to this time."},
     KeyDescription{"network.watch_limit",
                    "In a network with more nodes than this, a peer receives only the nodes that it "
                    "uses, and looks up the others on demand."},

@@ -139,6 +139,7 @@ void Node::cancel(std::uint64_t call) {
 void Node::change_settings(const Settings& settings) {
   const std::uint64_t rate_before = relay_server_.rate();
   static_cast<Settings&>(state_.config) = settings;
+  records_.check_unreadable();
   paths_.set_probe_rate(settings.probes_per_second);
   if (relay_server_.rate() != rate_before) relay_server_.apply_rate();
 }

@@ -70,6 +70,12 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
   return out;
 }
 
+bool PersistentState::is_new() const {
+  return std::ranges::all_of(records, [](const auto& record) {
+    return record->kind() == records::kind_of<records::NetworkLevel>();
+  });
+}
+
 bool withdraws_access(std::string_view name) {
   if (!name.starts_with(kRecordRowPrefix)) return name == kPolicyLossRecord;
   name.remove_prefix(kRecordRowPrefix.size());

@@ -130,7 +130,8 @@ Result<json, Error> read_export(std::string_view text) {
   if (!document.is_object() || document["kind"] != kKind) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
-  if (document["v"] != store::Database::kSchemaVersion)
+  if (document["v"] != store::Database::kSchemaVersion &&
+      document["v"] != store::Database::kSchemaVersionWithNewKinds)
     return Fail(Error{Errc::kVersion, "the backup was created by an incompatible version",
                       "restore it with the version of ginnel that wrote it"});
   const json checksum = document["checksum"];
@@ -320,7 +321,10 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   const auto metadata = read_intact(store::Database(paths.state / store::kMetadataFile),
                                     "restart the hub, which then recovers it from the other nodes");
   if (!metadata) return Fail(metadata.error());
-  json document{{"v", store::Database::kSchemaVersion},
+  int version = store::Database::kSchemaVersion;
+  for (const auto& row : records->items())
+    version = std::max(version, store::Database::schema_version_for(row.key()));
+  json document{{"v", version},
                 {"kind", kKind},
                 {"config", *config},
                 {"files", *files},

@@ -47,6 +47,9 @@ Error rejection_error(const node::Rejection& rejection) {
       return {Errc::kRevoked, "join: " + rejection.text,
               "ginnel join --new-identity, with another --name or a token from `ginnel invite "
               "--name NAME`"};
+    case RejectCode::kVersion:
+      return {Errc::kVersion, "join: " + rejection.text,
+              "upgrade the older side, then retry with the same token"};
     case RejectCode::kBusy:
       return {Errc::kTimeout, "join: " + rejection.text, "try again, or increase --timeout"};
     case RejectCode::kWrongNetwork:

@@ -27,13 +27,13 @@ void check(const Result<T, Drop>& parsed, ConstBytes body) {
 
 void check_hello(ConstBytes body) {
   const auto hello = parse_hello(body);
-  if (!hello || hello->version_max < kWireVersion) return;
+  if (!hello || hello->version_max < kWireVersionMin) return;
   ByteVector out(body.size());
   const std::size_t size = write(*hello, out);  // omits unknown extensions
   GINNEL_ASSERT(size > 0);
   GINNEL_ASSERT(equal(Bytes(out).first(size), body.first(size)));
   const auto agreed = negotiate({}, *hello);
-  if (agreed) GINNEL_ASSERT(agreed->version == kWireVersion);
+  if (agreed) GINNEL_ASSERT(agreed->version == std::min(hello->version_max, kWireVersion));
 }
 
 void check_fragment(Reassembler& reassembler, ConstBytes body) {

@@ -1,5 +1,6 @@
 """Inspects and damages the records in a node's database. `state_dir` is the node's --dir."""
 import contextlib
+import hashlib
 import os
 import sqlite3
 
@@ -23,6 +24,15 @@ def find(state_dir, kind):
     """Returns the name of a signed record of this kind, or None."""
     row = _execute(state_dir, "SELECT name FROM records WHERE name GLOB ?", f"record/{kind}/*")
     return row and row[0]
+
+
+def write(state_dir, name, value):
+    checksum = hashlib.blake2s(name.encode() + b"=" + value).digest()
+    _execute(state_dir, "REPLACE INTO records VALUES (?, ?, ?)", name, value, checksum)
+
+
+def schema_version(state_dir):
+    return _execute(state_dir, "PRAGMA user_version")[0]
 
 
 def corrupt(state_dir, name):

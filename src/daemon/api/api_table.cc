@@ -147,6 +147,8 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/revoke", kAdmin, sign<admin::revoke>},
       {"POST", "/v1/retire", kAdmin, sign<admin::retire>},
       {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
+      {"GET", "/v1/level", kReadOnly, administer<&AdminApi::survey<admin::show_level>>},
+      {"POST", "/v1/level/raise", kAdmin, sign<admin::raise_level>},
 
       // Policy
       {"GET", "/v1/policy", kReadOnly, serve<&PolicyApi::show>},

@@ -20,7 +20,7 @@ TEST(ApiTable, OnlyTheListedCallsAreOpenToUsersWhoAreNotAdmins) {
       "GET /v1/map",          "GET /v1/master",        "GET /v1/members", "GET /v1/nodes",
       "GET /v1/peers",        "GET /v1/routes",        "GET /v1/status",  "GET /v1/why/",
       "POST /v1/policy/test", "POST /v1/master/watch", "POST /v1/wait",   "POST /v1/policy/diff",
-      "GET /v1/resolve/",     "GET /v1/members/"};
+      "GET /v1/resolve/",     "GET /v1/members/",      "GET /v1/level"};
   const std::set<std::string> application = {
       "POST /v1/attach",       "POST /v1/connect",       "POST /v1/event",
       "POST /v1/events",       "POST /v1/ping",          "POST /v1/query",

@@ -24,10 +24,10 @@ class NetworkRules : Component {
   // The record that policy() is from, or null.
   const records::RecordPtr& in_effect() const { return in_effect_; }
   const std::vector<AcceptRule>& assigned_routes() const { return assigned_routes_; }
-  // The rules without groups. While the node lacks records, this is a single rule that matches
+  // The rules without groups. While denies_all(), this is a single rule that matches
   // nothing.
   const acl::Rules& active() const { return active_; }
-  bool denies_all() const { return records_.is_incomplete(); }
+  bool denies_all() const { return records_.denies_all(); }
   // The newest Policy or PendingPolicy, or null.
   const records::RecordPtr& latest() const { return latest_; }
   // Set while a policy is pending confirmation. A restart rolls it back too.

@@ -85,8 +85,18 @@ Result<void, Error> AdminSigner::check(const std::string& action) const {
   return {};
 }
 
+Result<void, Error> AdminSigner::check_level(const records::Body& body) const {
+  const records::Level required = records::required_level(body);
+  if (required <= authority_.level()) return {};
+  return Fail(Error{Errc::kVersion,
+                    "this change uses a feature of network level " + std::to_string(required) +
+                        ", but the network is at level " + std::to_string(authority_.level()),
+                    "upgrade all nodes, then run `ginnel level raise`"});
+}
+
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,
                                                     const records::RecordPtr& replaced) {
+  if (auto allowed = check_level(body); !allowed) return Fail(allowed.error());
   if (replaced && is_implausible_version(replaced->version, wall(now))) {
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
@@ -120,6 +130,8 @@ void AdminSigner::compact(Instant now) {
 
 // If signing fails, the next attempt covers the same records.
 void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& former) {
+  // Tombstones are permanent, and an unreadable record may have readmitted a node that looks gone.
+  if (!std::ranges::all_of(authority_.unreadable_records(), &records::Record::is_optional)) return;
   std::optional<records::Compactor> chain;
   const auto read_chain = [&] {
     chain.emplace(authority_, records_.collector(), public_key(), last_signed(), wall(now));

@@ -32,8 +32,10 @@ class AdminSigner : Component {
   Result<void, Error> check(const std::string& action) const;
   // Only checks that the network can be administered at all.
   Result<void, Error> check_network(const std::string& action) const;
+  // Fails with kVersion if nodes at the current network level may be unable to read `body`.
+  Result<void, Error> check_level(const records::Body& body) const;
   // Requires check(). The record supersedes `replaced`, which may be null, and takes effect here at
-  // once. Errors: kUsage (a field is invalid), kDenied (see the text).
+  // once. Errors: kUsage (a field is invalid), kDenied (see the text), and those of check_level().
   Result<records::RecordPtr, Error> sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced = nullptr);
   // The same for records that are signed already.

@@ -210,6 +210,26 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
   return member->id;
 }
 
+// --- The network level
+
+Result<void, Error> Administration::raise_level(Instant now) {
+  if (auto allowed = signer_.check("raise the network level"); !allowed) return allowed;
+  const auto is_newest = [](const records::RecordPtr& record) {
+    return record->as<records::NetworkLevel>().level == records::kNewestLevel;
+  };
+  if (std::ranges::any_of(authority_.all<records::NetworkLevel>(), is_newest)) return {};
+  // Older hubs would drop the record, and this node would refuse them from then on.
+  const auto is_upgraded = [](const auto& entry) {
+    const Session& hub = *entry.second;
+    return hub.is_to_online_hub() &&
+           hub.hello.negotiated().version >= requirement_of(records::kNewestLevel).wire_version;
+  };
+  if (!config_.hub && std::ranges::none_of(sessions_.hubs(), is_upgraded))
+    return Fail(Error{Errc::kVersion, "cannot raise the network level: no upgraded hub is online",
+                      "upgrade the hubs first"});
+  return sign(now, records::NetworkLevel());
+}
+
 // --- Tags and names
 
 Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTags current,

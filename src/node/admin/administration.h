@@ -125,6 +125,11 @@ class Administration : Component {
   Result<void, Error> rollback_policy(Instant now, std::string_view id = {},
                                       std::chrono::seconds confirm_timeout = 0s);
 
+  // --- The network level (administration.cc)
+  // Raises it to the newest, which excludes the nodes that are too old. Fails with kVersion unless
+  // a hub that can read the new level is connected.
+  Result<void, Error> raise_level(Instant now);
+
   // --- The election (votes.cc)
   // Adds or removes a witness, or promotes or demotes a hub. A hub needs no key for its own vote.
   // Fails like ElectionManager::plan_conf_change().

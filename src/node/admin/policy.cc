@@ -44,11 +44,13 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
   if (const std::string problem = policy.problem(); !problem.empty())
     return Fail(Error{Errc::kConfigValue, "the policy is invalid: " + problem,
                       "ginnel policy check --help"});
+  if (auto allowed = signer_.check_level(policy); !allowed) return allowed;
   if (confirm_timeout < 0s || confirm_timeout.count() > acl::kRollbackSecondsMax)
     return Fail(Error{Errc::kUsage, "the confirmation timeout must be at most 1h",
                       "ginnel policy apply --help"});
   if (rules_.denies_all() && confirm_timeout > 0s)
-    return Fail(Error{Errc::kUsage, "the previous policy was lost, so there can be no rollback",
+    return Fail(Error{Errc::kUsage,
+                      "the previous policy was lost or is unreadable, so there can be no rollback",
                       "ginnel policy apply FILE --confirm"});
   for (const records::Naming& approval : plan_approvals(policy)) {
     if (auto done = sign(now, approval); !done) return done;

@@ -50,6 +50,8 @@ inline constexpr const char* kRegistrationRowPrefix = "registration/";
 
 struct PersistentState {
   static PersistentState from_records(StoredRecords rows);
+  // Whether the node has no records, apart from the level that a new network is created with.
+  bool is_new() const;
 
   std::vector<records::RecordPtr> records{};
   ByteVector admin_head{};        // AdminSigner

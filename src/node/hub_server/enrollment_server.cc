@@ -18,7 +18,7 @@ constexpr std::uint64_t kResyncGraceSeconds = 3600;
 }  // namespace
 
 void EnrollmentServer::start(Instant now, const PersistentState& stored) {
-  if (!leases_.is_enabled() || (stored.records.empty() && !records_.has_lost_records())) return;
+  if (!leases_.is_enabled() || (stored.is_new() && !records_.has_lost_records())) return;
   resync_until_ = now + kResyncDuration;
   restored_at_ = records::decode<std::uint64_t>(stored.restored).value_or(0);
   for (const records::RecordPtr& record : stored.records) {
@@ -31,11 +31,20 @@ void EnrollmentServer::start(Instant now, const PersistentState& stored) {
 // --- JOIN
 
 Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant now,
+                                                                      const Session& session,
                                                                       ConstBytes body) {
   const auto join = out_.parsed(wire::parse_join(body));
   if (!leases_.is_enabled()) return Fail(Rejection{RejectCode::kNotAHub, "this node is not a hub"});
   if (!join)
     return Fail(Rejection{RejectCode::kVersion, "the hub runs a different version of ginnel"});
+  // Checked first, so that the token still works after the upgrade.
+  const std::uint8_t version = std::max(join->version, session.hello.negotiated().version);
+  if (version < requirement_of(records_.level()).wire_version)
+    return Fail(Rejection{RejectCode::kVersion, too_old_text(records_.level())});
+  // The record may be the cancellation of this token.
+  if (records_.is_blocked())
+    return Fail(Rejection{RejectCode::kVersion,
+                          "the hub cannot read all of the network's records; upgrade the hub"});
   const std::vector<records::RecordPtr> token = records::parse_records(join->records);
   const auto enrollment = records::decode<records::Enrollment>(join->enrollment);
   if (token.size() != 2 || !token[0]->get_if<records::Appointment>() || !enrollment ||
@@ -69,7 +78,7 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
 
 void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes body) {
   if (!admission_->consume_signature_budget(now, session)) return;
-  const auto enrollment = authenticate(now, body);
+  const auto enrollment = authenticate(now, session, body);
   if (!enrollment) return reject(now, session, enrollment.error());
   const Id id = wire::derive_id(trust_.network(), enrollment->role, enrollment->identity);
   if (const auto waiting = pending_.find(id); waiting != pending_.end())

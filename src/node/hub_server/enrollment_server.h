@@ -43,7 +43,8 @@ class EnrollmentServer : Component {
     Instant at;
   };
 
-  Result<records::Enrollment, Rejection> authenticate(Instant now, ConstBytes body);
+  Result<records::Enrollment, Rejection> authenticate(Instant now, const Session& session,
+                                                      ConstBytes body);
   void reject(Instant now, Session& session, const Rejection& reason);
   bool predates_restore(const Id& id) const;
   void end_restore(Instant now);

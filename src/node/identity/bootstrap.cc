@@ -114,6 +114,12 @@ std::optional<LocalIdentity> create_network(const CreateNetworkOptions& options,
   return out;
 }
 
+records::RecordPtr bootstrap_level(const LocalIdentity& founder) {
+  const records::RecordPtr appointment = records::parse_certificate(founder.chain)->appointment;
+  return records::sign_record(records::root_key(*founder.root_key), founder.network,
+                              {appointment->version, appointment->time}, records::NetworkLevel());
+}
+
 ByteVector bootstrap_election(const LocalIdentity& first_hub) {
   return raft::HardState::bootstrap(
              raft::QuorumCertificate::bootstrap(first_hub.network, first_hub.identity, {}, {}))

@@ -39,6 +39,10 @@ std::optional<LocalIdentity> certify_with_hub(LocalIdentity& founder,
                                               const CreateNetworkOptions& options,
                                               const std::string& hub_name, Rng& rng, Wall wall);
 
+// Returns the record that puts a new network at the newest level. The root key of `founder` signs
+// it, so that removing the first admin key cannot void it.
+records::RecordPtr bootstrap_level(const LocalIdentity& founder);
+
 // Returns the `election` record that makes the first hub the only voter. Call it only when creating
 // the network: a second use can produce two Masters.
 ByteVector bootstrap_election(const LocalIdentity& first_hub);

@@ -15,7 +15,9 @@ namespace {
 
 using wire::RejectCode;
 
-constexpr std::size_t kJoinPlaintextMax = wire::kFrameHeaderBytes + wire::Join::kBytesMax;
+constexpr std::size_t kBareHelloBytesMax = 64;
+constexpr std::size_t kJoinPlaintextMax =
+    kBareHelloBytesMax + wire::kFrameHeaderBytes + wire::Join::kBytesMax;
 // Fits every path.
 constexpr std::size_t kJoinPacketBytes = path::inner_bytes(path::kMtuMinBytes, 96);
 
@@ -39,6 +41,10 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
       device_({}, identity.session.clone(), rng.fork("wg"), now, wall) {
   const std::vector<records::RecordPtr> list = records::parse_records(options_.token.records);
   const auto* terms = list.empty() ? nullptr : list.back()->get_if<records::Invitation>();
+  if (!terms && !list.empty() && list.back()->kind() == records::kind_of<records::Invitation>()) {
+    outcome_ = Fail(Rejection{RejectCode::kVersion, "the token is from a newer release of ginnel"});
+    return;
+  }
   if (!terms) {
     outcome_ = Fail(Rejection{RejectCode::kTokenInvalid, "the token has no invitation"});
     return;
@@ -232,7 +238,9 @@ std::optional<Transmit> Joiner::poll_transmit(Instant now, Bytes slot) {
 
 void Joiner::queue_join(Attempt& attempt) {
   ByteVector frame(kJoinPlaintextMax);
-  frame.resize(wire::write_frame(wire::Join{options_.token.records, enrollment_}, frame));
+  const std::size_t hello_bytes = wire::write_frame(wire::Hello(), frame);
+  const wire::Join join{options_.token.records, enrollment_};
+  frame.resize(hello_bytes + wire::write_frame(join, Bytes(frame).subspan(hello_bytes)));
   attempt.outgoing.clear();
   if (frame.size() <= kJoinPacketBytes) return attempt.outgoing.push_back(std::move(frame));
   for (const wire::Fragment& fragment :

@@ -77,7 +77,7 @@ void KvServer::handle_location(Instant now) {
 
 std::optional<kv::Response> KvServer::check(Instant now, const Id& from,
                                             const kv::Request& request) {
-  if (records_.is_incomplete())
+  if (records_.denies_all())
     return kv::failure(kv::Status::kUnavailable, "its hub lacks the current access rules");
   if (const auto* reset = std::get_if<kv::ResetFence>(&request.operation)) {
     const records::Appointment* key = authority_.admin_key_of(from);

@@ -1,4 +1,5 @@
 #include "node/replication/record_service.h"
+#include "base/rfc3339.h"
 #include "proto/records/audit.h"
 #include "proto/records/codec.h"
 
@@ -26,10 +27,19 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
                             &records::Record::signer) > 0;
 }
 
+constexpr const char* kUnreadableCode = "E_UNREADABLE";
+
+std::string describe_unreadable(const records::Authority& authority,
+                                const records::Record& record) {
+  return "this release cannot read the " + std::string(record.kind_name()) + " record " +
+         records::short_id(record.hash) + ", signed by " + signer_name(authority, record.signer) +
+         " at " + rfc3339(records::to_wall(record.time));
+}
+
 }  // namespace
 
 void RecordService::start(Instant now, const PersistentState& stored) {
-  is_new_ = stored.records.empty() && !own_.uses_shared_secret();
+  is_new_ = stored.is_new() && !own_.uses_shared_secret();
   if (!own_.uses_shared_secret()) loss_ = read_policy_loss(stored.policy_loss);
   collector_.load(stored.held_since);
   next_expiry_ = now + kRecordExpiryInterval;
@@ -166,6 +176,7 @@ bool RecordService::is_up_to_date() const {
 // A member must not be able to open a node by replaying an old policy, so a peer that has lost
 // records waits for a hub. A hub may be the only one, and accepts a policy from anyone.
 void RecordService::update_completeness() {
+  check_unreadable();
   const auto certificate = records::parse_certificate(own_.chain);
   has_reached_checkpoint_ = !certificate || authority_.has_reached(certificate->terms().checkpoint);
   if (loss_ == PolicyLoss::kNone) return;
@@ -179,7 +190,42 @@ void RecordService::update_completeness() {
   out_.notice(Notice::Level::kInfo, "", "the access rules are recovered and apply again");
 }
 
+void RecordService::check_unreadable() {
+  const std::optional<Wall>& ignored_through = config_.ignore_unreadable_through;
+  std::vector<RecordPtr> blocking = authority_.unreadable_records();
+  std::erase_if(blocking, [&](const RecordPtr& record) {
+    return record->is_optional() ||
+           (ignored_through && records::to_wall(record->time) <= *ignored_through);
+  });
+  const bool was_blocked = is_blocked();
+  blocking_record_ =
+      blocking.empty() ? nullptr : std::ranges::max(blocking, {}, &records::Record::time);
+  if (is_blocked() == was_blocked) return;
+  changes_.affects_trust = true;
+  if (is_blocked()) return emit(*incompleteness());
+  out_.notice(Notice::Level::kInfo, "",
+              "unreadable records no longer make this node deny all traffic");
+}
+
+std::optional<Notice> RecordService::ignored_records() const {
+  const std::vector<RecordPtr> ignored = authority_.unreadable_records();
+  if (is_blocked() || ignored.empty()) return std::nullopt;
+  const RecordPtr worst = std::ranges::min(ignored, {}, &records::Record::is_optional);
+  const char* effect = worst->is_optional()
+                           ? "; it is optional, and takes effect when this node is upgraded"
+                           : "; network.ignore_unreadable_through ignores it, so this node may "
+                             "allow access that was taken away";
+  return Notice{Notice::Level::kWarning, kUnreadableCode,
+                describe_unreadable(authority_, *worst) + effect, true};
+}
+
 std::optional<Notice> RecordService::incompleteness() const {
+  if (is_blocked()) {
+    return Notice{Notice::Level::kError, kUnreadableCode,
+                  describe_unreadable(authority_, *blocking_record_) +
+                      "; all traffic is denied until this node is upgraded or the record is voided",
+                  true};
+  }
   if (loss_ != PolicyLoss::kNone) {
     return Notice{
         Notice::Level::kError, std::string(code_name(Errc::kFile)),
@@ -249,7 +295,7 @@ void RecordService::handle_digest(const Id& peer, const records::SetDigest& remo
 
 // A session that only carries gossip would otherwise count as used. It catches up once it is.
 bool RecordService::is_worth_syncing(const Session& session) const {
-  if (config_.hub || session.id->is_hub() || session.wanted || is_incomplete()) return true;
+  if (config_.hub || session.id->is_hub() || session.wanted || denies_all()) return true;
   const Peer* peer = directory_.find(*session.id);
   return !peer || !peer->is_online();
 }

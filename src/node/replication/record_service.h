@@ -4,6 +4,7 @@
 // other's certificates have no such stream, so they send the records that could settle the matter
 // in PROOF frames.
 #pragma once
+#include "node/common/levels.h"
 #include "node/common/persistent_state.h"
 #include "node/core/component.h"
 #include "node/identity/local_identity.h"
@@ -66,8 +67,16 @@ class RecordService : Component {
   bool is_up_to_date() const;
   // Whether a hub has confirmed every administrative record that this node has published.
   bool is_delivered() const { return undelivered_.empty(); }
-  // Set while this node must deny all traffic, because it knows that it lacks records.
+  records::Level level() const { return authority_.level(); }
+  // Whether this node must deny all traffic, because it lacks records or cannot read one. It goes
+  // on replicating, since other records can end that.
+  bool denies_all() const { return is_incomplete() || is_blocked(); }
+  // The reason for denies_all().
   std::optional<Notice> incompleteness() const;
+  // Whether a critical record is unreadable, and the operator has not chosen to ignore it.
+  bool is_blocked() const { return blocking_record_ != nullptr; }
+  // A warning about the unreadable records that do not block this node.
+  std::optional<Notice> ignored_records() const;
   // Whether a new or incomplete node should let `hub` update it before it appears online.
   bool should_await(const Id& hub) const {
     return (is_new_ || is_incomplete()) && !replicator_.is_synced(hub) && !config_.hub;
@@ -96,6 +105,8 @@ class RecordService : Component {
 
   // --- Driver
   void handle_stored(std::uint64_t ticket);
+  // Call when Settings::ignore_unreadable_through may have changed.
+  void check_unreadable();
   void sync_all() { replicator_.sync_all(); }
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
@@ -120,6 +131,7 @@ class RecordService : Component {
   std::set<records::Hash> undelivered_;
   std::map<Id, std::pair<records::SetDigest, int>> mismatches_;  // consecutive equal heartbeats
   PolicyLoss loss_ = PolicyLoss::kNone;
+  records::RecordPtr blocking_record_;  // the one that was signed last
   bool has_reached_checkpoint_ = true;
   bool is_new_ = false;
   std::size_t proofs_sent_ = 0;

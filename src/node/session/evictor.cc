@@ -14,6 +14,7 @@ void Evictor::handle_trust_changed(Instant now) {
     if (rejection && rejection->code != RejectCode::kCertificateExpired) removed.push_back(id);
   }
   revalidate_sessions(now);
+  evict_too_old(now);
   for (const Id& id : removed) {
     hub_.unregister(now, id);
     nodes_.remove(id);
@@ -57,6 +58,26 @@ void Evictor::revalidate_sessions(Instant now) {
     out_.notice(Notice::Level::kInfo, "", id.text() + reason + "; session closed");
   }
   // A hub that renews its own lease is welcome again.
+  if (!to_evict.empty()) hub_client_.refresh_hubs(now);
+}
+
+// Such a node drops the records of this level, so it would enforce an outdated policy. It stays a
+// member, and returns once it is upgraded.
+void Evictor::evict_too_old(Instant now) {
+  const records::Level level = trust_.authority().level();
+  std::vector<Session*> to_evict;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || !session->is_ready()) continue;
+    if (session->hello.negotiated().version < requirement_of(level).wire_version)
+      to_evict.push_back(session.get());
+  }
+  const std::string reason = " is too old for network level " + std::to_string(level);
+  for (Session* session : to_evict) {
+    const Id id = *session->id;
+    send_final_rejection(now, *session, RejectCode::kVersion, too_old_text(level));
+    evict(now, *session, {Errc::kVersion, "the peer" + reason, "upgrade the peer"});
+    out_.notice(Notice::Level::kInfo, "", id.text() + reason + "; session closed");
+  }
   if (!to_evict.empty()) hub_client_.refresh_hubs(now);
 }
 

@@ -21,14 +21,16 @@ class Evictor : Component {
         messaging_(messaging),
         packets_(packets) {}
 
-  /// Applies new names and tags to the directory, and removes the nodes that are no longer members.
-  /// Call it also when a certificate has expired or an end date has passed.
+  /// Applies new names and tags to the directory, and removes the nodes that are no longer members
+  /// and the sessions that are too old for the network level. Call it also when a certificate has
+  /// expired or an end date has passed.
   void handle_trust_changed(Instant now);
   /// Evicts peers that are not in Config::allow.
   void evict_disallowed(Instant now);
 
  private:
   void update_record(const PeerRecord& before);
+  void evict_too_old(Instant now);
   void revalidate_sessions(Instant now);
   void send_final_rejection(Instant now, Session& session, wire::RejectCode code,
                             std::string_view text);

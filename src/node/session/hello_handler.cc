@@ -11,11 +11,14 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
                                 ConstBytes body) {
   const auto hello = out_.parsed(wire::parse_hello(body));
   if (!hello) return;
-  if (!wire::negotiate({}, *hello)) {
-    return reject(session,
-                  {RejectCode::kVersion, "the nodes run incompatible versions of ginnel", {}});
+  wire::Hello own;
+  own.version_min = requirement_of(records_.level()).wire_version;
+  const auto negotiated = wire::negotiate(own, *hello);
+  if (!negotiated) return reject_version(now, session, *hello);
+  if (!hello->has_certificate()) {  // an enrolling node; JOIN follows
+    if (!session.is_ready()) session.hello.set_negotiated(*negotiated);
+    return;
   }
-  if (!hello->has_certificate()) return;  // an enrolling node; JOIN follows
 
   if (!admission_.consume_signature_budget(now, session)) return;
   const bool has_proven_key = session.has_proven_key();
@@ -56,12 +59,31 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
     return replace_session(now, session, from, *record);
   }
   if (session.is_to_hub() && !record->id.is_hub()) hub_client_.remove_link(now, session);
+  session.hello.set_negotiated(*negotiated);
   accept_hello(now, session, *hello, *record, epoch == Epoch::kNewer);
   duplicates_.resolve_duplicate(now, session);
 }
 
 void HelloHandler::reject(Session& session, const Rejection& reason) {
   (void)sessions_.push_frame(session, wire::Rejected{FrameType::kHello, reason.code, reason.text});
+}
+
+void HelloHandler::reject_version(Instant now, Session& session, const wire::Hello& hello) {
+  // The peer was just upgraded, and this HELLO of its previous incarnation was delayed.
+  if (session.hello.classify(hello.epoch, session.key_pair_created) == HelloExchange::Epoch::kStale)
+    return;
+  // A peer that crashes and is rolled back finds its session still open here.
+  if (session.is_ready()) {
+    if (session.id) hub_.unregister(now, *session.id);
+    session.hello.start(now);
+  }
+  session.hello.send_once();
+  hub_client_.set_rejection(session, RejectCode::kVersion);
+  out_.forwarding_changed(session.handle);
+  const bool is_peer_newer = hello.version_min > wire::kWireVersion;
+  reject(session, {RejectCode::kVersion,
+                   is_peer_newer ? "it runs a release of ginnel that is too old for this node"
+                                 : too_old_text(records_.level())});
 }
 
 void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello& hello,

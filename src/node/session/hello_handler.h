@@ -56,6 +56,7 @@ class HelloHandler : Component {
 
  private:
   void reject(Session& session, const Rejection& reason);
+  void reject_version(Instant now, Session& session, const wire::Hello& hello);
   void accept_hello(Instant now, Session& session, const wire::Hello& hello,
                     const PeerRecord& record, bool is_newer);
   void assign_key_owner(Instant now, Session& session, const PeerRecord& record);

@@ -412,6 +412,7 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   wire::Hello hello = session.hello.next_hello(now);
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
+  hello.version_min = requirement_of(records_.level()).wire_version;
   hello.chain = self_.chain;
   hello.records_digest = records_.digest();
   if (session.is_to_hub() || (session.id && session.id->is_hub()))

@@ -69,6 +69,11 @@ class HelloExchange {
   // Builds the next HELLO. The caller adds the certificate.
   wire::Hello next_hello(Instant now);
 
+  // From the peer's last HELLO, or zero before the first. A peer that restarts may have been
+  // upgraded or rolled back, so check a feature each time it is used.
+  const wire::Negotiated& negotiated() const { return negotiated_; }
+  void set_negotiated(const wire::Negotiated& negotiated) { negotiated_ = negotiated; }
+
   bool we_accepted_peer() const { return we_accepted_peer_; }
   bool is_complete() const { return peer_accepted_us_ && we_accepted_peer_; }
   /// Whether a HELLO from the peer has ever been accepted. Not reset by start().
@@ -83,6 +88,7 @@ class HelloExchange {
   static constexpr Nanoseconds kTimeoutMax = 48s;
   static constexpr Nanoseconds kRejectionRetry = 2s;
 
+  wire::Negotiated negotiated_;
   std::uint64_t own_epoch_;
   std::uint64_t peer_epoch_ = 0;  // 0 before the first HELLO
   std::uint64_t max_peer_epoch_ = 0;

@@ -42,6 +42,23 @@ TEST_F(FilterTest, ServerCanReplyButNotInitiate) {
   EXPECT_FALSE(in(ip(kPeer, kLocal, kTcp, tcp(23, 80, kAckFlag))));
 }
 
+TEST_F(FilterTest, OwnerSelectorsMatchOnlyDevicesThatHaveAnOwner) {
+  const Policy policy{{rule("*", "owner:@same", "tcp/22"), rule("owner:*", "*", "tcp/80")}, {}};
+  for (const std::string ours : {"", "ann"}) {
+    for (const std::string theirs : {"", "ann", "ben"}) {
+      const Principal us{.name = "us", .addresses = {kLocal}, .owner = ours};
+      const Principal them{.name = "them", .addresses = {kPeer}, .owner = theirs};
+      filter.emplace(policy, std::vector{us, them}, flows);
+      const bool is_same = ours == "ann" && theirs == "ann";
+      EXPECT_EQ(in(ip(kPeer, kLocal, kTcp, tcp(4000, 22, kSynFlag))), is_same);
+      EXPECT_EQ(out(ip(kLocal, kPeer, kTcp, tcp(22, 4000, kAckFlag))), is_same);
+      EXPECT_EQ(!policy.denied_by(them, us, Service::ip(kTcp, 22)), is_same);
+      EXPECT_EQ(in(ip(kPeer, kLocal, kTcp, tcp(4000, 80, kSynFlag))), !theirs.empty());
+      EXPECT_FALSE(in(ip(Address::v4(192, 0, 2, 1), kLocal, kTcp, tcp(4000, 22, kSynFlag))));
+    }
+  }
+}
+
 TEST_F(FilterTest, ChangingNodesEqualsRebuilding) {
   const Policy policy{{rule("alice", "us", "tcp/22")}, {}};
   const auto address_of = [](std::uint64_t n) {

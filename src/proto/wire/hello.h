@@ -18,7 +18,10 @@
 
 namespace ginnel::wire {
 
-inline constexpr std::uint8_t kWireVersion = 4;
+// Version 5 has the frames of version 4, and states that the node can read network level 2.
+inline constexpr std::uint8_t kWireVersion = 5;
+// Compatibility with 0.3: its version.
+inline constexpr std::uint8_t kWireVersionMin = 4;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 bool is_printable(std::string_view text);  // ASCII only
@@ -27,7 +30,7 @@ bool is_printable(std::string_view text);  // ASCII only
 struct Hello {
   static constexpr FrameType kType = FrameType::kHello;
 
-  std::uint8_t version_min = kWireVersion;
+  std::uint8_t version_min = kWireVersionMin;
   std::uint8_t version_max = kWireVersion;
   bool certificate_accepted = false;  // the sender has accepted the receiver's certificate
   bool reply_requested = false;       // the sender's certificate is not yet acknowledged

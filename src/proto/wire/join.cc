@@ -1,20 +1,20 @@
 #include "proto/wire/join.h"
 
 #include "proto/wire/fields.h"
-#include "proto/wire/hello.h"
 
 namespace ginnel::wire {
 
 Result<Join, Drop> parse_join(ConstBytes body) {
   Reader r(body);
   const std::uint8_t version = r.u8();
-  const Join out{read_blob16(r), read_blob16(r)};
-  if (version != kWireVersion || !r.finished()) return Fail(Drop::kBadVersion);
+  const Join out{read_blob16(r), read_blob16(r), version};
+  if (version < kWireVersionMin || version > kWireVersion || !r.finished())
+    return Fail(Drop::kBadVersion);
   return out;
 }
 
 void encode(const Join& join, Writer& w) {
-  write_blob16(w.u8(kWireVersion), join.records);
+  write_blob16(w.u8(join.version), join.records);
   write_blob16(w, join.enrollment);
 }
 

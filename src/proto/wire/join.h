@@ -3,10 +3,13 @@
 //
 //   JOIN    0  version u8    1  the token's records blob16    …  enrollment blob16
 //   JOINED  0  records blob16
+//
+// The joiner does not know the hub's release, so it writes JOIN in its oldest version. A HELLO
+// without a certificate precedes it in the same packet, and states the whole range.
 #pragma once
 #include "base/address.h"
 #include "crypto/keys.h"
-#include "proto/wire/frame.h"
+#include "proto/wire/hello.h"
 
 namespace ginnel::wire {
 
@@ -16,8 +19,9 @@ struct Join {
   static constexpr std::size_t kBytesMax = 2560;
   ConstBytes records;
   ConstBytes enrollment;
+  std::uint8_t version = kWireVersionMin;
 };
-// Errors: kBadVersion, for anything that this version did not write.
+// Errors: kBadVersion, for anything that no supported version writes.
 Result<Join, Drop> parse_join(ConstBytes body);
 void encode(const Join& join, Writer& w);
 

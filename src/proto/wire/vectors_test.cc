@@ -88,6 +88,7 @@ TEST_F(Vectors, Token) {
 
 TEST_F(Vectors, Session) {
   Hello hello;
+  hello.version_max = 4;
   hello.epoch = 0x1000;
   hello.chain = chain_;
   expect_frame("HELLO with the node's chain", hello);

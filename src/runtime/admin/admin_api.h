@@ -57,6 +57,11 @@ class AdminApi {
       done(make_step(kCall, node_, body)());
     }
   }
+  // The same for one that may have to wait for the hubs' sightings.
+  template <auto kCall>
+  void survey(const json&, const Done& done) {
+    list([this] { return encoded(kCall(node_)); }, done);
+  }
   // Runs a function of calls.h with the admin key.
   template <auto kCall>
   void sign(const json& body, const Done& done) {

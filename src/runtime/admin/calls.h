@@ -2,6 +2,7 @@
 #pragma once
 #include "proto/records/audit.h"
 #include "runtime/admin/admin_api.h"
+#include "runtime/doc/level.h"
 #include "runtime/doc/policy.h"
 #include "runtime/store/signing_key_file.h"
 
@@ -28,6 +29,12 @@ Result<doc::StoreMessage, Error> sign_fence_reset(node::Node& node,
                                                   const doc::FenceResetRequest& request);
 // Fails with kUsage.
 Result<node::TenureOptions, Error> parse_tenure(const doc::TenureChange& change);
+
+// --- The network level (level.cc). Both fail with kWouldBlock while an admin's node asks the hubs.
+Result<doc::NetworkLevel, Error> show_level(node::Node& node);
+// Signs with the admin key. Fails with kConflict if some nodes are not ready, unless forced.
+Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
+                                             const doc::RaiseLevelRequest& request);
 
 // --- The policy (policy.cc). The last three sign with the admin key.
 doc::Policy show_policy(const node::Node& node);

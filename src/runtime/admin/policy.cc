@@ -114,6 +114,8 @@ Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node,
   if (!request.toml) return Fail(local_api::malformed_request_error());
   auto policy = load_tested_policy(node, request, {});
   if (!policy) return policy;
+  if (auto allowed = node.admin_signer().check_level(*policy); !allowed)
+    return Fail(allowed.error());
   std::set<std::string> strict = policy->names();
   for (const records::Naming& approval : node.admin().plan_approvals(*policy))
     strict.erase(approval.name);

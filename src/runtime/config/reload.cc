@@ -15,6 +15,10 @@ constexpr ReloadableKey kReloadableKeys[] = {
     {"network.retain", [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
     {"network.resolve_timeout",
      [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},
+    {"network.ignore_unreadable_through",
+     [](Config& c, const Config& f) {
+       c.network.ignore_unreadable_through = f.network.ignore_unreadable_through;
+     }},
     {"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
     {"tun.trusted_interfaces",
      [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},

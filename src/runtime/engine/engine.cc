@@ -52,7 +52,8 @@ node::Settings settings_of(const config::Config& config) {
           .retain = config.network.retain,
           .overhead_max = config.link.overhead_max,
           .relay_rate = relay_rate_of(config),
-          .prefer = config.paths.prefer};
+          .prefer = config.paths.prefer,
+          .ignore_unreadable_through = config.network.ignore_unreadable_through};
 }
 
 }  // namespace

@@ -133,6 +133,9 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
     if (auto put = store->put(node::kPolicyLossRecord, no_loss); !put) return Fail(put.error());
   }
   if (founder && founder->admin_key) {
+    const records::RecordPtr level = node::bootstrap_level(*founder);
+    if (auto put = store->put(node::row_name(*level), level->bytes()); !put)
+      return Fail(put.error());
     if (auto saved = save_network_keys(*store, *founder, identity.enrollment.network_name); !saved)
       return Fail(saved.error());
   }

@@ -7,6 +7,7 @@
 #include "runtime/status/election_status.h"
 #include "runtime/status/health.h"
 #include "runtime/status/kv_status.h"
+#include "runtime/status/level_status.h"
 #include "runtime/status/status_tag.h"
 
 namespace ginnel {
@@ -50,6 +51,20 @@ void add_expiry_warnings(const node::Node& node, const std::vector<std::string>&
   if (names.size() > kExpiringNamesMax)
     text += " and " + std::to_string(names.size() - kExpiringNamesMax) + " more";
   warn(std::move(text));
+}
+
+std::optional<node::Notice> level_reminder(const node::Node& node, const std::vector<Id>& members) {
+  // A new hub has yet to receive the level, and `members` can predate a raise.
+  if (node.replication().is_new() || node.authority().level() == records::kNewestLevel)
+    return std::nullopt;
+  const auto is_ready = [&](const Id& id) {
+    return readiness_of(node, id) == LevelReadiness::kReady;
+  };
+  if (members.empty() || !std::ranges::all_of(members, is_ready)) return std::nullopt;
+  return node::Notice{node::Notice::Level::kWarning, "E_LEVEL",
+                      "every node is ready for network level " +
+                          std::to_string(records::kNewestLevel) +
+                          "; an admin can finish the upgrade with `ginnel level raise`"};
 }
 
 // Replicas may share a bound token, so a suffix is a problem only if the policy uses the name.
@@ -134,6 +149,10 @@ void RegistryChecks::update(const node::Node& node, Nanoseconds delay) {
   checked_at_ = now;
   expiring_members_ = find_expiring_members(node);
   overused_invitations_ = node.registry().overused_invitations(now);
+  members_to_upgrade_.clear();
+  if (!node.is_hub() || node.authority().level() == records::kNewestLevel) return;
+  for (const records::Member& member : members_with_access(node))
+    members_to_upgrade_.push_back(member.id);
 }
 
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
@@ -154,6 +173,9 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
       records.is_new() && !records.has_lost_records() && io::now() - started < kFirstSyncGrace;
   if (const auto closed = records.incompleteness(); closed && !is_starting)
     out.warnings.push_back(*closed);
+  if (const auto ignored = records.ignored_records()) out.warnings.push_back(*ignored);
+  if (const auto reminder = level_reminder(engine.node(), registry.members_to_upgrade()))
+    out.warnings.push_back(*reminder);
   add_expiry_warnings(engine.node(), registry.expiring_members(), out.warnings);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);

@@ -17,12 +17,15 @@ class RegistryChecks {
   void update(const node::Node& node, Nanoseconds delay = 0s);
   const std::vector<std::string>& expiring_members() const { return expiring_members_; }
   const std::set<records::Hash>& overused_invitations() const { return overused_invitations_; }
+  // On a hub below the newest level, the members that must be ready for it. Otherwise empty.
+  const std::vector<Id>& members_to_upgrade() const { return members_to_upgrade_; }
 
  private:
   Wall checked_at_;
   records::SetDigest digest_{};
   std::vector<std::string> expiring_members_;
   std::set<records::Hash> overused_invitations_;
+  std::vector<Id> members_to_upgrade_;
 };
 
 // Returns the facts that do not depend on a daemon. The result refers to `rates`.

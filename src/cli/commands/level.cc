@@ -1,0 +1,72 @@
+// level, level raise.
+#include "runtime/doc/level.h"
+#include "base/printable.h"
+#include "cli/admin_call.h"
+
+namespace ginnel::cli {
+namespace {
+
+std::string render_unready(const doc::NetworkLevel& status) {
+  if (!status.nodes || status.nodes->empty()) return "";
+  std::string out = "not known to be ready for level " + std::to_string(status.newest) + ":\n";
+  for (const doc::UnreadyNode& node : *status.nodes) {
+    const std::string version = node.version.empty() ? "" : " (" + printable(node.version) + ")";
+    out += "  " + node.name + ": " + node.state + version + "\n";
+  }
+  return out +
+         "At that level, upgraded nodes refuse older ones, which return by upgrading.\n"
+         "Two older nodes can still reach each other, under the last policy that they have.\n";
+}
+
+std::string render_level(const doc::NetworkLevel& status) {
+  const bool is_newest = status.level == status.newest;
+  std::string out =
+      "network level " + std::to_string(status.level) +
+      (is_newest ? ", the newest\n"
+                 : "; this release supports level " + std::to_string(status.newest) + "\n");
+  if (!is_newest && status.nodes && status.nodes->empty())
+    out += "every node is ready; `ginnel level raise` finishes the upgrade and ends rollback\n";
+  return out + render_unready(status);
+}
+
+Outcome run_level(Context& context, const Arguments& arguments) {
+  return show<doc::NetworkLevel>(context, arguments, {"GET", "/v1/level"}, render_level);
+}
+
+Outcome run_level_raise(Context& context, const Arguments& arguments) {
+  Outcome raised = show_as_admin<doc::NetworkLevel>(
+      context, arguments, "/v1/level/raise", doc::RaiseLevelRequest{arguments.has("--force")},
+      render_level);
+  // An error has no space for the list of nodes.
+  if (!raised && raised.error().code == Errc::kConflict && !arguments.json)
+    (void)run_level(context, arguments);
+  return raised;
+}
+
+}  // namespace
+
+std::vector<Command> level_commands() {
+  return {
+      {.name = "level",
+       .summary = "Show the network level, and the nodes to upgrade",
+       .examples = {"ginnel level", "ginnel level --json"},
+       .exits = {1, 3, 4, 5},
+       .run = run_level,
+       .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, and "
+                "2 for those of 0.4. Only hubs and nodes with an admin key list the other nodes."},
+      {.name = "level raise",
+       .summary = "Finish an upgrade of the network (admin)",
+       .examples = {"ginnel level raise", "ginnel level raise --force"},
+       .groups = {{.title = "Confirmation",
+                   .flags = {{.name = "--force",
+                              .description =
+                                  "even if some nodes are too old or have not been seen"}}}},
+       .exits = {1, 3, 4, 5},
+       .run = run_level_raise,
+       .notes =
+           "Enables the formats of this release. No node can be rolled back afterward. Nodes with "
+           "an older release are refused until they are upgraded, but need not join again."},
+  };
+}
+
+}  // namespace ginnel::cli

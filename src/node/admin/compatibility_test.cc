@@ -1,0 +1,162 @@
+// Networks whose nodes run different releases. tests/integration has those with the real previous
+// one.
+#include <gmock/gmock.h>
+
+#include "node/testing/administered_network.h"
+#include "proto/acl/testing/rules.h"
+#include "proto/wire/ping.h"
+
+namespace ginnel::node {
+namespace {
+
+class MixedReleases : public AdministeredNetwork {
+ protected:
+  void SetUp() override {
+    AdministeredNetwork::SetUp();
+    for (const char* name : {"alice", "bob"}) ASSERT_TRUE(add(name, invite({.tenure = {"ann"}})));
+    wait(3s);
+  }
+
+  records::RecordPtr sign_unreadable(const std::string& by, std::size_t kind) {
+    const records::Opaque body{static_cast<std::uint32_t>(kind), to_vector(bytes_of("newer"))};
+    const records::RecordPtr record = at(by).admin_signer().sign(now(), body).value();
+    wait(3s);
+    return record;
+  }
+  // Connects to the first hub as a release with this protocol version.
+  std::shared_ptr<Impostor> connect(const LocalIdentity& identity, std::uint8_t version) {
+    const auto out = start_impostor(identity, *hub_, next_endpoint());
+    send_hello(*out, identity, version);
+    return out;
+  }
+  void send_hello(Impostor& from, const LocalIdentity& identity, std::uint8_t version) {
+    wire::Hello hello;
+    hello.version_max = version;
+    hello.certificate_accepted = true;
+    hello.epoch = static_cast<std::uint64_t>(wall().ns);
+    hello.chain = identity.chain;
+    from.send(hello);
+    wait(1s);
+  }
+  // Only members get a response to PING.
+  bool is_accepted(Impostor& node) {
+    bool has_response = false;
+    node.on_frame = [&](const wire::Frame& frame) {
+      has_response |= frame.type == wire::FrameType::kPong;
+    };
+    node.send(wire::Ping{1, 1, 0, {}});
+    wait(1s);
+    node.on_frame = nullptr;
+    return has_response;
+  }
+  LocalIdentity enroll_without_starting(const std::string& token) {
+    LocalIdentity out = make_identity(Role::kPeer, identity_.network, rng_);
+    const auto hub = Endpoint::parse(wire::parse_token(token)->hubs[0].endpoints[0]);
+    out.chain = join(token, out, "old", hub).value().chain;
+    return out;
+  }
+  void raise() {
+    ASSERT_TRUE(admin().raise_level(now()));
+    wait(3s);
+  }
+};
+
+TEST_F(MixedReleases, UnreadableRecordDeniesAllTrafficUntilItsKeyIsRemoved) {
+  appoint("bob");
+  const std::string token = invite();
+  ASSERT_TRUE(reaches("alice", "admin"));
+  sign_unreadable("bob", records::kind_of<records::Revocation>());
+  for (const char* name : {"hub-b", "alice"}) {
+    EXPECT_THAT(remove_invalid_records(machines_[name]->disk), ::testing::IsEmpty());
+    restart(name);
+  }
+  for (const auto& [name, machine] : machines_)
+    EXPECT_EQ(at(name).replication().incompleteness().value().code, "E_UNREADABLE") << name;
+  wait(15s);
+  EXPECT_FALSE(reaches("alice", "admin"));
+  EXPECT_FALSE(add("carol", token, "hub"));
+
+  remove_admin("admin", "bob", {});
+  wait(5s);
+  for (const auto& [name, machine] : machines_)
+    EXPECT_FALSE(at(name).replication().denies_all()) << name;
+  EXPECT_TRUE(reaches("alice", "admin"));
+  EXPECT_TRUE(add("carol", token, "hub"));
+}
+
+TEST_F(MixedReleases, ReadablePolicySupersedesAnUnreadableOne) {
+  sign_unreadable("admin", records::kind_of<records::Policy>());
+  EXPECT_FALSE(reaches("alice", "bob"));
+  ASSERT_TRUE(admin().apply_policy(now(), {only_from("*")}, 0s));
+  wait(3s);
+  EXPECT_TRUE(reaches("alice", "bob"));
+}
+
+TEST_F(MixedReleases, OptionalRecordIsOnlyReported) {
+  sign_unreadable("admin", records::Opaque::kOptionalBit + 1);
+  EXPECT_TRUE(at("alice").replication().ignored_records());
+  EXPECT_TRUE(reaches("alice", "bob"));
+}
+
+TEST_F(MixedReleases, OperatorCanIgnoreRecordsButNotLaterOnes) {
+  const Wall signed_at = records::to_wall(sign_unreadable("admin", 99)->time);
+  for (const char* name : {"alice", "bob"})
+    at(name).change_settings({.ignore_unreadable_through = signed_at});
+  wait(3s);
+  EXPECT_TRUE(reaches("alice", "bob"));
+  EXPECT_TRUE(at("bob").replication().ignored_records());
+  sign_unreadable("admin", 99);
+  EXPECT_FALSE(reaches("alice", "bob"));
+}
+
+TEST_F(MixedReleases, OwnerSelectorsNeedTheLevel) {
+  watch_limit_ = 0;
+  ASSERT_TRUE(add("carol", invite({.tenure = {"ben"}})));
+  ASSERT_TRUE(add("dave", invite({.tenure = {"ben"}})));
+  const records::Policy policy{
+      {acl::testing::rule("*", "owner:@same", "*"), acl::testing::rule("owner:*", "admin", "*")}};
+  const auto head = at("admin").admin_signer().head();
+  EXPECT_EQ(admin().apply_policy(now(), policy, 60s).error().code, Errc::kVersion);
+  EXPECT_EQ(at("admin").admin_signer().head(), head);
+  raise();
+  ASSERT_TRUE(admin().apply_policy(now(), policy, 0s));
+  wait(3s);
+  EXPECT_TRUE(reaches("alice", "bob"));
+  EXPECT_TRUE(reaches("carol", "dave"));
+  EXPECT_TRUE(reaches("carol", "admin"));
+  EXPECT_FALSE(reaches("carol", "bob"));
+  EXPECT_FALSE(reaches("hub", "admin"));  // neither has an owner
+}
+
+TEST_F(MixedReleases, OldNodeIsRefusedAfterTheRaiseAndReturnsByUpgrading) {
+  const LocalIdentity identity = enroll_without_starting(invite());
+  const auto before = connect(identity, wire::kWireVersionMin);
+  EXPECT_TRUE(is_accepted(*before));
+  raise();
+  EXPECT_FALSE(is_accepted(*before));
+  const auto after = connect(identity, wire::kWireVersionMin);
+  EXPECT_THAT(after->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
+  EXPECT_FALSE(is_accepted(*after));
+  send_hello(*after, identity, wire::kWireVersion);
+  EXPECT_TRUE(is_accepted(*after));
+  // A rollback must not inherit the session.
+  send_hello(*after, identity, wire::kWireVersionMin);
+  EXPECT_FALSE(is_accepted(*after));
+}
+
+TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
+  raise();
+  const std::string text = invite();
+  const wire::Token token = *wire::parse_token(text);
+  const LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  const ByteVector enrollment = records::encode(records::sign_enrollment(
+      *records::parse_records(token.records).back(), token.secret, identity.identity, "old"));
+  const auto joiner = start_impostor(identity, *hub_, next_endpoint());
+  joiner->send(wire::Join{token.records, enrollment});
+  wait(2s);
+  EXPECT_THAT(joiner->rejections(), ::testing::ElementsAre(wire::RejectCode::kVersion));
+  EXPECT_TRUE(add("carol", text, "hub"));
+}
+
+}  // namespace
+}  // namespace ginnel::node

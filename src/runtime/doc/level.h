@@ -1,0 +1,28 @@
+// The documents of GET /v1/level and POST /v1/level/raise.
+#pragma once
+#include "runtime/doc/status.h"
+
+namespace ginnel::doc {
+
+struct UnreadyNode {
+  std::string name;
+  std::string id;
+  std::string state;  // "too old" or "not seen"
+  std::string version;
+  GINNEL_FIELDS(name, id, state, or_null(version))
+};
+
+struct NetworkLevel {
+  std::uint32_t level = 0;
+  std::uint32_t newest = 0;
+  // Those that are not known to be ready for `newest`. Only hubs and admins can tell.
+  std::optional<std::vector<UnreadyNode>> nodes;
+  GINNEL_FIELDS(level, newest, omit_null(nodes))
+};
+
+struct RaiseLevelRequest {
+  bool force = false;
+  GINNEL_FIELDS(force)
+};
+
+}  // namespace ginnel::doc
