@@ -22,6 +22,7 @@ nav:
       - guides/admin-keys.md
       - guides/people.md
       - guides/fleets.md
+      - guides/upgrading.md
       - guides/runbooks.md
       - guides/policy.md
       - guides/access-rules.md
@@ -53,12 +54,14 @@ nav:
       - reference/python.md
       - reference/local-api.md
       - reference/metrics.md
+      - reference/compatibility.md
       - reference/limits.md
       - protocol.md
       - glossary.md
   - Design:
       - ARCHITECTURE.md
       - design/authority.md
+      - design/compatibility.md
       - design/identity.md
       - design/hubs.md
       - design/directory.md
