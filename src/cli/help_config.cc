@@ -66,8 +66,8 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"network.retain",
                    "How long messages and streams wait for an unresponsive peer, from 1s to 10m."},
     KeyDescription{
-        "network.ignore_unreadable_through",
-        "For emergencies: allows traffic despite unreadable records signed up to this time."},
+        "network.ignore_unreadable",
+        "For emergencies: the override code of E_UNREADABLE. Needs local [[allow]] rules."},
     KeyDescription{"network.watch_limit",
                    "In a network with more nodes than this, a peer receives only the nodes that it "
                    "uses, and looks up the others on demand."},

@@ -205,13 +205,14 @@ constexpr std::array kChecks = {
         "weeks. The node renews it as soon as it reaches a hub. `ginnel nodes` shows the "
         "dates, `ginnel nodes readmit NAME` renews the certificate of an offline node, even after "
         "it has expired, and `ginnel revoke --retire NAME` removes a node that is gone."},
-    CheckParagraph{"E_UNREADABLE",
-                   "An admin has signed a record that this release cannot read. Unless it is "
-                   "optional, it may take access away, so the node denies all traffic. Upgrade the "
-                   "node. If the key was stolen, `ginnel admin remove` voids the record on all "
-                   "nodes. In an emergency, set network.ignore_unreadable_through to the time in "
-                   "the message, and run `ginnel config reload`. The node then applies the last "
-                   "policy that it can read, or allows everything if it has none."},
+    CheckParagraph{
+        "E_UNREADABLE",
+        "An admin has signed a record that this release cannot read. Unless it is optional, it may "
+        "take access away, so the node denies all traffic. Upgrade the node. If the key was "
+        "stolen, `ginnel admin remove` voids the record on all nodes. In an emergency, add "
+        "[[allow]] rules to ginnel.toml, set network.ignore_unreadable to the override code in the "
+        "message, and run `ginnel config reload`. The node then applies those rules, and the last "
+        "policy that it can read."},
     CheckParagraph{
         "E_LEVEL",
         "Every node has been upgraded, but the network still uses the formats of the previous "

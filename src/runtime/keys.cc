@@ -131,7 +131,7 @@ Result<json, Error> read_export(std::string_view text) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
   if (document["v"] != store::Database::kSchemaVersion &&
-      document["v"] != store::Database::kSchemaVersionWithNewKinds)
+      document["v"] != store::Database::kSchemaVersionWithNewFormats)
     return Fail(Error{Errc::kVersion, "the backup was created by an incompatible version",
                       "restore it with the version of ginnel that wrote it"});
   const json checksum = document["checksum"];
@@ -321,9 +321,10 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   const auto metadata = read_intact(store::Database(paths.state / store::kMetadataFile),
                                     "restart the hub, which then recovers it from the other nodes");
   if (!metadata) return Fail(metadata.error());
-  int version = store::Database::kSchemaVersion;
-  for (const auto& row : records->items())
-    version = std::max(version, store::Database::schema_version_for(row.key()));
+  static_assert(store::Database::kNewFormatsRecord == node::kNewFormatsRecord);
+  const int version = records->contains(node::kNewFormatsRecord)
+                          ? store::Database::kSchemaVersionWithNewFormats
+                          : store::Database::kSchemaVersion;
   json document{{"v", version},
                 {"kind", kKind},
                 {"config", *config},

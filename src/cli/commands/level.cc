@@ -13,6 +13,11 @@ std::string render_unready(const doc::NetworkLevel& status) {
     const std::string version = node.version.empty() ? "" : " (" + printable(node.version) + ")";
     out += "  " + node.name + ": " + node.state + version + "\n";
   }
+  const auto is_hub = [](const doc::UnreadyNode& node) {
+    return Id::parse(node.id).value_or(Id()).is_hub();
+  };
+  if (std::ranges::any_of(*status.nodes, is_hub))
+    out += "Upgrade the hubs first: without them, the network may have no Master, locks or kv.\n";
   return out +
          "At that level, upgraded nodes refuse older ones, which return by upgrading.\n"
          "Two older nodes can still reach each other, under the last policy that they have.\n";

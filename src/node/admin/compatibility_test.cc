@@ -85,10 +85,21 @@ TEST_F(MixedReleases, UnreadableRecordDeniesAllTrafficUntilItsKeyIsRemoved) {
 }
 
 TEST_F(MixedReleases, ReadablePolicySupersedesAnUnreadableOne) {
-  sign_unreadable("admin", records::kind_of<records::Policy>());
+  appoint("bob");
+  at("bob").set_wall(now(), wall() + 200s);  // its version stays ahead of the other admin's clock
+  sign_unreadable("bob", records::kind_of<records::Policy>());
+  EXPECT_TRUE(machines_["alice"]->disk.contains(kNewFormatsRecord));
   EXPECT_FALSE(reaches("alice", "bob"));
   ASSERT_TRUE(admin().apply_policy(now(), {only_from("*")}, 0s));
   wait(3s);
+  EXPECT_TRUE(reaches("alice", "bob"));
+}
+
+TEST_F(MixedReleases, UnreadableTrialEndsByItself) {
+  sign_unreadable("admin", records::kind_of<records::PendingPolicy>());
+  EXPECT_FALSE(reaches("alice", "bob"));
+  skip_ahead(2h);
+  wait(11min);
   EXPECT_TRUE(reaches("alice", "bob"));
 }
 
@@ -99,9 +110,10 @@ TEST_F(MixedReleases, OptionalRecordIsOnlyReported) {
 }
 
 TEST_F(MixedReleases, OperatorCanIgnoreRecordsButNotLaterOnes) {
-  const Wall signed_at = records::to_wall(sign_unreadable("admin", 99)->time);
-  for (const char* name : {"alice", "bob"})
-    at(name).change_settings({.ignore_unreadable_through = signed_at});
+  sign_unreadable("admin", 99);
+  const std::string text = at("alice").replication().incompleteness().value().text;
+  const std::string code = text.substr(text.rfind(' ') + 1, 16);
+  for (const char* name : {"alice", "bob"}) at(name).change_settings({.ignore_unreadable = code});
   wait(3s);
   EXPECT_TRUE(reaches("alice", "bob"));
   EXPECT_TRUE(at("bob").replication().ignored_records());

@@ -56,12 +56,18 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
     if (auto done = sign(now, approval); !done) return done;
   }
   policy.origin = origin;
+  // Superseding an unreadable policy is one way to unblock the nodes.
+  std::vector<records::RecordPtr> earlier = authority_.unreadable_records();
+  std::erase_if(earlier,
+                [](const records::RecordPtr& record) { return !record->is_policy_change(); });
+  records::append_new(earlier, {rules_.latest()});
+  const records::RecordPtr replaced = records::Authority::newest(earlier);
   // An equal policy is signed too, in order to supersede a version that this node has not seen.
-  if (confirm_timeout == 0s) return sign(now, std::move(policy), rules_.latest());
+  if (confirm_timeout == 0s) return sign(now, std::move(policy), replaced);
   return sign(now,
               records::PendingPolicy{std::move(policy),
                                      static_cast<std::uint32_t>(confirm_timeout.count())},
-              rules_.latest());
+              replaced);
 }
 
 Result<void, Error> Administration::confirm_policy(Instant now, std::string_view id) {

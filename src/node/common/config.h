@@ -80,8 +80,9 @@ struct Settings {
   // Of a hub or peer relay, in bytes per second. A hub may have relay::kSignalingOnly.
   std::uint64_t relay_rate = relay::kUnlimited;
   path::Preference prefer = path::Preference::kAuto;
-  // Unreadable records that were signed up to this time do not make the node deny all traffic.
-  std::optional<Wall> ignore_unreadable_through{};
+  // Identifies a set of unreadable records that does not make the node deny all traffic. The
+  // message of RecordService::incompleteness() has the value.
+  std::string ignore_unreadable{};
 };
 
 struct Config : Settings {

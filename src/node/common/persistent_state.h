@@ -35,6 +35,10 @@ inline constexpr const char* kElectionStatusRecord = "election-status";
 // When the state was restored from a backup, as a record version. See EnrollmentServer.
 inline constexpr const char* kRestoredRecord = "restored";
 
+// Compatibility with 0.3: present once a record was stored that it cannot read. The driver then
+// gives the database a schema version that 0.3 refuses.
+inline constexpr const char* kNewFormatsRecord = "new-formats";
+
 // Whether a stored record can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
 

@@ -27,7 +27,30 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
                             &records::Record::signer) > 0;
 }
 
+// Compatibility with 0.3: whether it would take this record on its disk for corruption.
+bool has_new_format(const records::Record& record) {
+  return record.body.index() >= records::kind_of<records::NetworkLevel>() ||
+         records::required_level(record.body) > records::kBaseLevel;
+}
+
 constexpr const char* kUnreadableCode = "E_UNREADABLE";
+
+// Nobody signs anything when a trial of a policy ends unconfirmed, so an unreadable one counts only
+// for as long as any node could apply it; see NetworkRules::refresh().
+std::vector<RecordPtr> critical_unreadable(const records::Authority& authority, Wall wall) {
+  std::vector<RecordPtr> out = authority.unreadable_records();
+  std::erase_if(out, [&](const RecordPtr& record) {
+    if (record->kind() != records::kind_of<records::PendingPolicy>()) return record->is_optional();
+    return records::to_wall(record->time) + 2 * acl::kRollbackSecondsMax * 1s <= wall;
+  });
+  return out;
+}
+
+std::string set_id(const std::vector<RecordPtr>& list) {
+  std::vector<records::Hash> hashes;
+  for (const RecordPtr& record : list) hashes.push_back(record->hash);
+  return records::short_id(records::hash_of(records::encode(hashes)));
+}
 
 std::string describe_unreadable(const records::Authority& authority,
                                 const records::Record& record) {
@@ -94,6 +117,8 @@ void RecordService::commit(const Id& source) {
   bool affects_trust = false;
   for (const auto& [type, record] : authority_.take_changes()) {
     changes_.records.push_back(record);
+    if (type == kAdded && has_new_format(*record))
+      out_.store(kNewFormatsRecord, records::encode(true));
     if (type != kAudienceWidened)
       pending_ticket_ =
           out_.store(row_name(*record), type == kAdded ? record->bytes() : ByteVector());
@@ -190,16 +215,13 @@ void RecordService::update_completeness() {
   out_.notice(Notice::Level::kInfo, "", "the access rules are recovered and apply again");
 }
 
+// The override names the whole set. A switch would also let every later record pass, and so would a
+// time, since the signer chooses that.
 void RecordService::check_unreadable() {
-  const std::optional<Wall>& ignored_through = config_.ignore_unreadable_through;
-  std::vector<RecordPtr> blocking = authority_.unreadable_records();
-  std::erase_if(blocking, [&](const RecordPtr& record) {
-    return record->is_optional() ||
-           (ignored_through && records::to_wall(record->time) <= *ignored_through);
-  });
+  const std::vector<RecordPtr> critical = critical_unreadable(authority_, clock_.wall);
   const bool was_blocked = is_blocked();
-  blocking_record_ =
-      blocking.empty() ? nullptr : std::ranges::max(blocking, {}, &records::Record::time);
+  const bool is_ignored = critical.empty() || set_id(critical) == config_.ignore_unreadable;
+  blocking_record_ = is_ignored ? nullptr : records::Authority::newest(critical);
   if (is_blocked() == was_blocked) return;
   changes_.affects_trust = true;
   if (is_blocked()) return emit(*incompleteness());
@@ -208,22 +230,29 @@ void RecordService::check_unreadable() {
 }
 
 std::optional<Notice> RecordService::ignored_records() const {
-  const std::vector<RecordPtr> ignored = authority_.unreadable_records();
-  if (is_blocked() || ignored.empty()) return std::nullopt;
-  const RecordPtr worst = std::ranges::min(ignored, {}, &records::Record::is_optional);
-  const char* effect = worst->is_optional()
-                           ? "; it is optional, and takes effect when this node is upgraded"
-                           : "; network.ignore_unreadable_through ignores it, so this node may "
-                             "allow access that was taken away";
-  return Notice{Notice::Level::kWarning, kUnreadableCode,
-                describe_unreadable(authority_, *worst) + effect, true};
+  if (is_blocked()) return std::nullopt;
+  const auto warning = [&](const RecordPtr& record, const char* effect) {
+    return Notice{Notice::Level::kWarning, kUnreadableCode,
+                  describe_unreadable(authority_, *record) + effect, true};
+  };
+  if (const auto critical = critical_unreadable(authority_, clock_.wall); !critical.empty())
+    return warning(critical.front(),
+                   "; network.ignore_unreadable ignores it, so this node may allow access that was "
+                   "taken away");
+  for (const RecordPtr& record : authority_.unreadable_records()) {
+    if (record->is_optional())
+      return warning(record, "; it is optional, and takes effect when this node is upgraded");
+  }
+  return std::nullopt;
 }
 
 std::optional<Notice> RecordService::incompleteness() const {
   if (is_blocked()) {
     return Notice{Notice::Level::kError, kUnreadableCode,
                   describe_unreadable(authority_, *blocking_record_) +
-                      "; all traffic is denied until this node is upgraded or the record is voided",
+                      "; all traffic is denied until this node is upgraded or the record is voided "
+                      "(override code " +
+                      set_id(critical_unreadable(authority_, clock_.wall)) + ")",
                   true};
   }
   if (loss_ != PolicyLoss::kNone) {
@@ -407,6 +436,7 @@ void RecordService::handle_timeout(Instant now) {
     next_expiry_ = now + kRecordExpiryInterval;
     if (collector_.collect(wall(now), authority_.admin_key_of(self_.id) != nullptr))
       out_.store("held-since", collector_.write());
+    check_unreadable();
     commit(self_.id);
   }
   for (const Id& peer : replicator_.take_ready(now)) {

@@ -105,7 +105,7 @@ class RecordService : Component {
 
   // --- Driver
   void handle_stored(std::uint64_t ticket);
-  // Call when Settings::ignore_unreadable_through may have changed.
+  // Call when Settings::ignore_unreadable may have changed.
   void check_unreadable();
   void sync_all() { replicator_.sync_all(); }
   void handle_timeout(Instant now);
@@ -131,7 +131,7 @@ class RecordService : Component {
   std::set<records::Hash> undelivered_;
   std::map<Id, std::pair<records::SetDigest, int>> mismatches_;  // consecutive equal heartbeats
   PolicyLoss loss_ = PolicyLoss::kNone;
-  records::RecordPtr blocking_record_;  // the one that was signed last
+  records::RecordPtr blocking_record_;  // the newest of them
   bool has_reached_checkpoint_ = true;
   bool is_new_ = false;
   std::size_t proofs_sent_ = 0;

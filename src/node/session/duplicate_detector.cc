@@ -9,14 +9,14 @@ constexpr Nanoseconds kChallengeTimeout = 1s;
 // Within this time, a new incarnation sends HELLO and a node that has roamed contacts its hub.
 constexpr Nanoseconds kCandidateHelloTimeout = 3s;
 
-// Returns the epoch if the packet starts with a HELLO.
+// Returns the epoch if the packet starts with a HELLO, other than a joiner's.
 std::optional<std::uint64_t> hello_epoch(ConstBytes packet) {
   if (wire::inner_kind(packet) != wire::InnerKind::kFrames) return std::nullopt;
   wire::FrameReader frames(packet);
   const auto frame = frames.next();
   if (!frame || frame->type != wire::FrameType::kHello) return std::nullopt;
   const auto hello = wire::parse_hello(frame->body);
-  return hello ? std::optional(hello->epoch) : std::nullopt;
+  return hello && hello->has_certificate() ? std::optional(hello->epoch) : std::nullopt;
 }
 
 }  // namespace

@@ -120,6 +120,8 @@ TEST(BodyVectors, EveryKindOfRecord) {
   for (const records::RecordPtr& record : samples.all) {
     const std::string kind(record->kind_name());
     if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes());
+    // The digest is also a vector of 0.3.0, so it covers only the kinds of that release.
+    if (record->get_if<records::NetworkLevel>()) continue;
     EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
   }
   EXPECT_EQ(kinds.size(), records::kKnownKinds);

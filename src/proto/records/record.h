@@ -60,6 +60,9 @@ struct Record : Header {
   }
   // The kind on the wire, even if the body is opaque.
   std::size_t kind() const { return get_if<Opaque>() ? as<Opaque>().kind : body.index(); }
+  bool is_policy_change() const {
+    return kind() == kind_of<Policy>() || kind() == kind_of<PendingPolicy>();
+  }
   bool is_optional() const { return (kind() & Opaque::kOptionalBit) != 0; }
   // kAdmin for the kinds that the root key may sign as well.
   SignerType signer_type() const;

@@ -17,9 +17,7 @@ bool is_any_of(const Record& record) {
 }
 
 // These are large, so peers keep only the current one of each.
-bool is_setting(const Record& record) {
-  return record.kind() == kind_of<Policy>() || record.kind() == kind_of<PendingPolicy>();
-}
+bool is_setting(const Record& record) { return record.is_policy_change(); }
 
 const ByteVector& embedded_certificate(const Record& record) {
   const auto* routes = record.get_if<Routes>();

@@ -71,7 +71,7 @@ struct Config {
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;
     std::uint32_t watch_limit = 256;
-    std::optional<Wall> ignore_unreadable_through;
+    std::string ignore_unreadable;
     std::string secret_file;               // if empty, nodes enroll by token
     std::optional<std::vector<Id>> allow;  // default: any valid certificate
     std::string proxy = "auto";            // a URL, "none", or "auto" (environment)

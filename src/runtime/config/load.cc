@@ -47,6 +47,7 @@ class Loader {
   LoadedConfig run(const Value& root) {
     for (const Field& field : root.fields) read_top(field);
     reject_peer_relay_rate_on_hub();
+    reject_override_without_rules();
     list_settings();
     return std::move(out_);
   }
@@ -201,6 +202,14 @@ class Loader {
     if (!out_.config.hub || key == explicit_keys_.end()) return;
     report(key->second->at, Errc::kConfigKey, "relay.rate does not apply to a hub",
            "hub.relay_rate");
+  }
+
+  // The only policy that the node has may be the unreadable one, and no rules would allow
+  // everything.
+  void reject_override_without_rules() {
+    if (out_.config.network.ignore_unreadable.empty() || !out_.config.allow.empty()) return;
+    report(explicit_keys_.at("network.ignore_unreadable")->at, Errc::kConfigValue,
+           "network.ignore_unreadable needs [[allow]] rules in this file that say who gets access");
   }
 
   void list_settings() {

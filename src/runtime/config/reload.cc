@@ -15,10 +15,8 @@ constexpr ReloadableKey kReloadableKeys[] = {
     {"network.retain", [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
     {"network.resolve_timeout",
      [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},
-    {"network.ignore_unreadable_through",
-     [](Config& c, const Config& f) {
-       c.network.ignore_unreadable_through = f.network.ignore_unreadable_through;
-     }},
+    {"network.ignore_unreadable",
+     [](Config& c, const Config& f) { c.network.ignore_unreadable = f.network.ignore_unreadable; }},
     {"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
     {"tun.trusted_interfaces",
      [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},

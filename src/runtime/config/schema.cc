@@ -5,7 +5,6 @@
 #include <charconv>
 #include <vector>
 
-#include "base/rfc3339.h"
 #include "proto/wireguard/key_pair.h"
 #include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
@@ -166,9 +165,13 @@ AssignError set_when_hubs_lost(Config& c, const Value& v) {
 }
 
 AssignError set_ignore_unreadable(Config& c, const Value& v) {
-  c.network.ignore_unreadable_through = parse_rfc3339(v.text);
-  if (c.network.ignore_unreadable_through || v.text == "none") return std::nullopt;
-  return "must be a time such as \"2030-06-30T12:00:00Z\", or \"none\"";
+  constexpr std::size_t kCodeDigits = 16;
+  const bool is_code =
+      v.text.size() == kCodeDigits && v.text.find_first_not_of("0123456789abcdef") == v.text.npos;
+  if (!is_code && v.text != "none")
+    return "must be the override code from `ginnel status`, or \"none\"";
+  c.network.ignore_unreadable = is_code ? v.text : "";
+  return std::nullopt;
 }
 
 AssignError set_heartbeat(Config& c, const Value& v) {
@@ -326,7 +329,7 @@ constexpr std::array kKeys = {
         [](Config& c, const Value& v) {
           return assign_duration(c.network.retain, v.text, 1s, 10min);
         }},
-    Key{"network.ignore_unreadable_through", KeyType::kString, "\"none\"", set_ignore_unreadable},
+    Key{"network.ignore_unreadable", KeyType::kString, "\"none\"", set_ignore_unreadable},
     Key{"network.watch_limit", KeyType::kInteger, "256",
         [](Config& c, const Value& v) {
           return assign_in_range(c.network.watch_limit, v.integer, 0, 100'000);

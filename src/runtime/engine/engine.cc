@@ -53,7 +53,7 @@ node::Settings settings_of(const config::Config& config) {
           .overhead_max = config.link.overhead_max,
           .relay_rate = relay_rate_of(config),
           .prefer = config.paths.prefer,
-          .ignore_unreadable_through = config.network.ignore_unreadable_through};
+          .ignore_unreadable = config.network.ignore_unreadable};
 }
 
 }  // namespace

@@ -24,8 +24,8 @@ void insert_records(SqliteConnection& db, const Records& records) {
       db.execute("DELETE FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
       continue;
     }
-    if (const int version = Database::schema_version_for(name); version > Database::kSchemaVersion)
-      db.execute("PRAGMA user_version = " + std::to_string(version));
+    if (name == Database::kNewFormatsRecord)
+      db.execute("PRAGMA user_version = " + std::to_string(Database::kSchemaVersionWithNewFormats));
     db.execute("REPLACE INTO records VALUES (CAST(? AS TEXT), ?, ?)",
                {bytes_of(name), value, record_checksum(name, value)});
   }
@@ -35,7 +35,7 @@ void insert_records(SqliteConnection& db, const Records& records) {
 Result<void, Error> check_schema(SqliteConnection& db, const std::filesystem::path& file) {
   const std::string found = db.execute("PRAGMA user_version");
   const std::string expected = std::to_string(Database::kSchemaVersion);
-  if (found == std::to_string(Database::kSchemaVersionWithNewKinds)) return {};
+  if (found == std::to_string(Database::kSchemaVersionWithNewFormats)) return {};
   if (!db.ok() || found == expected || found == "0") return {};
   return Fail(Error{Errc::kVersion,
                     file.string() + " has schema version " + found + ", not " + expected,
@@ -43,14 +43,6 @@ Result<void, Error> check_schema(SqliteConnection& db, const std::filesystem::pa
 }
 
 }  // namespace
-
-// The rows of the later kinds are named "record/NUMBER/HASH"; see node::row_name().
-int Database::schema_version_for(std::string_view name) {
-  constexpr std::string_view kPrefix = "record/";
-  const bool is_new_kind =
-      name.starts_with(kPrefix) && name.find_first_of("0123456789") == kPrefix.size();
-  return is_new_kind ? kSchemaVersionWithNewKinds : kSchemaVersion;
-}
 
 bool Database::exists() const { return !io::is_missing(path_); }
 

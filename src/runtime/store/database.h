@@ -28,11 +28,11 @@ class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a record's encoding changes.
   static constexpr int kSchemaVersion = 3;
-  // Compatibility with 0.3: it reports a record of a later kind as corruption, and deletes it. A
-  // database that holds one therefore gets this version, which 0.3 refuses and leaves untouched.
-  static constexpr int kSchemaVersionWithNewKinds = 4;
-  // The lowest version that can hold a row with this name.
-  static int schema_version_for(std::string_view name);
+  // Compatibility with 0.3: it takes a signed record that it cannot read for corruption. A database
+  // with the following row therefore has this version, which 0.3 refuses and leaves
+  // untouched.
+  static constexpr int kSchemaVersionWithNewFormats = 4;
+  static constexpr std::string_view kNewFormatsRecord = "new-formats";
   // How long to wait for another process's transaction, such as the read of a backup.
   static constexpr int kBusyTimeoutMs = 5000;
 
