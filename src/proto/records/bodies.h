@@ -91,8 +91,10 @@ struct Tenure {
 };
 
 struct Invitation {
+  static constexpr std::uint64_t kBindingExpiry = 1;
+
   // The token holds the private half. A direct invitation has no token: this is then a node's
-  // identity key, `expiry` is 0, and the node needs no hub to vouch for it.
+  // identity key, `expiry` is 0, and it admits only that node, which needs no hub to vouch for it.
   Key key{};
   Role role = Role::kPeer;
   bool is_ephemeral = false;
@@ -105,6 +107,9 @@ struct Invitation {
   Tenure tenure{};                 // of its nodes
   Checkpoint checkpoint{};
 
+  bool is_direct() const { return expiry == 0; }
+  // A binding admits nobody, but fixes the name and address of a hub that has enrolled already.
+  bool is_binding() const { return role == Role::kHub && expiry == kBindingExpiry && ipv4; }
   std::chrono::seconds lease_lifetime() const {
     return is_ephemeral ? kEphemeralLeaseLifetime : kLeaseLifetime;
   }

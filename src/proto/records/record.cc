@@ -262,7 +262,10 @@ Enrollment sign_enrollment(const Record& invitation, const SigningKey& token_key
 
 bool conforms_to(const Enrollment& enrollment, const Record& invitation) {
   const auto* terms = invitation.get_if<Invitation>();
-  return terms && enrollment.invitation == invitation.hash && enrollment.role == terms->role &&
+  if (!terms) return false;
+  // The node keeps the key of a direct invitation, which would otherwise be a permanent token.
+  if (terms->is_direct() && enrollment.identity != terms->key) return false;
+  return enrollment.invitation == invitation.hash && enrollment.role == terms->role &&
          wire::is_valid_name(enrollment.name) &&
          (terms->name.empty() || terms->name == enrollment.name);
 }
