@@ -15,6 +15,7 @@ ginnel_module(node
 # The commands that sign records.
 ginnel_module(node_admin COLD
   SOURCES admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
+    admin/hub_bindings.cc
     admin/owners.cc admin/policy.cc admin/store_moves.cc admin/votes.cc admin/wg_clients.cc
   DEPS ginnel_node_routing)
 
@@ -133,7 +134,9 @@ ginnel_test(node_lifecycle_test SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
-  admin/compatibility_test.cc admin/owners_test.cc admin/policy_test.cc admin/wg_clients_test.cc DEPS ${fixtures})
+  admin/compatibility_test.cc admin/hub_bindings_test.cc admin/owners_test.cc admin/policy_test.cc
+  admin/wg_clients_test.cc
+  DEPS ${fixtures})
 # Measures CPU time, which the memoized results would shorten.
 ginnel_test(node_history_test SOURCES admin/history_test.cc DEPS ginnel_node_testing)
 ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ${fixtures})

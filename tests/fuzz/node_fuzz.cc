@@ -72,9 +72,10 @@ struct Members {
     const auto token = wire::parse_token(hub.admin().invite(kStart, {.role = role}).value());
     LocalIdentity& out = all[member] = make_identity(role, all[kHub].network, rng);
     std::vector<records::RecordPtr> list = records::parse_records(token->records);
+    const auto& fixed = list[1]->as<records::Invitation>().ipv4;
     const records::Lease lease{.enrollment = records::sign_enrollment(*list[1], token->secret,
                                                                       out.identity, kNames[member]),
-                               .ipv4 = Address::v4(10, 66, 1, member),
+                               .ipv4 = fixed.value_or(Address::v4(10, 66, 1, member)),
                                .enrolled_at = records::to_seconds(kCreated),
                                .expiry = records::to_seconds(kCreated + records::kLeaseLifetime)};
     list.push_back(forgery::sign(all[kHub], forgery::header_at(kCreated), lease));

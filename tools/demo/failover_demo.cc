@@ -32,11 +32,11 @@ Result<void, Error> FailoverDemo::run() {
 Result<void, Error> FailoverDemo::start_hubs() {
   console_.heading("Create a network with three hubs");
   for (const DemoNode& hub : hubs_) {
+    if (const DemoNode& first = hubs_.front(); &hub != &first) {
+      const Args invite = {"invite", "--hub"};
+      if (auto result = console_.ginnel_to_file(first, invite, "hub-token"); !result) return result;
+    }
     if (auto started = start_hub(hub); !started) return started;
-    const bool is_first = &hub == &hubs_.front();
-    if (!is_first) continue;
-    const Args invite = {"invite", "--hub", "--uses", "2"};
-    if (auto result = console_.ginnel_to_file(hub, invite, "hub-token"); !result) return result;
   }
   return {};
 }

@@ -204,6 +204,7 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
     return Fail(Error{Errc::kNameTaken,
                       "cannot readmit " + std::string(peer) + ": another node has its name",
                       "ginnel nodes set PEER --name NAME"});
+  if (auto bound = bind_if_required(now, *member); !bound) return Fail(bound.error());
   if (auto done = sign(now, records::Confirmation{{member->membership.provenance().enrollment}});
       !done)
     return Fail(done.error());

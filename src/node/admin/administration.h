@@ -46,6 +46,13 @@ struct WgClientOptions {
   TenureOptions tenure{};
 };
 
+// What an admin signs for a hub whose invitation has left its name or address open.
+struct HubBinding {
+  records::Provenance hub;
+  records::Claim claim;
+  std::string name{};  // for display; differs from the enrolled one after a rename
+};
+
 class Administration : Component {
  public:
   Administration(const NodeContext& context, const TrustStore& trust, RecordService& records,
@@ -69,7 +76,8 @@ class Administration : Component {
 
   // --- Invitations (invitations.cc)
   // Returns a token. Errors: kUsage, kConfigValue (no hub has a public address), and for `replace`
-  // kUnknownPeer and kRevoked.
+  // kUnknownPeer and kRevoked. A token for a hub has one use and a fixed address; if none is free,
+  // the error is kAddressInUse.
   Result<std::string, Error> invite(Instant now, const InviteOptions& options);
   // `id` is the invitation's short id. Fails with kTokenInvalid if it is unknown, and with kUsage
   // if `revoke_nodes` would revoke a hub or this node.
@@ -79,7 +87,7 @@ class Administration : Component {
   // Errors: kUnknownPeer, kUsage (this node itself, or the last hub).
   Result<Id, Error> revoke(Instant now, std::string_view peer, const RevokeOptions& options = {});
   // Confirms a node whose lease has expired, or for which no hub vouches. It then reconnects
-  // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken.
+  // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken, and those of bind_hubs().
   Result<Id, Error> readmit(Instant now, std::string_view peer);
   // Errors: kUnknownPeer, kRevoked, kUsage.
   Result<Id, Error> tag(Instant now, std::string_view peer,
@@ -87,6 +95,13 @@ class Administration : Component {
                         const std::vector<std::string>& del);
   // Errors: kUnknownPeer, kRevoked, kUsage, kNameTaken.
   Result<Id, Error> rename(Instant now, std::string_view peer, const std::string& name);
+
+  // --- The names and addresses of hubs (hub_bindings.cc)
+  // What bind_hubs() would sign, ordered by name. Fails with kConflict if a claim is in doubt.
+  Result<std::vector<HubBinding>, Error> plan_hub_bindings() const;
+  // Must precede the record that raises the level, which excludes the hubs that are not bound.
+  // Includes offline hubs, and may be repeated.
+  Result<std::vector<HubBinding>, Error> bind_hubs(Instant now);
 
   // --- WireGuard clients (wg_clients.cc). In a shared-secret network, a gateway adds and revokes
   // its own. Errors: kUsage, kNameTaken, kExists and kRevoked (the key), kAddressInUse.
@@ -170,6 +185,9 @@ class Administration : Component {
                                   const RevokeOptions& options);
   std::optional<records::Owner> last_generation_of(const std::string& owner) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
+  Result<HubBinding, Error> find_hub_claim(const records::Member& hub) const;
+  Result<HubBinding, Error> plan_binding(const records::Member& hub) const;
+  Result<void, Error> bind_if_required(Instant now, const records::Member& member);
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
   std::set<Id> hubs_independent_of(const Id& stolen) const;

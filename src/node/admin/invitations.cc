@@ -13,7 +13,9 @@ const char* invitation_problem(const records::Invitation& terms) {
   if (!terms.name.empty() &&
       (!wire::is_valid_name(terms.name) || (terms.uses != 1 && !terms.is_ephemeral)))
     return "--name takes 1 to 63 characters from a-z, 0-9 and -, and requires a single-use token";
-  return terms.is_ephemeral && terms.role == Role::kHub ? "a hub cannot be ephemeral" : nullptr;
+  if (terms.role != Role::kHub) return nullptr;
+  if (terms.is_ephemeral) return "a hub cannot be ephemeral";
+  return terms.uses == 1 ? nullptr : "each hub needs a token of its own, which fixes its address";
 }
 
 }  // namespace
@@ -133,6 +135,14 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
+  // A hub renews its own lease, so only the invitation can keep it from taking another address.
+  if (terms.role == Role::kHub && !terms.ipv4) {
+    terms.ipv4 = addresses_.allocate(now, authority_.hub_id(terms.key));
+    if (!terms.ipv4)
+      return Fail(Error{Errc::kAddressInUse,
+                        "cannot invite: no free address in " + config_.overlay_v4.text(),
+                        "run `ginnel revoke NAME` to release an unused one"});
+  }
   // Hubs reject a replacement token that is older than the last change of owner or end date.
   const records::RecordPtr inherited =
       terms.predecessors.empty()

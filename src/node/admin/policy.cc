@@ -10,8 +10,10 @@ std::vector<records::Naming> Administration::plan_approvals(const records::Polic
     reserved.merge(record->as<records::Policy>().names());
   for (const records::RecordPtr& record : authority_.all<records::PendingPolicy>())
     reserved.merge(record->as<records::PendingPolicy>().policy.names());
-  for (const records::RecordPtr& record : authority_.all<records::Invitation>())
-    reserved.insert(record->as<records::Invitation>().name);
+  for (const records::RecordPtr& record : authority_.all<records::Invitation>()) {
+    const auto& terms = record->as<records::Invitation>();
+    if (!terms.is_binding()) reserved.insert(terms.name);
+  }
 
   std::map<std::string, std::map<Id, records::Provenance>> claimants;
   for (const records::Member& member : registry_.members()) {

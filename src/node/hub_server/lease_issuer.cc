@@ -164,6 +164,10 @@ LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& requ
 LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
                                           const std::optional<records::Member>& former) {
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
+  // Compatibility with 0.3: its tokens for hubs may lack an address.
+  if (request.id.is_hub() && !request.terms.ipv4 && authority_.requires_bound_hubs())
+    return refusal(RejectCode::kTokenExpired,
+                   "this hub token is from before the network level was raised");
   // An admin's changes outlast the leases of an ephemeral node, and would override the token.
   const records::Tenure& invited = request.terms.tenure;
   const records::Tenure actual = authority_.tenure_of(request.id, invited);
@@ -198,7 +202,8 @@ bool LeaseIssuer::changes_terms(const JoinRequest& request) const {
   const records::Invitation& terms = request.terms;
   const Membership& present = request.known->membership;
   if (!terms.name.empty() && terms.name != request.known->name) return true;
-  if (terms.ipv4 && terms.ipv4 != present.grant().ipv4) return true;
+  // Every token for a hub has an address, even if the admin has asked for none.
+  if (!request.id.is_hub() && terms.ipv4 && terms.ipv4 != present.grant().ipv4) return true;
   if (!terms.tags.empty() && terms.tags != wire::to_tags(authority_.tags_of(present))) return true;
   return terms.tenure != records::Tenure() &&
          terms.tenure != authority_.tenure_of(present.provenance());
@@ -452,6 +457,8 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
 bool LeaseIssuer::review(Instant now, const records::Member& member) {
   if (member.id == self_.id || member.verdict > Verdict::kUnconfirmed) return false;
   const Membership& membership = member.membership;
+  if (member.id.is_hub() && !authority_.permits(membership.provenance(), membership.claim()))
+    return false;
   const bool should_vouch = !own_lease(membership) && saw_in_time(now, member);
   // The pins of ephemeral nodes come and go with their presence.
   const bool should_pin = member.verdict == Verdict::kValid && !membership.terms().is_ephemeral;
@@ -500,7 +507,7 @@ std::vector<records::Member> LeaseIssuer::newly_leased(const RecordChanges& chan
 void LeaseIssuer::release_unsupported_pins(const std::vector<records::Member>& members) {
   for (const records::Member& member : members) {
     const Pins::Entry* pinned = trust_.pins().find(member.id);
-    if (!pinned || pinned->serial != 0) continue;
+    if (!pinned || pinned->is_from_certificate()) continue;
     if (!authority_.is_hub(pinned->provenance.issuer)) trust_.pins().release(member.id);
   }
 }
@@ -530,7 +537,10 @@ void LeaseIssuer::establish(Instant now) {
     const auto& uses = record->as<records::UseCount>();
     if (uses.count > own_use_count(uses.invitation)) records_.sign(now, uses.invitation, uses);
   }
-  sign(now, own.grant());
+  // The lease that proves this hub's standing may be a stolen hub's, with any address.
+  records::Lease lease = own.grant();
+  lease.ipv4 = own.terms().ipv4.value_or(*self_.ipv4());
+  sign(now, lease);
 }
 
 // --- Conflicts

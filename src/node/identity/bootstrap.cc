@@ -30,13 +30,18 @@ class Founding {
     if (!appointment_ || !address || !wire::is_valid_name(name)) return std::nullopt;
     taken_ = *address;
 
+    records::Invitation terms{.key = crypto::derive_public_key(token),
+                              .role = node.role,
+                              .expiry = token == node.identity ? 0 : header_.time + 1};
+    // In a shared-secret network there is no admin, and a node moves if its address is taken.
+    if (node.role == Role::kHub && founder_.admin_key) {
+      terms.name = name;
+      terms.ipv4 = address;
+    }
+
     records::Certificate out;
     out.appointment = appointment_;
-    out.invitation = records::sign_record(
-        admin_, founder_.network, admin_header_,
-        records::Invitation{.key = crypto::derive_public_key(token),
-                            .role = node.role,
-                            .expiry = token == node.identity ? 0 : header_.time + 1});
+    out.invitation = records::sign_record(admin_, founder_.network, admin_header_, terms);
     admin_header_ = {admin_header_.version + 1, header_.time, out.invitation->hash};
     out.lease = records::sign_record(
         issuer.identity, founder_.network, header_,

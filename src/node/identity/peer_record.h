@@ -33,6 +33,7 @@ struct PeerRecord {
     if (addresses.empty() || !addresses.front().is_v4()) return std::nullopt;
     return addresses.front();
   }
+  records::Claim claim() const { return {enrolled_name, ipv4().value_or(Address())}; }
   bool is_newer_than(const PeerRecord& other) const { return serial > other.serial; }
   friend bool operator==(const PeerRecord&, const PeerRecord&) = default;
 };

@@ -53,7 +53,8 @@ bool Pins::refresh(const records::Authority& authority) {
   std::vector<Id> stale;
   std::vector<Entry> renamed;
   for (const auto& [id, entry] : entries_) {
-    const bool is_member = authority.check(entry.provenance) == records::Verdict::kValid;
+    const bool is_member = authority.check(entry.provenance) == records::Verdict::kValid &&
+                           authority.permits(entry.provenance, entry.claim());
     const std::string name = authority.assigned_name(id).value_or(entry.enrolled_name);
     if (is_member && name == entry.name) continue;
     stale.push_back(id);

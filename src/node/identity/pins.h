@@ -38,6 +38,12 @@ class Pins {
     std::uint64_t enrolled_at = 0;
     bool is_ephemeral = false;
     bool is_verified = true;  // otherwise it is not stored
+
+    // A hub also pins what it has seen only in leases, which the node itself has not signed.
+    bool is_from_certificate() const { return serial != 0; }
+    records::Claim claim() const {
+      return {enrolled_name, addresses.empty() ? Address() : addresses.front()};
+    }
     static auto fields(auto& x) {
       return std::tie(x.provenance, x.name, x.enrolled_name, x.addresses, x.session_key, x.serial,
                       x.enrolled_at, x.is_ephemeral);

@@ -121,8 +121,17 @@ std::optional<Rejection> TrustStore::check_standing(const records::Provenance& f
                        "; an admin can extend it with `ginnel nodes set --until`"};
 }
 
-std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {
+// This node may only lack the binding. The code makes the hub respond with a proof.
+std::optional<Rejection> TrustStore::check_standing(const PeerRecord& record, Wall wall) const {
   if (auto rejection = check_standing(record.provenance, wall)) return rejection;
+  if (authority_.permits(record.provenance, record.claim())) return std::nullopt;
+  return Rejection{
+      RejectCode::kUnconfirmed,
+      "no admin has signed the hub's name and address; an admin can run `ginnel nodes readmit`"};
+}
+
+std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {
+  if (auto rejection = check_standing(record, wall)) return rejection;
   if (record.not_after <= wall)
     return Rejection{RejectCode::kCertificateExpired, "certificate has expired"};
   const auto conflict = pins_.find_conflict(record);

@@ -55,6 +55,8 @@ class TrustStore {
   }
   // Returns why the record set does not support the node at this time.
   std::optional<Rejection> check_standing(const records::Provenance& from, Wall wall) const;
+  // Also checks a hub's name and address.
+  std::optional<Rejection> check_standing(const PeerRecord& record, Wall wall) const;
   // Also checks the certificate's expiry and the pins.
   std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;
 

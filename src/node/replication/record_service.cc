@@ -367,6 +367,7 @@ std::vector<RecordPtr> RecordService::proof() const {
   append_new(out, authority_.all<records::Removal>());
   for (const auto& [id, membership] : authority_.hubs()) append_new(out, proof_of_hub(id));
   append_new(out, {authority_.confirmation_of(self_.provenance.enrollment)});
+  append_new(out, {authority_.binding_of(self_.provenance)});
   append_new(out, authority_.all<records::Ownership>(self_.id));
   for (const RecordPtr& record : authority_.all<records::Revocation>()) {
     if (record->as<records::Revocation>().id.is_hub()) append_new(out, {record});

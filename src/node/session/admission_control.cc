@@ -14,6 +14,18 @@ constexpr Nanoseconds kPinsStoreDelay = 5s;
 // Listed certificates that are verified at once, which is all of them in a small network.
 constexpr TokenBucket kEagerVerificationLimit{32, 10s};
 
+// In a large network, most peers have no pin that would protect their name and address. What no
+// admin has signed for a hub must therefore stay as this node first saw it.
+bool has_hub_changed_claim(const TrustStore& trust, const records::Certificate& certificate,
+                           const PeerRecord& record) {
+  if (!record.id.is_hub() || trust.authority().uses_shared_secret()) return false;
+  const Pins::Entry* pin = trust.pins().find(record.id);
+  if (pin && pin->is_from_certificate() &&
+      pin->provenance.invitation == record.provenance.invitation)
+    return pin->claim() != record.claim();
+  return trust.authority().is_address_disputed(certificate);
+}
+
 }  // namespace
 
 Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes chain,
@@ -75,7 +87,7 @@ bool AdmissionControl::verify(const Id& id) {
 Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
                                                        const records::Certificate& certificate,
                                                        PeerRecord record, const Session* sender) {
-  if (auto rejection = trust_.check_standing(record.provenance, wall(now))) return Fail(*rejection);
+  if (auto rejection = trust_.check_standing(record, wall(now))) return Fail(*rejection);
   if (auto rejection = check_dates(certificate, wall(now))) return Fail(*rejection);
   // Otherwise a hub could capture the traffic to any address, by leasing it to itself.
   if (!config_.overlay_v4.contains(*record.ipv4()))
@@ -85,11 +97,11 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
     return Fail(
         Rejection{RejectCode::kCertificateInvalid, "the session key belongs to another node"});
 
+  if (has_hub_changed_claim(trust_, certificate, record))
+    return Fail(
+        Rejection{RejectCode::kCertificateInvalid, "a hub cannot change its own name or address"});
+
   const Pins::Entry* pin = trust_.pins().find(record.id);
-  // In a large network, no pin would keep a hub from leasing a peer's address to itself.
-  if (pin && record.id.is_hub() && record.provenance.issuer == record.id &&
-      !hub_.uses_shared_secret() && pin->addresses != record.addresses)
-    return Fail(Rejection{RejectCode::kCertificateInvalid, "a hub cannot change its own address"});
   if (pin && record.serial < pin->serial) {
     if (pin->session_key != record.session_key)
       return Fail(Rejection{RejectCode::kCertificateInvalid,

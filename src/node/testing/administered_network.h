@@ -1,5 +1,6 @@
 // Test fixture: three hubs without keys, and a peer that holds the only admin key.
 #pragma once
+#include "node/testing/forgery.h"
 #include "node/testing/network.h"
 #include "proto/records/codec.h"
 
@@ -10,13 +11,17 @@ class AdministeredNetwork : public NodeTest {
   using Machine = std::shared_ptr<TestNode>;
 
   void SetUp() override {
-    NodeTest::SetUp();
+    if (has_unbound_hubs_) {
+      start_unbound_first_hub();
+    } else {
+      NodeTest::SetUp();
+    }
     wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
       return cuts_.contains(std::minmax(from.address, to.address));
     };
     machines_["hub"] = hub_;
     for (const char* name : {"hub-b", "hub-c"}) {
-      ASSERT_TRUE(add(name, at("hub").admin().invite(now(), {.role = Role::kHub}).value()));
+      ASSERT_TRUE(add(name, invite_hub("hub")));
       wait(2s);
     }
     ASSERT_TRUE(add("admin", at("hub").admin().invite(now(), {}).value()));
@@ -49,6 +54,50 @@ class AdministeredNetwork : public NodeTest {
     const auto plan = admin().plan_store_move(now(), to).value();
     EXPECT_TRUE(admin().stop_store(now(), plan));
     EXPECT_TRUE(admin().start_store(now(), plan));
+  }
+
+  // --- Networks that 0.3 has created
+
+  void start_unbound_first_hub() {
+    const LocalIdentity founder = create_network({"hub", kOverlay}, rng_, wall()).value();
+    identity_ = make_identity(Role::kHub, founder.network, rng_);
+    identity_.root_key = founder.root_key->clone();
+    identity_.admin_key = founder.admin_key->clone();
+    const records::SigningKey& key = identity_.identity;
+    records::Certificate own = forgery::certificate_of(founder);
+    auto appointment = own.appointment->as<records::Appointment>();
+    appointment.holder = identity_.id();
+    own.appointment = sign(records::root_key(*founder.root_key), appointment);
+    own.invitation =
+        sign(*founder.admin_key, records::Invitation{crypto::derive_public_key(key), Role::kHub});
+    records::Lease lease = own.grant();
+    lease.enrollment = records::sign_enrollment(*own.invitation, key, key, "hub");
+    own.lease = sign(key, lease);
+    own.session = crypto::derive_public_key(identity_.session);
+    identity_.chain = records::sign_certificate(own, key);
+    PersistentState stored;
+    stored.election = bootstrap_election(identity_);
+    hub_ = start_hub(identity_, 1, stored);
+  }
+  std::string invite_hub(const std::string& by) {
+    const std::string text = at(by).admin().invite(now(), {.role = Role::kHub}).value();
+    if (!has_unbound_hubs_) return text;
+    wire::Token token = *wire::parse_token(text);
+    std::vector<records::RecordPtr> list = records::parse_records(token.records);
+    auto terms = list[1]->as<records::Invitation>();
+    token.secret = records::SigningKey::generate(rng_);
+    terms.key = crypto::derive_public_key(token.secret);
+    terms.ipv4.reset();
+    list[1] = at(by).admin_signer().sign(now(), terms).value();
+    token.records = records::encode_records(list);
+    return wire::encode_token(token);
+  }
+  void raise_level() {
+    ASSERT_EQ(at("admin").authority().level(), records::kBaseLevel);
+    const auto bound = admin().bind_hubs(now());
+    ASSERT_TRUE(bound) << bound.error().text;
+    ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{}));
+    wait(3s);
   }
 
   // --- Machines
@@ -168,7 +217,11 @@ class AdministeredNetwork : public NodeTest {
   }
   void force_join(const std::string& hub, const std::string& token, const std::string& label,
                   const std::string& name, const Address& ipv4, bool names_sponsor = true) {
-    LocalIdentity identity = force_enrollment(hub, token, name, ipv4, names_sponsor);
+    // No node could start with another address than its invitation has.
+    const records::RecordPtr invitation =
+        records::parse_records(wire::parse_token(token)->records)[1];
+    const Address address = invitation->as<records::Invitation>().ipv4.value_or(ipv4);
+    LocalIdentity identity = force_enrollment(hub, token, name, address, names_sponsor);
     inject(hub, records::parse_certificate(identity.chain)->lease);
     launch(label, std::move(identity));
   }
@@ -179,6 +232,7 @@ class AdministeredNetwork : public NodeTest {
 
   std::map<std::string, Machine> machines_;
   std::set<std::pair<Address, Address>> cuts_;
+  bool has_unbound_hubs_ = false;  // set before SetUp(), for a network as 0.3 creates it
 
  private:
   std::uint32_t hosts_ = 0;

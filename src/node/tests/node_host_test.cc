@@ -142,6 +142,7 @@ TEST_F(NodeHostTest, DiscoversKeyOfRecreatedHub) {
   hub_->host->down = true;
   LocalIdentity second = make_identity(Role::kHub, identity_.network, rng_);
   second.root_key = identity_.root_key->clone();
+  second.admin_key = records::SigningKey::generate(rng_);
   second.chain = certify_directly(second, {"hub-two", kOverlay}, wall()).value();
   hub_ = start_hub(second, 1);
   EXPECT_TRUE(wire_.run(60s, [&] { return sees_online(*alice, "hub-two") && online(*alice); }));

@@ -256,6 +256,7 @@ class AuditReplay {
     set_tags(entry_.id, x.tags);
     set_tenure(entry_.id, x.tenure);
     if (x.ipv4) set(entry_.id, "address", x.ipv4->text());
+    if (x.is_binding()) return "bind hub " + x.name;
     set(entry_.id, "token expiry", date_value(x.expiry));
     const std::string role = x.role == Role::kHub ? "hub" : x.is_ephemeral ? "ephemeral" : "peer";
     return "invite " + role + (x.name.empty() ? "" : " " + x.name) +

@@ -210,6 +210,7 @@ Verdict Authority::check_chain(const Provenance& provenance) const {
 // session. Backdating a lease gains the thief nothing, because it then expires as early.
 bool Authority::is_vouched_for(const Provenance& provenance) const {
   if (provenance.is_direct) return true;
+  // A hub may sign its own lease, so the signer proves nothing. permits() checks the contents.
   if (provenance.id.is_hub()) return hub_enrollments_.contains(provenance.enrollment);
   const RecordPtr confirmation = confirmation_of(provenance.enrollment);
   if (is_hub(provenance.issuer))
@@ -240,7 +241,7 @@ std::optional<StoreLocation> Authority::store_location() const {
   std::vector<RecordPtr> direct = set_.select(kind_of<Invitation>());
   std::erase_if(direct, [&](const RecordPtr& record) {
     const auto& terms = record->as<Invitation>();
-    return terms.role != Role::kHub || terms.expiry != 0 || !stands(*record);
+    return terms.role != Role::kHub || !terms.is_direct() || !stands(*record);
   });
   if (direct.empty()) return std::nullopt;
   const RecordPtr first = std::ranges::min(
@@ -249,7 +250,10 @@ std::optional<StoreLocation> Authority::store_location() const {
 }
 
 std::string Authority::name_of(const Membership& membership) const {
-  return assigned_name(membership.id()).value_or(membership.enrolled_name());
+  const Id id = membership.id();
+  const RecordPtr binding = id.is_hub() ? binding_of(membership.provenance()) : nullptr;
+  return assigned_name(id).value_or(binding ? binding->as<Invitation>().name
+                                            : membership.enrolled_name());
 }
 
 NodeTags Authority::retag(const Id& id, const NodeTags& tags) const {

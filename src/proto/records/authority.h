@@ -2,6 +2,7 @@
 // alone, so nodes that hold the same records agree, in whatever order they received them.
 //
 //   authority.cc      admin keys, hubs, memberships and checkpoints
+//   hub_binding.cc    the names and addresses of hubs
 //   record_types.cc   each kind's validation, merge rule, audience and quota
 #pragma once
 #include <set>
@@ -31,7 +32,7 @@ inline bool is_new(Insertion result) { return result <= Insertion::kReplaced; }
 
 enum class Verdict : std::uint8_t {
   kValid,
-  kUnconfirmed,  // no hub in good standing vouches for it
+  kUnconfirmed,  // no hub in good standing vouches for it, or see Authority::permits()
   kAdminRemoved,
   kInvitationRevoked,
   kOffboarded,
@@ -39,6 +40,9 @@ enum class Verdict : std::uint8_t {
   kLeft,
   kRevoked,
 };
+
+// The body of the record with which an admin fixes the claim of an existing hub.
+Invitation make_binding(const Provenance& hub, const Claim& claim);
 
 class Authority {
  public:
@@ -109,7 +113,7 @@ class Authority {
   std::set<Hash> enrollments_of(const Hash& invitation) const;
   // Skips the records that are in the set. Also checks that the root key is this network's.
   [[nodiscard]] bool verify_signatures(const Membership& membership) const;
-  // Ignores expiry and the end date.
+  // Ignores expiry, the end date and permits().
   Verdict check(const Provenance& provenance) const;
   // Whether this Id has been revoked or replaced, or has left.
   bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
@@ -127,6 +131,18 @@ class Authority {
   // Applies the admins' changes for `id` to `tags`.
   NodeTags retag(const Id& id, const NodeTags& tags) const;
   NodeTags tags_of(const Membership& membership) const;
+
+  // --- The names and addresses of hubs
+  // Returns false for a hub whose claim differs from what an admin has signed, or for which a
+  // required signature is missing. Its leases to other nodes count regardless.
+  bool permits(const Provenance& from, const Claim& claim) const;
+  // Whether its invitation or a binding keeps the hub from choosing another name or address.
+  bool is_bound(const Provenance& hub) const;
+  // Null if there is none.
+  RecordPtr binding_of(const Provenance& hub) const;
+  bool requires_bound_hubs() const;
+  // Whether an unbound hub presents another address than the other hubs have leased to it.
+  bool is_address_disputed(const Membership& presented) const;
 
   // --- Owners
   // Applies the admins' changes for `id` to what it was invited with.

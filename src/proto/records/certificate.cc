@@ -43,7 +43,7 @@ Id Membership::id() const {
 
 std::string Membership::enrolled_name() const {
   const std::string& name = grant().enrollment.name;
-  return grant().has_suffix ? with_suffix(name, id()) : name;
+  return has_suffix() ? with_suffix(name, id()) : name;
 }
 
 Address Membership::ipv6() const {
@@ -61,9 +61,8 @@ Provenance Membership::provenance() const {
           .admin = invitation->signer,
           .invitation = invitation->hash,
           .enrollment = hash_of(enrollment),
-          .is_direct = terms().key == enrollment.identity && lease->signer == enrollment.identity &&
-                       terms().expiry == 0,
-          .is_name_bound = !terms().name.empty() && !grant().has_suffix,
+          .is_direct = terms().is_direct() && lease->signer == enrollment.identity,
+          .is_name_bound = !terms().name.empty() && !has_suffix(),
           .issuer = wire::derive_id(network(), Role::kHub, lease->signer),
           .sponsor = grant().sponsor,
           .issued = lease->time,

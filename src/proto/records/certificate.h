@@ -29,6 +29,13 @@ struct Provenance {
   friend bool operator==(const Provenance&, const Provenance&) = default;
 };
 
+// The name and address that a membership gives its node.
+struct Claim {
+  std::string enrolled_name;
+  Address ipv4;
+  friend bool operator==(const Claim&, const Claim&) = default;
+};
+
 // The three records that make a node a member.
 struct Membership {
   RecordPtr appointment;
@@ -48,6 +55,9 @@ struct Membership {
   Id id() const;
   // The name that the node has unless an admin renames it.
   std::string enrolled_name() const;
+  // A hub never yields its name, and must not be able to change it in its own lease.
+  bool has_suffix() const { return grant().has_suffix && terms().role != Role::kHub; }
+  Claim claim() const { return {enrolled_name(), grant().ipv4}; }
   // A replacement inherits the address of its first predecessor.
   Address ipv6() const;
   std::chrono::seconds lifetime() const { return terms().lease_lifetime(); }
@@ -58,7 +68,7 @@ struct Membership {
 };
 
 inline bool assigns_the_same(const Membership& a, const Membership& b) {
-  return a.grant().ipv4 == b.grant().ipv4 && a.grant().has_suffix == b.grant().has_suffix;
+  return a.grant().ipv4 == b.grant().ipv4 && a.has_suffix() == b.has_suffix();
 }
 
 struct Certificate : Membership {

@@ -10,6 +10,7 @@ enum SecondaryIndex : std::size_t {
   kByInvitation = std::variant_size_v<Body>,
   kByName,
   kByBoundName,
+  kByBindingKey,
   kByAddress
 };
 
@@ -37,6 +38,7 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
   }
   const auto* terms = record.get_if<Invitation>();
   if (terms && terms->ipv4) out.push_back({kByAddress, hash_of(terms->ipv4->wire()), entry.record});
+  if (terms && terms->is_binding()) out.push_back({kByBindingKey, terms->key, entry.record});
   if (terms && !terms->name.empty())
     out.push_back({kByBoundName, hash_of(bytes_of(terms->name)), entry.record});
   if (const auto* client = record.get_if<WgClient>())
@@ -135,6 +137,10 @@ std::vector<RecordPtr> RecordSet::leases_enrolled_as(std::string_view name) cons
 
 std::vector<RecordPtr> RecordSet::invitations_bound_to(std::string_view name) const {
   return select(kByBoundName, hash_of(bytes_of(name)));
+}
+
+std::vector<RecordPtr> RecordSet::bindings_with(const Key& key) const {
+  return select(kByBindingKey, key);
 }
 
 std::vector<RecordPtr> RecordSet::assignments_of(const Address& address) const {

@@ -64,6 +64,7 @@ class RecordSet {
   std::size_t nodes_under(const Hash& invitation) const;
   std::vector<RecordPtr> leases_enrolled_as(std::string_view name) const;
   std::vector<RecordPtr> invitations_bound_to(std::string_view name) const;
+  std::vector<RecordPtr> bindings_with(const Key& key) const;
   // The leases, invitations and WireGuard clients that assign an address.
   std::vector<RecordPtr> assignments_of(const Address& address) const;
   Usage usage(const Subject& account) const;

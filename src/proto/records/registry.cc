@@ -7,9 +7,13 @@ namespace ginnel::records {
 std::optional<Member> Registry::find(const Id& id) const {
   std::vector<Member> candidates;
   for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>(), id)) {
-    if (const auto found = authority_.membership_of(lease))
-      candidates.push_back(
-          {id, *found, authority_.check(found->provenance()), "", found->not_after()});
+    const auto found = authority_.membership_of(lease);
+    if (!found) continue;
+    const Provenance from = found->provenance();
+    Verdict verdict = authority_.check(from);
+    if (!authority_.permits(from, found->claim()))
+      verdict = std::max(verdict, Verdict::kUnconfirmed);
+    candidates.push_back({id, *found, verdict, "", found->not_after()});
   }
   if (candidates.empty()) return std::nullopt;
   Member best = std::ranges::max(candidates, {}, [&](const Member& candidate) {

@@ -189,7 +189,7 @@ Result<doc::Invites, Error> list_invitations(const node::Node& node) {
   std::size_t closed = 0;
   for (const RecordPtr& record : invitations) {
     const auto& terms = record->as<records::Invitation>();
-    if (terms.expiry == 0) continue;  // a direct invitation has no token
+    if (terms.is_direct() || terms.is_binding()) continue;  // these have no token
     const records::InvitationState state = node.registry().state_of(*record, io::wall());
     if (state != records::InvitationState::kOpen && ++closed > kListedClosedTokensMax) continue;
     rows.push_back({.id = records::short_id(record->hash),
