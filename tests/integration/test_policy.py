@@ -39,8 +39,9 @@ def test_bad_input_changes_nothing(hub):
 
 
 def test_names_need_approval(hub):
-    applied = hub.run("policy", "apply", "-", "--confirm", input=POLICY)
-    assert "approved the name hub-a" in applied
+    join(hub, "wiki")
+    applied = hub.run("policy", "apply", "-", "--confirm", input=POLICY + 'dns.aliases.docs = "wiki"')
+    assert "approved the name wiki" in applied
     hub.run("policy", "apply", "-", "--confirm", input=OPEN)
     join(hub, "carol")
     assert "approve the node's name" in hub.call("policy", "apply", "-", "--confirm", input=POLICY).stderr

@@ -156,7 +156,7 @@ TEST_F(HostileHubTest, CannotMoveItselfToAnUnpinnedAddress) {
   hub->send_hello(thief.chain, 10);
   run_for(10s);
   EXPECT_FALSE(bob_->node->directory().find_address(kFreeAddress));
-  EXPECT_GT(std::ranges::count(hub->rejections(), wire::RejectCode::kCertificateInvalid), 0);
+  EXPECT_GT(std::ranges::count(hub->rejections(), wire::RejectCode::kMalformed), 0);
 }
 
 TEST_F(HostileHubTest, CannotLeaseAddressOutsideTheNetwork) {
