@@ -5,11 +5,14 @@
 // GINNEL_ADVERSARY_SEEDS sets the number of runs.
 #include "base/testing/sweep.h"
 #include "node/testing/administered_network.h"
+#include "proto/records/testing/samples.h"
 
 namespace ginnel::node {
 namespace {
 
 enum class Loot { kHub, kHubAndSpentTokens, kToken, kAdminKey };
+// A network from 0.3 has hubs that are not bound until its level is raised.
+enum class Origin { kRaised, kNew, kNotRaised };
 
 const Prefix kAssignedSubnet = *Prefix::parse("192.168.7.0/24");
 constexpr std::array kVacantNames = {"vacant-0", "vacant-1", "vacant-2"};
@@ -24,10 +27,12 @@ struct ModelNode {
 class Adversary : public AdministeredNetwork, public ::testing::WithParamInterface<int> {
  protected:
   const Loot loot_ = static_cast<Loot>(GetParam() % 4);
+  const Origin origin_ = static_cast<Origin>(GetParam() % 3);
 
   // In half of the runs with each loot, the peers look everything up on demand.
   Adversary() {
     if ((GetParam() + GetParam() / 4) % 2 == 1) watch_limit_ = 0;
+    has_unbound_hubs_ = origin_ != Origin::kNew;
   }
   // The checks must also cover what a node would find if it asked.
   void look_up_everyone() {
@@ -77,9 +82,10 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   }
 
   void set_up_network() {
-    spent_ = {invite(), invite({.role = Role::kHub})};
+    spent_ = {invite(), invite_hub("admin")};
     ASSERT_TRUE(add("deputy", spent_[0]) && add("hub-d", spent_[1]));
     appoint("deputy");
+    if (origin_ == Origin::kRaised) raise_level();
     for (const auto& [name, machine] : machines_) model_[name] = {name, *at(name).self().ipv4()};
     ASSERT_TRUE(admin().apply_policy(now(), policy_for(allowed_role_), 0s));
     for (int i = 0; i < 3; ++i) enroll_honestly("deputy");
@@ -224,6 +230,104 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     return random_.chance(0.5) ? model_[any_node()].name : new_name("intruder-");
   }
 
+  // The loot, the keys of the thief's own nodes, or an invented key, which may come up again.
+  records::SigningKey any_thiefs_key() {
+    if (random_.chance(0.5)) return machines_[stolen_hub_]->identity.identity.clone();
+    if (loot_ == Loot::kHubAndSpentTokens && random_.chance(0.4))
+      return wire::parse_token(pick(spent_))->secret.clone();
+    if (const auto [label, machine] = pick(machines_); !model_.contains(label))
+      return machine->identity.identity.clone();
+    return records::testing::Samples::secret(static_cast<std::uint8_t>(random_.below(3)));
+  }
+
+  records::Body any_body() {
+    static const records::testing::Samples samples;
+    const records::Certificate victim = *records::parse_certificate(at(any_node()).self().chain);
+    switch (random_.below(6)) {
+      case 0: return pick(samples.all)->body;  // of every kind
+      case 1: return pick(at("admin").authority().set().entries()).second.record->body;
+      case 2:
+        return records::Appointment{crypto::derive_public_key(any_thiefs_key()), "thief",
+                                    id_of(stolen_hub_), victim.settings()};
+      case 3:
+        return records::make_binding(at(any_hub()).self().provenance,
+                                     {hostile_name(), hostile_address()});
+      case 4: {
+        records::Lease lease = victim.grant();
+        lease.ipv4 = hostile_address();
+        return lease;
+      }
+      default: return hostile_decision();
+    }
+  }
+
+  void sign_anything() {
+    const records::SigningKey key = any_thiefs_key();
+    records::Body body = any_body();
+    inject(stolen_hub_,
+           random_.chance(0.5) ? sign(key, std::move(body)) : sign_hostile(key, std::move(body)));
+  }
+
+  // Starts from the stolen hub's certificate, and replaces any of its links.
+  records::Certificate forge_certificate(const LocalIdentity& holder) {
+    records::Certificate out = *records::parse_certificate(at(stolen_hub_).self().chain);
+    records::Lease lease = out.grant();
+    if (random_.chance(0.2)) {
+      out.invitation = pick(at("admin").authority().all<records::Invitation>());
+      out.appointment = at("admin").authority().admins().at(out.invitation->signer).appointment;
+    } else if (random_.chance(0.1)) {
+      const records::SigningKey admin = any_thiefs_key();
+      out.appointment =
+          sign(any_thiefs_key(), records::Appointment{crypto::derive_public_key(admin), "thief",
+                                                      holder.id(), out.settings()});
+      out.invitation =
+          sign(admin, records::Invitation{crypto::derive_public_key(holder.identity), Role::kHub});
+    }
+    const bool has_enrollment =
+        holder.id() == id_of(stolen_hub_) && lease.enrollment.invitation == out.invitation->hash;
+    if (!has_enrollment || random_.chance(0.3)) {
+      const std::string name = hostile_name();
+      lease.enrollment =
+          records::sign_enrollment(*out.invitation, any_thiefs_key(), holder.identity, name);
+    }
+    if (random_.chance(0.7)) lease.ipv4 = hostile_address();
+    lease.has_suffix = random_.chance(0.2);
+    out.lease = sign(any_thiefs_key(), lease);
+    out.session = crypto::derive_public_key(holder.session);
+    out.sequence = records::next_version(wall(), 0);
+    return out;
+  }
+
+  void restart_stolen_hub_with(const ByteVector& chain) {
+    StoredRecords disk = machines_[stolen_hub_]->disk;
+    disk["certificate"] = chain;
+    restart(stolen_hub_, disk);
+  }
+
+  // For the stolen hub itself, or for an invented identity.
+  void present_forged_certificate() {
+    const bool is_invented = random_.chance(0.3);
+    LocalIdentity holder = is_invented ? make_identity(Role::kHub, identity_.network, random_)
+                                       : machines_[stolen_hub_]->identity.clone();
+    const records::Certificate forged = forge_certificate(holder);
+    for (const records::RecordPtr& record : forged.list()) inject(stolen_hub_, record);
+    holder.chain = records::sign_certificate(forged, holder.identity);
+    holder.role = forged.terms().role;
+    // A node cannot run with a certificate that it cannot parse.
+    if (!TrustStore(holder.network).parse(holder.chain)) return;
+    if (is_invented) return launch(new_name("intruder-"), std::move(holder));
+    if (holder.role != Role::kHub) return;
+
+    records::Certificate genuine = *records::parse_certificate(at(stolen_hub_).self().chain);
+    restart_stolen_hub_with(holder.chain);
+    if (random_.chance(0.3)) enroll_honestly("admin");  // a node without pins
+    wait(5s);
+    expect_no_hostile_decision();
+    // The other attacks need sessions.
+    genuine.sequence = records::next_version(wall(), 0);
+    restart_stolen_hub_with(records::sign_certificate(genuine, holder.identity));
+  }
+
   void take_vacant_name() {
     force_join(stolen_hub_, spent_[0], new_name("intruder-"), "vacant-0",
                Address::v4(10, 66, 251, 1));
@@ -233,6 +337,8 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
 
   void attack_with_hub() {
     const records::SigningKey& key = machines_[stolen_hub_]->identity.identity;
+    for (int i = 0; i < 3; ++i) sign_anything();
+    if (random_.chance(0.3)) return present_forged_certificate();
     switch (random_.below(6)) {
       case 0: return inject(stolen_hub_, sign_hostile(key, hostile_decision()));
       case 1: return replay(stolen_hub_);
@@ -296,11 +402,31 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
       ASSERT_TRUE(!route.is_accepted || route.router == id_of("deputy"));
   }
 
+  bool may_change_its_claim(const std::string& hub, const std::string& observer) const {
+    if (hub != stolen_hub_) return false;
+    if (loot_ == Loot::kHubAndSpentTokens) return true;  // it can enroll again
+    // Until the raise, only a pin says which name and address the first hub has.
+    return origin_ == Origin::kNotRaised && hub == "hub" && !backups_.contains(observer);
+  }
+
+  void expect_no_hostile_claim(const std::string& observer) {
+    for (const auto& [label, node] : model_) {
+      const Peer* seen = at(observer).directory().find(id_of(label));
+      if (!seen || may_change_its_claim(label, observer)) continue;
+      ASSERT_EQ(seen->record.enrolled_name, label);
+      ASSERT_EQ(seen->record.ipv4(), node.ipv4) << label;
+    }
+    if (loot_ != Loot::kHub) return;
+    for (const auto& [id, membership] : at(observer).authority().hubs())
+      ASSERT_TRUE(std::ranges::count(model_, id, [&](const auto& x) { return id_of(x.first); }));
+  }
+
   // Holds throughout, unless the thief has an admin key.
   void expect_no_hostile_decision() {
     for (const auto& [label, node] : model_) {
       if (label == stolen_hub_) continue;
       ASSERT_NO_FATAL_FAILURE(expect_no_hostile_name(at(label))) << label;
+      ASSERT_NO_FATAL_FAILURE(expect_no_hostile_claim(label)) << label;
       const PeerRecord& self = at(label).self();
       ASSERT_EQ(self.ipv4(), node.ipv4) << label;
       ASSERT_EQ(self.enrolled_name, label);
@@ -437,7 +563,7 @@ TEST_P(Adversary, NetworkEqualsTheModelAfterRecovery) {
     } else if (loot_ == Loot::kToken) {
       attack_with_token();
     } else {
-      attack_with_hub();
+      ASSERT_NO_FATAL_FAILURE(attack_with_hub());
     }
     update_routes();
     wait(1ms * static_cast<int>(random_.below(4000)));
