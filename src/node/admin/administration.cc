@@ -20,6 +20,7 @@ Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) co
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   if (spec.id && registry_.find(*spec.id)) return *spec.id;
   std::vector<records::Member> matches = registry_.find_name(spec.name);
+  std::erase_if(matches, [&](const records::Member& member) { return has_renamed_itself(member); });
   if (matches.empty()) {
     for (const records::RecordPtr& record : authority_.all<records::Revocation>()) {
       const auto& revoked = record->as<records::Revocation>();

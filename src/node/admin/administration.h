@@ -188,6 +188,7 @@ class Administration : Component {
   Result<HubBinding, Error> find_hub_claim(const records::Member& hub) const;
   Result<HubBinding, Error> plan_binding(const records::Member& hub) const;
   Result<void, Error> bind_if_required(Instant now, const records::Member& member);
+  bool has_renamed_itself(const records::Member& member) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
   std::set<Id> hubs_independent_of(const Id& stolen) const;

@@ -583,6 +583,8 @@ int adversary_seeds() {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Adversary, ::testing::Range(0, adversary_seeds()));
+// A hub without tokens, in a network from 0.3 whose peers look each other up on demand.
+INSTANTIATE_TEST_SUITE_P(OnDemand, Adversary, ::testing::Values(12));
 
 }  // namespace
 

@@ -12,6 +12,16 @@ auto cannot_bind(const records::Member& hub, const std::string& reason, const ch
                     hint});
 }
 
+// Whether a peer may yet appear under this invitation. One that seems to have expired unused counts
+// too, because a hub may have withheld the lease.
+bool awaits_peer(const records::Registry& registry, const records::Record& record, Wall wall) {
+  const auto* terms = record.get_if<records::Invitation>();
+  if (!terms || terms->role != Role::kPeer) return false;
+  const records::InvitationState state = registry.state_of(record, wall);
+  if (state == records::InvitationState::kExpired) return registry.uses_of(record.hash) == 0;
+  return state == records::InvitationState::kOpen;
+}
+
 }  // namespace
 
 // A stolen hub can sign any lease for itself or for another hub, and the admin must not endorse
@@ -22,7 +32,9 @@ Result<HubBinding, Error> Administration::find_hub_claim(const records::Member& 
     const auto& terms = earlier->as<records::Invitation>();
     return HubBinding{from, {terms.name, *terms.ipv4}};
   }
-  if (const Pins::Entry* pin = trust_.pins().find(hub.id); pin && pin->is_from_certificate())
+  // If the hub has enrolled again, the pin may be that of its former certificate.
+  const Pins::Entry* pin = trust_.pins().find(hub.id);
+  if (pin && pin->is_from_certificate() && pin->provenance.invitation == from.invitation)
     return HubBinding{pin->provenance, pin->claim()};
 
   for (const records::RecordPtr& lease : authority_.all<records::Lease>(hub.id)) {
@@ -30,7 +42,7 @@ Result<HubBinding, Error> Administration::find_hub_claim(const records::Member& 
     if (other.invitation->hash != from.invitation) continue;
     if (authority_.is_hub(other.provenance().issuer) && other.claim() != hub.membership.claim())
       return cannot_bind(hub, "its leases contradict each other",
-                         "start that hub or enroll it again; if a hub was stolen, revoke it first");
+                         "revoke the hub that was stolen, if any, or enroll this one again");
   }
   return HubBinding{from, hub.membership.claim()};
 }
@@ -49,6 +61,16 @@ Result<HubBinding, Error> Administration::plan_binding(const records::Member& hu
     if (other.name == binding->name || other.membership.grant().ipv4 == binding->claim.ipv4)
       return cannot_bind(hub, other.name + " (" + other.id.text() + ") has one of them too",
                          "check `ginnel audit`, and revoke the node that is not entitled to it");
+  }
+  if (names_->clients().holds(binding->claim.ipv4))
+    return cannot_bind(hub, "a WireGuard client has that address", "revoke one of the two");
+  std::vector<records::RecordPtr> tokens = authority_.set().assignments_of(binding->claim.ipv4);
+  records::append_new(tokens, authority_.set().invitations_bound_to(binding->name));
+  for (const records::RecordPtr& token : tokens) {
+    if (awaits_peer(registry_, *token, clock_.wall))
+      return cannot_bind(
+          hub, "the token " + records::short_id(token->hash) + " gives one of them to a peer",
+          "revoke the hub, or run `ginnel invite --cancel ID`");
   }
   return binding;
 }
@@ -78,6 +100,13 @@ Result<std::vector<HubBinding>, Error> Administration::bind_hubs(Instant now) {
       return Fail(done.error());
   }
   return plan;
+}
+
+// Until it is bound, the first hub can publish an enrollment under any name, while it goes on
+// presenting its genuine certificate.
+bool Administration::has_renamed_itself(const records::Member& member) const {
+  const Pins::Entry* pin = trust_.pins().find(member.id);
+  return member.membership.terms().is_direct() && pin && pin->name != member.name;
 }
 
 // For a hub that was unconfirmed, or unknown to the admin, when the level was raised.

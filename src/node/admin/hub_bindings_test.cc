@@ -26,10 +26,10 @@ class HubAuthorityTest : public AdministeredNetwork {
     return out;
   }
   // An enrollment under the founding invitation.
-  records::Lease enrolled_as_db(const records::SigningKey& identity) {
+  records::Lease enrolled_as(const std::string& name, const records::SigningKey& identity) {
     records::Lease out = lease_of("hub");
     out.enrollment = records::sign_enrollment(*forgery::certificate_of(identity_).invitation,
-                                              key_of("hub"), identity, "db");
+                                              key_of("hub"), identity, name);
     return out;
   }
   // Starts a node that has the records, but has not met `hub`.
@@ -62,7 +62,7 @@ class HubAuthorityTest : public AdministeredNetwork {
     EXPECT_FALSE(accepts(victim, hub, sign(own, moved(hub))));
     EXPECT_FALSE(accepts(victim, hub, sign(records::SigningKey::generate(rng_), moved(hub))));
     if (hub == "hub") {
-      EXPECT_FALSE(accepts(victim, hub, sign(own, enrolled_as_db(own))));
+      EXPECT_FALSE(accepts(victim, hub, sign(own, enrolled_as("db", own))));
     }
     records::Lease renewed = lease_of(hub);
     renewed.has_suffix = true;
@@ -88,13 +88,29 @@ class UnboundHubTest : public HubAuthorityTest {
 
 TEST_F(UnboundHubTest, DirectInvitationAdmitsOnlyItsOwnKey) {
   const auto other = records::SigningKey::generate(rng_);
-  EXPECT_EQ(at("hub-b").replication().publish(now(), sign(key_of("hub"), enrolled_as_db(other))),
+  EXPECT_EQ(at("hub-b").replication().publish(now(), sign(key_of("hub"), enrolled_as("db", other))),
             records::Insertion::kUnauthorized);
 }
 
 TEST_F(UnboundHubTest, PinsAndOtherHubsFixTheAddressBeforeTheRaise) {
   expect_fixed_at("admin", "hub");
   expect_fixed_at_newcomer("hub-b");
+}
+
+TEST_F(UnboundHubTest, AdminIgnoresANameThatTheFirstHubGivesItself) {
+  inject("hub", sign(key_of("hub"), enrolled_as("db", key_of("hub"))));
+  wait(2s);
+  EXPECT_EQ(admin().resolve(now(), "db").value_or(Id()), id_of("db"));
+  inject("hub", sign(key_of("hub"), enrolled_as("wiki", key_of("hub"))));
+  wait(2s);
+  EXPECT_TRUE(admin().plan_approvals({.rules = only_from("wiki")}).empty());
+}
+
+TEST_F(UnboundHubTest, AdminSignsNoClaimThatATokenGivesToAPeer) {
+  const std::string token = invite({.name = "hub-b"});
+  EXPECT_FALSE(admin().bind_hubs(now()));
+  ASSERT_TRUE(admin().cancel_invite(now(), invitation_id(token)));
+  EXPECT_TRUE(admin().bind_hubs(now()));
 }
 
 TEST_F(UnboundHubTest, RaiseBindsEveryHubAndKeepsItsSessions) {

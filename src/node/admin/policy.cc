@@ -17,6 +17,7 @@ std::vector<records::Naming> Administration::plan_approvals(const records::Polic
 
   std::map<std::string, std::map<Id, records::Provenance>> claimants;
   for (const records::Member& member : registry_.members()) {
+    if (has_renamed_itself(member)) continue;
     if (member.verdict == records::Verdict::kValid && !member.membership.terms().is_ephemeral)
       claimants[member.name][member.id] = member.membership.provenance();
   }

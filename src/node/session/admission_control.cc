@@ -97,9 +97,10 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
     return Fail(
         Rejection{RejectCode::kCertificateInvalid, "the session key belongs to another node"});
 
+  // If a thief has disputed an honest hub's address, this code makes that hub send a proof, with
+  // its binding or the thief's revocation.
   if (has_hub_changed_claim(trust_, certificate, record))
-    return Fail(
-        Rejection{RejectCode::kCertificateInvalid, "a hub cannot change its own name or address"});
+    return Fail(Rejection{RejectCode::kUnconfirmed, "a hub cannot change its own name or address"});
 
   const Pins::Entry* pin = trust_.pins().find(record.id);
   if (pin && record.serial < pin->serial) {
