@@ -328,6 +328,28 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     restart_stolen_hub_with(records::sign_certificate(genuine, holder.identity));
   }
 
+  // Pins stop most forgeries, so the thief also tries many on a node that has never met its hub.
+  void ambush_newcomer() {
+    stop(stolen_hub_);
+    wait(30s);
+    const std::string victim = new_name("node-");
+    ASSERT_TRUE(add(victim, invite(), "hub-d"));
+    model_[victim] = {victim, *at(victim).self().ipv4()};
+    wait(3s);
+    const LocalIdentity thief = machines_[stolen_hub_]->identity.clone();
+    for (int i = 0; i < 10 && !may_change_its_claim(stolen_hub_, victim); ++i) {
+      const records::Certificate forged = forge_certificate(thief);
+      if (forged.claim() == at(stolen_hub_).self().claim()) continue;  // it would be pinned
+      const Endpoint endpoint = next_endpoint();
+      start_impostor(thief, *machines_[victim], endpoint)
+          ->send_hello(records::sign_certificate(forged, thief.identity), forged.sequence);
+      wait(2s);
+      wire_.remove(endpoint.address);
+      ASSERT_NO_FATAL_FAILURE(expect_no_hostile_claim(victim));
+    }
+    restart(stolen_hub_);
+  }
+
   void take_vacant_name() {
     force_join(stolen_hub_, spent_[0], new_name("intruder-"), "vacant-0",
                Address::v4(10, 66, 251, 1));
@@ -555,6 +577,9 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
 TEST_P(Adversary, NetworkEqualsTheModelAfterRecovery) {
   ASSERT_NO_FATAL_FAILURE(set_up_network());
   if (loot_ == Loot::kHubAndSpentTokens) take_vacant_name();
+  if (loot_ == Loot::kHub) {
+    ASSERT_NO_FATAL_FAILURE(ambush_newcomer());
+  }
   for (int step = 0; step < 20; ++step) {
     if (random_.chance(0.5)) administer("admin");
     if (random_.chance(0.5)) disturb();
