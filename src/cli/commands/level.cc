@@ -23,6 +23,15 @@ std::string render_unready(const doc::NetworkLevel& status) {
          "Two older nodes can still reach each other, under the last policy that they have.\n";
 }
 
+std::string render_bound_hubs(const doc::NetworkLevel& status) {
+  if (status.hubs.empty()) return "";
+  std::string out =
+      "the raise signs these hubs' names and addresses; revoke any that you do not know:\n";
+  for (const doc::BoundHub& hub : status.hubs)
+    out += "  " + hub.name + "  " + hub.address + "  " + hub.id + "\n";
+  return out;
+}
+
 std::string render_level(const doc::NetworkLevel& status) {
   const bool is_newest = status.level == status.newest;
   std::string out =
@@ -31,7 +40,7 @@ std::string render_level(const doc::NetworkLevel& status) {
                  : "; this release supports level " + std::to_string(status.newest) + "\n");
   if (!is_newest && status.nodes && status.nodes->empty())
     out += "every node is ready; `ginnel level raise` finishes the upgrade and ends rollback\n";
-  return out + render_unready(status);
+  return out + render_bound_hubs(status) + render_unready(status);
 }
 
 Outcome run_level(Context& context, const Arguments& arguments) {

@@ -216,10 +216,7 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
 
 Result<void, Error> Administration::raise_level(Instant now) {
   if (auto allowed = signer_.check("raise the network level"); !allowed) return allowed;
-  const auto is_newest = [](const records::RecordPtr& record) {
-    return record->as<records::NetworkLevel>().level == records::kNewestLevel;
-  };
-  if (std::ranges::any_of(authority_.all<records::NetworkLevel>(), is_newest)) return {};
+  if (authority_.signed_level() == records::kNewestLevel) return {};
   // Older hubs would drop the record, and this node would refuse them from then on.
   const auto is_upgraded = [](const auto& entry) {
     const Session& hub = *entry.second;
@@ -229,6 +226,7 @@ Result<void, Error> Administration::raise_level(Instant now) {
   if (!config_.hub && std::ranges::none_of(sessions_.hubs(), is_upgraded))
     return Fail(Error{Errc::kVersion, "cannot raise the network level: no upgraded hub is online",
                       "upgrade the hubs first"});
+  if (auto bound = bind_hubs(now); !bound) return Fail(bound.error());
   return sign(now, records::NetworkLevel());
 }
 

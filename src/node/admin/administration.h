@@ -142,7 +142,7 @@ class Administration : Component {
 
   // --- The network level (administration.cc)
   // Raises it to the newest, which excludes the nodes that are too old. Fails with kVersion unless
-  // a hub that can read the new level is connected.
+  // a hub that can read the new level is connected, and like bind_hubs().
   Result<void, Error> raise_level(Instant now);
 
   // --- The election (votes.cc)

@@ -55,10 +55,6 @@ class MixedReleases : public AdministeredNetwork {
     out.chain = join(token, out, "old", hub).value().chain;
     return out;
   }
-  void raise() {
-    ASSERT_TRUE(admin().raise_level(now()));
-    wait(3s);
-  }
 };
 
 TEST_F(MixedReleases, UnreadableRecordDeniesAllTrafficUntilItsKeyIsRemoved) {
@@ -130,7 +126,7 @@ TEST_F(MixedReleases, OwnerSelectorsNeedTheLevel) {
   const auto head = at("admin").admin_signer().head();
   EXPECT_EQ(admin().apply_policy(now(), policy, 60s).error().code, Errc::kVersion);
   EXPECT_EQ(at("admin").admin_signer().head(), head);
-  raise();
+  raise_level();
   ASSERT_TRUE(admin().apply_policy(now(), policy, 0s));
   wait(3s);
   EXPECT_TRUE(reaches("alice", "bob"));
@@ -144,7 +140,7 @@ TEST_F(MixedReleases, OldNodeIsRefusedAfterTheRaiseAndReturnsByUpgrading) {
   const LocalIdentity identity = enroll_without_starting(invite());
   const auto before = connect(identity, wire::kWireVersionMin);
   EXPECT_TRUE(is_accepted(*before));
-  raise();
+  raise_level();
   EXPECT_FALSE(is_accepted(*before));
   const auto after = connect(identity, wire::kWireVersionMin);
   EXPECT_THAT(after->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
@@ -157,7 +153,7 @@ TEST_F(MixedReleases, OldNodeIsRefusedAfterTheRaiseAndReturnsByUpgrading) {
 }
 
 TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
-  raise();
+  raise_level();
   const std::string text = invite();
   const wire::Token token = *wire::parse_token(text);
   const LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);

@@ -40,7 +40,8 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
   // Checked first, so that the token still works after the upgrade.
   const std::uint8_t version = std::max(join->version, session.hello.negotiated().version);
   if (version < requirement_of(records_.level()).wire_version)
-    return Fail(Rejection{RejectCode::kVersion, too_old_text(records_.level())});
+    return Fail(Rejection{RejectCode::kVersion,
+                          too_old_text(records_.level()) + ", and use the same token"});
   // The record may be the cancellation of this token.
   if (records_.is_blocked())
     return Fail(Rejection{RejectCode::kVersion,

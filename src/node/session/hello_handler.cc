@@ -81,6 +81,11 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
   hub_client_.set_rejection(session, RejectCode::kVersion);
   out_.forwarding_changed(session.handle);
   const bool is_peer_newer = hello.version_min > wire::kWireVersion;
+  if (session.id && !is_peer_newer) {
+    out_.warn_rate_limited(
+        now, session.next_notice, "",
+        session.id->text() + " is too old for the network level; see `ginnel level`");
+  }
   reject(session, {RejectCode::kVersion,
                    is_peer_newer ? "it runs a release of ginnel that is too old for this node"
                                  : too_old_text(records_.level())});

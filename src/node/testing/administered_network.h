@@ -94,9 +94,8 @@ class AdministeredNetwork : public NodeTest {
   }
   void raise_level() {
     ASSERT_EQ(at("admin").authority().level(), records::kBaseLevel);
-    const auto bound = admin().bind_hubs(now());
-    ASSERT_TRUE(bound) << bound.error().text;
-    ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{}));
+    const auto raised = admin().raise_level(now());
+    ASSERT_TRUE(raised) << raised.error().text;
     wait(3s);
   }
 

@@ -50,7 +50,9 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       UseCount{theirs.invitation->hash, UINT32_MAX},
       records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
       Routes{random_identity().chain, routes},
-      Departure{other.chain}};
+      Departure{other.chain},
+      NetworkLevel{},
+      Opaque{static_cast<std::uint32_t>(kKnownKinds) + rng_.u32() % 100}};
   static_assert(std::extent_v<decltype(all)> == std::variant_size_v<Body>);
   return forgery::sign(me, {rng_.u64(), to_seconds(params_.wall)}, all[rng_.below(std::size(all))]);
 }

@@ -69,12 +69,17 @@ void Authority::rebuild() {
   update_audiences();
 }
 
+Level Authority::signed_level() const {
+  Level out = kBaseLevel;
+  for (const RecordPtr& record : all<NetworkLevel>())
+    out = std::max(out, record->as<NetworkLevel>().level);
+  return out;
+}
+
 // Removing the key that raised the level can void that record, while another admin's policy still
 // needs the level. Nodes that would drop that policy must then stay excluded.
 void Authority::update_level() {
-  level_ = kBaseLevel;
-  for (const RecordPtr& record : all<NetworkLevel>())
-    level_ = std::max(level_, record->as<NetworkLevel>().level);
+  level_ = signed_level();
   for (const std::size_t kind : {kind_of<Policy>(), kind_of<PendingPolicy>()}) {
     if (const RecordPtr setting = current_setting(kind))
       level_ = std::max(level_, required_level(setting->body));

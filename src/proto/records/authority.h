@@ -93,6 +93,8 @@ class Authority {
   // --- Compatibility
   // At most kNewestLevel, because a record of a higher level is unreadable.
   Level level() const { return level_; }
+  // According to the level records alone. It is lower if one was voided that the policy needs.
+  Level signed_level() const;
   // The records in effect that this release cannot read. Unless one is optional, it may take away
   // any access, so the node must deny all traffic.
   std::vector<RecordPtr> unreadable_records() const;

@@ -43,11 +43,7 @@ bool Authority::is_bound(const Provenance& hub) const {
 
 // A policy can keep level() up after the key that raised it was removed. The bindings may have
 // become void with that key's level record, and requiring them would then exclude every hub.
-bool Authority::requires_bound_hubs() const {
-  return std::ranges::any_of(all<NetworkLevel>(), [](const RecordPtr& record) {
-    return record->as<NetworkLevel>().level > kBaseLevel;
-  });
-}
+bool Authority::requires_bound_hubs() const { return signed_level() > kBaseLevel; }
 
 bool Authority::permits(const Provenance& from, const Claim& claim) const {
   if (!from.id.is_hub()) return true;

@@ -25,6 +25,12 @@ Result<doc::NetworkLevel, Error> show_level(node::Node& node) {
   }
   std::ranges::sort(unready, {}, &doc::UnreadyNode::name);
   out.nodes = std::move(unready);
+  if (node.authority().requires_bound_hubs()) return out;
+  // If a hub's claim is in doubt, the raise fails and explains that.
+  if (const auto plan = node.admin().plan_hub_bindings()) {
+    for (const node::HubBinding& binding : *plan)
+      out.hubs.push_back({binding.name, binding.claim.ipv4.text(), binding.hub.id.text()});
+  }
   return out;
 }
 

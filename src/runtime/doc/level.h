@@ -12,12 +12,20 @@ struct UnreadyNode {
   GINNEL_FIELDS(name, id, state, or_null(version))
 };
 
+struct BoundHub {
+  std::string name;
+  std::string address;
+  std::string id;
+  GINNEL_FIELDS(name, address, id)
+};
+
 struct NetworkLevel {
   std::uint32_t level = 0;
   std::uint32_t newest = 0;
   // Those that are not known to be ready for `newest`. Only hubs and admins can tell.
   std::optional<std::vector<UnreadyNode>> nodes;
-  GINNEL_FIELDS(level, newest, omit_null(nodes))
+  std::vector<BoundHub> hubs;  // whose names and addresses a raise signs
+  GINNEL_FIELDS(level, newest, omit_null(nodes), omit_empty(hubs))
 };
 
 struct RaiseLevelRequest {

@@ -55,7 +55,7 @@ void add_expiry_warnings(const node::Node& node, const std::vector<std::string>&
 
 std::optional<node::Notice> level_reminder(const node::Node& node, const std::vector<Id>& members) {
   // A new hub has yet to receive the level, and `members` can predate a raise.
-  if (node.replication().is_new() || node.authority().level() == records::kNewestLevel)
+  if (node.replication().is_new() || node.authority().signed_level() == records::kNewestLevel)
     return std::nullopt;
   const auto is_ready = [&](const Id& id) {
     return readiness_of(node, id) == LevelReadiness::kReady;
@@ -150,7 +150,7 @@ void RegistryChecks::update(const node::Node& node, Nanoseconds delay) {
   expiring_members_ = find_expiring_members(node);
   overused_invitations_ = node.registry().overused_invitations(now);
   members_to_upgrade_.clear();
-  if (!node.is_hub() || node.authority().level() == records::kNewestLevel) return;
+  if (!node.is_hub() || node.authority().signed_level() == records::kNewestLevel) return;
   for (const records::Member& member : members_with_access(node))
     members_to_upgrade_.push_back(member.id);
 }
