@@ -1,4 +1,8 @@
-"""State, backups and tokens of this minor version keep working. Older ones get a version error, and no file changes."""
+"""The state, backups and tokens of every frozen release keep working.
+
+Those in an unknown format get a version error, and no file changes. test_upgrade.py runs the previous release itself.
+"""
+import base64
 import json
 from pathlib import Path
 
@@ -8,11 +12,13 @@ from support import releases
 from support.daemon import Daemon, join
 from support.polling import wait_for
 
+FUTURE_FORMAT = 200
 
-@pytest.fixture(params=releases.compatible_releases() or ["this-build"])
+
+@pytest.fixture(params=[*releases.frozen_releases(), "this-build"])
 def compatible(request, ginnel, skew_library, private_network, workdir):
     frozen = releases.RELEASES_DIR / request.param
-    if request.param == "this-build":  # keeps tools/freeze-release working until this version is frozen
+    if request.param == "this-build":  # keeps tools/freeze-release working between releases
         frozen = releases.freeze(ginnel, skew_library, workdir, Path(workdir, "frozen"))
     return releases.restore(frozen, Path(workdir, "restored"))
 
@@ -50,9 +56,13 @@ def test_compatible_release(compatible, ginnel, skew_library):
     assert releases.identity(replacement) == facts["hub"]
 
 
-@pytest.fixture(params=["0.1.0", "0.2.0"])
-def release(request, workdir):
-    return releases.restore(releases.RELEASES_DIR / request.param, Path(workdir, "old"))
+@pytest.fixture
+def release(workdir):
+    """Fixtures whose state directories and backup claim to be from a future release."""
+    path = releases.restore(releases.RELEASES_DIR / releases.frozen_releases()[-1], Path(workdir, "future"))
+    for file in (*path.glob("*/state/enrollment.json"), path / "hub.backup"):
+        file.write_text(json.dumps(json.loads(file.read_text()) | {"v": FUTURE_FORMAT}))
+    return path
 
 
 def assert_version_error(node, *arguments, **options):
@@ -67,7 +77,7 @@ def assert_version_error(node, *arguments, **options):
 
 
 @pytest.mark.parametrize("name", ["hub", "alice"])
-def test_old_state(release, hub, name):
+def test_future_state(release, hub, name):
     node = Daemon(hub.program, str(release / name))
     assert_version_error(node, "up", "--foreground")
     assert_version_error(node, "up")
@@ -77,11 +87,11 @@ def test_old_state(release, hub, name):
     assert_version_error(node, "hub", "backup", release / "exported")
 
 
-def test_old_backup(release, hub):
+def test_future_backup(release, hub):
     assert_version_error(Daemon(hub.program, str(release / "new")), "hub", "restore", release / "hub.backup")
     assert_version_error(join(hub, "other"), "hub", "restore", "--replace", release / "hub.backup")
 
 
-def test_old_token(release, ginnel):
-    token = json.loads((release / "facts.json").read_text())["unused_token"]
+def test_future_token(release, ginnel):
+    token = "ginnel1-" + base64.urlsafe_b64encode(bytes([FUTURE_FORMAT]) * 120).decode()
     assert_version_error(Daemon(ginnel, str(release / "new")), "join", "--token-file", "-", input=token)

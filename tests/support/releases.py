@@ -36,10 +36,8 @@ def read_vectors(*paths):
             for name, digits in re.findall(r"^(\S.*)\n((?:  .*\n)+)", path.read_text(), re.M)}
 
 
-def compatible_releases():
-    """Returns the names of the frozen releases of this minor version."""
-    minor = re.search(r"project\(ginnel VERSION (\d+\.\d+)", (SOURCE_DIR / "CMakeLists.txt").read_text())[1]
-    return sorted(path.name for path in RELEASES_DIR.glob(f"{minor}.*"))
+def frozen_releases():
+    return sorted(path.name for path in RELEASES_DIR.iterdir())
 
 
 def restore(release, target):
