@@ -27,7 +27,7 @@ void check(const Result<T, Drop>& parsed, ConstBytes body) {
 
 void check_hello(ConstBytes body) {
   const auto hello = parse_hello(body);
-  if (!hello || hello->version_max < kWireVersionMin) return;
+  if (!hello) return;
   ByteVector out(body.size());
   const std::size_t size = write(*hello, out);  // omits unknown extensions
   GINNEL_ASSERT(size > 0);

@@ -40,8 +40,7 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
   if (chain.empty() != ((flags & kNoCertificate) != 0)) return Fail(Drop::kBadField);
   hello.chain = chain;
   hello.records_digest = r.array<16>();
-  // An older version has no digest, and must still be told that it is incompatible.
-  if (!r.ok() && hello.version_max >= kWireVersionMin) return Fail(Drop::kTooShort);
+  if (!r.ok()) return Fail(Drop::kTooShort);
   hello.certificate_accepted = (flags & kCertificateAccepted) != 0;
   hello.reply_requested = (flags & kReplyRequested) != 0;
   const std::string_view software = as_string_view(read_text8(r));
