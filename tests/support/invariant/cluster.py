@@ -16,7 +16,6 @@ CERTIFICATE_AGE = 3600
 
 class Cluster(abc.ABC):
     """A node named "hub" and its peers, each of which runs one worker at a time. Times are in seconds."""
-    has_slow_links = False  # if set, there is a set_rate()
 
     def __init__(self, nodes, limits):
         self.nodes, self.limits, self.history = list(nodes), limits, History()
@@ -96,6 +95,23 @@ class Cluster(abc.ABC):
         """Returns whether the node's next program can start."""
 
     @abc.abstractmethod
+    def _launch(self, program):
+        """Starts a worker without waiting for it."""
+
+    @abc.abstractmethod
+    def _submit(self, program, line):
+        """Passes a command to a worker."""
+
+    @abc.abstractmethod
+    def _kill(self, program):
+        """Ends a worker as SIGKILL does."""
+
+
+class FaultInjection(abc.ABC):
+    """What a Schedule needs from its cluster in addition."""
+    has_slow_links = False  # if set, there is a set_rate()
+
+    @abc.abstractmethod
     def set_loss(self, node, ratio):
         """Drops this ratio of the node's packets, in both directions."""
 
@@ -110,15 +126,3 @@ class Cluster(abc.ABC):
     @abc.abstractmethod
     def revoke(self, node):
         """The hub must be running."""
-
-    @abc.abstractmethod
-    def _launch(self, program):
-        """Starts a worker without waiting for it."""
-
-    @abc.abstractmethod
-    def _submit(self, program, line):
-        """Passes a command to a worker."""
-
-    @abc.abstractmethod
-    def _kill(self, program):
-        """Ends a worker as SIGKILL does."""

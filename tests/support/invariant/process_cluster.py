@@ -9,23 +9,60 @@ from pathlib import Path
 from support import TESTS_DIR
 from support.daemon import join, start_hub
 from support.invariant.checker import Limits
-from support.invariant.cluster import CERTIFICATE_AGE, Cluster
+from support.invariant.cluster import CERTIFICATE_AGE, Cluster, FaultInjection
 from support.polling import TIMEOUT
 from support.ports import free_port
 
 PYTHON_WORKER = TESTS_DIR / "integration/programs/invariant/worker.py"
 
 
-class ProcessCluster(Cluster):
+class WorkerProcesses(Cluster):
+    """Runs each worker as a process. A subclass provides the network."""
+
+    def __init__(self, nodes, exit_stack, workdir, retain=30):
+        super().__init__(nodes, Limits(retain, discovery=15, lateness=10, recovery=2 * TIMEOUT))
+        self._exit_stack, self._workdir = exit_stack, Path(workdir)
+        self._processes, self._partial_line = {}, ""
+        self._output = exit_stack.enter_context(open(self._workdir / "history", "ab"))
+        self._events = exit_stack.enter_context(open(self._workdir / "history", encoding="ascii"))
+
+    def now(self):
+        return time.monotonic()
+
+    def sleep(self, seconds):
+        time.sleep(seconds)
+        *lines, self._partial_line = (self._partial_line + self._events.read()).split("\n")
+        for line in lines:
+            self.history.add_event(line)
+
+    def has_exited(self, node):
+        program, status = self.programs[node], self._processes[node].poll()
+        assert not status or program.was_killed, f"{program.name} exited with status {status}"
+        return status is not None
+
+    def _spawn(self, program, command, environment):
+        with open(self._workdir / f"{program.node}-worker.log", "ab") as log:
+            process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=self._output, stderr=log, bufsize=0,
+                                       env=os.environ | environment)
+        self._exit_stack.callback(process.kill)
+        self._processes[program.node] = process
+
+    def _submit(self, program, line):
+        assert not self.has_exited(program.node)
+        self._processes[program.node].stdin.write(f"{line}\n".encode())
+
+    def _kill(self, program):
+        self._processes[program.node].kill()
+        self._processes[program.node].wait()
+
+
+class ProcessCluster(WorkerProcesses, FaultInjection):
     """`modes` maps the name of each peer to the mode of its workers. Those in `on_demand` watch no list of nodes."""
 
     def __init__(self, artifact, exit_stack, workdir, modes, retain=30, on_demand=()):
         self._modes = {"hub": "attached", **modes}
-        super().__init__(self._modes, Limits(retain, discovery=15, lateness=10, recovery=2 * TIMEOUT))
-        self._artifact, self._exit_stack, self._workdir = artifact, exit_stack, Path(workdir)
-        self._processes, self._loss, self._partial_line = {}, {}, ""
-        self._output = exit_stack.enter_context(open(self._workdir / "history", "ab"))
-        self._events = exit_stack.enter_context(open(self._workdir / "history", encoding="ascii"))
+        super().__init__(self._modes, exit_stack, workdir, retain)
+        self._artifact, self._loss = artifact, {}
 
         hub = start_hub(artifact("ginnel"), workdir, "hub")
         self._states = {"hub": hub} | {node: join(hub, node) for node in modes}
@@ -44,20 +81,6 @@ class ProcessCluster(Cluster):
             if self._modes[node].startswith("attached"):
                 self.daemons[node] = state
                 state.up()
-
-    def now(self):
-        return time.monotonic()
-
-    def sleep(self, seconds):
-        time.sleep(seconds)
-        *lines, self._partial_line = (self._partial_line + self._events.read()).split("\n")
-        for line in lines:
-            self.history.add_event(line)
-
-    def has_exited(self, node):
-        program, status = self.programs[node], self._processes[node].poll()
-        assert not status or program.was_killed, f"{program.name} exited with status {status}"
-        return status is not None
 
     def set_loss(self, node, ratio):
         self._loss[node] = round(100 * ratio)
@@ -87,17 +110,5 @@ class ProcessCluster(Cluster):
         mode, state = self._modes[program.node], self._states[program.node]
         is_python = mode.endswith(("python", "asyncio"))
         worker = [sys.executable, PYTHON_WORKER] if is_python else [self._artifact("invariant_worker")]
-        with open(f"{state.dir}-worker.log", "ab") as log:
-            process = subprocess.Popen(
-                [*worker, program.name, mode, state.dir], stdin=subprocess.PIPE, stdout=self._output, stderr=log,
-                bufsize=0, env=os.environ | state.environment | {"PYTHONPATH": self._artifact("python")})
-        self._exit_stack.callback(process.kill)
-        self._processes[program.node] = process
-
-    def _submit(self, program, line):
-        assert not self.has_exited(program.node)
-        self._processes[program.node].stdin.write(f"{line}\n".encode())
-
-    def _kill(self, program):
-        self._processes[program.node].kill()
-        self._processes[program.node].wait()
+        self._spawn(program, [*worker, program.name, mode, state.dir],
+                    state.environment | {"PYTHONPATH": self._artifact("python")})

@@ -2,10 +2,10 @@
 import subprocess
 
 from support.invariant.checker import Limits
-from support.invariant.cluster import CERTIFICATE_AGE, Cluster
+from support.invariant.cluster import CERTIFICATE_AGE, Cluster, FaultInjection
 
 
-class SimCluster(Cluster):
+class SimCluster(Cluster, FaultInjection):
     has_slow_links = True
 
     def __init__(self, artifact, exit_stack, peers, seed, retain=30, watch_limit=256):
