@@ -1,25 +1,22 @@
 """Installs, uses, upgrades (during an SSH session) and purges the packages on a fresh Debian 12 with systemd.
 
 PACKAGES holds the output of `./dev package`. `bob` is the Debian container, behind a NAT; `hub` and `alice` run
-the static binary. The debootstrap result is cached in DEBIAN_ROOT. The steps use the format of support/guides.py.
+the static binary. The steps use the format of support/guides.py.
 test_boot.py covers what needs a real boot, such as the kill switch.
 """
 import os
 import re
-import subprocess
-import time
 
 import pytest
 
 from support import SOURCE_DIR, guides
+from support.container import APT, Container, make_debian, sh
 from support.guides import GuideRunner, parse_steps
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow, pytest.mark.requires("debootstrap", "lintian", "systemd-nspawn")]
 
 PACKAGES = SOURCE_DIR / "build/packages"
-DEBIAN_ROOT = str(SOURCE_DIR / "build/roots/systemd.base")
 LAB = "<!-- lab: hub=hub alice=portrestricted bob=portrestricted -->"
-APT = "DEBIAN_FRONTEND=noninteractive apt-get -y -qq --no-install-recommends"
 HOST_STATE = "{ ip -br link; ip route show table all; ip rule; nft list ruleset; cat /etc/hosts /proc/sys/net/ipv4/ip_forward; }"
 FIND_LEFTOVERS = "find / /run -xdev -path /tmp -prune -o -iname '*ginnel*' -print"
 NO_DAEMON = "! grep -sx ginnel /proc/*/comm"
@@ -119,62 +116,9 @@ bob$ ! {FIND_LEFTOVERS} | grep .
 """
 
 
-def sh(line):
-    result = subprocess.run(["bash", "-ec", line], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    assert result.returncode == 0, f"{line}\n{result.stdout[-4000:]}"
-    return result.stdout.strip()
-
-
 def first_block(page, language):
     with open(os.path.join(SOURCE_DIR, page), encoding="utf-8") as file:
         return re.search(rf"^```{language}\n(.*?)^```$", file.read(), re.M | re.S)[1]
-
-
-def make_debian(cache, root, packages):
-    """Creates the root file system. The lab has no internet access, so packages are downloaded in advance."""
-    if not os.path.exists(cache + "/usr/sbin/sshd"):
-        sh("unshare -m debootstrap --variant=minbase "
-           f"--include=systemd-sysv,dbus,openssh-server,iproute2,iputils-ping bookworm {cache}")
-    sh(f"""cp -a {cache} {root}; cp {packages}/*.deb {root}/tmp
-           echo bob > {root}/etc/hostname; echo 127.0.0.1 localhost > {root}/etc/hosts
-           echo force-unsafe-io > {root}/etc/dpkg/dpkg.cfg.d/disposable
-           chroot {root} sh -ec '{APT} update; {APT} install --download-only /tmp/*.deb nftables g++ cmake make'
-           : > {root}/etc/resolv.conf""")
-
-
-def create_cgroups(stack):
-    """Yields temporary child cgroups for the container's systemd."""
-    with open("/proc/self/cgroup", encoding="ascii") as file:
-        current = dict(line.strip().split(":", 2)[1:] for line in file)
-    mounts = {"name=systemd": "/systemd", "": "/unified"} if "name=systemd" in current else {"": ""}
-    for name, mount in mounts.items():
-        path = f"/sys/fs/cgroup{mount}{current[name]}/packages-{os.getpid()}"
-        os.mkdir(path)
-        stack.callback(sh, f"find '{path}' -depth -type d -delete")
-        yield path
-
-
-class Container:
-    """Boots `root` in a namespace of the lab. It stands in for a guides.Host."""
-
-    def __init__(self, root, ns, directory, stack):
-        enter = "".join(f"echo $$ > '{path}/cgroup.procs'; " for path in create_cgroups(stack))
-        log = stack.enter_context(open(root + ".log", "wb"))
-        process = subprocess.Popen(
-            ["sh", "-ec", f"{enter} SYSTEMD_NSPAWN_API_VFS_WRITABLE=network "
-             f"exec systemd-nspawn -q -b -D {root} --register=no --keep-unit --console=passive "
-             "--capability=CAP_NET_ADMIN --resolv-conf=off --link-journal=no "
-             f"--bind={directory} --network-namespace-path=/run/netns/{ns.name}"],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        stack.callback(process.wait)
-        stack.callback(process.terminate)
-        while not (found := re.search(r"(\d+) systemd$", sh(f"ps -o pid=,comm= --ppid {process.pid} || :"), re.M)):
-            assert process.poll() is None, "the container does not boot\n" + sh(f"cat {log.name}")
-            time.sleep(0.1)
-        self.pid = found[1]
-
-    def shell(self, line):
-        return ["nsenter", "-t", self.pid, "-a", "--", "bash", "-c", line]
 
 
 def write_files(directory, packages):
@@ -191,7 +135,7 @@ def test_package_lifecycle(workdir, exit_stack, monkeypatch):
     monkeypatch.setattr(guides, "SECONDS", 300)  # apt installs a compiler
     sh(f"tar -xf {PACKAGES}/*.tar.gz --strip-components=1 -C {workdir}")
     print("the static program runs in a root without libraries: " + sh(f"chroot {workdir} /bin/ginnel version"))
-    make_debian(DEBIAN_ROOT, workdir + "/bob", PACKAGES)
+    make_debian(workdir + "/bob", PACKAGES, "nftables", "g++", "cmake", "make")
     runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
     write_files(runner.workdir, PACKAGES)
     runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
