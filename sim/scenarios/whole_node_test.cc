@@ -474,6 +474,29 @@ TEST(FullNode, RestoresEndpointTableAfterHubOutage) {
   EXPECT_LE(*elapsed, kRelayRtt * 5 / 2);
 }
 
+// Regression (chaos seed 0x13): a restarted hub spent its probe budget on dialing a hub that was
+// down, and then dropped its responses to that hub's handshakes for the rest of the minute.
+TEST(FullNode, HubAnswersHandshakesAfterSpendingItsProbeBudget) {
+  for (const auto outage : {10s, 21s, 40s, 85s}) {
+    TestNetwork env;
+    const MachineId second = env.network.add_hub(
+        "hub2", env.sites,
+        env.sites.add_site(NatKind::kOpen, {.wan = TestNetwork::link_with_delay(kAccessDelay)}));
+    ASSERT_TRUE(env.network.wait(5s, [&] { return env.network.node(second) != nullptr; }));
+    ASSERT_TRUE(env.converge());
+    env.world.run_for(10s);
+    env.world.crash(second);
+    env.world.crash(env.hub);
+    env.world.start(env.hub);
+    env.world.run_for(outage);
+    env.world.start(second);
+    const auto is_connected = [&] {
+      return env.network.sees_online(env.hub, second) && env.network.sees_online(second, env.hub);
+    };
+    EXPECT_TRUE(env.network.wait(2s, is_connected)) << "down for " << outage.count() << " s";
+  }
+}
+
 // Builds an IPv4 packet between two overlay addresses.
 ByteVector packet_between(TestNetwork& env, MachineId from, MachineId to) {
   ByteVector out(28);

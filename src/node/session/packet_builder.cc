@@ -41,6 +41,11 @@ bool is_signaling_frame(const ByteVector& encoded) {
   return ping && ping->id == kLivenessProbeId;
 }
 
+bool is_initiation(ConstBytes datagram) {
+  const auto type = wireguard::message_type(datagram);
+  return type && *type == wireguard::MessageType::kInitiation;
+}
+
 }  // namespace
 
 std::optional<Transmit> PacketBuilder::poll_device(Instant now, Bytes slot) {
@@ -49,9 +54,11 @@ std::optional<Transmit> PacketBuilder::poll_device(Instant now, Bytes slot) {
     session_manager_.handle_device_events(now);
     if (!transmit) return std::nullopt;
     const wireguard::Route route{transmit->path, transmit->to};
-    if (route.path == kSocket) {
-      // An unverified hub address may be a victim's, so handshakes to it are rate-limited like
-      // probes.
+    // An address that a hub advertises may be a victim's, so initiations to it are limited like
+    // probes until the hub has answered there. The rest of a handshake answers a packet that we
+    // received. If it were limited too, our attempts to dial a hub during an outage would keep us
+    // from answering that hub when it returns.
+    if (route.path == kSocket && is_initiation(slot.subspan(kRelayOverheadMax, transmit->size))) {
       const bool is_probe = hub_client_.is_unvalidated(route.endpoint);
       if (is_probe && !paths_.consume_probe_budget(now, route.endpoint.address)) continue;
     }
