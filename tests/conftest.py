@@ -75,6 +75,12 @@ def build_dir(pytestconfig):
 
 
 @pytest.fixture(scope="session")
+def previous_build():
+    """The build directory of the previous release. Its first use compiles that release."""
+    return Path(subprocess.check_output([SOURCE_DIR / "tools/previous-release"], text=True).strip())
+
+
+@pytest.fixture(scope="session")
 def artifact(build_dir):
     """A function that returns the absolute path of a build output, which must exist."""
     def find(name):

@@ -15,8 +15,8 @@ RECOVERY_SECONDS = 30.0  # time limit after each fault
 class Flow:
     """One direction of the connection, with a writer thread and a verifying reader thread."""
 
-    def __init__(self, source, target):
-        self.source, self.target = source, target
+    def __init__(self, source, target, period=PERIOD):
+        self.source, self.target, self.period = source, target, period
         self.received, self.last, self.gap = 0, time.monotonic(), 0.0
         self.error = ""
         self.stopping = threading.Event()
@@ -31,7 +31,7 @@ class Flow:
             while not self.stopping.is_set():
                 offset = sent % len(BLOCK)
                 sent += self.source.send((BLOCK + BLOCK)[offset:offset + WRITE_BYTES])
-                time.sleep(PERIOD)
+                time.sleep(self.period)
             self.source.shutdown(socket.SHUT_WR)
         except OSError as error:
             self.error = self.error or f"writing after {sent} bytes: {error}"

@@ -1,0 +1,1 @@
+"""A network of two versions, and its workloads. See docs/design/testing.md."""
