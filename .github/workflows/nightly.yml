@@ -16,13 +16,15 @@ jobs:
       matrix:
         job: [clang-tidy, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
               armhf, packages, vm, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
-              sanitizers, fuzz]
+              sanitizers, fuzz, chaos, upgrade]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers
     steps:
       - run: apt-get update && apt-get install -y bzip2 ca-certificates git
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # the upgrade job builds the previous release from the history
       - run: git config --global --add safe.directory "$PWD"
       - if: matrix.job == 'windows'
         uses: mamba-org/setup-micromamba@v2
