@@ -187,7 +187,8 @@ TEST_F(DirectoryTest, OverflowsDoNotPileUpForAWatcherThatDoesNotRead) {
 
 TEST_F(DirectoryTest, RejectsTooManyKeys) {
   Watch watch{.is_reset = true};
-  while (watch.added.size() < kWatchedKeysMax) watch.added.push_back(watch.added.size());
+  while (watch.added.size() < kWatchedKeysMax)
+    watch.added.push_back(channel_key(watch.added.size()));
   EXPECT_TRUE(server_.handle_watch(id_of(0), encode(watch)));
   EXPECT_FALSE(server_.handle_watch(id_of(0), encode(Watch{.looked_up = {name_key("bob")}})));
 }
