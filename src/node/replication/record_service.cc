@@ -59,6 +59,10 @@ std::string describe_unreadable(const records::Authority& authority,
          " at " + rfc3339(records::to_wall(record.time));
 }
 
+bool can_restore_access(const records::Record& record) {
+  return record.get_if<records::Confirmation>() || record.get_if<records::Ownership>();
+}
+
 }  // namespace
 
 void RecordService::start(Instant now, const PersistentState& stored) {
@@ -76,6 +80,7 @@ void RecordService::start(Instant now, const PersistentState& stored) {
 // --- Adding records
 
 records::Insertion RecordService::publish(Instant now, const RecordPtr& record) {
+  authority_.set_wall(wall(now));
   const records::Insertion result = authority_.insert(record, now);
   if (records::is_new(result) && record->is_administrative() && !config_.hub &&
       !own_.uses_shared_secret())
@@ -132,6 +137,12 @@ void RecordService::commit(const Id& source) {
     // This can change a link's scope, and bring back records that this node has rejected or
     // dropped.
     if (record->signer_type() == records::SignerType::kRoot) replicator_.sync_all();
+    // A peer ignores a router's record while that router has no access. A hub that has held the
+    // record throughout does not offer it again.
+    const bool is_ordinary = authority_.own_scope() != records::Audience::kHistory;
+    if (is_ordinary && !is_new_ && can_restore_access(*record)) {
+      for (const auto& [hub, membership] : authority_.hubs()) replicator_.sync(hub);
+    }
     if (record->get_if<records::Removal>()) emit(AdminKeyRemoved{});
     if (type == kAdded && config_.hub) log(*record);
     if (type == kAdded && source == self_.id && record->get_if<records::Lease>()) {
@@ -285,6 +296,7 @@ void RecordService::handle_session_down(const Id& peer) {
 
 void RecordService::handle_message(Instant now, Session& session, ConstBytes body) {
   const Id peer = *session.id;
+  authority_.set_wall(wall(now));
   const bool was_delivered = is_delivered();
   const bool had_request = replicator_.has_request(peer);
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))

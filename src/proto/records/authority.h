@@ -65,6 +65,9 @@ class Authority {
   void retract(const Hash& hash);
   // Erases a record on which nothing depends; see Collector.
   void discard(const Hash& hash) { set_.erase(hash); }
+  // Makes insert() ignore the routes that have ended by then. Nodes collect them at different
+  // times, and would otherwise keep restoring them for each other.
+  void set_wall(Wall wall) { wall_ = wall; }
   std::vector<RecordSet::Change> take_changes() { return set_.take_changes(); }
 
   // --- Records
@@ -146,6 +149,12 @@ class Authority {
   // Whether an unbound hub presents another address than the other hubs have leased to it.
   bool is_address_disputed(const Membership& presented) const;
 
+  // --- Routes
+  // Whether the signer has expired, or has lost access for any reason but a missing confirmation.
+  bool have_routes_ended(const RecordSet::Entry& routes, Wall wall) const;
+  // Whether the routes of `id` contain this certificate, which was then verified with them.
+  bool is_in_routes(const Id& id, ConstBytes certificate) const;
+
   // --- Owners
   // Applies the admins' changes for `id` to what it was invited with.
   Tenure tenure_of(const Id& id, Tenure invited = {}) const;
@@ -191,6 +200,9 @@ class Authority {
   bool may_lease(const Record& record) const;
   std::optional<Certificate> signer_certificate(const Record& record) const;
   bool verify_signatures(const RecordPtr& record) const;
+  bool is_from_member(const RecordSet::Entry& routes) const;
+  bool verify_routes(const Record& record) const;
+  void review_routes(const RecordSet::Entry& added);
   RecordSet::Entry make_entry(const RecordPtr& record) const;
   RecordPtr find_predecessor(const RecordSet::Entry& entry) const;
   RecordPtr current_setting(std::size_t kind) const;
@@ -203,6 +215,7 @@ class Authority {
   crypto::NetworkPublic network_;
   Id self_;
   bool uses_shared_secret_;
+  Wall wall_;
   RecordSet set_;
   // Derived from set_ by rebuild().
   std::map<Key, Admin> admins_;

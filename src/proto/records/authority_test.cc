@@ -49,6 +49,10 @@ class RecordsTest : public ::testing::Test {
         Membership{appointments_[public_key(admin)], invitation, sign(hub, lease)});
   }
 
+  RecordPtr sign_routes(const Membership& member, const SigningKey& node) {
+    return sign(node, Routes{sign_certificate({member, {}, 1, "node"}, node), {}});
+  }
+
   void sign_random_history() {
     std::vector<SigningKey> admins, hubs;
     for (int i = 0; i < 3; ++i) appoint(admins.emplace_back(new_key()));
@@ -190,6 +194,92 @@ TEST_F(RecordsTest, AuditLogBoundsEphemeralJoinsWheneverLeasesAreDiscarded) {
   EXPECT_EQ(count(log, "so far: 120"), 1);
   Collector(authority).collect(later);
   EXPECT_EQ(audit_log(authority, later), log);
+}
+
+TEST_F(RecordsTest, RoutesAreReplicatedExactlyWhileTheirSignerIsAMember) {
+  const SigningKey admin = new_key(), hub = new_key(), other_hub = new_key();
+  appoint(admin);
+  enroll(admin, hub, hub, Role::kHub);
+  const Id revoked_hub = enroll(admin, other_hub, other_hub, Role::kHub).id();
+  std::vector<std::pair<Provenance, RecordPtr>> routers;
+  for (int fate = 0; fate < 8; ++fate) {
+    const SigningKey node = new_key();
+    const Membership member = enroll(admin, fate < 6 ? hub : other_hub, node, Role::kPeer);
+    const RecordPtr routes = sign_routes(member, node);
+    routers.emplace_back(member.provenance(), routes);
+    switch (fate) {
+      case 1: sign(admin, Revocation{member.id()}); break;
+      case 2: sign(admin, Cancellation{member.invitation->hash, true}); break;
+      case 3: sign(admin, Tombstones{{member.id()}, {}, {}}); break;
+      case 4: sign(node, Departure{routes->as<Routes>().certificate}); break;
+      case 5: sign(admin, Ownership{member.id(), Owner{"ann"}}); break;
+      case 6: sign(admin, Confirmation{{member.provenance().enrollment}}); break;
+    }
+  }
+  sign(admin, Offboarding{{"ann"}});
+  sign(admin, Revocation{revoked_hub});
+  for (int round = 0; round < 20; ++round) {
+    Authority authority(network_, any_id(Role::kPeer, 1));
+    for (int step = 0; step < 150; ++step) {
+      authority.insert(pick(signed_));
+      for (const auto& [from, routes] : routers) {
+        if (!authority.set().find(routes->hash)) continue;
+        ASSERT_EQ(std::ranges::count(authority.set().inventory(Audience::kViaHubs), routes->hash),
+                  authority.check(from) == Verdict::kValid ? 1 : 0);
+      }
+    }
+    for (const RecordPtr& record : signed_) authority.insert(record);
+    // Like replication, offers again what has arrived before its confirmation.
+    for (const auto& [from, routes] : routers) authority.insert(routes);
+    EXPECT_EQ(authority.all<Routes>().size(), 2u);
+    Collector(authority).collect(to_wall(2000));
+    for (const auto& [from, routes] : routers) {
+      if (authority.check(from) <= Verdict::kUnconfirmed) continue;
+      EXPECT_EQ(authority.insert(routes), Insertion::kKnown) << "which causes no further sync";
+      EXPECT_FALSE(authority.set().find(routes->hash));
+    }
+    Collector(authority).collect(to_wall(9000));
+    authority.set_wall(to_wall(9000));
+    for (const auto& [from, routes] : routers) authority.insert(routes);
+    EXPECT_TRUE(authority.set().select(kind_of<Routes>()).empty());
+  }
+}
+
+TEST_F(RecordsTest, RoutesNeedEveryLinkOfTheirCertificate) {
+  const SigningKey admin = new_key(), hub = new_key(), node = new_key();
+  appoint(admin);
+  enroll(admin, hub, hub, Role::kHub);
+  Authority authority = receive_in_random_order(any_id(Role::kPeer, 1));
+  Authority at_hub = receive_in_random_order(any_id(Role::kHub, 1));
+  const auto forge = [](const RecordPtr& record) {
+    ByteVector bytes = record->bytes();
+    bytes.back() ^= std::byte{1};
+    return parse_record(bytes);
+  };
+  const Membership genuine = enroll(admin, hub, node, Role::kPeer);
+  const auto redeem_with_own_key = [&](const RecordPtr& invitation) {
+    Lease lease = genuine.grant();
+    lease.enrollment = sign_enrollment(*invitation, node, node, "node");
+    return Membership{genuine.appointment, invitation, sign(hub, lease)};
+  };
+  const RecordPtr invented =
+      forge(sign(admin, Invitation{.key = public_key(node), .expiry = 2000}));
+  for (const Membership& forged :
+       {Membership{forge(genuine.appointment), genuine.invitation, genuine.lease},
+        Membership{genuine.appointment, genuine.invitation, forge(genuine.lease)},
+        redeem_with_own_key(genuine.invitation), redeem_with_own_key(invented)})
+    EXPECT_EQ(authority.insert(sign_routes(forged, node)), Insertion::kForged);
+  Lease unsigned_lease = genuine.grant();
+  unsigned_lease.enrollment.node_signature = {};
+  const Membership lax{genuine.appointment, genuine.invitation, sign(hub, unsigned_lease)};
+  EXPECT_EQ(at_hub.insert(sign_routes(lax, node)), Insertion::kKnown);
+  const RecordPtr routes = sign_routes(genuine, node);
+  EXPECT_EQ(at_hub.insert(routes), Insertion::kAdded);
+  EXPECT_EQ(authority.insert(forge(routes)), Insertion::kForged);
+  EXPECT_EQ(authority.insert(routes), Insertion::kAdded);
+  EXPECT_TRUE(authority.is_in_routes(genuine.id(), routes->as<Routes>().certificate));
+  EXPECT_FALSE(
+      authority.is_in_routes(genuine.id(), sign_certificate({genuine, {}, 2, "node"}, hub)));
 }
 
 TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {

@@ -270,9 +270,14 @@ bool conforms_to(const Enrollment& enrollment, const Record& invitation) {
          (terms->name.empty() || terms->name == enrollment.name);
 }
 
+bool is_signed_by_token(const Enrollment& enrollment, const Record& invitation) {
+  const ByteVector input = enrollment_signing_input(enrollment);
+  return crypto::verify(invitation.as<Invitation>().key, input, enrollment.token_signature);
+}
+
 bool has_valid_signatures(const Enrollment& enrollment, const Record& invitation) {
   const ByteVector input = enrollment_signing_input(enrollment);
-  return crypto::verify(invitation.as<Invitation>().key, input, enrollment.token_signature) &&
+  return is_signed_by_token(enrollment, invitation) &&
          crypto::verify(enrollment.identity, input, enrollment.node_signature);
 }
 

@@ -115,6 +115,7 @@ Enrollment sign_enrollment(const Record& invitation, const SigningKey& token_key
                            const SigningKey& identity, std::string name);
 // Checks the invitation's constraints, other than its uses and expiry.
 bool conforms_to(const Enrollment& enrollment, const Record& invitation);
+[[nodiscard]] bool is_signed_by_token(const Enrollment& enrollment, const Record& invitation);
 [[nodiscard]] bool has_valid_signatures(const Enrollment& enrollment, const Record& invitation);
 
 // Appends six hex digits of the Id, so that a hub can resolve a conflict but not choose a name.

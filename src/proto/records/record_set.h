@@ -4,7 +4,7 @@
 #include <map>
 #include <ranges>
 #include <set>
-#include "proto/records/record.h"
+#include "proto/records/certificate.h"
 
 namespace ginnel::records {
 
@@ -30,12 +30,18 @@ using SetDigest = std::array<std::uint8_t, 16>;
 
 class RecordSet {
  public:
+  // What the certificate in a node's record says, so that it need not be parsed again.
+  struct Author {
+    Provenance provenance;
+    Wall not_after;
+  };
   struct Entry {
     RecordPtr record;
     Subject subject;
     Subject account;  // whose quota it uses
     Audience audience = Audience::kNobody;
-    std::optional<Instant> signed_at;  // estimated; unset if it was loaded from disk
+    std::optional<Instant> signed_at;        // estimated; unset if it was loaded from disk
+    std::shared_ptr<const Author> author{};  // null unless the record has its signer's certificate
   };
   struct Usage {
     std::size_t count = 0;

@@ -24,6 +24,10 @@ const ByteVector& embedded_certificate(const Record& record) {
   return routes ? routes->certificate : record.as<Departure>().certificate;
 }
 
+Subject account_of(const Certificate& certificate) {
+  return hash_of(encode(certificate.lease->signer, certificate.invitation->hash));
+}
+
 auto precedence_of(const RecordPtr& record) { return std::tuple(record->version, record->hash); }
 
 // Whether the record can change what Authority::rebuild_admins() derives. The parts of a removal
@@ -55,13 +59,25 @@ Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> si
   const RecordPtr record = is_envelope ? read_body(received) : received;
   RecordSet::Entry entry = make_entry(record);
   entry.signed_at = signed_at;
-  entry.audience = audience_of(*record);
+  if (record->get_if<Routes>()) {
+    // The sender may not have dropped them yet. kUnauthorized would cause another sync.
+    if (have_routes_ended(entry, wall_)) return Insertion::kKnown;
+    if (is_from_member(entry)) entry.audience = Audience::kViaHubs;
+  } else {
+    entry.audience = audience_of(*record);
+  }
   if (entry.audience == Audience::kNobody) return Insertion::kUnauthorized;
   if (entry.audience > scope_of(self_)) return Insertion::kKnown;
   const RecordPtr replaced = find_predecessor(entry);
   if (replaced && precedence_of(record) < precedence_of(replaced)) return Insertion::kKnown;
   if (!replaced && !has_quota(entry)) return Insertion::kOverQuota;
   if (!is_envelope && !verify_signatures(record)) return Insertion::kForged;
+  // Compatibility with 0.3: it also checks the signature that verify_routes() skips, and throttles
+  // a link that fails. The links of hubs and admins carry revocations, so they must not pass on
+  // such a record. The peer that sent it may be honest.
+  const bool is_strict = self_.is_hub() || own_scope() == Audience::kHistory;
+  if (is_strict && record->get_if<Routes>() && !verify_signatures(*signer_certificate(*record)))
+    return Insertion::kKnown;
 
   if (replaced) set_.erase(replaced->hash);
   set_.add(entry);
@@ -79,6 +95,7 @@ Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> si
   } else if (replaceable_subject(*record)) {
     update_audiences(set_.select(record->body.index(), entry.subject));
   }
+  review_routes(entry);
   return replaced ? Insertion::kReplaced : Insertion::kAdded;
 }
 
@@ -153,12 +170,15 @@ bool Authority::stands(const Record& record) const {
       return is_hub(hub_id(record.signer)) && (!uses || current<Invitation>(uses->invitation));
     }
     case SignerType::kNode: {
+      if (record.get_if<Routes>()) {
+        const RecordSet::Entry* stored = set_.find(record.hash);
+        return is_from_member(stored ? *stored : make_entry(RecordPtr(RecordPtr(), &record)));
+      }
       const auto certificate = signer_certificate(record);
       if (!certificate) return false;
       const Provenance from = certificate->provenance();
       // A hub that could leave would take with it the nodes that it vouches for.
-      if (record.get_if<Departure>() && (from.id.is_hub() || certificate->terms().is_ephemeral))
-        return false;
+      if (from.id.is_hub() || certificate->terms().is_ephemeral) return false;
       return !is_void(from.admin, from.invitation) &&
              (from.is_direct || is_or_was_hub(from.issuer));
     }
@@ -185,8 +205,57 @@ std::optional<Certificate> Authority::signer_certificate(const Record& record) c
 
 bool Authority::verify_signatures(const RecordPtr& record) const {
   if (record->get_if<Lease>()) return verify_signatures(*membership_of(record));
+  if (record->get_if<Routes>()) return verify_routes(*record);
   return record->has_valid_signature(network_) && (record->signer_type() != SignerType::kNode ||
                                                    verify_signatures(*signer_certificate(*record)));
+}
+
+// --- Routes
+
+bool Authority::is_from_member(const RecordSet::Entry& routes) const {
+  if (!routes.author) return false;
+  const Provenance& from = routes.author->provenance;
+  return check(from) == Verdict::kValid && (from.is_direct || is_or_was_hub(from.issuer));
+}
+
+bool Authority::have_routes_ended(const RecordSet::Entry& routes, Wall wall) const {
+  if (!routes.author) return true;
+  const auto& [from, not_after] = *routes.author;
+  if (check_chain(from) != Verdict::kValid) return true;
+  return std::min(not_after, end_of(tenure_of(from))) <= wall;
+}
+
+// A new node verifies the record of every router, so nothing is checked twice. The record's
+// signature covers the certificate, and thus proves all that the node's signatures in it would.
+bool Authority::verify_routes(const Record& record) const {
+  const Certificate certificate = *signer_certificate(record);
+  const auto is_genuine = [&](const RecordPtr& link) {
+    return set_.find(link->hash) || link->has_valid_signature(network_);
+  };
+  if (certificate.network() != network_ || !record.has_valid_signature(network_)) return false;
+  if (!is_genuine(certificate.appointment)) return false;
+  // The other records in the account contain the same invitation.
+  const bool is_invitation_verified = set_.usage(account_of(certificate)).count > 0;
+  if (!is_invitation_verified && !is_genuine(certificate.invitation)) return false;
+  if (set_.find(certificate.lease->hash)) return true;
+  return certificate.lease->has_valid_signature(network_) &&
+         is_signed_by_token(certificate.grant().enrollment, *certificate.invitation);
+}
+
+// A hub passes certificates on without the routes, so it must check their own signatures.
+bool Authority::is_in_routes(const Id& id, ConstBytes certificate) const {
+  if (self_.is_hub()) return false;
+  return std::ranges::any_of(set_.select(kind_of<Routes>(), id), [&](const RecordPtr& record) {
+    return equal(record->as<Routes>().certificate, certificate);
+  });
+}
+
+// Covers the records that can exclude a node without causing a rebuild().
+void Authority::review_routes(const RecordSet::Entry& added) {
+  if (is_any_of<Revocation, Departure>(*added.record))
+    update_audiences(set_.select(kind_of<Routes>(), added.subject));
+  if (is_any_of<Ownership, Offboarding, Tombstones>(*added.record))
+    update_audiences(set_.select(kind_of<Routes>()));
 }
 
 // --- Merge rules
@@ -207,8 +276,10 @@ RecordSet::Entry Authority::make_entry(const RecordPtr& record) const {
       record, std::visit(subject_of, record->body), record->signer, Audience::kNobody, {}};
   if (record->signer_type() != SignerType::kNode) return out;
   if (const auto certificate = signer_certificate(*record)) {
-    out.subject = certificate->id();
-    out.account = hash_of(encode(certificate->lease->signer, certificate->invitation->hash));
+    out.author = std::make_shared<RecordSet::Author>(
+        RecordSet::Author{certificate->provenance(), certificate->not_after()});
+    out.subject = out.author->provenance.id;
+    out.account = account_of(*certificate);
   }
   return out;
 }
