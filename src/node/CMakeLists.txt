@@ -127,6 +127,9 @@ ginnel_test(node_health_test SOURCES health/health_reports_test.cc status/sighti
   DEPS ${fixtures})
 ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_demand_test.cc
   directory/subscribers_test.cc DEPS ${fixtures})
+# Counts signature checks, and measures their CPU time.
+ginnel_test(node_routers_test SOURCES routes/many_routers_test.cc
+  DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})
 # Measures the heap, which would include the memoized results.

@@ -385,7 +385,7 @@ void Node::records_changed(Instant now) {
       hub_.advertise(now);
       hub_client_.refresh_hubs(now);
     }
-    if (changes.affects_trust || changes.has<records::Routes>()) routes_.refresh(now);
+    routes_.handle_records(now, changes);
     hub_.handle_records(now, changes);
     election_manager_.handle_records(now, changes.records);
   }

@@ -48,7 +48,17 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
       if (value.is_string()) out.peers.push_back(value.get<std::string>());
     }
   }
-  if (target == "/v1/events") {
+  const auto add_routers = [&](const std::optional<Prefix>& range) {
+    for (const Id& id : daemon_.node().routes().unknown_routers(range))
+      out.peers.push_back(id.text());
+  };
+  if (target == "/v1/routes") {
+    add_routers(std::nullopt);
+  } else if (target == "/v1/route/accept") {
+    // A request that names no router needs all those of its range, to see if there is only one.
+    if (out.peers.empty() && field("range").is_string())
+      add_routers(Prefix::parse(field("range").get<std::string>()));
+  } else if (target == "/v1/events") {
     out.wants_all = field("follow") == true && field("known_only") != true;
   } else if (target == "/v1/wait") {
     const json& condition = field("for");

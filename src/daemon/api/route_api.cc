@@ -242,6 +242,12 @@ Result<std::string, Error> RouteApi::find_sole_router(const AcceptRule& rule) co
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
     if (entry.range == rule.range) names.insert(lookup_peer(daemon_.node(), entry.router).name);
   }
+  // The lookup of the true router may have failed, which must not leave an attacker as the only
+  // one.
+  const node::Node& node = daemon_.node();
+  if (!names.empty() && node.directory_client().is_partial()) {
+    for (const Id& id : node.routes().unknown_routers(rule.range)) names.insert(id.text());
+  }
   if (names.size() == 1) return *names.begin();
   const std::string hint = "specify the routers you trust with --via NODE";
   if (!rule.range) return Fail(Error{Errc::kUsage, "`any` requires a router", hint});

@@ -12,6 +12,7 @@ std::vector<directory::Key> keys_of(const PeerRecord& record) {
   for (const Id& former : record.former_ids) out.push_back(directory::id_key(former));
   for (const auto& [key, value] : record.tags) out.push_back(directory::tag_key(key + "=" + value));
   if (!record.owner.empty()) out.push_back(directory::owner_key(record.owner));
+  if (record.id.is_hub()) out.push_back(directory::kEssential);
   return out;
 }
 

@@ -140,7 +140,7 @@ class ChannelDirectory {
 /// Controls which entries this node receives from the hubs, and what its own entry says.
 class DirectoryService {
  public:
-  /// Why every node needs this node's entry.
+  /// Why this node sets directory::Profile::is_global.
   enum class GlobalRole : std::uint8_t { kRelay, kRouter, kMetadataOwner };
 
   /// Asks the hubs for the matching nodes. Returns true while an online hub has not answered.
@@ -149,6 +149,12 @@ class DirectoryService {
   virtual bool is_partial() const = 0;
   /// Sets the keys of the nodes that the policy lets this node reach.
   virtual void set_reachable(Instant now, std::vector<directory::Key> keys) = 0;
+  /// Sets the keys of the routers and gateways that this node would use.
+  virtual void set_routers(Instant now, std::set<directory::Key> keys) = 0;
+  /// Starts or renews the watch of the peer relays. Cheap.
+  virtual void use_relays(Instant now) = 0;
+  /// Hubs only. See directory::Server::add_metadata_owner().
+  virtual void add_metadata_owner(Instant now, const Id& id) = 0;
   virtual void set_member(Instant now, directory::Member member) = 0;
   virtual void set_global(Instant now, GlobalRole role, bool is_set) = 0;
 

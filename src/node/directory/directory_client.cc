@@ -26,7 +26,9 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
   cache_.load(stored.directory);
   for (const auto& [id, parts] : cache_.entries()) {
     if (config_.hub) awaited_.insert(id);
-    watches_.keep(id);
+    // A router or relay may be cached without ever having been used, as all are by release 0.3.
+    const bool is_global = parts.profile && parts.profile->is_global;
+    if (!is_global) watches_.keep(id);
   }
   if (!cache_.entries().empty() && std::ranges::count(cache_.covered(), directory::kAll) == 0)
     watches_.assume_large();
@@ -381,6 +383,7 @@ void DirectoryClient::handle_timeout(Instant now) {
     for (const Id& id : *unused) evict(id);
     for (auto& [hub, view] : views_) release_synced(now, view);
     save();
+    if (!unused->empty()) observer_->nodes_changed(now);
   }
   if (timers_.take_expired(Timer::kSave, now)) save();
   if (timers_.take_expired(Timer::kPrune, now)) prune(now);

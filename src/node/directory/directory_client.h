@@ -53,6 +53,13 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   void set_reachable(Instant now, std::vector<directory::Key> keys) override {
     watches_.set_reachable(now, std::move(keys));
   }
+  void set_routers(Instant now, std::set<directory::Key> keys) override {
+    watches_.set_routers(now, std::move(keys));
+  }
+  void use_relays(Instant now) override { watches_.use_relays(now); }
+  void add_metadata_owner(Instant now, const Id& id) override {
+    hub_.directory().add_metadata_owner(now, id);
+  }
   void set_member(Instant now, directory::Member member) override;
   void set_global(Instant now, GlobalRole role, bool is_set) override;
 

@@ -193,11 +193,88 @@ TEST_F(OnDemand, WatchesWhatThePolicyLetsItReach) {
   EXPECT_FALSE(knows(carol, bob));
 }
 
-TEST_F(OnDemand, RoutersAreKnownToAll) {
+TEST_F(OnDemand, WatchesOnlyTheRoutersThatARuleSelects) {
   const Host router = add("router"), alice = add("alice");
-  router->node->routes().set_policy(wire_.now(), {.advertised = {*Prefix::parse("10.1.0.0/24")}});
-  run_for(2s);
-  EXPECT_EQ(alice->node->routes().entries().size(), 1u);
+  const Prefix subnet = *Prefix::parse("10.1.0.0/24");
+  ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "router", {{"site", "a"}}, {}));
+  router->node->routes().set_policy(wire_.now(), {.advertised = {subnet}});
+  RouteManager& routes = alice->node->routes();
+  const Id id = router->identity.id();
+  for (const std::string& via : std::vector<std::string>{"router", "site=a", id.text()}) {
+    routes.set_policy(wire_.now(), {.accept = {{subnet, "another"}}});
+    run_for(61s);
+    EXPECT_EQ(routes.unknown_routers(subnet), std::vector{id});
+    EXPECT_TRUE(routes.entries().empty());
+    EXPECT_TRUE(routes.pending_subnets().empty());
+    routes.set_policy(wire_.now(), {.accept = {{subnet, via}}});
+    EXPECT_TRUE(routes.pending_subnets().contains(subnet));
+    run_for(61s);
+    EXPECT_TRUE(routes.has_route(subnet.address)) << via;
+  }
+}
+
+TEST_F(OnDemand, WatchesTheGatewaysOfWireGuardClients) {
+  const Host gateway = add("gateway"), alice = add("alice");
+  const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+  ASSERT_TRUE(
+      hub_->node->admin().add_wg_client(wire_.now(), {"phone", key, gateway->identity.id()}));
+  run_for(2min);
+  EXPECT_TRUE(knows(alice, gateway));
+}
+
+TEST_F(OnDemand, NoClaimOfAMemberSendsItsEntryToIdleNodes) {
+  const Host alice = add("alice");
+  auto [config, identity] = enroll("mallory");
+  config.peer_relay = true;
+  const Host mallory = start(std::move(config), std::move(identity), next_endpoint(), 5);
+  mallory->node->routes().set_policy(wire_.now(), {.advertised = {kAllIpv4}});
+  run_for(3s);
+  const directory::Server& server = hub_->node->hub().directory();
+  const std::uint64_t changes = server.changes(), notifications = server.notifications();
+  for (int i = 0; i < 5; ++i) {
+    mallory->node->receiver().subscribe("c" + std::to_string(i));
+    run_for(1s);
+  }
+  ASSERT_GT(server.changes(), changes);
+  EXPECT_EQ(server.notifications() - notifications, server.changes() - changes) << "only the hub";
+  EXPECT_FALSE(knows(alice, mallory));
+}
+
+TEST_F(OnDemand, FindsPeerRelaysOnceItHasTraffic) {
+  const Host bob = add("bob"), alice = add("alice");
+  auto [config, identity] = enroll("relay");
+  config.peer_relay = true;
+  const Host relay = start(std::move(config), std::move(identity), next_endpoint(), 5);
+  run_for(3s);
+  ASSERT_FALSE(knows(alice, relay));
+  for (int i = 0; i < 40; ++i) {
+    ASSERT_TRUE(delivers(alice, "bob", bob));
+    run_for(250ms);
+  }
+  const auto& bindings = alice->node->sessions().find(bob->identity.id())->relay.bindings;
+  ASSERT_EQ(bindings.size(), 1u);
+  EXPECT_NE(bindings[0].peer_index.value(), 0u) << "both ends have a slot";
+}
+
+TEST_F(OnDemand, EphemeralNodeIsWatchedOnlyForItsMetadata) {
+  const Host alice = add("alice");
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  const std::string token = hub_->node->admin().invite(wire_.now(), {.is_ephemeral = true}).value();
+  identity.chain = join(token, identity, "job").value().chain;
+  const Host job = start(alice->config, std::move(identity), next_endpoint(), 5);
+  job->node->routes().set_policy(wire_.now(), {.advertised = {kAllIpv4}});
+  run_for(3s);
+  EXPECT_FALSE(knows(alice, job));
+  swim::Agent& agent = *job->node->cluster().agent();
+  const swim::metadata::Key key = agent.local_key("load");
+  const auto has_key = [&] {
+    return alice->node->cluster().agent()->shared().get(key).has_value();
+  };
+  ASSERT_TRUE(agent.put(wire_.now(), key, bytes_of("1")));
+  EXPECT_TRUE(wire_.run(30s, has_key));
+  EXPECT_FALSE(wire_.run(4min, std::not_fn(has_key)));
+  job->host->down = true;
+  EXPECT_TRUE(wire_.run(4min, std::not_fn(has_key)));
 }
 
 TEST_F(OnDemand, ListsAllMembersOnRequestAndForgetsThemAfterward) {

@@ -6,7 +6,7 @@ namespace {
 using directory::kAll;
 
 constexpr Nanoseconds kLookupLifetime = 60s;
-// How long a channel, or everything, stays watched after its last use.
+// How long a channel, the relays or everything stay watched after the last use.
 constexpr Nanoseconds kWatchLifetime = 10min;
 constexpr Nanoseconds kWatchSweepInterval = 60s;
 
@@ -52,10 +52,14 @@ std::vector<directory::Key> WatchManager::keys_of_peer(const Id& id) const {
 }
 
 bool WatchManager::is_needed(const Id& id) const {
-  return is_everything_needed() || id.is_hub() || find(id) || kept_.contains(id) ||
-         std::ranges::any_of(keys_of_peer(id), [&](directory::Key key) {
-           return shared_keys_.contains(key) || lookups_.contains(key);
-         });
+  if (is_everything_needed() || id.is_hub() || find(id) || kept_.contains(id)) return true;
+  if (relays_used_at_ && directory_.relays().contains(id)) return true;
+  const Peer* peer = directory_.find(id);
+  return std::ranges::any_of(keys_of_peer(id), [&](directory::Key key) {
+    // Evicting an ephemeral owner of metadata would drop its keys.
+    if (key == directory::kGlobal) return peer->record.is_ephemeral;
+    return shared_keys_.contains(key) || lookups_.contains(key);
+  });
 }
 
 // --- What to watch
@@ -123,6 +127,20 @@ void WatchManager::set_reachable(Instant now, std::vector<directory::Key> keys) 
   reconcile(now);
 }
 
+void WatchManager::set_routers(Instant now, std::set<directory::Key> keys) {
+  if (keys == routers_) return;
+  routers_ = std::move(keys);
+  reconcile(now);
+}
+
+void WatchManager::use_relays(Instant now) {
+  if (std::exchange(relays_used_at_, now)) return;
+  // Compatibility with 0.3: its hubs list relays only under kGlobal. Asking for that key again
+  // brings back those that were evicted.
+  for (auto& [hub, view] : views_) view.watches.remove(directory::kGlobal);
+  reconcile(now);
+}
+
 std::shared_ptr<void> WatchManager::watch_all(Instant now) {
   all_until_ = now + kWatchLifetime;
   if (std::ranges::any_of(views_, [](const auto& entry) { return is_selective(entry.second); }))
@@ -130,14 +148,15 @@ std::shared_ptr<void> WatchManager::watch_all(Instant now) {
   return all_holders_;
 }
 
-// A lookup covers nothing, since it can end at any time.
+// A lookup covers nothing, since it can end at any time. Nor does kGlobal, which hubs may ignore.
 void WatchManager::cover(Instant now, const Id& id) {
   std::vector<directory::Key> keys;
   for (auto& [hub, view] : views_) {
     if (!is_selective(view)) continue;
     if (keys.empty()) keys = keys_of_peer(id);
     const auto is_watched = [&watches = view.watches](directory::Key key) {
-      return watches.mode_of(key).value_or(Mode::kLookup) != Mode::kLookup;
+      return key != directory::kGlobal &&
+             watches.mode_of(key).value_or(Mode::kLookup) != Mode::kLookup;
     };
     if (std::ranges::any_of(keys, is_watched)) continue;
     // The entry may be removed before the watch arrives.
@@ -202,7 +221,9 @@ void WatchManager::review_size() {
 }
 
 void WatchManager::update_shared_keys() {
-  shared_keys_ = {directory::kGlobal};
+  shared_keys_ = routers_;
+  shared_keys_.insert(directory::kEssential);
+  if (relays_used_at_) shared_keys_.insert(directory::kRelays);
   for (const directory::Key key : reachable_) {
     if (!has_overflowed(key)) shared_keys_.insert(key);
   }
@@ -212,10 +233,11 @@ void WatchManager::update_shared_keys() {
 
 std::map<directory::Key, WatchManager::Mode> WatchManager::selective_keys(
     const std::set<Id>& evicted) const {
-  std::map<directory::Key, Mode> out;
+  // Compatibility with 0.3: see kGlobal.
+  std::map<directory::Key, Mode> out{{directory::kGlobal, Mode::kUnlimited}};
   for (const directory::Key key : shared_keys_) out[key] = Mode::kUnlimited;
   for (const directory::Key key : reachable_) {
-    if (out.contains(key)) out[key] = Mode::kLimited;
+    if (out.contains(key) && !routers_.contains(key)) out[key] = Mode::kLimited;
   }
   std::set<Id> peers = kept_;
   for (const auto& [id, peer] : directory_.peers()) peers.insert(id);
@@ -263,6 +285,7 @@ std::optional<std::set<Id>> WatchManager::sweep(Instant now) {
     std::erase_if(channels_, [&](const auto& entry) {
       return entry.second.last_used + kWatchLifetime <= now;
     });
+    if (relays_used_at_ && *relays_used_at_ + kWatchLifetime <= now) relays_used_at_.reset();
     update_shared_keys();
     for (const auto& [id, peer] : directory_.peers()) {
       if (has_overflowed(kAll) && !wants_all(now) && !is_needed(id)) unused.insert(id);

@@ -2,8 +2,8 @@
 // at each hub, so that a node that no hub lists is known to be offline.
 //
 // While the network is small, one watch of everything is enough. Otherwise the node watches the
-// global nodes, those that the policy lets it reach, the channels and names that it uses, and each
-// remaining peer by Id. Peers that it no longer needs are evicted.
+// hubs, the nodes that the policy lets it reach, the routers, relays, channels and names that it
+// uses, and each remaining peer by Id. Peers that it no longer needs are evicted.
 #pragma once
 #include "node/core/component.h"
 #include "node/directory/hub_view.h"
@@ -35,6 +35,8 @@ class WatchManager : Component {
   // Returns null if the channel is not tracked, because everything is watched.
   Channel* use_channel(Instant now, const wire::ChannelName& name);
   void set_reachable(Instant now, std::vector<directory::Key> keys);
+  void set_routers(Instant now, std::set<directory::Key> keys);
+  void use_relays(Instant now);
   // Watches everything for some minutes, and for as long as a copy of the result exists.
   std::shared_ptr<void> watch_all(Instant now);
   // Call when the peer has entered the Directory or has changed.
@@ -91,8 +93,10 @@ class WatchManager : Component {
   std::list<std::pair<Instant, directory::Key>> lookup_expiries_;  // earliest first
   std::map<directory::Key, Channel> channels_;
   std::vector<directory::Key> reachable_;
-  std::set<directory::Key> shared_keys_;  // the wanted keys that can match many nodes
-  std::set<directory::Key> overflowed_;   // at any hub, which ends the watch at all of them
+  std::set<directory::Key> routers_;
+  std::optional<Instant> relays_used_at_;  // set while the relays are wanted
+  std::set<directory::Key> shared_keys_;   // the wanted keys that can match many nodes
+  std::set<directory::Key> overflowed_;    // at any hub, which ends the watch at all of them
   std::set<Id> kept_;
   std::optional<Instant> all_until_;
   std::shared_ptr<void> all_holders_ = std::make_shared<char>();

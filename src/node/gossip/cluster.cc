@@ -183,6 +183,20 @@ void GossipCluster::publish_member(Instant now) {
   directory_service_->set_global(now, DirectoryService::GlobalRole::kMetadataOwner, owns_metadata);
 }
 
+void GossipCluster::report_metadata_owner(Instant now, const std::string& name) {
+  if (!config_.hub) return;
+  const auto id = trust_.pins().holder_of_name(name);
+  if (id && trust_.pins().ephemeral().contains(*id))
+    directory_service_->add_metadata_owner(now, *id);
+}
+
+void GossipCluster::report_metadata_owners(Instant now) {
+  if (!config_.hub) return;
+  agent()->shared().store().for_each([&](const swim::metadata::Entry& entry) {
+    if (entry.transient) report_metadata_owner(now, entry.version.writer);
+  });
+}
+
 // A peer that has lost its hubs gossips with its neighbors, which then stand in for them.
 void GossipCluster::track_stranded(Instant now, const Id& id) {
   const Peer* peer = directory_.find(id);
@@ -274,6 +288,9 @@ void GossipCluster::handle_timeout(Instant now) {
         agent()->evict_unadmitted(now);
       agent()->review_members(now);
     }
+    // A node's metadata can arrive through another hub before the node registers here.
+    const auto is_ephemeral = [&](const Id& id) { return trust_.pins().ephemeral().contains(id); };
+    if (std::ranges::any_of(changed_members_, is_ephemeral)) report_metadata_owners(now);
     for (const Id& id : std::exchange(changed_members_, {}))
       agent()->review_member(now, trust_.pins().name_of(id));
     gossip_->retry_held_datagrams(now);
@@ -292,6 +309,9 @@ void GossipCluster::pump(Instant now) {
   }
   while (auto event = gossip_->poll_event()) {
     if (std::holds_alternative<swim::LeaveCompleted>(*event)) observer_->cluster_left(now);
+    if (std::holds_alternative<swim::metadata::Resynced>(*event)) report_metadata_owners(now);
+    if (const auto* changed = std::get_if<swim::metadata::Changed>(&*event))
+      report_metadata_owner(now, changed->key.owner);
     emit(GossipEvent{*std::move(event)});
   }
 }

@@ -97,6 +97,8 @@ class GossipCluster final : Component {
   void track_stranded(Instant now, const Id& id);
   void drop_idle_sessions();
   void publish_member(Instant now);
+  void report_metadata_owner(Instant now, const std::string& name);
+  void report_metadata_owners(Instant now);
   Session* session_for(Instant now, const Id& id);
 
   Service<SessionOpener> opener_;

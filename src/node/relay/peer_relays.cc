@@ -44,7 +44,9 @@ bool PeerRelays::wants_relays(Instant now, const Session& session) const {
 }
 
 void PeerRelays::review(Instant now, const Session& session) {
-  if (!directory_.relays().empty() && wants_relays(now, session)) add_user(now, session);
+  if (!wants_relays(now, session)) return;
+  directory_service_->use_relays(now);
+  if (!directory_.relays().empty()) add_user(now, session);
 }
 
 void PeerRelays::add_user(Instant now, const Session& session) {

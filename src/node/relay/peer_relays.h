@@ -1,6 +1,6 @@
 // Relaying through nodes that are not hubs.
 //
-//   1. A relay sets a flag in its signed network info, which the hubs distribute.
+//   1. A relay sets a flag in its signed network info, which hubs send to nodes with traffic.
 //   2. While two nodes exchange traffic, each finds a direct path to the same few relays.
 //   3. Each sends RELAY_BIND with the other's Id, and repeats it to keep its slot.
 //   4. RELAY_BOUND returns the slot, and the other node's index once that has a slot too.
@@ -28,7 +28,11 @@ class PeerRelays : Component {
   static constexpr std::size_t kOffersMax = 256;
 
   PeerRelays(const NodeContext& context, PathManager& paths, RelayServer& server)
-      : Component(context), opener_(context.services.opener), paths_(paths), server_(server) {}
+      : Component(context),
+        opener_(context.services.opener),
+        directory_service_(context.services.directory),
+        paths_(paths),
+        server_(server) {}
 
   // Starts to look for relays if the session could use one. Cheap.
   void review(Instant now, const Session& session);
@@ -55,6 +59,7 @@ class PeerRelays : Component {
   void release_unused_slots();
 
   Service<SessionOpener> opener_;
+  Service<DirectoryService> directory_service_;
   PathManager& paths_;
   RelayServer& server_;
   std::set<wireguard::PeerHandle> users_;  // sessions that have or want bindings

@@ -13,13 +13,36 @@ const wire::RouteAdvertisement& advertisement_in(const records::RecordPtr& recor
   return record->as<records::Routes>().advertisement;
 }
 
+directory::Key router_key(const AcceptRule& rule) {
+  if (const auto id = Id::parse(rule.via)) return directory::id_key(*id);
+  const bool is_tag = rule.via.find('=') != std::string::npos;
+  return is_tag ? directory::tag_key(rule.via) : directory::name_key(rule.via);
+}
+
+std::vector<RouteEntry> only_accepted(std::vector<RouteEntry> entries) {
+  std::erase_if(entries, [](const RouteEntry& entry) { return !entry.is_accepted; });
+  return entries;
+}
+
 }  // namespace
 
 void RouteManager::set_policy(Instant now, RoutePolicy policy) {
   if (policy == policy_) return;
+  const bool has_new_rules = policy.accept != policy_.accept;
   policy_ = std::move(policy);
+  if (has_new_rules) update_all_routers(now);
   out_.forwarding_changed();
   reconcile(now);
+}
+
+std::vector<Id> RouteManager::unknown_routers(const std::optional<Prefix>& range) const {
+  std::vector<Id> out;
+  for (const auto& [id, record] : advertisements_) {
+    if (id == self_.id || directory_.find(id)) continue;
+    const std::vector<Prefix>& routes = advertisement_in(record).routes;
+    if (range ? std::ranges::count(routes, *range) > 0 : !routes.empty()) out.push_back(id);
+  }
+  return out;
 }
 
 std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const {
@@ -69,21 +92,76 @@ bool RouteManager::is_allowed_source(const Id& node, const Address& source) cons
 
 void RouteManager::schedule_reconcile(Instant now) {
   if (advertisements_.empty() && ranges_.empty() && entries_.empty() && pending_subnets_.empty() &&
-      policy_.advertised.empty() && !wg_clients_.has_records())
+      policy_.advertised.empty() && wg_clients_.recorded().empty())
     return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
 }
 
-void RouteManager::refresh(Instant now) {
-  const records::Authority& authority = trust_.authority();
-  advertisements_.clear();
-  for (const records::RecordPtr& record : authority.all<records::Routes>()) {
-    const records::Provenance from =
-        records::parse_certificate(record->as<records::Routes>().certificate)->provenance();
-    if (authority.check(from) == records::Verdict::kValid) advertisements_[from.id] = record;
+void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
+  if (changes.affects_trust) {
+    update_all_routers(now);
+    return schedule_reconcile(now);
   }
-  schedule_reconcile(now);
+  const records::Authority& authority = trust_.authority();
+  for (const records::RecordPtr& record : changes.records) {
+    if (!record->get_if<records::Routes>()) continue;
+    // An erased record has no entry that would tell its signer's role.
+    for (const Id& id : {authority.peer_id(record->signer), authority.hub_id(record->signer)}) {
+      if (update_router(id)) schedule_reconcile(now);
+    }
+  }
+}
+
+// Returns false if the router's record cannot affect this node's routes.
+bool RouteManager::update_router(const Id& id) {
+  const bool was_expected = expected_.erase(id) > 0;
+  advertisements_.erase(id);
+  if (const records::RecordPtr record = trust_.authority().current<records::Routes>(id)) {
+    advertisements_[id] = record;
+    if (auto subnets = expected_subnets(id, record); !subnets.empty())
+      expected_[id] = std::move(subnets);
+  }
+  return was_expected || expected_.contains(id) || id == self_.id || directory_.find(id);
+}
+
+// The watches follow from the rules and the admins' records, so no member can add itself to them.
+void RouteManager::update_all_routers(Instant now) {
+  advertisements_.clear();
+  expected_.clear();
+  const records::RecordSet& set = trust_.authority().set();
+  for (const records::RecordPtr& record : set.select(records::kind_of<records::Routes>())) {
+    const records::RecordSet::Entry& entry = *set.find(record->hash);
+    if (entry.audience != records::Audience::kNobody) update_router(entry.author->provenance.id);
+  }
+  std::set<directory::Key> keys;
+  for (const AcceptRule& rule : policy_.accept) keys.insert(router_key(rule));
+  for (const WgClientList::Client& client : wg_clients_.recorded())
+    keys.insert(directory::id_key(client.gateway));
+  directory_service_->set_routers(now, std::move(keys));
+}
+
+// The subnets that a rule would accept, judging by the certificate in the record. No pin confirms
+// that certificate, so a rule that selects by name or tag needs an explicit range.
+std::vector<Prefix> RouteManager::expected_subnets(const Id& id,
+                                                   const records::RecordPtr& record) const {
+  std::optional<PeerRecord> router;
+  const auto would_select = [&](const AcceptRule& rule) {
+    if (const auto via = Id::parse(rule.via)) return *via == id;
+    if (!rule.range) return false;
+    if (!router)
+      router =
+          trust_.describe(*records::parse_certificate(record->as<records::Routes>().certificate));
+    return router->name == rule.via || has_tag(router->tags, rule.via);
+  };
+  std::vector<Prefix> out;
+  for (const Prefix& range : advertisement_in(record).routes) {
+    const auto would_accept = [&](const AcceptRule& rule) {
+      return rule.applies_to(range) && would_select(rule);
+    };
+    if (!is_exit(range) && std::ranges::any_of(policy_.accept, would_accept)) out.push_back(range);
+  }
+  return out;
 }
 
 // A node without routes or online WireGuard clients signs nothing.
@@ -91,8 +169,13 @@ void RouteManager::advertise(Instant now) {
   const wire::RouteAdvertisement next{policy_.advertised, wg_clients_.online_clients(now)};
   const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
   const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
-  // The record expires with the certificate in it.
-  if (is_same && (!last || self_.chain == last->as<records::Routes>().certificate)) return;
+  // The record expires with the certificate in it. Other nodes also erase it at this node's end
+  // date or offboarding, so they need a new one when an admin changes either.
+  const records::Tenure tenure = trust_.authority().tenure_of(self_.provenance);
+  const bool has_new_tenure = std::exchange(advertised_tenure_, tenure).value_or(tenure) != tenure;
+  const bool is_outdated =
+      last && (has_new_tenure || self_.chain != last->as<records::Routes>().certificate);
+  if (is_same && !is_outdated) return;
   if (auto record = records_.sign(now, self_.id, records::Routes{to_vector(self_.chain), next}))
     advertisements_[self_.id] = record;
 }
@@ -109,6 +192,7 @@ void RouteManager::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   wg_clients_.reconcile(now);
   advertise(now);
+  // Compatibility with 0.3: its nodes find routers and gateways only by this flag.
   directory_service_->set_global(
       now, DirectoryService::GlobalRole::kRouter,
       !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
@@ -123,7 +207,8 @@ void RouteManager::reconcile(Instant now) {
   lengths_.clear();
   for (const auto& [range, routers] : ranges_) lengths_.insert(range.length);
   if (!next_health_check_) next_health_check_ = now;
-  out_.forwarding_changed();
+  if (ranges_before != ranges_ || only_accepted(entries_before) != only_accepted(entries_))
+    out_.forwarding_changed();
   emit(RoutesChanged{});
 }
 
@@ -154,17 +239,12 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy)
   return out;
 }
 
-// The router's name and tags are unknown, so a rule that selects by them needs an explicit range.
 std::set<Prefix> RouteManager::find_pending_subnets(const RoutePolicy& policy) const {
   std::set<Prefix> out;
-  for (const auto& [id, record] : advertisements_) {
+  for (const auto& [id, subnets] : expected_) {
     if (id == self_.id || directory_.find(id)) continue;
-    for (const AcceptRule& rule : policy_.accept) {
-      const auto via = Id::parse(rule.via);
-      if (rule.is_for_exit() || (via ? *via != id : !rule.range)) continue;
-      for (const Prefix& range : advertisement_in(record).routes) {
-        if (rule.applies_to(range) && !policy.find_conflict(range)) out.insert(range);
-      }
+    for (const Prefix& range : subnets) {
+      if (!policy.find_conflict(range)) out.insert(range);
     }
   }
   return out;

@@ -44,7 +44,10 @@ class RouteManager : Component {
   // --- Application API
   void set_policy(Instant now, RoutePolicy policy);
   const RoutePolicy& policy() const { return policy_; }
+  // Of the routers in the directory. A large network omits those that no rule selects.
   const std::vector<RouteEntry>& entries() const { return entries_; }
+  // The routers that entries() omits, optionally only those of one range.
+  std::vector<Id> unknown_routers(const std::optional<Prefix>& range) const;
   // Accepted subnets whose router is not in the directory, as after a restart without a hub.
   const std::set<Prefix>& pending_subnets() const { return pending_subnets_; }
   // Like RoutePolicy::find_conflict(), but also covers the overlay, WireGuard clients and
@@ -63,8 +66,7 @@ class RouteManager : Component {
   // --- Node events
   // Call when certificates or WireGuard clients change.
   void schedule_reconcile(Instant now);
-  // Call when the record set has changed.
-  void refresh(Instant now);
+  void handle_records(Instant now, const RecordChanges& changes);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
     const auto next = earlier(next_reconcile_, next_health_check_);
@@ -73,6 +75,9 @@ class RouteManager : Component {
   }
 
  private:
+  bool update_router(const Id& id);
+  void update_all_routers(Instant now);
+  std::vector<Prefix> expected_subnets(const Id& id, const records::RecordPtr& record) const;
   void reconcile(Instant now);
   void advertise(Instant now);
   RoutePolicy effective_policy() const;
@@ -92,6 +97,8 @@ class RouteManager : Component {
   WgClientManager& wg_clients_;
   RecordService& records_;
   std::map<Id, records::RecordPtr> advertisements_;  // of members
+  std::map<Id, std::vector<Prefix>> expected_;       // the nonempty results of expected_subnets()
+  std::optional<records::Tenure> advertised_tenure_;
   RouterMonitor monitor_;
   RoutePolicy policy_;
   std::vector<RouteEntry> entries_;

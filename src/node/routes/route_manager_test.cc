@@ -169,6 +169,20 @@ TEST_F(Routing, RevocationRemovesRoutesAndWgClients) {
   EXPECT_TRUE(alice_->node->routes().ranges().empty());
 }
 
+TEST_F(Routing, RoutesEndWithTheRouterAndReturnWhenItIsExtended) {
+  set(*gw_, {.advertised = {kOffice}});
+  set(*alice_, {.accept = {rule("any via gw")}});
+  const auto set_end = [&](std::uint64_t end) {
+    ASSERT_TRUE(hub_->node->admin().set_ownership(wire_.now(), {id(*gw_), {}, end}));
+  };
+  set_end(records::to_seconds(wall() + 1min));
+  run_for(11min);
+  for (const auto& host : {alice_, hub_})
+    EXPECT_TRUE(host->node->authority().set().select(records::kind_of<records::Routes>()).empty());
+  set_end(0);
+  EXPECT_TRUE(wire_.run(15min, [&] { return alice_->node->routes().has_route(kPrinter); }));
+}
+
 TEST_F(Routing, SupersedesOwnAdvertisementAfterStateLoss) {
   set(*gw_, {.advertised = {kOffice}});
   gw_->host->down = true;

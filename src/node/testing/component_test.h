@@ -69,6 +69,9 @@ struct FakeServices final : NameResolver,
   bool look_up(directory::Key) override { return false; }
   bool is_partial() const override { return false; }
   void set_reachable(Instant, std::vector<directory::Key>) override {}
+  void set_routers(Instant, std::set<directory::Key>) override {}
+  void use_relays(Instant) override {}
+  void add_metadata_owner(Instant, const Id&) override {}
   void set_member(Instant, directory::Member) override {}
   void set_global(Instant, GlobalRole, bool) override {}
   void member_changed(Instant, const Id&, const Id&, const directory::Member*) override {}

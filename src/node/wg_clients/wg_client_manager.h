@@ -23,7 +23,8 @@ class WgClientManager : Component {
   // at next_end(). Emits RoutesChanged.
   void reconcile(Instant now);
   const WgClientList& clients() const { return clients_; }
-  bool has_records() const { return !recorded_.empty(); }
+  // Includes those that are not usable, such as for want of their gateway's certificate.
+  const std::vector<WgClientList::Client>& recorded() const { return recorded_; }
   std::optional<Wall> next_end() const { return next_end_; }
 
   // Fails without side effects with kNameTaken, kExists (duplicate key), kAddressInUse, kUsage

@@ -17,7 +17,11 @@ namespace ginnel::directory {
 // Selects entries. It is a hash, so a watch can match more than intended, but never less.
 using Key = std::uint64_t;
 inline constexpr Key kAll = 0;
-inline constexpr Key kGlobal = 1;  // see Profile::is_global
+// Compatibility with 0.3: its nodes watch every entry with Profile::is_global, and its hubs lack
+// the next two keys. A hub ignores this key if the node also watches kEssential.
+inline constexpr Key kGlobal = 1;
+inline constexpr Key kEssential = 2;  // hubs, and see Server::add_metadata_owner()
+inline constexpr Key kRelays = 3;     // peer relays
 Key id_key(const Id& id);
 Key name_key(std::string_view name);
 Key address_key(const Address& address);
@@ -37,7 +41,7 @@ struct Member {
 
 // PROFILE: the part of an entry that its node changes at will.
 struct Profile {
-  bool is_global = false;  // every node needs the entry, as that of a hub, relay or router
+  bool is_global = false;  // claims to be a hub, relay, router or ephemeral owner of metadata
   std::optional<Member> member{};
   ByteVector channels{};  // see make_channel_set()
   static auto fields(auto& x) { return std::tie(x.is_global, x.member, x.channels); }

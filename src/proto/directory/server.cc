@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/wire/network_info.h"
+
 namespace ginnel::directory {
 namespace {
 
@@ -47,6 +49,10 @@ std::vector<Key> Server::keys_of(const Node& node) {
   std::vector<Key> out = parse_profile(node.profile).value_or(Profile()).keys();
   out.insert(out.end(), node.listing->keys.begin(), node.listing->keys.end());
   out.push_back(kAll);
+  if (node.owns_metadata) out.push_back(kEssential);
+  if (const auto info = wire::parse_network_info(node.listing->network_info);
+      info && info->is_relay)
+    out.push_back(kRelays);
   std::ranges::sort(out);
   return out;
 }
@@ -104,6 +110,12 @@ void Server::publish(Instant now, const Id& id, Listing listing) {
   start_watching(id, node);
   due_.insert(id);
   wake_soon(now);
+}
+
+void Server::add_metadata_owner(Instant now, const Id& id) {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end() || found->second.owns_metadata) return;
+  change(now, id, {default_parts()}, [](Node& node) { node.owns_metadata = true; });
 }
 
 void Server::mark_offline(Instant now, const Id& id) {
@@ -220,13 +232,14 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
     if (node.is_online) start_watching(id, node);
   }
   node.limit = watch->limit;
-  for (const Key key : watch->removed) {
+  const auto unwatch = [&](Key key) {
     node.watched.erase(key);
     watchers_.erase({key, id});
-    if (!node.queue) continue;
+    if (!node.queue) return;
     node.queue->new_keys.erase(key);
     node.queue->overflows.erase(key);
-  }
+  };
+  std::ranges::for_each(watch->removed, unwatch);
   const std::size_t more = watch->added.size() + watch->limited.size() + watch->looked_up.size();
   if (node.watched.size() + more > kWatchedKeysMax) return false;
   const auto add = [&](const std::vector<Key>& keys, bool is_limited, Parts parts) {
@@ -240,6 +253,8 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
   add(watch->added, false, 0);
   add(watch->limited, true, 0);
   add(watch->looked_up, false, kBothParts);
+  // Compatibility with 0.3: the node asks for kGlobal only in case that this hub is older.
+  if (node.watched.contains(kEssential)) unwatch(kGlobal);
   const bool has_new_sequence = std::exchange(node.sequence, watch->sequence) != watch->sequence;
   if (!node.is_watching()) return true;
   Queue& queue = queue_of(node);

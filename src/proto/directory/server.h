@@ -48,6 +48,9 @@ class Server {
 
   // Lists the node as online, and serves its watches.
   void publish(Instant now, const Id& id, Listing listing);
+  // Gives the node's entry the key kEssential. Every node stores an ephemeral node's own metadata,
+  // and needs the entry to verify it and to drop it when the owner is gone.
+  void add_metadata_owner(Instant now, const Id& id);
   // Suspends the node's watches. A subscriber stays listed as offline until expire().
   void mark_offline(Instant now, const Id& id);
   void expire(Instant now, const Id& id);
@@ -98,6 +101,7 @@ class Server {
     std::uint32_t sequence = 0, limit = 0;
     std::int32_t quota = 0;  // entries that it may request before it needs another token
     bool is_online = false;
+    bool owns_metadata = false;
     bool has_reset = false;  // its first WATCH has arrived
     bool is_watching() const { return is_online && has_reset; }
   };
