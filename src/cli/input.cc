@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "cli/standard_streams.h"
+#include "io/as_invoker.h"
 #include "io/fd.h"
 #include "io/system_error.h"
 
@@ -36,6 +37,7 @@ Result<std::string, Error> read_bounded(std::streambuf& input, const std::string
 Result<std::string, Error> read_input(const Context& context, const std::string& file,
                                       std::size_t bytes_max) {
   if (file == "-") return read_bounded(*context.in.rdbuf(), "standard input", bytes_max);
+  const io::AsInvoker invoker(file);
   const io::Fd fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
   if (!fd) return Fail(input_error(file, errno));
   InputBuffer input(fd.get());

@@ -1,5 +1,6 @@
 #include "cli/service.h"
 
+#include "io/as_invoker.h"
 #include "io/linux/child_process.h"
 #include "runtime/local_api/error_document.h"
 
@@ -21,6 +22,7 @@ Result<std::string, Error> run_systemctl(std::vector<std::string> arguments) {
 }  // namespace
 
 std::optional<std::string> managing_unit(const Context& context, const store::StatePaths& paths) {
+  const io::AsInvoker invoker;
   std::error_code ignored;
   if (!context.root || !std::filesystem::exists("/run/systemd/system", ignored) ||
       !exists(paths.config_file, ignored))
@@ -43,6 +45,7 @@ std::optional<std::string> managing_unit(const Context& context, const store::St
 }
 
 Result<void, Error> control_unit(const std::string& action, const std::string& unit) {
+  const io::AsInvoker invoker;
   const auto done = run_systemctl({action, unit});
   if (done) return {};
   // A daemon that fails to start leaves its error as the unit's status.

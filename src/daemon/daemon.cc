@@ -16,6 +16,7 @@
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
+#include "io/linux/local_socket.h"
 #include "io/linux/privileges.h"
 #include "proto/records/codec.h"
 #include "runtime/config/ports.h"
@@ -47,13 +48,10 @@ bool relies_on_tun(const runtime::Engine& engine) {
          !config.wireguard_peers.empty();
 }
 
-// Keeps what the TUN device, routes, the firewall and port 443 require. If root runs
-// another user's node, it must also be able to access that user's files and preserve their
-// ownership.
-Result<void, Error> drop_privileges(const runtime::StartupState& state,
-                                    const std::filesystem::path& socket) {
-  std::vector<std::filesystem::path> files{state.store.directory(), state.config.path,
-                                           state.config.path.parent_path(), socket.parent_path()};
+// Keeps what the TUN device, routes, the firewall and port 443 require. The configuration of root's
+// own node may also name files of other users, which must remain readable.
+Result<void, Error> drop_privileges(const runtime::StartupState& state) {
+  std::vector<std::filesystem::path> files{state.config.path};
   for (const config::WireguardPeer& peer : state.config.loaded.config.wireguard_peers) {
     if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
   }
@@ -64,10 +62,8 @@ Result<void, Error> drop_privileges(const runtime::StartupState& state,
     }
   }
   std::vector<int> retained{CAP_NET_ADMIN, CAP_NET_BIND_SERVICE};
-  if (std::ranges::any_of(files, io::is_owned_by_other_user)) {
-    for (const int capability : {CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER})
-      retained.push_back(capability);
-  }
+  if (io::is_root() && std::ranges::any_of(files, io::is_owned_by_other_user))
+    retained.push_back(CAP_DAC_OVERRIDE);
   return io::restrict_privileges(retained);
 }
 
@@ -99,7 +95,7 @@ Result<void, Error> Daemon::open() {
   if (const auto done = remove_stale_names(kHostsPath); !done)
     spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
   // Bind first, because naming the process that occupies a port needs full privileges.
-  const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
+  const auto on_bound = [this] { return drop_privileges(engine_.startup_state()); };
   if (auto done = engine_.open(on_bound); !done) return done;
   admin_.emplace(engine_);
   if (auto done = open_tun(); !done) return done;

@@ -63,7 +63,7 @@ Result<void, Error> KillSwitch::load(Firewall firewall) {
   const std::uint64_t version = table_.version();
   // The operator's ruleset may include the file, and nft would reject it as a whole.
   if (auto done = load_table(body); !done) return done;
-  // The file is best effort, because `up --block-only` follows it during boot.
+  // The file is best effort, because `up --block-only` builds the rules again during boot.
   const auto file = directory_ / kKillSwitchFile;
   if (table_.version() != version || io::is_missing(file))
     (void)io::write_file(file, bytes_of(table_.script(body)), {.mode = 0600});
@@ -159,7 +159,8 @@ Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
   (void)io::make_directory(paths.state, 0700);  // an ephemeral node may have none
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
-  if (!lock) return Fail(lock.error());
+  // A lock file that cannot be opened must not leave the host unprotected during boot.
+  if (!lock && !is_wanted) return Fail(lock.error());
   KillSwitch kill_switch(paths.state);
   const auto purpose =
       join.options ? KillSwitch::Purpose::kConnect : KillSwitch::Purpose::kStayDown;

@@ -19,7 +19,7 @@ struct JoinProgress {
   std::optional<Errc> failure{};                  // unset before the attempt
 };
 
-// A node's kill switch: an nftables table, a copy of it for the next boot, and unreachable routes.
+// A node's kill switch: an nftables table, a copy of it in a file, and unreachable routes.
 // They outlive this object. Changes are idempotent, and need the state directory's lock. Errors: as
 // NftTable and io::Netlink. Not thread-safe.
 class KillSwitch {

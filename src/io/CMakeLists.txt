@@ -1,5 +1,6 @@
 if(WIN32)
   set(platform_sources
+    windows/as_invoker.cc
     windows/errors.cc windows/file.cc windows/network.cc windows/path.cc windows/poller.cc
     windows/process.cc windows/security.cc windows/sockets.cc windows/time.cc windows/udp_socket.cc
     windows/wakeup.cc)
@@ -8,6 +9,7 @@ if(WIN32)
   set(testing_sources testing/permissions_windows.cc)
 else()
   set(platform_sources
+    linux/as_owner.cc
     linux/child_process.cc linux/clock.cc linux/disk.cc linux/entropy.cc linux/file.cc
     linux/file_watch.cc linux/fork_guard.cc linux/local_socket.cc linux/netlink.cc
     linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc linux/path.cc
@@ -18,7 +20,7 @@ else()
   set(platform_tests
     linux/allocations_test.cc linux/child_process_test.cc linux/disk_test.cc linux/file_test.cc
     linux/file_watch_test.cc linux/netlink_test.cc linux/process_identity_test.cc
-    linux/signals_test.cc linux/tun_test.cc linux/udp_socket_test.cc)
+    linux/signals_test.cc linux/tun_test.cc linux/udp_socket_test.cc linux/as_owner_test.cc)
   set(testing_sources testing/permissions_linux.cc)
 endif()
 

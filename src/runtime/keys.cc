@@ -9,6 +9,7 @@
 #include "base/writer.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
+#include "io/as_invoker.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/file.h"
@@ -226,6 +227,7 @@ Result<std::string, Error> new_shared_secret() {
 }
 
 Result<void, Error> write_private_file(const std::filesystem::path& path, std::string_view text) {
+  const io::AsInvoker invoker(path);
   const int error_number = io::create_private_file(path, bytes_of(text));
   if (error_number == 0) return {};
   if (error_number == EEXIST) {
@@ -393,6 +395,7 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
 }
 
 Result<void, Error> write_backup(const std::filesystem::path& path, std::string_view text) {
+  const io::AsInvoker invoker(path);
   std::error_code ignored;
   if (std::filesystem::exists(path, ignored)) {
     const auto previous = io::read_file(path, {.bytes_max = kExportBytesMax});

@@ -1,7 +1,9 @@
 // admin add, remove, ls, move-root, passphrase; audit.
 #include "base/printable.h"
 #include "cli/admin_call.h"
+#include "cli/as_owner.h"
 #include "cli/table.h"
+#include "io/as_invoker.h"
 #include "runtime/admin/calls.h"
 #include "runtime/keys.h"
 #include "runtime/store/signing_key_file.h"
@@ -22,6 +24,7 @@ struct UnlockedKey {
 
 Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string& path,
                                       const char* variable) {
+  const io::AsInvoker invoker(path);
   const auto file = SigningKeyFile::read(path);
   if (!file) return Fail(file.error());
   Result<std::string, Error> passphrase = context.variable(variable);
@@ -240,14 +243,15 @@ Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
   const std::string path =
       is_root ? arguments.get("--root-key")
               : (state_paths(context, arguments).state / store::kAdminKeyFile).string();
-  std::error_code error;
-  // Replacing a symbolic link would leave its target unencrypted.
-  const auto target = std::filesystem::canonical(path, error);
   const auto old =
       is_root ? unlock_key(context, path, kRootPassphrase) : unlock_admin_key(context, arguments);
   if (!old) return Fail(old.error());
   const auto passphrase = arguments.has("--remove") ? std::string() : choose_passphrase(context);
   if (!passphrase) return Fail(passphrase.error());
+  const io::AsInvoker invoker(path);
+  std::error_code error;
+  // Replacing a symbolic link would leave its target unencrypted.
+  const auto target = std::filesystem::canonical(path, error);
   if (auto written = SigningKeyFile::write(target, old->key, *passphrase, old->comment); !written)
     return Fail(written.error());
   return print_result(context, arguments, {{"path", path}},
@@ -294,7 +298,7 @@ std::vector<Command> admin_key_commands() {
                                              "records; stops if it was also used elsewhere"},
                              root_key}}},
        .exits = {1, 3, 4, 6},
-       .run = run_admin_add,
+       .run = as_owner<run_admin_add>,
        .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
                 "It works only on this node, which must be running and not ephemeral. If "
                 "GINNEL_NEW_PASSPHRASE is set, the key is encrypted with it.",
@@ -321,7 +325,7 @@ std::vector<Command> admin_key_commands() {
             {.title = "Confirmation",
              .flags = {root_key, {.name = "--yes", .description = "void the other records"}}}},
        .exits = {1, 3, 4, 5, 6},
-       .run = run_admin_remove,
+       .run = as_owner<run_admin_remove>,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
                 "there are any. To correct a mistake, run it again with the fingerprint. The node "
@@ -336,7 +340,7 @@ std::vector<Command> admin_key_commands() {
        .summary = "Move the root key out of the state directory",
        .examples = {"ginnel admin move-root /media/usb/root.key"},
        .exits = {1, 4},
-       .run = run_move_root,
+       .run = as_owner<run_move_root>,
        .notes = "FILE must not exist. The root key is needed only to add and remove admin keys. It "
                 "cannot be replaced, so keep two copies offline."},
       {.name = "admin passphrase",
@@ -349,7 +353,7 @@ std::vector<Command> admin_key_commands() {
                              {.name = "--remove",
                               .description = "store the key without a passphrase"}}}},
        .exits = {1, 4},
-       .run = run_admin_passphrase,
+       .run = as_owner<run_admin_passphrase>,
        .notes = "Commands prompt for passphrases on a terminal. Scripts set GINNEL_PASSPHRASE for "
                 "the admin key, GINNEL_ROOT_PASSPHRASE for the root key, and GINNEL_NEW_PASSPHRASE "
                 "for the new one."},

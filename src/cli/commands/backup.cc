@@ -1,9 +1,11 @@
 // hub backup, hub restore.
 #include "cli/commands/backup.h"
 
+#include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "crypto/keys.h"
 #include "daemon/etcd_backend.h"
+#include "io/as_invoker.h"
 #include "io/file.h"
 #include "runtime/keys.h"
 
@@ -31,8 +33,7 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_restore(Context& context, const Arguments& arguments) {
-  auto bytes = io::read_file(arguments.positional[0],
-                             {.bytes_max = runtime::kExportBytesMax, .secret = true});
+  auto bytes = read_node_file(arguments.positional[0]);
   if (!bytes) return Fail(bytes.error());
   const auto restored = runtime::replace_node(state_paths(context, arguments),
                                               as_string_view(*bytes), arguments.has("--replace"));
@@ -49,6 +50,11 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Result<ByteVector, Error> read_node_file(const std::string& path) {
+  const io::AsInvoker invoker(path);
+  return io::read_file(path, {.bytes_max = runtime::kExportBytesMax, .secret = true});
+}
 
 void note_suspended_tokens(const Context& context, const Arguments& arguments) {
   print_note(context, arguments,
@@ -78,7 +84,7 @@ std::vector<Command> backup_commands() {
        .summary = "Back up the keys and state of this hub or peer",
        .examples = {"ginnel hub backup /backup/hub-a"},
        .exits = {1, 4},
-       .run = run_backup,
+       .run = as_owner<run_backup>,
        .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
                 "it. FILE is overwritten only if it is an earlier backup. It contains private "
                 "keys: anyone who can read it can impersonate this hub. That includes the root key "
@@ -92,7 +98,7 @@ std::vector<Command> backup_commands() {
                    .flags = {{.name = "--replace",
                               .description = "overwrite a different node in the directory"}}}},
        .exits = {1, 4},
-       .run = run_restore,
+       .run = as_owner<run_restore>,
        .notes = "The hub must not be running, here or on any other machine. After a restore, it "
                 "resynchronizes from its nodes, and votes again once a majority of the voters has "
                 "updated it. If no such majority is left, run `ginnel hub recover --yes`."},

@@ -1,5 +1,6 @@
 // key ls, keyring: key management for encrypted gossip clusters.
 #include "cli/admin_call.h"
+#include "cli/as_owner.h"
 #include "cli/commands/key.h"
 #include "cli/input.h"
 #include "cli/table.h"
@@ -78,7 +79,7 @@ std::vector<Command> cluster_key_commands() {
        .summary = "List the keys of this node or gossip cluster",
        .examples = {"ginnel key ls", "ginnel key ls --json"},
        .exits = {1, 3, 4, 6, 130},
-       .run = run_key_ls},
+       .run = as_owner<run_key_ls>},
       {.name = "keyring",
        .summary = "Change the keyring of every member of a gossip cluster",
        .examples = {"ginnel keyring --install new.key", "ginnel keyring --use new.key",

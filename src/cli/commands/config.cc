@@ -1,6 +1,7 @@
 // config check, get, set and reload. Only reload needs a daemon.
 #include <algorithm>
 
+#include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "runtime/config/edit.h"
 #include "runtime/config/reload.h"
@@ -226,7 +227,7 @@ std::vector<Command> config_commands() {
        .summary = "Validate ginnel.toml",
        .examples = {"ginnel config check", "ginnel config check --dir /tmp/a"},
        .exits = {4, 7},
-       .run = run_check},
+       .run = as_owner<run_check>},
       {.name = "config get",
        .synopsis = "[KEY]",
        .summary = "Print the effective configuration, or one value",
@@ -235,7 +236,7 @@ std::vector<Command> config_commands() {
                    .flags = {{.name = "--origin",
                               .description = "show where each value comes from"}}}},
        .exits = {4, 7},
-       .run = run_get},
+       .run = as_owner<run_get>},
       {.name = "config set",
        .synopsis = "KEY VALUE",
        .summary = "Set a configuration value, preserving comments",
@@ -246,7 +247,7 @@ std::vector<Command> config_commands() {
                    .flags = {{.name = "--default",
                               .description = "in place of VALUE: remove KEY from the file"}}}},
        .exits = {4, 7},
-       .run = run_set,
+       .run = as_owner<run_set>,
        .argument_flag = "--default"},
       {.name = "config reload",
        .summary = "Reload the running node's configuration",

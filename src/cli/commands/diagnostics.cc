@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "base/hub_errors.h"
+#include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render_host.h"
@@ -163,7 +164,7 @@ std::vector<Command> diagnostic_commands() {
        .summary = "Check network conditions: NAT, UDP, MTU, RTT and clock",
        .examples = {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
        .exits = {1, 4, 6},
-       .run = run_netcheck},
+       .run = as_owner<run_netcheck>},
       {.name = "doctor",
        .summary = "Diagnose problems on this host and suggest fixes",
        .examples = {"ginnel doctor", "sudo ginnel doctor --fix",
@@ -172,7 +173,7 @@ std::vector<Command> diagnostic_commands() {
                    .flags = {{.name = "--fix",
                               .description = "apply safe fixes to sysctls and file permissions"}}}},
        .exits = {1, 8},
-       .run = run_doctor},
+       .run = as_owner<run_doctor>},
   };
 }
 

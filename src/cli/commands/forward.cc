@@ -7,6 +7,7 @@
 #include "api/daemon_client/daemon_client.h"
 #include "apps/port_forward/options.h"
 #include "cli/allow_list.h"
+#include "cli/as_owner.h"
 #include "cli/command.h"
 #include "cli/commands/nc.h"
 #include "cli/daemon.h"
@@ -121,10 +122,13 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
 
 // Guards against a mistake. A user who cannot read the configuration is not stopped.
 bool is_own_proxy(const Context& context, const Arguments& arguments, const Endpoint& target) {
-  const auto file = runtime::read_config_file(state_paths(context, arguments).config_file,
-                                              context.get_environment);
-  if (!file) return false;
-  const auto& proxy = file->loaded.config.proxy.listen;
+  std::optional<Endpoint> proxy;
+  (void)run_as_owner(context, arguments, [&] {
+    const auto file = runtime::read_config_file(state_paths(context, arguments).config_file,
+                                                context.get_environment);
+    if (file) proxy = file->loaded.config.proxy.listen;
+    return to_outcome(file);
+  });
   return proxy && proxy->port == target.port &&
          (proxy->address == target.address || target.address.is_unspecified());
 }

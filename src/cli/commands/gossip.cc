@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/host_port.h"
+#include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/tag_args.h"
 #include "daemon/gossip_agent/member.h"
@@ -193,7 +194,7 @@ std::vector<Command> gossip_commands() {
                               .description = "only communicate with members that use this label"},
                              {.name = "--no-compression", .description = "disable compression"}}}},
        .exits = {1, 4, 6, 130},
-       .run = run_gossip,
+       .run = as_owner<run_gossip>,
        .conflicts = {{"--tag", "--meta"}}}};
 }
 

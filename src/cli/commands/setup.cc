@@ -5,6 +5,7 @@
 #include "base/hub_errors.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
+#include "cli/as_owner.h"
 #include "cli/background.h"
 #include "cli/commands/backup.h"
 #include "cli/input.h"
@@ -15,7 +16,6 @@
 #include "crypto/keys.h"
 #include "daemon/kill_switch.h"
 #include "daemon/run_daemon.h"
-#include "io/file.h"
 #include "runtime/api_server/server.h"
 #include "runtime/config/values.h"
 #include "runtime/keys.h"
@@ -101,8 +101,7 @@ Outcome init_first_hub(Context& context, const Arguments& arguments, Bytes file)
 }
 
 Outcome restore(Context& context, const Arguments& arguments) {
-  const io::ReadOptions options{.bytes_max = runtime::kExportBytesMax, .secret = true};
-  auto bytes = io::read_file(arguments.get("--from"), options);
+  auto bytes = read_node_file(arguments.get("--from"));
   if (!bytes) return Fail(bytes.error());
   if (runtime::is_first_hub_file(as_string_view(*bytes)))
     return init_first_hub(context, arguments, *bytes);
@@ -501,7 +500,7 @@ std::vector<Command> setup_commands() {
                    .default_value = "a free 10.X.0.0/16"},
                   public_address}}},
        .exits = {1, 4, 7},
-       .run = run_init,
+       .run = as_owner<run_init>,
        .conflicts = {{"--hub", "--first-hub"}},
        .standalone = {"--from"}},
       {.name = "invite",
@@ -562,7 +561,7 @@ std::vector<Command> setup_commands() {
                   hub},
        .exits = {1, 4, 6, 7},
        .args_limit = 1,
-       .run = run_join},
+       .run = as_owner<run_join>},
       {.name = "up",
        .summary = "Start the node, joining first if necessary",
        .examples = {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
@@ -575,7 +574,7 @@ std::vector<Command> setup_commands() {
                   {.title = "Identity", .flags = {name, no_tun}},
                   hub},
        .exits = {1, 4, 6, 7},
-       .run = run_up,
+       .run = as_owner<run_up>,
        .notes = "Succeeds if the node is already running, except with --foreground. The token is "
                 "redeemed only if the node has no identity or its certificate has expired. "
                 "If a systemd unit is installed for this node, root starts the unit, which "

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/run.h"
 #include "cli/service.h"
@@ -179,9 +180,7 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (auto removed = remove_device(context, arguments, removal); !removed) return removed;
   if (!forget) return report_stopped(context, arguments, *left);
   if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
-  std::error_code ignored;
-  if (!std::filesystem::exists(paths.state, ignored))
-    return report_stopped(context, arguments, *left);
+  if (io::is_missing(paths.state)) return report_stopped(context, arguments, *left);
   if (const auto forgotten = runtime::forget_network(paths); !forgotten)
     return Fail(forgotten.error());
   const auto store = store::StateStore::open(paths.state);
@@ -208,7 +207,7 @@ std::vector<Command> shutdown_commands() {
                               .description = "keep, remove, or auto: remove if unused",
                               .default_value = "auto"}}}},
        .exits = {1, 4, 6},
-       .run = run_down},
+       .run = as_owner<run_down>},
       {.name = "leave",
        .summary = "Leave the network gracefully and stop",
        .examples = {"ginnel leave", "ginnel leave --forget"},
@@ -217,7 +216,7 @@ std::vector<Command> shutdown_commands() {
                               .description =
                                   "leave permanently: release the name, erase keys and state"}}}},
        .exits = {1, 4, 6},
-       .run = run_leave},
+       .run = as_owner<run_leave>},
   };
 }
 

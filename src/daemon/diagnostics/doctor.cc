@@ -7,6 +7,7 @@
 #include "daemon/diagnostics/tcp_survey.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/kill_switch.h"
+#include "io/as_invoker.h"
 #include "io/linux/disk.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
@@ -30,6 +31,7 @@ std::optional<Error> try_bind(const NodeFacts& node, const Daemon& daemon) {
 }
 
 std::string write_sysctl(const std::string& path, std::int64_t value) {
+  const io::AsInvoker invoker;
   std::ofstream out(path);
   out << value << std::flush;
   const std::string setting = path + " = " + std::to_string(value);

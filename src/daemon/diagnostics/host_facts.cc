@@ -7,6 +7,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "io/as_invoker.h"
 #include "io/fd.h"
 #include "io/linux/netlink.h"
 #include "io/linux/privileges.h"
@@ -59,6 +60,7 @@ std::vector<std::string> find_asymmetric_uplinks(const runtime::HostNetwork& net
 
 // Opens the file as HostsFile does, but without creating it.
 std::string hosts_error() {
+  const io::AsInvoker invoker;
   const io::Fd fd(::open("/etc/hosts", O_RDWR | O_CLOEXEC));
   return fd ? "" : io::errno_text(errno);
 }

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "daemon/dns/hosts_text.h"
+#include "io/as_invoker.h"
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/linux/process_identity.h"
@@ -56,6 +57,7 @@ Result<void, Error> lock(int fd, const std::filesystem::path& path, int retries)
 // Replaces the contents with `edit(contents)` under an exclusive lock.
 Result<void, Error> edit_file(const std::filesystem::path& path, int flags, int lock_retries,
                               const std::function<std::string(const std::string&)>& edit) {
+  const io::AsInvoker invoker;
   const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
   if (!fd) return Fail(file_error(path, errno));
   if (auto locked = lock(fd.get(), path, lock_retries); !locked) return locked;
@@ -71,6 +73,7 @@ bool is_stale_block(const HostsBlock& block) { return !io::is_process_running(bl
 }  // namespace
 
 std::string read_system_file(const std::filesystem::path& path) {
+  const io::AsInvoker invoker;
   const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
   return bytes ? std::string(as_string_view(*bytes)) : std::string();
 }
@@ -122,6 +125,7 @@ bool HostsFile::is_intact() const {
 }
 
 void HostsFile::request_access() const {
+  const io::AsInvoker invoker;
   if (::access(path_.c_str(), W_OK) == 0 || errno != EACCES) return;
   const sockaddr_un helper{AF_UNIX, "/run/ginnel-hosts.sock"};
   const io::Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));

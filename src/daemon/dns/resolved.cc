@@ -6,6 +6,7 @@
 #include <functional>
 #include <sstream>
 
+#include "io/as_invoker.h"
 #include "io/system_error.h"
 
 namespace ginnel::daemon {
@@ -87,6 +88,7 @@ int on_bus_signal(sd_bus_message* message, void* changed, sd_bus_error*) {
 
 std::unique_ptr<Resolved> Resolved::connect(std::string_view resolv_conf,
                                             std::string_view nsswitch_conf) {
+  const io::AsInvoker invoker;
   sd_bus* bus = nullptr;
   if (!host_uses_resolved(resolv_conf, nsswitch_conf) || sd_bus_open_system(&bus) < 0)
     return nullptr;

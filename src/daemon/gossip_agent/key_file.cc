@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "crypto/base64.h"
+#include "io/as_invoker.h"
 #include "io/file.h"
 
 namespace ginnel::gossip {
@@ -56,6 +57,7 @@ std::optional<crypto::AesKey> parse_key(std::string_view text) {
 }
 
 Result<KeyFile, Error> KeyFile::load(const std::filesystem::path& path) {
+  const io::AsInvoker invoker(path);
   auto bytes = io::read_file(path, {.bytes_max = kFileBytesMax, .secret = true});
   if (!bytes) return Fail(bytes.error());
   const std::string_view content = as_string_view(*bytes);
@@ -83,6 +85,7 @@ std::vector<crypto::AesKey> KeyFile::keys() const {
 }
 
 Result<void, Error> KeyFile::save(const swim::KeyRing& ring) const {
+  const io::AsInvoker invoker(path_);
   std::string content;
   if (is_json_) {
     json document = json::array();

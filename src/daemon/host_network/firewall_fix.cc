@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "base/internet.h"
+#include "io/as_invoker.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -27,6 +28,7 @@ std::vector<Exemption> exemptions(NftHook hook, const std::string& device) {
 }
 
 bool file_has_line(const char* path, std::string_view wanted) {
+  const io::AsInvoker invoker;
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) {
     if (line == wanted) return true;

@@ -41,7 +41,9 @@ struct JournalFile {
 };
 
 std::optional<JournalFile> read_journal(const std::filesystem::path& state_directory) {
-  std::ifstream file(state_directory / kJournalName);
+  const auto bytes = io::read_file(state_directory / kJournalName);
+  if (!bytes) return std::nullopt;
+  std::istringstream file{std::string(as_string_view(*bytes))};
   JournalFile out;
   std::filesystem::path origin;
   file >> out.host >> out.process >> out.routing_table >> origin;

@@ -1,8 +1,10 @@
 #include "io/file.h"
 
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +13,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "io/linux/as_owner.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -38,28 +41,29 @@ int sync_directory(const std::filesystem::path& directory, const FileSyscalls& c
   return fd && calls.sync(fd.get()) == 0 ? 0 : errno;
 }
 
-// When running as root, gives the file to the owner of its directory, unless the directory is
-// world-writable like /tmp.
-void chown_to_directory_owner(int fd, const std::filesystem::path& path) {
-  if (::geteuid() != 0) return;
-  const std::filesystem::path directory = path.has_parent_path() ? path.parent_path() : ".";
-  struct stat status{};
-  if (::stat(directory.c_str(), &status) != 0 || (status.st_mode & S_IWOTH) != 0) return;
-  [[maybe_unused]] const int ignored = ::fchown(fd, status.st_uid, status.st_gid);
+// O_NONBLOCK avoids hanging if the path is a FIFO.
+Fd open_for_reading(const std::filesystem::path& path) {
+  constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
+  if (AsOwner::is_active()) {
+    // A link to /proc/self/cwd would lead past the private directories that root has entered.
+    const open_how how{.flags = kFlags, .mode = 0, .resolve = RESOLVE_NO_MAGICLINKS};
+    Fd fd(static_cast<int>(::syscall(SYS_openat2, AT_FDCWD, path.c_str(), &how, sizeof how)));
+    // Some sandboxes do not offer this system call.
+    if (fd || (errno != ENOSYS && errno != EPERM)) return fd;
+  }
+  return Fd(::open(path.c_str(), kFlags));
 }
 
-// Copies ownership from the file being replaced and returns the mode to use.
+// Returns the mode to use. A mode that is preserved needs the owner and group that it was set for.
 mode_t inherit_metadata(int fd, const std::filesystem::path& path, const WriteOptions& options) {
   struct stat status{};
-  if (::lstat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) {
-    chown_to_directory_owner(fd, path);
+  if (!options.preserve_mode || ::lstat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode))
     return options.mode;
-  }
   // Only root may change the owner; others may keep the group if they belong to it.
   if (::fchown(fd, status.st_uid, status.st_gid) != 0) {
     [[maybe_unused]] const int ignored = ::fchown(fd, static_cast<uid_t>(-1), status.st_gid);
   }
-  return options.preserve_mode ? status.st_mode & 0777 : options.mode;
+  return status.st_mode & 0777;
 }
 
 int fill_temporary(const Fd& fd, ConstBytes bytes, mode_t mode, const FileSyscalls& calls) {
@@ -73,7 +77,7 @@ int fill_temporary(const Fd& fd, ConstBytes bytes, mode_t mode, const FileSyscal
 Fd open_lock(const std::filesystem::path& path) {
   Fd fd = open_or_create(path, O_RDWR, 0600);
   if (fd || !is_disk_error(errno)) return fd;
-  fd = Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  fd = open_for_reading(path);
   if (fd) return fd;
   return Fd(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 }
@@ -132,8 +136,7 @@ Result<void, Error> make_directory(const std::filesystem::path& directory, mode_
 }
 
 Result<ByteVector, Error> read_file(const std::filesystem::path& path, const ReadOptions& options) {
-  // O_NONBLOCK avoids hanging if the path is a FIFO.
-  const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  const Fd fd = open_for_reading(path);
   if (!fd) return Fail(file_error(errno, "read", path));
   struct stat status{};
   if (::fstat(fd.get(), &status) != 0) return Fail(file_error(errno, "read", path));
@@ -166,16 +169,8 @@ Result<ByteVector, Error> read_file(const std::filesystem::path& path, const Rea
   return bytes;
 }
 
-// O_EXCL ensures that we chown only a file we created, never a symlink target. O_NOFOLLOW keeps
-// the directory's owner from making root write to another file.
 Fd open_or_create(const std::filesystem::path& path, int flags, mode_t mode) {
-  Fd created(::open(path.c_str(), flags | O_CREAT | O_EXCL | O_CLOEXEC, mode));
-  if (created) {
-    chown_to_directory_owner(created.get(), path);
-    return created;
-  }
-  if (errno != EEXIST) return created;
-  return Fd(::open(path.c_str(), flags | O_NOFOLLOW | O_CLOEXEC));
+  return Fd(::open(path.c_str(), flags | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, mode));
 }
 
 bool is_missing(const std::filesystem::path& path) {
@@ -183,7 +178,7 @@ bool is_missing(const std::filesystem::path& path) {
 }
 
 void wipe_file(const std::filesystem::path& path, std::size_t bytes_max) {
-  const Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
+  const Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   struct stat status{};
   if (!fd || ::fstat(fd.get(), &status) != 0 || !S_ISREG(status.st_mode)) return;
   write_all(fd.get(), ByteVector(std::min(static_cast<std::size_t>(status.st_size), bytes_max)));

@@ -32,8 +32,7 @@ TEST_F(LinuxFiles, WriteSetsModeAndLeavesNoTempFile) {
   EXPECT_EQ(std::distance(fs::directory_iterator(directory_), fs::directory_iterator()), 1);
 }
 
-// Models `sudo ginnel config set` in a user's directory.
-TEST_F(LinuxFiles, RootPreservesOrInheritsOwnership) {
+TEST_F(LinuxFiles, RootGivesAFileAwayOnlyToPreserveItsMode) {
   if (::geteuid() != 0) GTEST_SKIP() << "chown requires root";
   constexpr uid_t kUser = 65534;
   ASSERT_EQ(::chown(directory_.c_str(), kUser, kUser), 0);
@@ -44,14 +43,13 @@ TEST_F(LinuxFiles, RootPreservesOrInheritsOwnership) {
     return std::pair(status.st_uid, status.st_mode & 0777);
   };
   ASSERT_TRUE(write_file(path, bytes_of("new"), {.mode = 0600}));
-  EXPECT_EQ(owner_of(path), std::pair(kUser, mode_t{0600}));
+  EXPECT_EQ(owner_of(path), std::pair(uid_t{0}, mode_t{0600}));
   ASSERT_EQ(::chown(path.c_str(), kUser - 1, kUser), 0);
   ASSERT_EQ(::chmod(path.c_str(), 0640), 0);
   ASSERT_TRUE(write_file(path, bytes_of("again"), {.mode = 0600, .preserve_mode = true}));
   EXPECT_EQ(owner_of(path), std::pair(kUser - 1, mode_t{0640}));
-  const auto lock = LockFile::acquire(directory_ / "lock");
-  ASSERT_TRUE(lock);
-  EXPECT_EQ(owner_of(directory_ / "lock"), std::pair(kUser, mode_t{0600}));
+  ASSERT_TRUE(write_file(path, bytes_of("secret"), {.mode = 0600}));
+  EXPECT_EQ(owner_of(path), std::pair(uid_t{0}, mode_t{0600}));
 }
 
 TEST_F(LinuxFiles, ReadRejectsOversizedMissingAndSpecialFiles) {

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -10,11 +11,15 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "io/as_invoker.h"
 #include "io/clock.h"
+#include "io/linux/as_owner.h"
+#include "io/linux/privileges.h"
 
 namespace ginnel::io {
+namespace {
 
-Fd connect_local(const std::filesystem::path& path, ConnectMode mode) {
+Fd connect_to_path(const std::filesystem::path& path, ConnectMode mode) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.native().size() >= sizeof address.sun_path) {
@@ -27,6 +32,38 @@ Fd connect_local(const std::filesystem::path& path, ConnectMode mode) {
   if (fd && ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
     return {};
   return fd;
+}
+
+// A server grants root more than other users. If one of `users` could redirect `path`, the socket
+// must therefore be that user's anyway. It is opened first, so that it cannot be exchanged later.
+Fd connect_unless_redirected(const std::filesystem::path& path, ConnectMode mode,
+                             const std::map<uid_t, PathOwner>& users) {
+  const Fd file(::open(path.c_str(), O_PATH | O_CLOEXEC));
+  struct stat status{};
+  if (!file || ::fstat(file.get(), &status) != 0) return {};
+  const std::filesystem::path opened = "/proc/self/fd/" + std::to_string(file.get());
+  std::error_code ignored;
+  const std::filesystem::path actual = std::filesystem::read_symlink(opened, ignored);
+  // The kernel appends " (deleted)" if a hard link was removed to lower the count.
+  const bool is_hard_link = status.st_nlink != 1 || actual.native().ends_with(" (deleted)");
+  const auto actual_users = controlling_users(actual);
+  const auto controls_socket = [&](const auto& user) { return actual_users.contains(user.first); };
+  if (!is_hard_link && std::ranges::all_of(users, controls_socket))
+    return connect_to_path(opened, mode);
+  errno = ELOOP;
+  return {};
+}
+
+}  // namespace
+
+Fd connect_local(const std::filesystem::path& path, ConnectMode mode) {
+  // Commands connect as root, which every daemon accepts. A daemon that has dropped its
+  // capabilities can enter its directory only as the owner.
+  std::optional<AsInvoker> invoker(std::in_place);
+  if (is_root() && !has_capability(CAP_DAC_OVERRIDE)) invoker.reset();
+  if (!is_root()) return connect_to_path(path, mode);
+  const auto users = controlling_users(path);
+  return users.empty() ? connect_to_path(path, mode) : connect_unless_redirected(path, mode, users);
 }
 
 Fd duplicate(int fd) { return Fd(::fcntl(fd, F_DUPFD_CLOEXEC, 0)); }

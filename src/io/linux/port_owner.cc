@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "io/as_invoker.h"
 
 namespace ginnel::io {
 namespace {
@@ -127,6 +128,7 @@ std::set<std::uint16_t> exposed_tcp_ports() {
 std::optional<PortOwner> port_owner(Transport transport, const Endpoint& local) {
   const std::vector<std::string> inodes = conflicting_inodes(transport, local);
   if (inodes.empty()) return std::nullopt;
+  const AsInvoker invoker;
   const auto process = find_entry("/proc", [&](const fs::path& directory) {
     return parse_pid(directory.filename().string()) &&
            find_entry(directory / "fd",

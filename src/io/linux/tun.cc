@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "io/as_invoker.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -27,6 +28,11 @@ constexpr unsigned kTcp = TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6;
 constexpr unsigned kUdp = kTunUso4 | kTunUso6;
 
 constexpr const char* kDevice = "/dev/net/tun";
+
+Fd open_clone_device() {
+  const AsInvoker invoker;
+  return Fd(::open(kDevice, O_RDWR | O_CLOEXEC | O_NONBLOCK));
+}
 
 Error open_error(int error_number) {
   Error error = system_error(error_number, Errc::kNoTun, std::string("open ") + kDevice);
@@ -117,7 +123,7 @@ Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options, int f
   if (name.empty() || name.size() >= sizeof request.ifr_name) {
     return Fail(attach_error(EINVAL, name));
   }
-  Fd fd(::open(kDevice, O_RDWR | O_CLOEXEC | O_NONBLOCK));
+  Fd fd = open_clone_device();
   if (!fd) return Fail(open_error(errno));
   std::memcpy(request.ifr_name, name.data(), name.size());
   request.ifr_flags = static_cast<short>(IFF_TUN | IFF_NO_PI | IFF_VNET_HDR | flags);

@@ -2,6 +2,7 @@
 #include "base/host_port.h"
 #include "crypto/base64.h"
 #include "crypto/sign.h"
+#include "io/as_invoker.h"
 #include "io/clock.h"
 #include "node/identity/bootstrap.h"
 #include "proto/records/codec.h"
@@ -124,6 +125,7 @@ Result<NodeSummary, Error> init_with_remote_hub(const InitOptions& options,
   identity.enrollment.hubs = {{crypto::derive_public_key(hub->session), options.hub_name,
                                split_commas(options.public_address)}};
   auto out = write_new_node(options, existing, identity, &keys);
+  const io::AsInvoker invoker(options.first_hub_file);
   if (std::error_code ignored; !out) std::filesystem::remove(options.first_hub_file, ignored);
   return out;
 }

@@ -20,7 +20,12 @@ class SqliteConnection {
   using Parameter = std::variant<ConstBytes, std::int64_t>;
 
   explicit SqliteConnection(const std::filesystem::path& file, int busy_timeout_ms = 0) {
-    check(sqlite3_open_v2(file.string().c_str(), &db_, SQLITE_OPEN_READWRITE, nullptr));
+    // SQLite would wait indefinitely for a writer if one of its files were a FIFO.
+    for (const char* suffix : {"", "-journal", "-wal", "-shm"}) {
+      if (std::error_code ignored; std::filesystem::is_fifo(file.string() + suffix, ignored))
+        status_ = SQLITE_CANTOPEN;
+    }
+    if (ok()) check(sqlite3_open_v2(file.string().c_str(), &db_, SQLITE_OPEN_READWRITE, nullptr));
     if (ok()) check(sqlite3_busy_timeout(db_, busy_timeout_ms));
   }
   SqliteConnection(const SqliteConnection&) = delete;
@@ -51,9 +56,10 @@ class SqliteConnection {
     query(sql, parameters);
     return next_row() ? std::string(as_string_view(column(0))) : std::string();
   }
-  bool has_changed_rows() const { return sqlite3_changes(db_) > 0; }
+  bool has_changed_rows() const { return db_ && sqlite3_changes(db_) > 0; }
   // Clears the error and undoes the open transaction, if any.
   void roll_back() {
+    if (!db_) return;
     sqlite3_reset(statement_);
     status_ = SQLITE_OK;
     errno_ = 0;
@@ -62,7 +68,7 @@ class SqliteConnection {
   // Returns true if the file was renamed or deleted after it was opened. Windows prevents that.
   bool has_moved() const {
     int moved = 0;
-    sqlite3_file_control(db_, "main", SQLITE_FCNTL_HAS_MOVED, &moved);
+    if (db_) sqlite3_file_control(db_, "main", SQLITE_FCNTL_HAS_MOVED, &moved);
     return moved != 0;
   }
   // Returns the bytes of a file that holds this database.
