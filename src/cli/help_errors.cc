@@ -268,8 +268,9 @@ constexpr std::array kChecks = {
         "E_HUB_KEYS",
         "`ginnel init` leaves the root key and an admin key on the first hub, which needs neither. "
         "To make a break-in there recoverable, run `ginnel admin move-root FILE` on the hub and "
-        "move FILE to a trusted node. There, run `ginnel admin add --root-key FILE` and `ginnel "
-        "admin remove HUB --keep-all --root-key FILE`. Then keep FILE offline."},
+        "take FILE offline. On a trusted node, run `ginnel admin add --request` and `ginnel admin "
+        "remove HUB --keep-all --request`, and sign and import each request as `ginnel admin add "
+        "--help` shows."},
     CheckParagraph{"E_MTU_BLACK_HOLE",
                    "Large packets to a hub are silently dropped, usually because a firewall blocks "
                    "ICMP. Ginnel discovers the path MTU itself, but other programs may stall. "

@@ -27,6 +27,8 @@ ginnel_fuzz(broker_frames DEPS ginnel::wire)
 target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/protocol.cc
   ${PROJECT_SOURCE_DIR}/src/api/broker/endpoints_parse.cc)
 ginnel_fuzz(records DEPS ginnel::records)
+ginnel_fuzz(root_change DEPS ginnel::records)
+target_sources(root_change_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/runtime/admin/root_change.cc)
 ginnel_fuzz(kv DEPS ginnel::kv)
 ginnel_fuzz(records_replicator DEPS ginnel::records)
 ginnel_fuzz(wire_network_info DEPS ginnel::wire)

@@ -7,6 +7,7 @@
 #include "io/clock.h"
 #include "proto/records/codec.h"
 #include "runtime/admin/calls.h"
+#include "runtime/admin/root_change.h"
 #include "runtime/setup/node_directory.h"
 
 namespace ginnel::admin {
@@ -84,6 +85,69 @@ void add_follow_ups(const node::Node& node, const records::Authority& after, doc
       after.all<records::Recovery>().size() < node.authority().all<records::Recovery>().size();
 }
 
+Result<RootChange, Error> read_change(const node::Node& node, const std::string& text) {
+  auto change = parse_root_change(decode_base64(text));
+  if (!change) return Fail(local_api::malformed_request_error());
+  if (change->list.front()->signer != records::root_key(node.authority().network()))
+    return Fail(Error{Errc::kWrongNetwork, "the change was signed for another network",
+                      "import it on the node that made the request"});
+  if (change->removal) {
+    const auto current = node.authority().current<records::Removal>(change->removal->admin);
+    if (current && current->version > change->list.back()->version)
+      return Fail(Error{Errc::kConflict, "a later removal of this key has replaced this one",
+                        "ginnel audit"});
+  }
+  return *std::move(change);
+}
+
+// The key may have signed more records since the request, which the removal would void.
+Result<node::RemovalPlan, Error> plan_signed_removal(node::Node& node, const std::string& text) {
+  const auto change = read_change(node, text);
+  if (!change) return Fail(change.error());
+  if (!change->removal) return Fail(local_api::malformed_request_error());
+  node::RemovalOptions options;
+  for (const records::Hash& hash : change->kept) {
+    if (node.authority().set().get(hash)) options.keep.push_back(records::short_id(hash));
+  }
+  return node.admin_keys().plan_removal(node::AdminKeys::fingerprint(change->removal->admin),
+                                        options);
+}
+
+Result<void, Error> check_key_name(node::Node& node, const std::string& name) {
+  if (!wire::is_valid_name(name)) return Fail(node::invalid_record_error());
+  const auto other = node.admin_keys().resolve(name);
+  if (!other || !node.authority().is_admin(*other)) return {};
+  return Fail(Error{Errc::kNameTaken, "another admin key is named " + name,
+                    "choose another name with --name"});
+}
+
+// Days may have passed since the request, so its conditions are checked again.
+Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange& change) {
+  node::Node& node = engine.node();
+  const records::Appointment& appointed = *change.appointment;
+  if (appointed.holder != node.self().id)
+    return Fail(Error{Errc::kConflict, "the new key belongs to " + name_of(node, appointed.holder),
+                      "import it on the node that made the request"});
+  if (node.authority().admins().contains(appointed.admin))
+    return Fail(Error{Errc::kExists, "this key was already added", "ginnel admin ls"});
+  const auto next =
+      SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
+  if (!next || next->public_key() != appointed.admin)
+    return Fail(Error{Errc::kConflict, "another `admin add` has intervened",
+                      "sign this node's latest request, or make a new one"});
+  const auto expected = node.admin_keys().request_appointment(appointed.admin, appointed.name);
+  if (!expected) return Fail(expected.error());
+  if (records::encode(*expected->appointment) != records::encode(appointed))
+    return Fail(Error{Errc::kDenied, "the request was altered before it was signed",
+                      "make a new request, and compare its digest when you sign it"});
+  if (!change.removal) return check_key_name(node, appointed.name);
+  // If the old key was reported stolen meanwhile, a rotation would restore its records.
+  if (!node.authority().is_admin(change.removal->admin))
+    return Fail(Error{Errc::kConflict, "cannot rotate: the old key was removed meanwhile",
+                      "ginnel admin add --request"});
+  return {};
+}
+
 }  // namespace
 
 // A failure is retried at the next start or command. Until then, `doctor` reports the file.
@@ -132,10 +196,7 @@ Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
               "replace it with `ginnel admin add --replace`, or run `ginnel admin remove` first"});
   std::string name = request.name;
   if (name.empty()) name = node.self().name;
-  if (const auto other = node.admin_keys().resolve(name);
-      other && node.authority().is_admin(*other))
-    return Fail(Error{Errc::kNameTaken, "another admin key is named " + name,
-                      "choose another name with --name"});
+  if (auto unused = check_key_name(node, name); !unused) return Fail(unused.error());
   return to_message(prepare_new_key(engine, name, credentials.new_passphrase.value_or("")));
 }
 
@@ -177,9 +238,10 @@ Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
 Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
                                           const doc::RemoveKeyRequest& request) {
   node::Node& node = engine.node();
-  const auto plan = node.admin_keys().plan_removal(
-      request.name,
-      {.keep_all = request.keep_all, .last_good = request.last_good, .keep = request.keep});
+  const node::RemovalOptions options{
+      .keep_all = request.keep_all, .last_good = request.last_good, .keep = request.keep};
+  const auto plan = request.records.empty() ? node.admin_keys().plan_removal(request.name, options)
+                                            : plan_signed_removal(node, request.records);
   if (!plan) return Fail(plan.error());
   std::optional<records::Authority> changed;
   if (!plan->voided.empty() || !node.authority().is_admin(plan->admin))
@@ -212,7 +274,7 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
 Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
                                              const doc::RootMessage& message,
                                              const node::RootIntent& intent) {
-  const auto request = records::decode<node::RootRequest>(decode_base64(message.request));
+  const auto request = parse_root_request(decode_base64(message.request));
   if (!request)
     return Fail(Error{Errc::kVersion, "malformed request from the daemon", "ginnel version"});
   const auto list = node::sign_as_root(root, *request, intent, io::wall());
@@ -222,7 +284,7 @@ Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
 
 bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& shown,
                          const doc::RemoveKeyRequest& body) {
-  const auto request = records::decode<node::RootRequest>(decode_base64(message.request));
+  const auto request = parse_root_request(decode_base64(message.request));
   const auto is_listed = [&](const records::Hash& hash) {
     return std::ranges::count(body.keep, records::short_id(hash)) > 0;
   };
@@ -234,20 +296,15 @@ bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& s
 
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message) {
-  const std::vector<records::RecordPtr> list =
-      records::parse_records(decode_base64(message.records), records::parse_record);
-  const auto* appointed = list.empty() ? nullptr : list.front()->get_if<records::Appointment>();
-  const auto* removal = list.empty() ? nullptr : list.back()->get_if<records::Removal>();
-  if (!appointed && !removal) return Fail(local_api::malformed_request_error());
+  const auto change = read_change(engine.node(), message.records);
+  if (!change) return Fail(change.error());
+  const auto& appointed = change->appointment;
   if (appointed) {
-    const auto next =
-        SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
-    if (!next || next->public_key() != appointed->admin)
-      return Fail(Error{Errc::kConflict, "another `admin add` has intervened", "ginnel admin ls"});
+    if (auto checked = check_appointment(engine, *change); !checked) return Fail(checked.error());
   }
-  if (auto done = engine.node().admin_keys().publish(io::now(), list); !done)
+  if (auto done = engine.node().admin_keys().publish(io::now(), change->list); !done)
     return Fail(done.error());
-  return admin_key_row(engine.node(), appointed ? appointed->admin : removal->admin);
+  return admin_key_row(engine.node(), appointed ? appointed->admin : change->removal->admin);
 }
 
 }  // namespace ginnel::admin

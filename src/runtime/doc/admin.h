@@ -286,7 +286,8 @@ struct RemoveKeyRequest {
   std::vector<std::string> last_good;
   std::vector<std::string> keep;
   bool yes = false;
-  GINNEL_FIELDS(name, keep_all, last_good, keep, yes)
+  std::string records{};  // a signed removal to review, which replaces the name and what to keep
+  GINNEL_FIELDS(name, keep_all, last_good, keep, yes, omit_empty(records))
 };
 
 struct KeyRemoval {
