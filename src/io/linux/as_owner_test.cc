@@ -96,6 +96,8 @@ TEST_F(ForeignDirectory, OwnerCannotRedirectRootToAnotherSocket) {
   EXPECT_TRUE(connect_local(home_ / "own", ConnectMode::kBlocking));
   create_symlink(top_, home_ / "up");
   EXPECT_FALSE(connect_local(home_ / "up/other", ConnectMode::kBlocking));
+  std::filesystem::create_symlink("/proc/self/root" + home_.string(), home_ / "mounts");
+  EXPECT_FALSE(connect_local(home_ / "mounts/own", ConnectMode::kBlocking));
   create_hard_link(top_ / "other", home_ / "other");
   EXPECT_FALSE(connect_local(home_ / "other", ConnectMode::kBlocking));
 }

@@ -1,10 +1,8 @@
 #include "io/file.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +12,7 @@
 #include <cstdlib>
 
 #include "io/linux/as_owner.h"
+#include "io/linux/open_untrusted.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -44,13 +43,7 @@ int sync_directory(const std::filesystem::path& directory, const FileSyscalls& c
 // O_NONBLOCK avoids hanging if the path is a FIFO.
 Fd open_for_reading(const std::filesystem::path& path) {
   constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
-  if (AsOwner::is_active()) {
-    // A link to /proc/self/cwd would lead past the private directories that root has entered.
-    const open_how how{.flags = kFlags, .mode = 0, .resolve = RESOLVE_NO_MAGICLINKS};
-    Fd fd(static_cast<int>(::syscall(SYS_openat2, AT_FDCWD, path.c_str(), &how, sizeof how)));
-    // Some sandboxes do not offer this system call.
-    if (fd || (errno != ENOSYS && errno != EPERM)) return fd;
-  }
+  if (AsOwner::is_active()) return open_untrusted(path, kFlags);
   return Fd(::open(path.c_str(), kFlags));
 }
 

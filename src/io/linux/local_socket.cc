@@ -14,6 +14,7 @@
 #include "io/as_invoker.h"
 #include "io/clock.h"
 #include "io/linux/as_owner.h"
+#include "io/linux/open_untrusted.h"
 #include "io/linux/privileges.h"
 
 namespace ginnel::io {
@@ -38,7 +39,7 @@ Fd connect_to_path(const std::filesystem::path& path, ConnectMode mode) {
 // must therefore be that user's anyway. It is opened first, so that it cannot be exchanged later.
 Fd connect_unless_redirected(const std::filesystem::path& path, ConnectMode mode,
                              const std::map<uid_t, PathOwner>& users) {
-  const Fd file(::open(path.c_str(), O_PATH | O_CLOEXEC));
+  const Fd file = open_untrusted(path, O_PATH | O_CLOEXEC);
   struct stat status{};
   if (!file || ::fstat(file.get(), &status) != 0) return {};
   const std::filesystem::path opened = "/proc/self/fd/" + std::to_string(file.get());
