@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [clang-tidy, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
+        job: [clang-tidy, links, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
               armhf, packages, vm, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
               sanitizers, fuzz, chaos, upgrade]
     container:
