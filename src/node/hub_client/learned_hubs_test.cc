@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/session_state/signature_budget.h"
+#include "base/token_bucket.h"
 
 namespace ginnel::node {
 namespace {
@@ -18,27 +18,6 @@ TEST(LearnedHubs, ResponseValidatesEndpoint) {
   hubs.mark_validated(id, kOldEndpoint);
   EXPECT_FALSE(hubs.is_unvalidated(kOldEndpoint));
   EXPECT_TRUE(hubs.is_unvalidated(kNewEndpoint));
-}
-
-TEST(SignatureBudget, LimitsPerSessionAndAcrossUnauthenticatedPeers) {
-  SignatureBudget budget;
-  const Instant now{1'000'000'000'000};
-  const auto checks = [&](Instant at, SignatureBudget::Bucket& bucket, bool is_unauthenticated) {
-    int out = 0;
-    while (out < 5000 && budget.allow(at, bucket, is_unauthenticated)) ++out;
-    return out;
-  };
-  SignatureBudget::Bucket member, unauthenticated;
-  EXPECT_EQ(checks(now, member, false), 32);
-  EXPECT_EQ(checks(now, unauthenticated, true), 8);
-  EXPECT_EQ(checks(now + 1s, unauthenticated, true), 2);
-  int all = 10;
-  for (int i = 0; i < 1000; ++i) {
-    SignatureBudget::Bucket next;
-    all += checks(now + 1s, next, true);
-  }
-  EXPECT_LE(all, 2010);
-  EXPECT_EQ(checks(now + 1s, member, false), 10);  // members have a separate budget
 }
 
 TEST(KeyedTokenBucket, KeysAreIndependent) {

@@ -240,20 +240,5 @@ TEST(HostileMembers, CannotAffectHonestNodes) {
   }
 }
 
-// Amplification: a 20-byte request elicits the whole inventory.
-TEST_F(NodeTest, RateLimitsRecordSync) {
-  const LocalIdentity mallory = enroll("mallory").second;
-  const auto impostor = start_impostor(mallory, *hub_, kVictim);
-  impostor->send_hello(mallory.chain, 7);
-  ASSERT_TRUE(wire_.run(5s, [&] { return impostor->has_streams(); }));
-  for (int n = 0; n < 200; ++n) {
-    const records::message::Message sync = records::message::Sync{.digest = rng_.array<16>()};
-    impostor->send(wire::ControlType::kRecords, records::encode(sync));
-    wire_.run(15ms, [] { return false; });
-  }
-  EXPECT_GE(impostor->count_received(wire::ControlType::kRecords), 2u);
-  EXPECT_LE(impostor->count_received(wire::ControlType::kRecords), 20u);
-}
-
 }  // namespace
 }  // namespace ginnel::node

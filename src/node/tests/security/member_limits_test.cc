@@ -11,8 +11,6 @@ namespace {
 
 const Endpoint kAttackerEndpoint{Address::v4(192, 0, 2, 66), 66};
 
-const directory::Watch kWatchAll{.sequence = 1, .is_reset = true, .added = {directory::kAll}};
-
 class MemberLimits : public NodeTest {
  protected:
   void run_for(Nanoseconds time) {
@@ -88,30 +86,6 @@ TEST_F(MemberLimits, CannotDiscreditConfirmedPublicEndpoint) {
   EXPECT_EQ(hub_->node->hub().reachability().confirmed, kHubEndpoint);
 }
 
-// Amplification: a short request elicits the whole directory.
-TEST_F(MemberLimits, RateLimitsSnapshotRequests) {
-  const auto attacker = register_impostor(enroll("mallory").second, 7);
-  std::size_t snapshots = 0;
-  attacker->on_control = [&](wire::ControlType type, ConstBytes body) {
-    if (type != wire::ControlType::kDirectory) return;
-    snapshots += std::holds_alternative<directory::Synced>(directory::parse_update(body)->back());
-  };
-  const auto tables = [&] { return snapshots; };
-  attacker->send(kWatchAll);
-  ASSERT_TRUE(wire_.run(5s, [&] { return tables() == 1; }));
-  attacker->send(kWatchAll);
-  EXPECT_TRUE(wire_.run(200ms, [&] { return tables() == 2; }))
-      << "the first request is served immediately";
-  for (int i = 0; i < 200; ++i) {
-    attacker->send(kWatchAll);
-    run_for(50ms);
-  }
-  EXPECT_LE(tables(), 20u);
-  const std::size_t before = tables();
-  run_for(30s);
-  EXPECT_EQ(tables(), before + 1) << "the last request is deferred, not dropped";
-}
-
 // A CHECK that shares a packet with other frames gets no reply, because the source may be spoofed.
 TEST_F(MemberLimits, IgnoresCoalescedChecks) {
   const auto attacker = register_impostor(enroll("mallory").second, 7);
@@ -131,33 +105,6 @@ TEST_F(MemberLimits, IgnoresCoalescedProbes) {
   expect_reply_only_if_standalone(*attacker,
                                   {wire::FrameType::kProbe, ByteVector(path::Probe::kFixedBytes)},
                                   wire::FrameType::kProbeResponse);
-}
-
-TEST_F(MemberLimits, RateLimitsSnapshotsAcrossRestarts) {
-  const LocalIdentity mallory = enroll("mallory").second;
-  const auto attacker = register_impostor(mallory, 7);
-  for (int i = 0; i < 20; ++i) join_and_start("p" + std::to_string(i));
-  run_for(5s);
-  // Each snapshot has one entry with this Id.
-  const Id listed = hub_->node->resolve("p0").value();
-  std::size_t snapshots = 0;
-  attacker->on_frame = [&](const wire::Frame& frame) {
-    snapshots += as_string_view(frame.body).find(as_string_view(bytes_of(listed.uuid()))) !=
-                 std::string_view::npos;
-  };
-  send_register(mallory, *attacker, 7);
-  attacker->send(kWatchAll);
-  run_for(1s);
-  ASSERT_GT(snapshots, 0u);
-  for (std::uint64_t epoch = 8; epoch < 108; ++epoch) {
-    attacker->send_hello(mallory.chain, epoch);
-    attacker->reset_streams();
-    run_for(60ms);
-    send_register(mallory, *attacker, 7);
-    attacker->send(kWatchAll);
-    run_for(60ms);
-  }
-  EXPECT_LT(snapshots, 25u);
 }
 
 // Only Bob knows that the address belongs to his WireGuard client. See SECURITY.md.

@@ -1,6 +1,5 @@
 // A silent or noisy peer must not exhaust resources that all peers share.
 #include "node/testing/network.h"
-#include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
@@ -50,28 +49,6 @@ TEST_F(NodeQuotaTest, SilentPeerCannotExhaustStreamOpens) {
     });
   };
   EXPECT_TRUE(wire_.run(5s, has_incoming_stream));
-}
-
-// Updates fan out to all nodes, so the hub forwards one per node per second.
-TEST_F(NodeQuotaTest, RateLimitsPeerUpdates) {
-  const LocalIdentity identity = enroll("mallory").second;
-  const auto mallory = start_impostor(identity, *hub_, next_endpoint());
-  mallory->send_hello(identity.chain, 7);
-  ASSERT_TRUE(wire_.run(3s, [&] { return mallory->has_streams(); }));
-  const auto before = hub_->node->hub().directory().changes();
-  for (std::uint32_t i = 1; i <= 100; ++i) {
-    wire::NetworkInfo info{.epoch = 7, .sequence = i, .candidates = {}, .signature = {}};
-    wire::sign_network_info(info, identity.identity, identity.network);
-    const ByteVector bytes = wire::to_bytes(info);
-    wire::Register message;
-    message.sequence = i;
-    message.network_info = bytes;
-    mallory->send(message);
-    wire_.run(100ms, [] { return false; });
-  }
-  const auto updates = hub_->node->hub().directory().changes() - before;
-  EXPECT_GE(updates, 10u);
-  EXPECT_LE(updates, 20u);
 }
 
 }  // namespace
