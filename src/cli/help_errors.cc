@@ -224,6 +224,12 @@ constexpr std::array kChecks = {
                    "valid. List nodes with `ginnel nodes`, and free an unused name and address "
                    "with `ginnel revoke NAME`. The name of a revoked node needs a token from "
                    "`ginnel invite --name NAME`. The rejected token remains valid."},
+    CheckParagraph{"E_THROTTLED",
+                   "The named member or address has kept causing more control work than its budget "
+                   "allows, so this node delays or drops its requests. Other nodes are served as "
+                   "usual. Look for a program there that restarts, takes locks or changes its "
+                   "subscriptions in a loop. If it is hostile, run `ginnel revoke NAME`, or block "
+                   "the address."},
     CheckParagraph{"E_RP_FILTER",
                    "Strict reverse path filtering (RFC 3704) drops packets that arrive on a "
                    "different interface than replies would use, which prevents failover between "

@@ -9,7 +9,7 @@ ginnel_module(node
     session/admission_control.cc session/authorization.cc session/backlog.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
     session/packet_builder.cc session/session_manager.cc port_search/port_search_manager.cc
-    port_search/trial_manager.cc
+    port_search/trial_manager.cc session/work_meter.cc
   DEPS ginnel_node_admin ginnel_node_gossip)
 
 # The commands that sign records.
@@ -131,6 +131,7 @@ ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_
 ginnel_test(node_routers_test SOURCES routes/many_routers_test.cc
   DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
+ginnel_test(node_flood_test SOURCES tests/security/flood_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})
 # Measures the heap, which would include the memoized results.
 ginnel_test(node_lifecycle_test SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel_node_testing)

@@ -42,6 +42,7 @@
 #include "node/session/node_reaper.h"
 #include "node/session/packet_builder.h"
 #include "node/session/session_manager.h"
+#include "node/session/work_meter.h"
 #include "node/status/link_map.h"
 #include "node/status/sighting_service.h"
 #include "node/status/status_view.h"
@@ -286,6 +287,8 @@ class Node final : ChangeObserver,
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
   void handle_frames(Instant now, Session& session, const wireguard::Route& from,
                      ConstBytes packet);
+  void handle_metered_frame(Instant now, Session& session, const wireguard::Route& from,
+                            const wire::Frame& frame, Nanoseconds cost);
   bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);
   void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
@@ -310,6 +313,7 @@ class Node final : ChangeObserver,
   NodeState state_;
   std::optional<Instant> next_sweep_;  // next poll of the data plane's counters
   Backlog backlog_;
+  WorkMeter meter_{state_.context()};
   LocalEndpoints local_endpoints_;
   SourceSelector sources_;
   PathManager paths_;

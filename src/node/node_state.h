@@ -13,7 +13,7 @@ struct NodeState {
             std::uint64_t epoch, Rng node_rng, Instant now, Wall wall);
 
   NodeContext context() {
-    return {config, self, clock, directory, sessions, device, out, services, idle};
+    return {config, self, clock, directory, sessions, device, out, services, idle, work};
   }
 
   Config config;
@@ -29,6 +29,7 @@ struct NodeState {
   SessionTable sessions;
   Services services;
   IdleTracker idle{config, clock.sampled_at};
+  WorkBudget work{[this](const Id& id) { return trust.authority().admin_key_of(id) != nullptr; }};
 };
 
 }  // namespace ginnel::node

@@ -4,7 +4,7 @@
 //   2. handle_relayed     forwards (on a relay), or unwraps and demultiplexes again
 //   3. handle_wireguard   decrypts, or leaves a handshake in the Backlog
 //   4. handle_plaintext   separates IP packets from frames
-//   5. authorize_frame    checks the sender's role
+//   5. authorize_frame    checks the sender's role, after the WorkMeter has checked its budget
 //   6. handle_frame       dispatches to a component
 
 #include "base/reader.h"
@@ -21,6 +21,8 @@ using wire::FrameType;
 
 // Longer silence may be an outage. When it ends, the transport probes immediately.
 constexpr Nanoseconds kOutageThreshold = 1s;
+// A frame of this cost has signatures, which count toward the work of a turn.
+constexpr Nanoseconds kSignedFrameCostMin = 500us;
 
 // Matches frames that each elicit a separate reply to a possibly spoofed source.
 bool is_path_probe(FrameType type) {
@@ -259,8 +261,19 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
   wire::FrameReader frames(packet);
   FrameKinds kinds;
   bool has_ack = false, may_acknowledge = true;
-  while (const auto frame = frames.next()) {
-    if (!authorize_frame(now, session, *frame)) continue;
+  bool is_over_budget = false;
+  for (std::size_t position = 0; const auto frame = frames.next(); ++position) {
+    const Nanoseconds cost = WorkMeter::cost_of(*frame, position);
+    if (cost > 0ns && (is_over_budget || !meter_.allows_frame(now, session))) {
+      is_over_budget = true;
+      state_.out.count_drop(DropReason::kRequestLimit);
+      continue;
+    }
+    if (!authorize_frame(now, session, *frame)) {
+      if (cost > 0ns)
+        meter_.charge_frame(now, session, work_cost::kMessage, WorkMeter::Effect::kOther);
+      continue;
+    }
     const FrameType type = frame->type;
     if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) {
       state_.out.count_drop(DropReason::kMalformed);
@@ -276,11 +289,25 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
     if (type == FrameType::kKcp || type == FrameType::kKcpWindow || type == FrameType::kGossip) {
       may_acknowledge &= handle_stream_frame(now, session, *frame);
     } else {
-      handle_frame(now, session, from, *frame);
+      handle_metered_frame(now, session, from, *frame, cost);
     }
   }
   if (frames.drop()) state_.out.count_drop(DropReason::kMalformed);
   if (!session.is_closed) cluster_.classify_packet(now, session, kinds);
+}
+
+void Node::handle_metered_frame(Instant now, Session& session, const wireguard::Route& from,
+                                const wire::Frame& frame, Nanoseconds cost) {
+  using enum WorkMeter::Effect;
+  if (cost == 0ns) return handle_frame(now, session, from, frame);
+  // Turning a joiner away takes no signature check, and is not the joiner's fault.
+  if (const auto delay = frame.type == FrameType::kJoin ? backlog_.defer_join(now) : std::nullopt)
+    return enrollment_.defer(session, *delay);
+  const auto& records = authority().set().entries();
+  const std::size_t before = records.size();
+  handle_frame(now, session, from, frame);
+  meter_.charge_frame(now, session, cost, records.size() > before ? kAddedRecord : kOther);
+  if (cost >= kSignedFrameCostMin) backlog_.charge(Backlog::kSignatureCost);
 }
 
 // Returns false if KCP data was dropped.
@@ -347,9 +374,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kHello:
       LinkRepairManager::handle_hello(now, session);
       return hello_.handle_hello(now, session, from, body);
-    case FrameType::kJoin:
-      if (const auto delay = backlog_.defer_join(now)) return enrollment_.defer(session, *delay);
-      return enrollment_.handle_join(now, session, body);
+    case FrameType::kJoin: return enrollment_.handle_join(now, session, body);
     case FrameType::kProof: return records_.handle_proof(now, session, body);
     case FrameType::kLease: return certificate_.handle_lease(now, session, body);
     case FrameType::kRejected: return hello_.handle_rejected(now, session, body);
@@ -462,7 +487,10 @@ void Node::handle_fragment(Instant now, Session& session, const wireguard::Route
 }
 
 void Node::handle_stream_events(Instant now, Session& session) {
-  while (const auto event = messaging_.poll_event(session)) {
+  const auto is_affordable = [&](wire::ControlType type) {
+    return meter_.allows_control(now, session, type);
+  };
+  while (const auto event = messaging_.poll_event(session, std::cref(is_affordable))) {
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
       if (!arrived->kcp_stream.is_background()) {
         state_.idle.record_use(now);
@@ -474,6 +502,7 @@ void Node::handle_stream_events(Instant now, Session& session) {
     } else if (const auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
       messaging_.handle_writable(now, session, writable->kcp_stream);
     } else if (const auto* control = std::get_if<ControlArrived>(&*event)) {
+      meter_.charge_control(now, session, *control);
       receive_control(now, session, control->type, control->body);
     }
   }
@@ -518,7 +547,7 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kLinks: return link_map_.handle_response(session, body);
     case ControlType::kSightingsRequest: return sightings_.handle_request(now, session, body);
     case ControlType::kSightings: return sightings_.handle_response(now, session, body);
-    case ControlType::kResyncRequest: return enrollment_.handle_resync_request(now, session, body);
+    case ControlType::kResyncRequest: return enrollment_.handle_resync_request(session, body);
     case ControlType::kResyncResponse:
       return enrollment_.handle_resync_response(now, session, body);
     case ControlType::kRecords: return handle_records(now, session, body);

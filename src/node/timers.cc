@@ -206,6 +206,7 @@ void Node::handle_timeout(Instant now) {
   state_.sessions.free_retired();
   run_backlog(now);
   for (const NodeTimer& timer : TimerTable::kEntries) timer.run(*this, now);
+  meter_.report_offenders();
   state_.sessions.start_turn();
 }
 
@@ -240,6 +241,7 @@ std::optional<Instant> Node::next_session_deadline() const {
 std::optional<Instant> Node::next_deadline(const Session& session) const {
   std::optional<Instant> out = Messaging::next_liveness_check(session);
   if (connector_.is_stopped(session)) return out;
+  out = earlier(out, meter_.next_deadline(session));
   if (relay_shaper_.is_throttled(session)) return earlier(out, paths_.next_deadline(session));
   if (session.is_backing_off()) return earlier(out, HubClient::next_deadline(session));
   out = earlier(out, duplicates_.next_deadline(session));

@@ -21,7 +21,8 @@ void check_sent(const Authority& authority, ConstBytes bytes) {
 
 void run(const records::testing::Samples& samples, const Id& self, const Id& sender, Reader input) {
   Authority authority = samples.authority_of(self);
-  Replicator replicator(authority, self);
+  WorkBudget work;
+  Replicator replicator(authority, self, work);
   replicator.connect(sender);
   replicator.sync_all();
   for (Instant now = Instant{} + 1h; input.ok() && input.remaining() > 0; now = now + 10ms) {

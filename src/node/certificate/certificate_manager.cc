@@ -90,7 +90,6 @@ bool CertificateManager::proves_conflict(Instant now, const records::Membership&
 
 void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes body) {
   if (config_.hub || !session.is_to_hub()) return out_.count_drop(DropReason::kUnauthorized);
-  if (!admission_->consume_signature_budget(now, session)) return;
   const std::vector<records::RecordPtr> list = records::parse_records(body);
   const auto offer = out_.parsed(records::Membership::from(list));
   if (!offer || offer->provenance().enrollment != self_.provenance.enrollment ||

@@ -12,7 +12,6 @@ class CertificateManager : Component {
                      const TrustStore& trust, RecordService& records)
       : Component(context),
         names_(context.services.names),
-        admission_(context.services.admission),
         observer_(context.services.observer),
         own_(own),
         record_(self),
@@ -60,7 +59,6 @@ class CertificateManager : Component {
   std::uint64_t store_rotation(const crypto::SessionSecret& key, ConstBytes chain);
 
   Service<NameResolver> names_;
-  Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
   LocalIdentity& own_;
   PeerRecord& record_;  // mutable alias of self_

@@ -15,6 +15,7 @@
 // channel's next message opens a new stream.
 #pragma once
 #include <array>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -172,7 +173,15 @@ class Channels {
   std::optional<Instant> next_timeout() const;
   // Writes one frame and returns its size, or 0 if there is nothing to send or it does not fit.
   std::size_t poll_frame(Instant now, Packet& packet, Bytes buffer);
-  std::optional<Event> poll_event() { return pop_front(events_); }
+  // A control message that `accepts` refuses stays in its stream, whose window then closes.
+  using ControlFilter = std::function<bool(wire::ControlType)>;
+  std::optional<Event> poll_event(const ControlFilter& accepts = {});
+  // The type of the next unread message on one of the control streams.
+  std::optional<wire::ControlType> waiting_control(std::uint32_t number) const {
+    const auto& control = controls_[control_index(number)];
+    if (!control || !control->in.is_ready()) return std::nullopt;
+    return control->in.peek().header.type;
+  }
 
   // Returns true if a complete message is ready to take().
   bool has_message(const KcpStreamKey& key) const;

@@ -20,10 +20,6 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
     if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
     if (kcp_stream.has_partial_message() && kcp_stream.una() != una)
       control(number).progressed_at = now;
-    while (kcp_stream.is_ready()) {
-      auto message = kcp_stream.take();
-      events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
-    }
     return {};
   }
   auto found = in_.find(number);
@@ -46,6 +42,16 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   }
   if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
   return {};
+}
+
+std::optional<Channels::Event> Channels::poll_event(const ControlFilter& accepts) {
+  for (const std::uint32_t number : {wire::kLeaseKcpStream, wire::kControlKcpStream}) {
+    const auto type = waiting_control(number);
+    if (!type || (accepts && !accepts(*type))) continue;
+    invalidate_caches();
+    return ControlArrived{*type, control(number).in.take().body};
+  }
+  return pop_front(events_);
 }
 
 Instant Channels::to_local(std::uint32_t peer_ms) const {

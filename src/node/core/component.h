@@ -1,6 +1,7 @@
 // Base class of a node's components. A component owns its state, shares the objects below with the
 // other components, and declares each service that it uses (services.h) as a member.
 #pragma once
+#include "base/work_budget.h"
 #include "node/common/clock.h"
 #include "node/common/config.h"
 #include "node/core/directory.h"
@@ -27,6 +28,7 @@ struct NodeContext {
   Outputs& out;
   const Services& services;
   IdleTracker& idle;
+  WorkBudget& work;
 };
 
 class Component {
@@ -39,7 +41,8 @@ class Component {
         sessions_(context.sessions),
         device_(context.device),
         out_(context.out),
-        idle_(context.idle) {}
+        idle_(context.idle),
+        work_(context.work) {}
 
   Wall wall(Instant now) const { return clock_.at(now); }
   Session* find(const Id& id) const { return sessions_.find(id); }
@@ -63,6 +66,7 @@ class Component {
   wireguard::Device& device_;
   Outputs& out_;
   IdleTracker& idle_;
+  WorkBudget& work_;
 };
 
 }  // namespace ginnel::node

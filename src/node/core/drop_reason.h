@@ -12,7 +12,7 @@ enum class DropReason : std::uint8_t {
   kAclDenied,
   kRelay,
   kUnauthorized,    // the sender's role does not permit the frame
-  kRequestLimit,    // too many expensive control messages
+  kRequestLimit,    // too many expensive control messages; see WorkMeter
   kSessionQueue,    // too many packets await a handshake or path
   kCongestion,      // AQM or overflow in a managed path's queue
   kReplyQueueFull,  // see Outputs::send()

@@ -80,9 +80,6 @@ class AdmissionPolicy {
   virtual void report_rejection(Instant now, Session& session, const Rejection& reason) = 0;
   /// Applies Config::allow.
   virtual bool is_allowed(const Id& id) const = 0;
-  /// Rate-limits the signature checks that a peer can trigger. If this returns false, drop the
-  /// message; the sender retransmits it.
-  virtual bool consume_signature_budget(Instant now, Session& session) = 0;
 
  protected:
   ~AdmissionPolicy() = default;

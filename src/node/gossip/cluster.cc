@@ -56,7 +56,8 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
                                                      .trust = &trust_,
                                                      .saved = &stored.metadata,
                                                      .check_certificate = check,
-                                                     .directory_service = directory_service_},
+                                                     .directory_service = directory_service_,
+                                                     .work = &work_},
                                      directory_, trust_.pins(), std::move(rng), now);
 }
 
@@ -337,8 +338,27 @@ void GossipCluster::session_up(Instant now, const Session& session) {
 
 bool GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
   if (!gossip_ || !session.id) return true;  // a retransmission would not help
+  using Kind = wire::Gossip::Kind;
+  const wire::Gossip frame = wire::parse<wire::Gossip>(body).value_or(wire::Gossip());
+  // A hub forwards datagrams unread, so their source pays for them.
+  const Peer* source =
+      frame.kind == Kind::kForwarded ? directory_.find_address(frame.address) : nullptr;
+  const Id payer = source ? source->record.id : *session.id;
+  // Stream data is not acknowledged, so it returns. It stops first, which keeps the probes working.
+  const bool is_stream = frame.kind == Kind::kKcp;
+  if (is_stream ? work_.is_exhausted(now, payer, WorkClass::kGossip)
+                : work_.is_overdrawn(now, payer, WorkClass::kGossip)) {
+    out_.count_drop(DropReason::kRequestLimit);
+    return !is_stream;
+  }
+  const std::int64_t checks_before = gossip_->signature_checks();
   const bool is_accepted = gossip_->handle_frame(now, *session.id, body);
   pump(now);
+  // Streams mostly carry opaque values.
+  const Nanoseconds cost = is_stream ? work_cost::copied(body.size())
+                                     : work_cost::kMessage + work_cost::parsed(body.size());
+  work_.charge(now, payer, WorkClass::kGossip,
+               cost + (gossip_->signature_checks() - checks_before) * work_cost::kSignature);
   return is_accepted;
 }
 

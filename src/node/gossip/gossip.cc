@@ -66,7 +66,8 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
       authenticator_(directory, pins, options.identity, options.acl, options.trust,
-                     options.check_certificate, std::bind_front(&Gossip::look_up_author, this)),
+                     options.check_certificate, std::bind_front(&Gossip::look_up_author, this),
+                     options.work),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {

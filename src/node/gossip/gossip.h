@@ -56,6 +56,7 @@ class Gossip final : private swim::Topology {
     const swim::metadata::Rows* saved = nullptr;  // a hub's replica or a peer's journal
     GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
     DirectoryService* directory_service = nullptr;              // likewise
+    WorkBudget* work = nullptr;                                 // likewise
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {
@@ -79,6 +80,7 @@ class Gossip final : private swim::Topology {
   void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
   // The body of a GOSSIP frame from an accepted session. Returns false if KCP data was dropped.
   bool handle_frame(Instant now, const Id& from, ConstBytes body);
+  std::int64_t signature_checks() const { return authenticator_.signature_checks(); }
   // Applies what `hub` lists for the member `id`.
   void set_member(Instant now, const Id& hub, const Id& id, const directory::Member& member);
   // Call when a lookup may have been answered.

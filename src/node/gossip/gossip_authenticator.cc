@@ -86,6 +86,7 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
   // A hub passes on tags without checking them, so it is not to blame.
   const bool is_limited = claim.type != ClaimType::kTags || !is_trusted(claim.from);
   if (is_limited && !bad_signatures_.allows(now, claim.from.address)) return false;
+  ++signature_checks_;
   const bool valid =
       signature && crypto::verify(*key, signing_input(*rule, claim.content), *signature);
   if (!valid && is_limited) (void)bad_signatures_.try_consume(now, claim.from.address);
@@ -107,6 +108,17 @@ bool GossipAuthenticator::allow_remote_write(Instant now, const swim::metadata::
                                              std::string_view writer, const Endpoint& from) {
   if (is_trusted(from)) return true;
   return allow_write(now, pins_.holder_of_name(writer).value_or(Id()), key);
+}
+
+// The first hub that receives the write charges its owner, whichever peer has brought it.
+bool GossipAuthenticator::allow_own_write(Instant now, std::string_view owner, const Endpoint& from,
+                                          std::size_t bytes) {
+  if (!work_ || !self_.is_hub() || is_trusted(from)) return true;
+  const Id payer = pins_.holder_of_name(owner).value_or(Id());
+  if (work_->is_exhausted(now, payer, WorkClass::kMetadata)) return false;
+  work_->charge(now, payer, WorkClass::kMetadata,
+                work_cost::fan_out(bytes, directory_.peers().size()));
+  return true;
 }
 
 // A sender that may write the key gains nothing from a replay.

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "base/token_bucket.h"
+#include "base/work_budget.h"
 #include "node/core/directory.h"
 #include "node/identity/local_identity.h"
 #include "node/identity/pins.h"
@@ -39,7 +40,8 @@ class GossipAuthenticator final : public swim::Authenticator {
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
                       SharedStateAcl* rules, const TrustStore* trust = nullptr,
-                      CertificateCheck check_certificate = {}, AuthorLookup look_up = {})
+                      CertificateCheck check_certificate = {}, AuthorLookup look_up = {},
+                      WorkBudget* work = nullptr)
       : directory_(directory),
         pins_(pins),
         check_certificate_(std::move(check_certificate)),
@@ -47,6 +49,7 @@ class GossipAuthenticator final : public swim::Authenticator {
         identity_(identity),
         acl_(rules),
         trust_(trust),
+        work_(work),
         self_(identity.id()) {}
 
   bool verify(Instant now, const swim::Claim& claim) override;
@@ -59,6 +62,8 @@ class GossipAuthenticator final : public swim::Authenticator {
   }
   bool allow_remote_write(Instant now, const swim::metadata::Key& key, std::string_view writer,
                           const Endpoint& from) override;
+  bool allow_own_write(Instant now, std::string_view owner, const Endpoint& from,
+                       std::size_t bytes) override;
   bool is_current(Instant now, const swim::metadata::Key& key, const Endpoint& from) override;
   bool is_trusted(const Endpoint& from) const override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
@@ -70,6 +75,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   }
   void apply_certified_tags(std::string_view member, bool is_signed,
                             swim::serf::Tags& tags) const override;
+  std::int64_t signature_checks() const { return signature_checks_; }
 
  private:
   bool allow_write(Instant now, const Id& writer, const swim::metadata::Key& key);
@@ -87,7 +93,9 @@ class GossipAuthenticator final : public swim::Authenticator {
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
   const TrustStore* trust_;
+  WorkBudget* work_;
   Id self_;
+  std::int64_t signature_checks_ = 0;
   KeyedTokenBucket<Id> queries_{kQueries};
   KeyedTokenBucket<Address> pulls_{kPulls};
   KeyedTokenBucket<Address> bad_signatures_{kBadSignatures};

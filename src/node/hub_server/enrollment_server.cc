@@ -78,7 +78,6 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
 }
 
 void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes body) {
-  if (!admission_->consume_signature_budget(now, session)) return;
   const auto enrollment = authenticate(now, session, body);
   if (!enrollment) return reject(now, session, enrollment.error());
   const Id id = wire::derive_id(trust_.network(), enrollment->role, enrollment->identity);
@@ -189,11 +188,9 @@ void EnrollmentServer::handle_session_up(Instant now, Session& session) {
 }
 
 // Sends the newest certificates first, since a backup is most likely to lack those.
-void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstBytes body) {
+void EnrollmentServer::handle_resync_request(Session& hub, ConstBytes body) {
   const auto since = out_.parsed(records::decode<std::uint64_t>(body));
   if (!since) return;
-  if (!kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until))
-    return out_.count_drop(DropReason::kRequestLimit);
   std::vector<const PeerRecord*> recent;
   for (const auto& [id, peer] : directory_.peers()) {
     if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);

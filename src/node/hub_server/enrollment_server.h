@@ -17,7 +17,6 @@ class EnrollmentServer : Component {
   EnrollmentServer(const NodeContext& context, TrustStore& trust, RecordService& records,
                    LeaseIssuer& leases)
       : Component(context),
-        admission_(context.services.admission),
         directory_service_(context.services.directory),
         trust_(trust),
         records_(records),
@@ -29,7 +28,7 @@ class EnrollmentServer : Component {
   void defer(Session& session, Nanoseconds retry_after);
   void handle_session_up(Instant now, Session& session);
   // Runs on the node that the hub asks.
-  void handle_resync_request(Instant now, Session& hub, ConstBytes body);
+  void handle_resync_request(Session& hub, ConstBytes body);
   void handle_resync_response(Instant now, const Session& session, ConstBytes body);
   void handle_stored(std::uint64_t ticket);
   void handle_store_failed(std::uint64_t ticket);
@@ -50,7 +49,6 @@ class EnrollmentServer : Component {
   void end_restore(Instant now);
   void finish(const PendingJoin& join);
 
-  Service<AdmissionPolicy> admission_;
   Service<DirectoryService> directory_service_;
   TrustStore& trust_;
   RecordService& records_;

@@ -143,13 +143,10 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
   const auto info = out_.parsed(wire::parse_network_info(message->network_info));
   const auto& identity_key = peer->record.identity_key;
   if (!is_known) {
-    if (!info || !admission_->consume_signature_budget(now, session)) return;
+    if (!info) return;
     if (!wire::verify_network_info(*info, identity_key, own_.network))
       return out_.count_drop(DropReason::kMalformed);
   }
-  const bool changed = !is_known || before->chain != peer->record.chain;
-  if (changed && !update_limiter_.try_consume(now, *session.id))
-    return out_.count_drop(DropReason::kRequestLimit);  // the node will retry
   const RelaySlot* slot = relay_.acquire(*session.id, session.default_route().value_or(from));
   if (!slot) return out_.count_drop(DropReason::kTableFull);
   const auto& [index, key] = *slot;

@@ -28,10 +28,6 @@ struct Reachability {
   std::optional<Error> problem;
 };
 
-// Limits updates per node, because each one fans out to its watchers and could saturate the hub's
-// uplink. Honest nodes send at most one per second, plus a burst at startup.
-inline constexpr TokenBucket kUpdateRateLimit{8, 1s};
-
 class Registrar final : Component, public RegisteredPeers {
  public:
   // All references must outlive this object.
@@ -125,13 +121,12 @@ class Registrar final : Component, public RegisteredPeers {
   RelayServer& relay_;
   std::uint64_t epoch_;
   PeerTable peer_table_;
-  directory::Server server_;
+  directory::Server server_{work_};
   std::map<Id, Sighting> sightings_;
   std::set<Id> unsaved_sightings_;
   std::set<Id> unsaved_peers_;
   std::set<Id> restored_peers_;  // stored before the restart, and not back yet
   Instant restored_until_;
-  KeyedTokenBucket<Id> update_limiter_{kUpdateRateLimit};
   std::optional<stun::BindingServer> stun_server_;
   std::optional<Instant> peers_due_;     // next write of registrations
   std::optional<Instant> peers_stored_;  // last one

@@ -135,7 +135,7 @@ void KvServer::serve(Instant now, const Flow& flow) {
     const auto rejection = check(now, flow.peer, poll.request);  // the rules may have changed
     reply(now, flow, poll.id, rejection ? *rejection : log_.answer(poll.query()));
   }
-  while (has_reply_space(client) &&
+  while (has_reply_space(client) && !paused_.deadline(flow) &&
          client.jobs < (running_bytes_ > kKvHubBytesMax ? 1 : kKvClientJobsMax)) {
     const auto record = receiver_.take(now, flow.peer, flow.key.channel, flow.key.kind);
     if (!record) return;
@@ -147,10 +147,15 @@ void KvServer::handle_request(Instant now, const IncomingRecord& record) {
   const std::size_t bytes = record.data.size();
   auto request =
       out_.parsed(bytes <= kv::kMessageBytesMax ? kv::parse_request(record.data) : std::nullopt);
-  if (!request) return receiver_.reject(record, MessageReceiver::Code::kDenied);
+  if (!request) {
+    charge_denial(now, record);
+    return receiver_.reject(record, MessageReceiver::Code::kDenied);
+  }
   is_used_ = true;
-  if (const auto rejection = check(now, record.flow.peer, *request))
+  if (const auto rejection = check(now, record.flow.peer, *request)) {
+    charge_denial(now, record);
     return reply(now, record.flow, record.id, *rejection);
+  }
   if (std::holds_alternative<kv::Changes>(request->operation))
     return add_poll(now, record, *std::move(request));
   const Running job{record.flow, record.id, bytes + wire::kRecordOverheadBytes,
@@ -159,6 +164,16 @@ void KvServer::handle_request(Instant now, const IncomingRecord& record) {
   running_bytes_ += job.bytes;
   running_[++last_ticket_] = job;
   jobs_.push_back({last_ticket_, request->store, std::move(request->operation)});
+}
+
+// The backend paces the requests that it serves, but nothing else would pace those that are
+// refused.
+void KvServer::charge_denial(Instant now, const IncomingRecord& record) {
+  const Id& peer = record.flow.peer;
+  work_.charge(now, peer, WorkClass::kUrgent,
+               2 * work_cost::kMessage + work_cost::copied(record.data.size()));
+  if (work_.is_exhausted(now, peer, WorkClass::kUrgent))
+    paused_.set(record.flow, work_.ready_at(peer, WorkClass::kUrgent));
 }
 
 void KvServer::probe() {
@@ -256,6 +271,7 @@ void KvServer::handle_reply_settled(std::uint64_t call) {
 }
 
 void KvServer::handle_timeout(Instant now) {
+  while (const auto flow = paused_.take_expired(now)) runnable_.insert(*flow);
   if (!next_tick_ || now < *next_tick_) return;
   release_polls([&](const Poll& poll) { return poll.expiry <= now; });
   std::erase_if(clients_, [](const auto& entry) {

@@ -45,7 +45,7 @@ class KvServer : Component {
   void drop_polls(const Id& peer);
   void handle_location(Instant now);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const { return next_tick_; }
+  std::optional<Instant> next_timeout() const { return earlier(next_tick_, paused_.next()); }
 
  private:
   struct Poll {
@@ -76,6 +76,7 @@ class KvServer : Component {
   void release_polls(const std::function<bool(Poll&)>& is_ready);
   bool has_reply_space(const Client& client) const;
   void reply(Instant now, const Flow& to, std::uint64_t id, const kv::Response& response);
+  void charge_denial(Instant now, const IncomingRecord& record);
   void probe();
 
   Service<SharedStateAcl> acl_;
@@ -88,7 +89,8 @@ class KvServer : Component {
   kv::ChangeLog log_;
   std::optional<kv::Response> write_problem_;
   std::map<Flow, Client> clients_;
-  std::set<Flow> runnable_;  // for pump()
+  DeadlineQueue<Flow> paused_;  // by the work budget
+  std::set<Flow> runnable_;     // for pump()
   std::list<KvJob> jobs_;
   std::map<std::uint64_t, Running> running_;                       // by ticket
   std::vector<std::pair<Running, kv::Response>> finished_;         // for pump()

@@ -33,6 +33,9 @@ constexpr std::pair<const char*, const char*> kOutages[] = {
     {"terms_exhausted", "has run out of election terms"},
     {"etcd", "finds no Master in etcd"}};
 
+// It can make this node verify a certificate and send another.
+constexpr Nanoseconds kNonVoterMessageCost = 5ms;
+
 }  // namespace
 
 ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& own,
@@ -40,7 +43,6 @@ ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& o
     : Component(node),
       names_(node.services.names),
       opener_(node.services.opener),
-      admission_(node.services.admission),
       observer_(node.services.observer),
       own_(own),
       trust_(trust),
@@ -170,9 +172,13 @@ void ElectionManager::handle_election(Instant now, Session& session, ConstBytes 
       (message->certificate && !is_authorized(message->certificate->generation)))
     return;
   const bool is_member = raft_->config().find(*session.id);
-  if (!is_member && !session.id->is_hub() && !admission_->consume_signature_budget(now, session))
-    return;
-  // Other messages can make us verify or send a certificate.
+  if (!is_member && !session.id->is_hub()) {
+    if (work_.is_overdrawn(now, *session.id, WorkClass::kUrgent))
+      return out_.count_drop(DropReason::kRequestLimit);
+    work_.charge(now, *session.id, WorkClass::kUrgent, kNonVoterMessageCost);
+  }
+  // Other messages can make us verify or send a certificate. Their limit is apart from the work
+  // budget, so that nothing else that a voter sends can cost it a vote.
   const bool is_routine =
       is_member && !message->certificate && message->config == raft_->certificate().id();
   if (!is_routine && !costly_messages_.try_consume(now, *session.id))
@@ -201,9 +207,7 @@ void ElectionManager::handle_master(Instant now, Session& session, ConstBytes bo
   const Id& from = *session.id;
   if (from.is_hub()) hubs_[from] = announcement->outage;
   const auto& certificate = announcement->certificate;
-  if (certificate && leader_tracker_.is_newer(*certificate) &&
-      admission_->consume_signature_budget(now, session))
-    observe(now, from, *certificate);
+  if (certificate && leader_tracker_.is_newer(*certificate)) observe(now, from, *certificate);
   pump(now);
 }
 

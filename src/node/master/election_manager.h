@@ -164,7 +164,6 @@ class ElectionManager : Component {
 
   Service<NameResolver> names_;
   Service<SessionOpener> opener_;
-  Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
   const LocalIdentity& own_;
   const TrustStore& trust_;

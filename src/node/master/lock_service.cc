@@ -26,7 +26,6 @@ LockService::LockService(const NodeContext& node, const LocalIdentity& own,
                          ElectionManager& election_manager, Rng rng)
     : Component(node),
       opener_(node.services.opener),
-      admission_(node.services.admission),
       acl_(node.services.shared_acl),
       own_identity_(own),
       election_manager_(election_manager),
@@ -129,7 +128,10 @@ void LockService::send_response(Instant now, const LockTable::Outgoing& out) {
   if (out.to == self_.id) return process_response(now, self_.id, out.response);
   Session* session = find(out.to);
   if (!session || !session->is_ready()) return;
-  sessions_.send_control(*session, ControlType::kLockResponse, wire::to_bytes(out.response));
+  const ByteVector body = wire::to_bytes(out.response);
+  if (std::holds_alternative<wire::LockEntries>(out.response.body))
+    work_.charge(now, out.to, WorkClass::kUrgent, work_cost::copied(body.size()));
+  sessions_.send_control(*session, ControlType::kLockResponse, body);
   sessions_.expedite(*session, Urgency::kStreams);
 }
 
@@ -193,7 +195,8 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
   if (const auto* acquire_request = std::get_if<wire::LockAcquire>(&request.body)) {
     election_manager_.record_use();
     const bool must_check = table_->needs_proof(now, from, *acquire_request);
-    if (must_check && session && !admission_->consume_signature_budget(now, *session)) return;
+    if (must_check && session)
+      work_.charge(now, from, WorkClass::kUrgent, 2 * work_cost::kSignature);
     table_->handle_acquire(now, from, *acquire_request,
                            must_check && verify_proof(from, *acquire_request, now));
   } else if (const auto* release = std::get_if<wire::LockRelease>(&request.body)) {

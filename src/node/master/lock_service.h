@@ -73,7 +73,6 @@ class LockService : Component {
   void run_pending_lists(Instant now);
 
   Service<SessionOpener> opener_;
-  Service<AdmissionPolicy> admission_;
   Service<SharedStateAcl> acl_;
   const LocalIdentity& own_identity_;
   ElectionManager& election_manager_;

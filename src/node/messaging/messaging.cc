@@ -104,8 +104,9 @@ std::size_t Messaging::write_frames(Instant now, Session& session, Channels::Pac
   return size;
 }
 
-std::optional<Channels::Event> Messaging::poll_event(Session& session) {
-  return session.has_streams() ? session.messages.channels->poll_event() : std::nullopt;
+std::optional<Channels::Event> Messaging::poll_event(Session& session,
+                                                     const Channels::ControlFilter& accepts) {
+  return session.has_streams() ? session.messages.channels->poll_event(accepts) : std::nullopt;
 }
 
 void Messaging::run_timers(Instant now, Session& session) {

@@ -51,7 +51,8 @@ class Messaging : Component {
   static void handle_outcome(Instant now, Session& session, const recovery::PacketOutcome& outcome);
   // Only the first frame may fill `buffer`; more are appended while the packet is small.
   std::size_t write_frames(Instant now, Session& session, Channels::Packet& packet, Bytes buffer);
-  std::optional<Channels::Event> poll_event(Session& session);
+  std::optional<Channels::Event> poll_event(Session& session,
+                                            const Channels::ControlFilter& accepts);
   void run_timers(Instant now, Session& session);
   // Returns when to check for a peer timeout. The check runs even while the node's traffic is
   // paused.

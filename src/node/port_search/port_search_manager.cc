@@ -89,7 +89,7 @@ void PortSearchManager::handle_request(Instant now, Session& opener, ConstBytes 
   const auto request = out_.parsed(wire::parse<wire::SearchRequest>(body));
   if (!request) return;
   if (request->is_finished) return site_budget_.finish(now, *opener.id, request->id);
-  if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket.spent_until))
+  if (!kAddressCheckLimit.try_consume(now, opener.address_check_bucket))
     return out_.count_drop(DropReason::kRequestLimit);
   const Session* peer = find(request->peer);
   if (!peer || !peer->route || !opener.route) return;
@@ -167,7 +167,7 @@ void PortSearchManager::start(Instant now, port_search::Search::Options options)
 void PortSearchManager::handle_address_check(Instant now, Session& requester, ConstBytes body) {
   const auto check = out_.parsed(wire::parse<wire::AddressCheck>(body));
   if (!check) return;
-  if (!kAddressCheckLimit.try_consume(now, requester.address_check_bucket.spent_until))
+  if (!kAddressCheckLimit.try_consume(now, requester.address_check_bucket))
     return out_.count_drop(DropReason::kRequestLimit);
   Session* peer = find(check->peer);
   if (!peer || !peer->is_ready() || !peer->udp_endpoint()) return;

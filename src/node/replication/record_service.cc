@@ -12,8 +12,9 @@ using records::RecordPtr;
 constexpr std::size_t kRecordBacklogBytes = std::size_t{64} << 10;
 constexpr TokenBucket kDepartureLimit{4, 1s};
 constexpr Nanoseconds kRecordExpiryInterval = 10min;
-// A longer proof continues after the next rejection. This fits the receiver's signature budget.
+// A longer proof continues after the next rejection. This fits the receiver's work budget.
 constexpr std::size_t kProofFramesMax = 4;
+constexpr Nanoseconds kProofCost = 10ms;
 // A single mismatch is normal while records are in flight.
 constexpr int kMismatchesBeforeSync = 2;
 
@@ -388,9 +389,11 @@ std::vector<RecordPtr> RecordService::proof() const {
 }
 
 void RecordService::send_proof(Instant now, Session& session) {
-  if (!kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until))
+  WorkBudget::Payer payer = WorkBudget::SessionNumber{session.handle.value()};
+  if (session.id) payer = *session.id;
+  if (work_.is_exhausted(now, payer, WorkClass::kBulk))
     return out_.count_drop(DropReason::kRequestLimit);
-  if (!admission_->consume_signature_budget(now, session)) return;
+  work_.charge(now, payer, WorkClass::kBulk, kProofCost);
   std::vector<std::vector<RecordPtr>> frames;
   std::size_t size = kFrameRecordsBytes;
   for (const RecordPtr& record : proof()) {
@@ -410,7 +413,6 @@ void RecordService::send_proof(Instant now, Session& session) {
 }
 
 void RecordService::handle_proof(Instant now, Session& session, ConstBytes body) {
-  if (!admission_->consume_signature_budget(now, session)) return;
   std::vector<RecordPtr> list = records::parse_records(body);
   if (list.empty()) return out_.count_drop(DropReason::kMalformed);
   // Anyone can send a proof, so it must not be a way around the replicator's limits on updates.

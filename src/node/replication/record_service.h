@@ -33,10 +33,9 @@ class RecordService : Component {
 
   RecordService(const NodeContext& context, const LocalIdentity& own, records::Authority& authority)
       : Component(context),
-        admission_(context.services.admission),
         own_(own),
         authority_(authority),
-        replicator_(authority, own.id()),
+        replicator_(authority, own.id(), context.work),
         collector_(authority) {}
   void start(Instant now, const PersistentState& stored);
 
@@ -119,7 +118,6 @@ class RecordService : Component {
   bool is_worth_syncing(const Session& session) const;
   std::vector<records::RecordPtr> proof() const;
 
-  Service<AdmissionPolicy> admission_;
   const LocalIdentity& own_;
   records::Authority& authority_;
   records::Replicator replicator_;

@@ -138,8 +138,7 @@ void AdmissionControl::offer_remedy(Instant now, Session& session, ConstBytes ch
 
 void AdmissionControl::handle_renew(Instant now, Session& session) {
   const Peer* peer = directory_.find(*session.id);
-  if (peer && consume_signature_budget(now, session))
-    leases_.renew(now, session, *trust_.parse(peer->record.chain));
+  if (peer) leases_.renew(now, session, *trust_.parse(peer->record.chain));
 }
 
 // A node can put any key in its certificate, so several claims may coexist until a handshake proves

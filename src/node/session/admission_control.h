@@ -6,8 +6,6 @@
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/lease_issuer.h"
 #include "node/hub_server/registrar.h"
-#include "node/session/backlog.h"
-#include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
 
@@ -15,7 +13,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
  public:
   AdmissionControl(const NodeContext& context, TrustStore& trust, Directory& nodes,
                    RecordService& records, LeaseIssuer& leases, Registrar& hub,
-                   const HubClient& hub_client, Backlog& backlog)
+                   const HubClient& hub_client)
       : Component(context),
         names_(context.services.names),
         reclaimer_(context.services.reclaimer),
@@ -24,8 +22,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
         records_(records),
         leases_(leases),
         hub_(hub),
-        hub_client_(hub_client),
-        backlog_(backlog) {}
+        hub_client_(hub_client) {}
 
   // `sender` is the session that delivered the chain, if its peer has proved possession of the
   // session key.
@@ -43,14 +40,6 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   bool is_allowed(const Id& id) const override;
   std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
 
-  bool consume_signature_budget(Instant now, Session& session) override {
-    if (!signatures_.allow(now, session.signature_bucket, !session.id)) {
-      out_.count_drop(DropReason::kRequestLimit);
-      return false;
-    }
-    backlog_.charge(Backlog::kSignatureCost);
-    return true;
-  }
   void report_rejection(Instant now, Session& session, const Rejection& reason) override;
 
   // Schedules a batched write of the pins and the sightings.
@@ -83,8 +72,6 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   LeaseIssuer& leases_;
   Registrar& hub_;
   const HubClient& hub_client_;
-  Backlog& backlog_;
-  SignatureBudget signatures_;
   Instant eager_bucket_;
   bool has_seen_forgery_ = false;
   std::optional<Instant> pins_due_;  // next write

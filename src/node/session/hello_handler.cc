@@ -20,7 +20,6 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
     return;
   }
 
-  if (!admission_.consume_signature_budget(now, session)) return;
   const bool has_proven_key = session.has_proven_key();
   auto record = admission_.admit(now, hello->chain, has_proven_key ? &session : nullptr);
   if (record && record->session_key != session.key &&

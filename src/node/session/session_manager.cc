@@ -76,6 +76,32 @@ void SessionManager::handle_unknown_initiator(Instant now,
   Session& session = add_session(*handle, initiator.key);
   set_route(now, session, initiator.from);
   transports_.follow(now, session, initiator.from);
+  const Address& address = initiator.from.endpoint.address;
+  session.origin = address.is_v4() ? address : Prefix::make(address, 64).address;
+  if (known) return;
+  provisional_.push_back(*handle);
+  evict_provisional_if_full();
+}
+
+// The device refuses unknown keys while its provisional peers are at their limit, and three
+// addresses could keep them there. To leave space for a joiner, the address with the most sessions
+// loses its oldest. An address keeps its only session, or a crowd of joiners would evict each
+// other.
+void SessionManager::evict_provisional_if_full() {
+  constexpr std::size_t kLimit = wireguard::Device::kProvisionalMax;
+  if (provisional_.size() < kLimit) return;
+  provisional_.remove_if([&](wireguard::PeerHandle handle) {
+    const Session* session = find(handle);
+    return !session || session->hello.peer_epoch() != 0 || session->is_to_hub();
+  });
+  if (provisional_.size() < kLimit) return;
+  std::map<Address, std::vector<wireguard::PeerHandle>> by_origin;
+  for (const wireguard::PeerHandle handle : provisional_)
+    by_origin[*find(handle)->origin].push_back(handle);
+  const auto count = [](const auto& entry) { return entry.second.size(); };
+  const auto& largest = std::ranges::max_element(by_origin, {}, count)->second;
+  if (largest.size() > 1)
+    drop_session(largest.front(), {Errc::kUnreachable, "peer did not authenticate", ""});
 }
 
 // Prefers a hub that both nodes are registered with, so that the first message does not wait for a

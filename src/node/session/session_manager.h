@@ -64,6 +64,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   bool is_key_unproven(const Session& session) const;
   Session& add_session(wireguard::PeerHandle handle, const crypto::SessionPublic& key);
   wireguard::PeerConfig make_peer_config(const crypto::SessionPublic& key, bool provisional) const;
+  void evict_provisional_if_full();
   void handle_unknown_initiator(Instant now, const wireguard::UnknownInitiator& initiator);
   std::optional<wireguard::Route> initial_route(const Peer& peer) const;
   void publish_default_route(Instant now, Session& session,
@@ -82,6 +83,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   Registrar& hub_;
   HubClient& hub_client_;
   NodeCounters& counters_;
+  std::list<wireguard::PeerHandle> provisional_;  // oldest first; some may have authenticated since
 };
 
 }  // namespace ginnel::node

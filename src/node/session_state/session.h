@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/core.h"
+#include "base/token_bucket.h"
 #include "dataplane/traffic.h"
 #include "node/channels/channels.h"
 #include "node/common/config.h"
@@ -16,7 +17,6 @@
 #include "node/session_state/loss_meter.h"
 #include "node/session_state/peer_link.h"
 #include "node/session_state/peer_timeout.h"
-#include "node/session_state/signature_budget.h"
 #include "node/session_state/stray_probes.h"
 #include "node/session_state/throughput_meter.h"
 #include "proto/path/agent.h"
@@ -202,6 +202,10 @@ struct Session {
   bool is_managed() const { return repair && repair->mode.is_managed(); }
   // Returns true if the KCP streams exist.
   bool has_streams() const { return messages.channels != nullptr; }
+  // See Channels::waiting_control().
+  std::optional<wire::ControlType> waiting_control(std::uint32_t stream) const {
+    return has_streams() ? messages.channels->waiting_control(stream) : std::nullopt;
+  }
   bool has_pending_data() const { return messages.awaits_peer || !packets.empty(); }
   // Returns the RTT to a hub, or nullopt for a peer, whose RTT is measured by its path agent.
   std::optional<Nanoseconds> rtt() const { return hub.link ? hub.link->rtt() : std::nullopt; }
@@ -275,6 +279,8 @@ struct Session {
   bool for_gossip = false;               // opened for gossip, and not used otherwise
   bool wanted = false;                   // used for more than gossip
   bool had_slow_handshake = false;       // implies a high RTT until that is measured
+  // If the peer opened the session, the IPv4 address or IPv6 /64 of its first handshake.
+  std::optional<Address> origin;
 
   // --- Activity
   std::optional<Instant> last_used;                  // excluding gossip
@@ -287,10 +293,8 @@ struct Session {
   std::uint64_t tx_bytes = 0;
   std::optional<Instant> last_received;
 
-  SignatureBudget::Bucket signature_bucket;
-  SignatureBudget::Bucket address_check_bucket;
-  SignatureBudget::Bucket response_bucket;  // see kExpensiveResponseLimit
-  Instant next_notice;                      // log rate limit
+  Instant address_check_bucket;
+  Instant next_notice;  // log rate limit
 };
 
 }  // namespace ginnel::node

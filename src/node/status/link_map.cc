@@ -24,10 +24,10 @@ Result<Id, Error> LinkMap::request() {
 }
 
 void LinkMap::handle_request(Instant now, Session& session) {
-  if (!config_.hub ||
-      !kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until))
-    return out_.count_drop(DropReason::kRequestLimit);
-  sessions_.send_control(session, ControlType::kLinks, wire::to_bytes(collect_links()));
+  const ByteVector body = wire::to_bytes(collect_links());
+  work_.charge(now, *session.id, WorkClass::kBulk,
+               work_cost::entries(hub_.registered_count()) + work_cost::parsed(body.size()));
+  sessions_.send_control(session, ControlType::kLinks, body);
 }
 
 void LinkMap::handle_response(const Session& session, ConstBytes body) {

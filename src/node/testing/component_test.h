@@ -59,7 +59,6 @@ struct FakeServices final : NameResolver,
   std::optional<Error> check_stream(const Id&, const Id&, const KcpStreamKey&) override {
     return {};
   }
-  bool consume_signature_budget(Instant, Session&) override { return true; }
   bool is_registered(const Id&) const override { return false; }
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
@@ -101,7 +100,7 @@ class ComponentTest : public ::testing::Test {
     self = trust.inspect(own.chain, kWall).value();
   }
   NodeContext context() {
-    return {config, self, clock, directory, sessions, device, out, services, idle};
+    return {config, self, clock, directory, sessions, device, out, services, idle, work};
   }
   // Adds a peer with an established session.
   Session& add_peer(std::string name, Role role = Role::kPeer) {
@@ -140,6 +139,7 @@ class ComponentTest : public ::testing::Test {
   SessionTable sessions{1};
   Outputs out{false};
   IdleTracker idle{config, now};
+  WorkBudget work;
   FakeServices fake{sessions, directory};
   Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;

@@ -84,7 +84,8 @@ class DirectoryTest : public ::testing::Test {
   }
 
   Instant now_{1'000'000'000};
-  Server server_;
+  WorkBudget work_;
+  Server server_{work_};
   std::map<std::size_t, Watcher> watchers_;
 };
 
@@ -163,18 +164,55 @@ TEST_F(DirectoryTest, GlobalEntriesGoOnlyToOlderNodes) {
   EXPECT_EQ(watch(1, kGlobal).entries.size(), 0u);
 }
 
-TEST_F(DirectoryTest, RateLimitsFetches) {
+TEST_F(DirectoryTest, WatcherPaysForItsFetches) {
   for (std::size_t i = 0; i <= 100; ++i) publish(i);
   Watcher& watcher = watch(0, kGlobal);
-  for (int round = 0; round < 200; ++round) {
+  while (!work_.is_exhausted(now_, id_of(0), WorkClass::kBulk)) {
+    ASSERT_LT(watcher.received, 32'000u);
     for (std::size_t i = 1; i <= 100; ++i) watcher.list.fetch(id_of(i), kBothParts);
     while (step(0)) {
     }
   }
-  const std::size_t burst = watcher.received;
-  EXPECT_LE(burst, 8u * 1024);
-  run_for(3s);
-  EXPECT_EQ(watcher.received, burst + 100) << "the last requests are deferred, not dropped";
+  EXPECT_GT(watcher.received, 20'000u) << "twice the directory of the largest fleet";
+}
+
+TEST_F(DirectoryTest, ServerThatAFleetWatchesRestartsWithoutDelayButCannotFlap) {
+  for (std::size_t i = 1; i <= 1000; ++i) {
+    publish(i);
+    watch(i, id_key(id_of(0)));
+  }
+  const Watcher& watcher = watchers_[1];
+  const auto restart = [&](std::uint32_t relay_index) {
+    server_.remove(now_, id_of(0), Removal::Reason::kStopped);
+    publish(0, relay_index);
+    server_.handle_profile(now_, id_of(0), profile_with("news"));
+    run_for(kCoalesceInterval);
+  };
+  for (std::uint32_t index = 1; index <= 4; ++index) {
+    restart(index);
+    EXPECT_EQ(watcher.entries.at(id_of(0)).relay_index, index);
+  }
+  for (std::uint32_t index = 5; index <= 600; ++index) restart(index);
+  EXPECT_LT(watcher.received, 60u);
+  run_for(10s);
+  EXPECT_EQ(watcher.entries.at(id_of(0)).relay_index, 600u);
+}
+
+TEST_F(DirectoryTest, WatchersLearnThatANodeInDebtHasMovedOrGone) {
+  for (const std::size_t number : {0u, 1u, 2u}) publish(number);
+  const Watcher& early = watch(1, id_key(id_of(0)));
+  work_.charge(now_, id_of(0), WorkClass::kFanOut, 1min);
+  publish(0, 2);
+  run_for(2s);
+  EXPECT_EQ(early.entries.at(id_of(0)).relay_index, 2u);
+
+  publish(0, 3, {tag_key("a=1")});
+  const Watcher& late = watch(2, tag_key("a=1"));
+  EXPECT_EQ(late.entries.at(id_of(0)).relay_index, 3u) << "a lookup does not wait";
+  server_.remove(now_, id_of(0), Removal::Reason::kStopped);
+  run_for(2s);
+  EXPECT_TRUE(early.entries.empty());
+  EXPECT_TRUE(late.entries.empty());
 }
 
 TEST_F(DirectoryTest, OverflowsDoNotPileUpForAWatcherThatDoesNotRead) {

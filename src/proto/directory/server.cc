@@ -9,14 +9,11 @@ namespace {
 
 constexpr std::size_t kUpdateBytesMax = std::size_t{4} << 10;  // unless one entry is larger
 constexpr std::size_t kEntryOverheadBytes = 64;
-// In a small network, one token still covers this many entries. A large profile counts as several.
-constexpr std::size_t kQuotaMin = 1024;
-constexpr std::size_t kProfileBytesPerEntry = 1024;
-// A node that exceeds this rate delays only its own changes.
-constexpr Nanoseconds kProfileTokenInterval = 200ms;
-constexpr std::size_t kProfileBytesPerToken = std::size_t{8} << 10;
-constexpr std::size_t kWatchersPerToken = 1024;
-constexpr TokenBucket kProfileLimit{64, kProfileTokenInterval};
+constexpr std::size_t kPacketOverheadBytes = 100;
+// A large profile can leave its node in debt for minutes. Its watchers must still learn that it has
+// moved or gone, so such a change waits no longer than this for each of its bytes.
+constexpr Nanoseconds kDelayPerByteMax = 8ms;
+constexpr Nanoseconds kSnapshotCost = 5ms;
 
 std::vector<Id> ids_with(const std::set<std::pair<Key, Id>>& index, Key key,
                          std::size_t count_max = SIZE_MAX) {
@@ -62,24 +59,63 @@ void Server::change(Instant now, const Id& id, Change what,
                     const std::function<void(Node&)>& edit) {
   Node& node = nodes_[id];
   const std::vector<Key> before = keys_of(node);
+  const bool was_listed = node.listing.has_value();
+  const Hash old_certificate = node.certificate_hash;
   size_ -= node.listing.has_value();
   edit(node);
   size_ += node.listing.has_value();
   const std::vector<Key> after = keys_of(node);
+  if (before.empty() && after.empty()) return;
+  ++changes_;
+  work_.charge(now, id, WorkClass::kUrgent, work_cost::entries(before.size() + after.size()));
+
+  Announcement& pending = announcements_.try_emplace(id, Announcement{now}).first->second;
+  pending.what = {static_cast<Parts>(pending.what.parts | what.parts), what.reason};
+  pending.fresh |= was_listed ? what.parts : kBothParts;
+  if (node.certificate_hash != old_certificate) pending.fresh |= kCertificate;
   for (const Key key : before) {
     if (std::ranges::binary_search(after, key)) continue;
     entries_.erase({key, id});
-    notify(now, key, id, what, false);
+    if (is_watched(key)) pending.keys[key] = false;
   }
   for (const Key key : after) {
     if (key != kAll) entries_.emplace(key, id);
-    notify(now, key, id, what, !std::ranges::binary_search(before, key));
+    if (is_watched(key)) pending.keys[key] |= !std::ranges::binary_search(before, key);
   }
-  changes_ += !before.empty() || !after.empty();
+  announce_when_affordable(now, id);
+}
+
+bool Server::is_watched(Key key) const { return !ids_with(watchers_, key, 1).empty(); }
+
+std::size_t Server::entry_bytes(const Id& id, Parts parts) const {
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end() || !found->second.listing) return kEntryOverheadBytes;
+  const Node& node = found->second;
+  std::size_t out = kEntryOverheadBytes + node.listing->network_info.size();
+  if ((parts & kCertificate) != 0) out += node.listing->certificate.size();
+  if ((parts & kProfile) != 0) out += node.profile.size();
+  return out;
+}
+
+void Server::announce_when_affordable(Instant now, const Id& id) {
+  const Announcement& pending = announcements_.at(id);
+  const std::size_t bytes = kPacketOverheadBytes + entry_bytes(id, pending.fresh);
+  const Instant latest = pending.since + kDelayPerByteMax * static_cast<std::int64_t>(bytes);
+  if (now < latest && work_.is_exhausted(now, id, WorkClass::kFanOut))
+    return deferred_announcements_.set(id,
+                                       std::min(latest, work_.ready_at(id, WorkClass::kFanOut)));
+
+  std::set<Id> notified;
+  for (const auto& [key, has_grown] : pending.keys)
+    notify(now, key, id, pending.what, has_grown, notified);
+  work_.charge(now, id, WorkClass::kFanOut, work_cost::fan_out(bytes, notified.size()));
+  deferred_announcements_.stop(id);
+  announcements_.erase(id);
   wake_soon(now);
 }
 
-void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_grown) {
+void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_grown,
+                    std::set<Id>& notified) {
   std::map<std::uint32_t, bool> is_exceeded;  // by limit
   for (const Id& watcher : ids_with(watchers_, key)) {
     Node& node = nodes_.at(watcher);
@@ -92,6 +128,7 @@ void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_gr
       Change& queued = queue_of(node).changes[id];
       queued = {static_cast<Parts>(queued.parts | what.parts), what.reason};
       ++notifications_;
+      notified.insert(notified.end(), watcher);
     } else {
       continue;
     }
@@ -103,9 +140,10 @@ void Server::publish(Instant now, const Id& id, Listing listing) {
   Node& node = nodes_[id];
   if (node.is_online && node.listing == listing) return;
   const bool is_new = !node.listing || node.listing->certificate != listing.certificate;
-  if (is_new) node.certificate_hash = hash_of(listing.certificate);
-  change(now, id, {is_new ? default_parts() : Parts{0}},
-         [&](Node& edited) { edited.listing = std::move(listing); });
+  change(now, id, {is_new ? default_parts() : Parts{0}}, [&](Node& edited) {
+    if (is_new) edited.certificate_hash = hash_of(listing.certificate);
+    edited.listing = std::move(listing);
+  });
   if (std::exchange(node.is_online, true) || !node.has_reset) return;
   start_watching(id, node);
   due_.insert(id);
@@ -161,15 +199,11 @@ void Server::apply_profile(Instant now, const Id& id) {
   Node& node = nodes_.at(id);
   deferred_profiles_.stop(id);
   if (node.next_profile == node.profile) return void(node.next_profile = {});
-  if (!kProfileLimit.try_consume(now, node.profile_bucket))
-    return deferred_profiles_.set(id, kProfileLimit.next_allowed(node.profile_bucket));
+  if (work_.is_exhausted(now, id, WorkClass::kFanOut))
+    return deferred_profiles_.set(id, work_.ready_at(id, WorkClass::kFanOut));
   node.profile_hash = hash_of(node.next_profile);
-  const std::uint64_t before = notifications_;
   change(now, id, {kProfile},
          [](Node& edited) { edited.profile = std::exchange(edited.next_profile, {}); });
-  const std::size_t tokens = (1 + node.profile.size() / kProfileBytesPerToken) *
-                             (1 + (notifications_ - before) / kWatchersPerToken);
-  node.profile_bucket = node.profile_bucket + kProfileTokenInterval * static_cast<int>(tokens - 1);
 }
 
 void Server::set_completeness(Instant now, Completeness completeness) {
@@ -194,7 +228,6 @@ void Server::start_watching(const Id& id, Node& node) {
   Queue& queue = queue_of(node);
   queue.needs_begin = true;
   queue.needs_synced = true;
-  node.quota = 0;
   for (const auto& [key, is_limited] : node.watched) {
     watchers_.emplace(key, id);
     queue.new_keys.emplace(key, 0);
@@ -204,7 +237,6 @@ void Server::start_watching(const Id& id, Node& node) {
 void Server::stop_watching(const Id& id, Node& node) {
   for (const auto& [key, is_limited] : node.watched) watchers_.erase({key, id});
   node.queue.reset();
-  deferred_requests_.stop(id);
 }
 
 void Server::reset_watches(const Id& id) {
@@ -279,43 +311,31 @@ bool Server::exceeds(Instant now, Key key, std::size_t limit) const {
   return ids_with(entries_, key, limit + 1).size() > limit;
 }
 
-bool Server::acquire_quota(Instant now, const Id& id, Node& node) {
-  while (node.quota <= 0) {
-    if (!request_limiter_.try_consume(now, id)) {
-      deferred_requests_.set(id, request_limiter_.next_allowed(id));
-      return false;
-    }
-    node.quota += static_cast<std::int32_t>(std::max(size_, kQuotaMin));
-  }
-  return true;
-}
-
-// Stops early if the quota is used up.
 void Server::serve_requests(Instant now, const Id& id, Node& node) {
   Queue& queue = *node.queue;
+  Nanoseconds cost = queue.needs_begin ? kSnapshotCost : 0ns;
   const auto enqueue = [&](const Id& wanted, Parts parts, bool is_fetch) {
     if (wanted == id) return;
     Change& queued = queue.changes.try_emplace(wanted, Change{.is_fetch_only = true}).first->second;
     queued.parts |= parts;
     queued.is_fetch_only &= is_fetch;
-    const auto found = (parts & kProfile) != 0 ? nodes_.find(wanted) : nodes_.end();
-    const std::size_t bytes = found == nodes_.end() ? 0 : found->second.profile.size();
-    node.quota -= 1 + static_cast<std::int32_t>(bytes / kProfileBytesPerEntry);
+    cost += work_cost::copied(entry_bytes(wanted, parts));
   };
-  while (!queue.fetches.empty() && acquire_quota(now, id, node)) {
+  while (!queue.fetches.empty()) {
     const auto fetch = queue.fetches.extract(queue.fetches.begin());
     enqueue(fetch.key(), fetch.mapped(), true);
   }
-  while (!queue.new_keys.empty() && acquire_quota(now, id, node)) {
+  while (!queue.new_keys.empty()) {
     const auto [key, parts] = *queue.new_keys.begin();
     queue.new_keys.erase(key);
-    --node.quota;
     if (node.watched.at(key) && exceeds(now, key, node.limit)) {
+      cost += work_cost::entries(node.limit);
       overflow(id, node, key);
       continue;
     }
     for (const Id& match : matches(key)) enqueue(match, parts | default_parts(), false);
   }
+  if (cost > 0ns) work_.charge(now, id, WorkClass::kBulk, cost);
 }
 
 // --- Output
@@ -345,8 +365,7 @@ bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
   if (queue.batch.empty() && !queue.end) {
     serve_requests(now, watcher, node);
     queue.batch.swap(queue.changes);
-    if (queue.new_keys.empty() && std::exchange(queue.needs_synced, false))
-      queue.end = Synced{node.sequence, completeness_};
+    if (std::exchange(queue.needs_synced, false)) queue.end = Synced{node.sequence, completeness_};
   }
 
   Update update;
@@ -378,18 +397,19 @@ void Server::wake_soon(Instant now) {
 
 std::set<Id> Server::take_due(Instant now) {
   while (const auto id = deferred_profiles_.take_expired(now)) apply_profile(now, *id);
+  while (const auto id = deferred_announcements_.take_expired(now))
+    announce_when_affordable(now, *id);
   std::set<Id> out;
   if (wake_at_ && *wake_at_ <= now) {
     wake_at_.reset();
     quiet_until_ = now + kCoalesceInterval;
     out.swap(due_);
   }
-  while (const auto id = deferred_requests_.take_expired(now)) out.insert(*id);
   return out;
 }
 
 std::optional<Instant> Server::next_timeout() const {
-  return earlier(wake_at_, earlier(deferred_requests_.next(), deferred_profiles_.next()));
+  return earlier(wake_at_, earlier(deferred_announcements_.next(), deferred_profiles_.next()));
 }
 
 }  // namespace ginnel::directory

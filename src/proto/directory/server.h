@@ -15,7 +15,7 @@
 
 #include "base/shared_bytes.h"
 #include "base/timers.h"
-#include "base/token_bucket.h"
+#include "base/work_budget.h"
 #include "proto/directory/messages.h"
 
 namespace ginnel::directory {
@@ -41,6 +41,11 @@ class Server {
     std::vector<Key> keys{};  // of the certificate
     friend bool operator==(const Listing&, const Listing&) = default;
   };
+
+  // `work` must outlive this object. A node pays for announcing its changes, which are delayed and
+  // merged while it cannot. It also pays for the entries that it requests, and the caller must hold
+  // back its messages while that budget is exhausted.
+  explicit Server(WorkBudget& work) : work_(work) {}
 
   // Until then, kAll counts as matching at least `nodes`. A restarted hub would otherwise look like
   // a small network to the first nodes that return.
@@ -95,22 +100,31 @@ class Server {
     std::optional<Listing> listing;
     Hash certificate_hash{}, profile_hash{};
     SharedBytes profile, next_profile;
-    Instant profile_bucket;
     std::map<Key, bool> watched;  // whether each is limited
     std::unique_ptr<Queue> queue;
     std::uint32_t sequence = 0, limit = 0;
-    std::int32_t quota = 0;  // entries that it may request before it needs another token
     bool is_online = false;
     bool owns_metadata = false;
     bool has_reset = false;  // its first WATCH has arrived
     bool is_watching() const { return is_online && has_reset; }
+  };
+  // The changes to an entry of which its watchers have not been notified.
+  struct Announcement {
+    Instant since;
+    Change what{};
+    Parts fresh = 0;             // what the watchers receive, or will have to fetch
+    std::map<Key, bool> keys{};  // whether the entry has gained each
   };
   using Index = std::set<std::pair<Key, Id>>;
 
   static std::vector<Key> keys_of(const Node& node);
   static Queue& queue_of(Node& node);
   void change(Instant now, const Id& id, Change what, const std::function<void(Node&)>& edit);
-  void notify(Instant now, Key key, const Id& id, Change what, bool has_grown);
+  bool is_watched(Key key) const;
+  std::size_t entry_bytes(const Id& id, Parts parts) const;
+  void announce_when_affordable(Instant now, const Id& id);
+  void notify(Instant now, Key key, const Id& id, Change what, bool has_grown,
+              std::set<Id>& notified);
   void unlist(Instant now, const Id& id, Removal::Reason reason);
   void apply_profile(Instant now, const Id& id);
   void wake_soon(Instant now);
@@ -120,22 +134,19 @@ class Server {
   void overflow(const Id& id, Node& node, Key key);
   std::vector<Id> matches(Key key) const;
   bool exceeds(Instant now, Key key, std::size_t limit) const;
-  bool acquire_quota(Instant now, const Id& id, Node& node);
   void serve_requests(Instant now, const Id& id, Node& node);
   Item make_item(const Id& id, Change what) const;
   Parts default_parts() const { return size_ <= kInlineEntriesMax ? kBothParts : 0; }
 
-  // Each token buys one directory's worth of entries, since a short request can elicit all of them.
-  static constexpr TokenBucket kRequestLimit{8, 2s};
-
+  WorkBudget& work_;
   std::map<Id, Node> nodes_;
   std::size_t size_ = 0;  // of the nodes with a listing
   Index entries_;         // without kAll
   Index watchers_;
   std::pair<std::size_t, Instant> expected_;
   Completeness completeness_ = Completeness::kWaiting;
-  KeyedTokenBucket<Id> request_limiter_{kRequestLimit};  // outlives registrations
-  DeadlineQueue<Id> deferred_requests_, deferred_profiles_;
+  std::map<Id, Announcement> announcements_;  // can outlive the entry
+  DeadlineQueue<Id> deferred_announcements_, deferred_profiles_;
   std::set<Id> due_;
   std::optional<Instant> wake_at_;
   Instant quiet_until_;

@@ -298,7 +298,8 @@ TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
     ASSERT_EQ(audit_log(first, Wall{}), audit_log(receive_in_random_order(hub_), Wall{})) << run;
 
     Authority newcomer(network_, peer_);
-    Replicator sender(first, hub_), receiver(newcomer, peer_);
+    WorkBudget work;
+    Replicator sender(first, hub_, work), receiver(newcomer, peer_, work);
     sender.connect(peer_);
     receiver.connect(hub_);
     receiver.sync(hub_);

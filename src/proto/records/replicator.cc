@@ -10,11 +10,14 @@ constexpr std::size_t kHashesPerMessage = 512;
 constexpr std::size_t kTransferBytes = std::size_t{4} << 10;
 // Bounds what a peer can make this node queue. The next sync fetches the rest.
 constexpr std::size_t kQueuedHashesMax = 65'536;
-// A SYNC is short, but elicits an inventory.
+// Paces this node's own requests, since it repeats them for as long as it has to skip a record.
 constexpr TokenBucket kSyncLimit{8, 1s};
-// Charged for forged records, and for a peer's updates, each of which every node has to store.
-constexpr TokenBucket kCostlyRecordLimit{32, 250ms};
-constexpr Nanoseconds kDeferral = 250ms;
+constexpr Nanoseconds kSyncCost = 5ms;
+// No honest node sends a forged record, and one that carries a certificate takes several checks.
+constexpr Nanoseconds kForgeryCost = 20ms;
+// Replacing a record takes a write, and can take a rebuild of the derived state.
+constexpr Nanoseconds kReplacementCost = 2ms;
+constexpr std::size_t kRecipientsMin = 32;
 // Asks for the records in place of the inventory, which saves a new node a round trip.
 constexpr SetDigest kSendEverything{};
 
@@ -100,9 +103,9 @@ std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstB
   } else if (const auto* have = std::get_if<message::Have>(&*received)) {
     handle_have(link, *have);
   } else if (const auto* want = std::get_if<message::Want>(&*received)) {
-    for (const Hash& hash : want->hashes) link.pending().transfers.push(hash);
-    link.pending().transfers.ends_sync |= want->is_last;
+    handle_want(now, peer, link, *want);
   } else if (const auto* transfer = std::get_if<message::Transfer>(&*received)) {
+    work_.charge(now, peer, WorkClass::kBulk, std::ssize(transfer->items) * work_cost::kSignature);
     handle_transfer(now, peer, link, *transfer);
   } else if (std::holds_alternative<message::Narrowed>(*received)) {
     link.needs_sync = true;
@@ -110,6 +113,57 @@ std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstB
     return std::get<message::Stored>(*received).hashes;
   }
   return {};
+}
+
+Nanoseconds Replicator::transfer_cost(const Hash& hash) const {
+  const RecordSet::Entry* entry = authority_.set().find(hash);
+  return entry ? work_cost::copied(entry->record->size) : 0ns;
+}
+
+// One message could otherwise ask for the largest record thousands of times.
+void Replicator::handle_want(Instant now, const Id& peer, Link& link, const message::Want& want) {
+  std::set<Hash> seen;
+  Nanoseconds cost{};
+  for (const Hash& hash : want.hashes) {
+    if (!seen.insert(hash).second) continue;
+    link.pending().transfers.push(hash);
+    cost += transfer_cost(hash);
+  }
+  link.pending().transfers.ends_sync |= want.is_last;
+  work_.charge(now, peer, WorkClass::kBulk, cost);
+}
+
+// A node can sign new versions of its records at will, and have honest peers pass them on. The
+// signer therefore pays for their distribution, unless a hub has already charged it.
+std::optional<Id> Replicator::fan_out_payer(const Record& record, const Id& peer) const {
+  if (peer.is_hub() || record.signer_type() != SignerType::kNode) return std::nullopt;
+  if (record.get_if<Departure>()) return std::nullopt;  // a revocation never waits
+  return authority_.peer_id(record.signer);
+}
+
+// Returns true if the record is over budget. A later sync fetches it, or its successor.
+bool Replicator::postpone(Instant now, const Id& peer, const Record& record) {
+  if (work_.is_overdrawn(now, peer, WorkClass::kBulk)) {
+    sync(peer);
+    return true;
+  }
+  const auto signer = fan_out_payer(record, peer);
+  if (!signer || !work_.is_exhausted(now, *signer, WorkClass::kFanOut)) return false;
+  sync_at(peer, work_.ready_at(*signer, WorkClass::kFanOut));
+  return true;
+}
+
+void Replicator::charge_insertion(Instant now, const Id& peer, const Record& record,
+                                  Insertion result) {
+  if (result == Insertion::kForged) work_.charge(now, peer, WorkClass::kBulk, kForgeryCost);
+  if (!is_new(result)) return;
+  if (const auto signer = fan_out_payer(record, peer)) {
+    // A peer has few links, but the record reaches every node through the hubs.
+    const std::size_t recipients = std::max(links_.size(), kRecipientsMin);
+    work_.charge(now, *signer, WorkClass::kFanOut, work_cost::fan_out(record.size, recipients));
+  } else if (result == Insertion::kReplaced && !peer.is_hub()) {
+    work_.charge(now, peer, WorkClass::kBulk, kReplacementCost);
+  }
 }
 
 void Replicator::handle_have(Link& link, const message::Have& have) {
@@ -135,13 +189,12 @@ void Replicator::handle_transfer(Instant now, const Id& peer, Link& link,
   bool has_progressed = true;
   const auto try_insert = [&](const auto& item) {
     const auto& [record, signed_at] = item;
-    if (!kCostlyRecordLimit.allows(now, link.records_bucket)) {
+    if (postpone(now, peer, *record)) {
       ++drops_.rate_limited;
-      return link.needs_sync = true;
+      return true;
     }
     const Insertion result = authority_.insert(record, signed_at);
-    if (result == Insertion::kForged || (result == Insertion::kReplaced && !peer.is_hub()))
-      kCostlyRecordLimit.try_consume(now, link.records_bucket);
+    charge_insertion(now, peer, *record, result);
     if (result == Insertion::kForged) ++drops_.invalid;
     if (result == Insertion::kOverQuota) ++drops_.over_quota;
     if (is_new(result)) link.has_gained = has_progressed = true;
@@ -164,24 +217,33 @@ void Replicator::finish_sync(Link& link) {
 
 // --- Sending
 
-bool Replicator::take_token(Instant now, const Id& peer, Instant& bucket) {
-  if (kSyncLimit.try_consume(now, bucket)) return true;
-  if (deferred_.empty()) retry_at_ = now + kDeferral;
-  deferred_.insert(peer);
+void Replicator::sync_at(const Id& peer, Instant at) {
+  deferred_syncs_.set(peer, *earlier(deferred_syncs_.deadline(peer), at));
+}
+
+bool Replicator::may_start_sync(Instant now, const Id& peer, Link& link) {
+  if (!link.needs_sync || link.is_syncing) return false;
+  if (kSyncLimit.try_consume(now, link.syncs_bucket)) return true;
+  sync_at(peer, kSyncLimit.next_allowed(link.syncs_bucket));
   return false;
 }
 
 // Returns false if the two sides disagree on whether the peer holds an admin key.
-bool Replicator::answer_sync(const Id& peer, Link& link) {
+bool Replicator::answer_sync(Instant now, const Id& peer, Link& link) {
   const message::Sync request = *std::exchange(link.pending().request, std::nullopt);
   const Audience scope = std::min(request.scope, scope_with(peer));
   Queue& response =
       request.digest == kSendEverything ? link.pending().transfers : link.pending().offers;
   response.ends_sync = true;
+  Nanoseconds cost = kSyncCost;
   if (request.digest != authority_.set().digest(scope)) {
     const std::vector<Hash>& inventory = authority_.set().inventory(scope);
     response.hashes.assign(inventory.begin(), inventory.end());
+    for (const Hash& hash : inventory)
+      cost +=
+          request.digest == kSendEverything ? transfer_cost(hash) : work_cost::copied(hash.size());
   }
+  work_.charge(now, peer, WorkClass::kBulk, cost);
   return scope == request.scope;
 }
 
@@ -206,11 +268,11 @@ std::optional<message::Message> Replicator::next_message(Instant now, const Id& 
                                                          const Status& status) {
   const bool may_answer =
       link.pending().request && (status.is_complete || !link.pending().request->has_lost_records);
-  if (may_answer && take_token(now, peer, link.requests_bucket) && !answer_sync(peer, link))
-    return message::Narrowed{};
+  if (may_answer && !answer_sync(now, peer, link)) return message::Narrowed{};
   if (link.pending().transfers.is_due()) return next_transfer(now, peer, link.pending().transfers);
   if (link.pending().wants.is_due()) return message::Want{link.pending().wants.take()};
-  if (link.needs_sync && !link.is_syncing && take_token(now, peer, link.syncs_bucket)) {
+  if (may_start_sync(now, peer, link)) {
+    deferred_syncs_.stop(peer);
     link.needs_sync = link.has_wanted = link.has_gained = link.has_skipped = false;
     link.is_syncing = true;
     const bool is_new = !link.has_synced && authority_.set().select(kind_of<HubInfo>()).empty();
@@ -234,13 +296,13 @@ std::optional<ByteVector> Replicator::poll_message(Instant now, const Id& peer,
 }
 
 std::set<Id> Replicator::take_ready(Instant now) {
-  if (retry_at_ <= now) ready_.merge(std::exchange(deferred_, {}));
+  while (const auto peer = deferred_syncs_.take_expired(now)) sync(*peer);
   return std::exchange(ready_, {});
 }
 
 std::optional<Instant> Replicator::next_timeout() const {
   if (!ready_.empty()) return Instant{};
-  return deferred_.empty() ? std::nullopt : std::optional(retry_at_);
+  return deferred_syncs_.next();
 }
 
 }  // namespace ginnel::records

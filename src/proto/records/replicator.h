@@ -12,7 +12,9 @@
 #pragma once
 #include <list>
 #include <variant>
+#include "base/timers.h"
 #include "base/token_bucket.h"
+#include "base/work_budget.h"
 #include "proto/records/authority.h"
 
 namespace ginnel::records {
@@ -60,8 +62,10 @@ class Replicator {
     bool is_complete = true;  // two nodes that have lost records must not reassure each other
   };
 
-  // `authority` must outlive this object.
-  Replicator(Authority& authority, const Id& self) : authority_(authority), self_(self) {}
+  // `authority` and `work` must outlive this object. A peer is charged for what its messages cause,
+  // and the caller must hold them back while its budget is exhausted.
+  Replicator(Authority& authority, const Id& self, WorkBudget& work)
+      : authority_(authority), self_(self), work_(work) {}
 
   // Starts or restarts a link. Each side must then call sync() unless it knows that the sets match.
   void connect(const Id& peer) { links_.insert_or_assign(peer, Link()); }
@@ -125,26 +129,32 @@ class Replicator {
     bool has_gained = false;   // a record, during this sync
     bool has_skipped = false;  // a record whose signer was unknown
     std::unique_ptr<Pending> work;
-    Instant requests_bucket, syncs_bucket, records_bucket;
+    Instant syncs_bucket;
   };
 
   Audience scope_with(const Id& peer) const;
-  bool take_token(Instant now, const Id& peer, Instant& bucket);
+  void sync_at(const Id& peer, Instant at);
+  bool may_start_sync(Instant now, const Id& peer, Link& link);
+  std::optional<Id> fan_out_payer(const Record& record, const Id& peer) const;
+  bool postpone(Instant now, const Id& peer, const Record& record);
+  void charge_insertion(Instant now, const Id& peer, const Record& record, Insertion result);
+  Nanoseconds transfer_cost(const Hash& hash) const;
+  void handle_want(Instant now, const Id& peer, Link& link, const message::Want& want);
   void handle_have(Link& link, const message::Have& have);
   void handle_transfer(Instant now, const Id& peer, Link& link, const message::Transfer& transfer);
   static void finish_sync(Link& link);
-  bool answer_sync(const Id& peer, Link& link);
+  bool answer_sync(Instant now, const Id& peer, Link& link);
   message::Transfer next_transfer(Instant now, const Id& peer, Queue& queue) const;
   std::optional<message::Message> next_message(Instant now, const Id& peer, Link& link,
                                                const Status& status);
 
   Authority& authority_;
   Id self_;
+  WorkBudget& work_;
   std::map<Id, Link> links_;
   Drops drops_;
   std::set<Id> ready_;
-  std::set<Id> deferred_;  // until retry_at_
-  Instant retry_at_;
+  DeadlineQueue<Id> deferred_syncs_;
 };
 
 }  // namespace ginnel::records

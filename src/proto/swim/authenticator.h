@@ -57,6 +57,10 @@ class Authenticator {
   // Authorizes one received from `from`. `writer` is empty unless its signature was verified.
   virtual bool allow_remote_write(Instant now, const metadata::Key& key, std::string_view writer,
                                   const Endpoint& from) = 0;
+  // Rate-limits the verified writes to a member's own keys, which need no permission and reach
+  // every member. Anti-entropy repeats one that is refused.
+  virtual bool allow_own_write(Instant now, std::string_view owner, const Endpoint& from,
+                               std::size_t bytes) = 0;
   // Returns true if a version of `key` that `from` sent can be assumed to still exist in the other
   // replicas. A signature does not prove that.
   virtual bool is_current(Instant now, const metadata::Key& key, const Endpoint& from) = 0;

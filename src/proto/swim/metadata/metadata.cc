@@ -215,8 +215,12 @@ MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& c
   const Key key = *Key::from_wire(change.key);
   if (!authenticator()->allow_remote_write(now, key, change.verified ? change.writer : "", from))
     return MergeResult::kDenied;
-  if (key.space == Keyspace::kMember)
-    return change.signature.empty() ? MergeResult::kNotOwner : MergeResult::kApplied;
+  if (key.space == Keyspace::kMember) {
+    if (change.signature.empty()) return MergeResult::kNotOwner;
+    const bool is_allowed =
+        authenticator()->allow_own_write(now, change.writer, from, wire_bytes(change));
+    return is_allowed ? MergeResult::kApplied : MergeResult::kDenied;
+  }
   change.is_exempt = authenticator()->is_trusted(from);
   const bool is_old = !change.deleted && store_.clock().is_older(now, change.time, kRelayAgeMax);
   return is_old && !authenticator()->is_current(now, key, from) ? MergeResult::kPossibleReplay

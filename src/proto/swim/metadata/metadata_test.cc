@@ -184,6 +184,9 @@ TEST(Metadata, RejectsAndCountsFutureVersion) {
 // Models a hub that vouches for unknown writers.
 class TrustingAuthenticator final : public Authenticator {
  public:
+  bool allow_own_write(Instant, std::string_view, const Endpoint&, std::size_t) override {
+    return true;
+  }
   bool allow_state_pull(Instant, const Endpoint&) override { return true; }
   bool allow_delivery(Instant, const Access&) override { return true; }
   bool allow_local_write(Instant, const Key&) override { return true; }
