@@ -48,6 +48,10 @@ void WorkBudget::charge(Instant now, const Payer& payer, WorkClass kind, Nanosec
   if (now >= next_sweep_) {
     next_sweep_ = now + kAccountSweepInterval;
     std::erase_if(accounts_, [&](const auto& entry) { return entry.second.paid_at <= now; });
+    // One large charge can block an account for long, during which nothing else is charged to it.
+    for (auto& [key, other] : accounts_) {
+      if (other.paid_at - now > window_of(key.second)) report_if_due(now, key.first, other);
+    }
   }
   Balance& balance = accounts_[{payer, kind}];
   if (balance.paid_at - now < window_of(kind) / 2) balance.report_at.reset();

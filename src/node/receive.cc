@@ -300,9 +300,11 @@ void Node::handle_metered_frame(Instant now, Session& session, const wireguard::
                                 const wire::Frame& frame, Nanoseconds cost) {
   using enum WorkMeter::Effect;
   if (cost == 0ns) return handle_frame(now, session, from, frame);
-  // Turning a joiner away takes no signature check, and is not the joiner's fault.
-  if (const auto delay = frame.type == FrameType::kJoin ? backlog_.defer_join(now) : std::nullopt)
+  // Turning a joiner away takes no signature check.
+  if (const auto delay = frame.type == FrameType::kJoin ? backlog_.defer_join(now) : std::nullopt) {
+    meter_.charge_frame(now, session, work_cost::kMessage, kOther);
     return enrollment_.defer(session, *delay);
+  }
   const auto& records = authority().set().entries();
   const std::size_t before = records.size();
   handle_frame(now, session, from, frame);

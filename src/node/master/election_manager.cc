@@ -167,16 +167,16 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
 // --- Messages
 
 void ElectionManager::handle_election(Instant now, Session& session, ConstBytes body) {
-  const auto message = out_.parsed(raft::parse_message(body));
-  if (!message || !raft_ ||
-      (message->certificate && !is_authorized(message->certificate->generation)))
-    return;
-  const bool is_member = raft_->config().find(*session.id);
+  const bool is_member = raft_ && raft_->config().find(*session.id);
   if (!is_member && !session.id->is_hub()) {
     if (work_.is_overdrawn(now, *session.id, WorkClass::kUrgent))
       return out_.count_drop(DropReason::kRequestLimit);
     work_.charge(now, *session.id, WorkClass::kUrgent, kNonVoterMessageCost);
   }
+  const auto message = out_.parsed(raft::parse_message(body));
+  if (!message || !raft_ ||
+      (message->certificate && !is_authorized(message->certificate->generation)))
+    return;
   // Other messages can make us verify or send a certificate. Their limit is apart from the work
   // budget, so that nothing else that a voter sends can cost it a vote.
   const bool is_routine =

@@ -390,7 +390,7 @@ std::vector<RecordPtr> RecordService::proof() const {
 
 void RecordService::send_proof(Instant now, Session& session) {
   WorkBudget::Payer payer = WorkBudget::SessionNumber{session.handle.value()};
-  if (session.id) payer = *session.id;
+  if (session.is_ready()) payer = *session.id;
   if (work_.is_exhausted(now, payer, WorkClass::kBulk))
     return out_.count_drop(DropReason::kRequestLimit);
   work_.charge(now, payer, WorkClass::kBulk, kProofCost);
@@ -418,9 +418,11 @@ void RecordService::handle_proof(Instant now, Session& session, ConstBytes body)
   // Anyone can send a proof, so it must not be a way around the replicator's limits on updates.
   std::erase_if(list, [&](const RecordPtr& record) {
     const auto* lease = record->get_if<records::Lease>();
-    if (!lease)
-      return !record->is_administrative() &&
-             !(record->get_if<records::Departure>() && session.is_ready());
+    if (record->get_if<records::Departure>()) {
+      const Id node = authority_.peer_id(record->signer);
+      return !session.is_ready() || authority_.current<records::Departure>(node) != nullptr;
+    }
+    if (!lease) return !record->is_administrative();
     return lease->enrollment.role != Role::kHub ||
            authority_.is_hub(authority_.hub_id(lease->enrollment.identity));
   });

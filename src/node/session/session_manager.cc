@@ -77,7 +77,7 @@ void SessionManager::handle_unknown_initiator(Instant now,
   set_route(now, session, initiator.from);
   transports_.follow(now, session, initiator.from);
   const Address& address = initiator.from.endpoint.address;
-  session.origin = address.is_v4() ? address : Prefix::make(address, 64).address;
+  session.origin = address.is_v4() ? address : Prefix::make(address, 48).address;
   if (known) return;
   provisional_.push_back(*handle);
   evict_provisional_if_full();

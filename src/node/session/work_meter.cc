@@ -45,6 +45,11 @@ Nanoseconds control_cost(wire::ControlType type, std::size_t bytes) {
   }
 }
 
+bool is_bare_hello(ConstBytes body) {
+  const auto hello = wire::parse_hello(body);
+  return hello && !hello->has_certificate();
+}
+
 WorkBudget::SessionNumber account_of(const Session& session) {
   return WorkBudget::SessionNumber{session.handle.value()};
 }
@@ -79,7 +84,8 @@ Nanoseconds WorkMeter::cost_of(const wire::Frame& frame, std::size_t position) {
     case kMeasure:
     case kMeasureAck:
     case kTrial: return position < kFreeFramesPerPacket ? 0ns : work_cost::kMessage;
-    case kHello:
+    // A joiner sends a HELLO without a certificate, which must not use up what its JOIN needs.
+    case kHello: return position == 0 && is_bare_hello(frame.body) ? 0ns : signed_body_cost(bytes);
     case kJoin:
     case kProof:
     case kLease: return signed_body_cost(bytes);

@@ -17,6 +17,7 @@ constexpr Nanoseconds kSyncCost = 5ms;
 constexpr Nanoseconds kForgeryCost = 20ms;
 // Replacing a record takes a write, and can take a rebuild of the derived state.
 constexpr Nanoseconds kReplacementCost = 2ms;
+constexpr Nanoseconds kExpansionCostPerByte = 3us;
 constexpr std::size_t kRecipientsMin = 32;
 // Asks for the records in place of the inventory, which saves a new node a round trip.
 constexpr SetDigest kSendEverything{};
@@ -137,7 +138,6 @@ void Replicator::handle_want(Instant now, const Id& peer, Link& link, const mess
 // signer therefore pays for their distribution, unless a hub has already charged it.
 std::optional<Id> Replicator::fan_out_payer(const Record& record, const Id& peer) const {
   if (peer.is_hub() || record.signer_type() != SignerType::kNode) return std::nullopt;
-  if (record.get_if<Departure>()) return std::nullopt;  // a revocation never waits
   return authority_.peer_id(record.signer);
 }
 
@@ -149,6 +149,8 @@ bool Replicator::postpone(Instant now, const Id& peer, const Record& record) {
   }
   const auto signer = fan_out_payer(record, peer);
   if (!signer || !work_.is_exhausted(now, *signer, WorkClass::kFanOut)) return false;
+  // A node's first departure revokes it, and so must not wait for its debts.
+  if (record.get_if<Departure>() && !authority_.current<Departure>(*signer)) return false;
   sync_at(peer, work_.ready_at(*signer, WorkClass::kFanOut));
   return true;
 }
@@ -156,6 +158,9 @@ bool Replicator::postpone(Instant now, const Id& peer, const Record& record) {
 void Replicator::charge_insertion(Instant now, const Id& peer, const Record& record,
                                   Insertion result) {
   if (result == Insertion::kForged) work_.charge(now, peer, WorkClass::kBulk, kForgeryCost);
+  // An admin's record that is not kept, such as an old policy, may be expanded at each replay.
+  if (!peer.is_hub() && record.is_administrative() && !authority_.set().find(record.hash))
+    work_.charge(now, peer, WorkClass::kBulk, kExpansionCostPerByte * std::int64_t(record.size));
   if (!is_new(result)) return;
   if (const auto signer = fan_out_payer(record, peer)) {
     // A peer has few links, but the record reaches every node through the hubs.
