@@ -14,6 +14,8 @@ constexpr std::size_t kPacketOverheadBytes = 100;
 // moved or gone, so such a change waits no longer than this for each of its bytes.
 constexpr Nanoseconds kDelayPerByteMax = 8ms;
 constexpr Nanoseconds kSnapshotCost = 5ms;
+// Paces a scan of names or addresses, most of which match no entry.
+constexpr Nanoseconds kLookupCost = 55us;
 
 std::vector<Id> ids_with(const std::set<std::pair<Key, Id>>& index, Key key,
                          std::size_t count_max = SIZE_MAX) {
@@ -328,6 +330,7 @@ void Server::serve_requests(Instant now, const Id& id, Node& node) {
   while (!queue.new_keys.empty()) {
     const auto [key, parts] = *queue.new_keys.begin();
     queue.new_keys.erase(key);
+    if (parts != 0) cost += kLookupCost;
     if (node.watched.at(key) && exceeds(now, key, node.limit)) {
       cost += work_cost::entries(node.limit);
       overflow(id, node, key);
