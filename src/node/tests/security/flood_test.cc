@@ -126,7 +126,7 @@ class FloodTest : public NodeTest {
       for (const Instant end = now() + time; now() < end; run_for(kTick)) tick();
     };
     run_ticks(25s);
-    usage_ = {};
+    first_25s_ = std::exchange(usage_, {});
     run_ticks(10s);
     const Usage out{usage_.public_key_operations / 10,
                     usage_.bytes_from_attacker / 10,
@@ -189,7 +189,7 @@ class FloodTest : public NodeTest {
   std::shared_ptr<Impostor> attacker_;
   std::uint64_t epoch_ = 6;
   std::uint32_t sequence_ = 1;
-  Usage usage_;
+  Usage usage_, first_25s_;
 };
 
 // --- Members
@@ -288,7 +288,8 @@ class MemberFlood : public FloodTest, public ::testing::WithParamInterface<int> 
     // See "Work budgets" in docs/design/runtime.md.
     EXPECT_LT(usage.public_key_operations, 850u);
     EXPECT_LT(usage.bytes_to_attacker, 2'500'000u);
-    EXPECT_LT(usage.bytes_to_bystanders, 62'500u);
+    // Mallory has 35 s of income and 30 s of savings, which a late move can still spend.
+    EXPECT_LT(first_25s_.bytes_to_bystanders + 10 * usage.bytes_to_bystanders, (35 + 30) * 62'500u);
     EXPECT_LT(usage.responses, 2500u);
     return usage;
   }
@@ -297,6 +298,7 @@ class MemberFlood : public FloodTest, public ::testing::WithParamInterface<int> 
 TEST_P(MemberFlood, IsBoundedAndNamed) {
   const Move move{GetParam()};
   const Usage usage = expect_bounded([&] { make(move); });
+  EXPECT_LT(usage.bytes_to_bystanders, 62'500u);
   const std::set elicits_a_table{Move::kSync, Move::kWant, Move::kSnapshot, Move::kLinks};
   if (elicits_a_table.contains(move)) {
     EXPECT_LT(usage.responses, 30u);
