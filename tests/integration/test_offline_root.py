@@ -50,6 +50,10 @@ def net(ginnel, workdir):
     return Network(ginnel, workdir)
 
 
+def description(result):
+    return result.stderr[result.stderr.index("network  "):]
+
+
 def corrupted(text, field, rng):
     data = bytearray(base64.b64decode(json.loads(text)[field]))
     data[rng.randrange(len(data))] ^= 1 << rng.randrange(8)
@@ -60,7 +64,7 @@ def test_add_remove_and_rotate(net):
     laptop = net.laptop
     request = laptop.call(*ADD, "--request")
     shown = net.sign(ADD, request.stdout)
-    assert (shown.returncode, shown.stdout) == (2, "") and request.stderr in shown.stderr
+    assert (shown.returncode, shown.stdout) == (2, "") and description(request) in shown.stderr
     signed = net.save(net.sign(ADD, request.stdout, "--yes").stdout)
     laptop.stop()
     laptop.up(wait_online=True)
@@ -130,7 +134,7 @@ def test_altered_files_are_noticed(net):
     signed = net.sign(ROTATE, request.stdout, "--yes").stdout
     for _ in range(40):
         shown = net.sign(ROTATE, corrupted(request.stdout, "request", rng))
-        assert shown.returncode > 0 and request.stderr not in shown.stderr
+        assert shown.returncode > 0 and description(request) not in shown.stderr
         assert net.hub.call(*ROTATE, "--import", net.save(corrupted(signed, "records", rng)), "--yes").returncode > 0
     assert net.active_keys() == before
     net.hub.run(*ROTATE, "--import", net.save(signed))

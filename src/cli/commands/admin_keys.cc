@@ -289,7 +289,10 @@ Outcome run_admin_add(Context& context, const Arguments& arguments) {
   if (is_rotation &&
       !admin::is_removal_as_shown(*request, {.fingerprint = intent.name}, {.keep_all = true}))
     return Fail(unintended_request_error());
-  if (!*root) return print_root_request(context, *request, intent.action);
+  if (!*root) {
+    print_note(context, arguments, "this replaces any earlier request for a key on this node");
+    return print_root_request(context, *request, intent.action);
+  }
   const auto added = sign_and_publish(context, arguments, **root, *request, intent);
   return show_response<doc::AdminKey>(context, arguments, added, new_admin_key_line);
 }

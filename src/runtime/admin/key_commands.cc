@@ -93,7 +93,9 @@ Result<RootChange, Error> read_change(const node::Node& node, const std::string&
                       "import it on the node that made the request"});
   if (change->removal) {
     const auto current = node.authority().current<records::Removal>(change->removal->admin);
-    if (current && current->version > change->list.back()->version)
+    // If the signer's clock is behind, two requests from the same state get the same version.
+    const records::Record& imported = *change->list.back();
+    if (current && current->hash != imported.hash && current->version >= imported.version)
       return Fail(Error{Errc::kConflict, "a later removal of this key has replaced this one",
                         "ginnel audit"});
   }
