@@ -49,8 +49,10 @@ Outcome run_as_owner(const Context& context, const Arguments& arguments,
   // The usual advice for a file that cannot be accessed would not help root.
   Error error = outcome.error();
   if (error.code == Errc::kPermission || error.hint.ends_with("sudo"))
-    error.hint = ownership_text(owner) +
-                 ", so root has only that user's access; check the files' owners and links";
+    error.hint =
+        ownership_text(owner) +
+        ", so root has only that user's access; unless links were planted, `chown -R` the node to "
+        "that user, or move it to where the user can reach it or only root can write";
   return Fail(std::move(error));
 }
 

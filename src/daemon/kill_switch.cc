@@ -6,6 +6,7 @@
 #include "daemon/host_network/time_servers.h"
 #include "daemon/route_manager.h"
 #include "io/file.h"
+#include "io/linux/as_owner.h"
 #include "io/linux/port_owner.h"
 #include "io/linux/privileges.h"
 #include "proto/wire/token.h"
@@ -61,7 +62,8 @@ Result<void, Error> KillSwitch::load(Firewall firewall) {
   firewall.tcp_servers = *tcp_servers_;
   const std::string body = firewall.kill_switch_table();
   const std::uint64_t version = table_.version();
-  // The operator's ruleset may include the file, and nft would reject it as a whole.
+  // Compatibility with 0.3: its guide had the host's ruleset include the file, and nft would reject
+  // it as a whole.
   if (auto done = load_table(body); !done) return done;
   // The file is best effort, because `up --block-only` builds the rules again during boot.
   const auto file = directory_ / kKillSwitchFile;
@@ -153,6 +155,9 @@ Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
   const config::Config config = file ? file->loaded.config : config::Config();
   const bool is_valid = file && file->loaded.problems.empty();
   const bool is_wanted = wants_kill_switch(paths.state, config, is_valid);
+  // A file that only root can read may turn the kill switch on, so this must not report success.
+  const bool is_unreadable = !file && file.error().code == Errc::kPermission;
+  if (is_unreadable && !is_wanted && io::AsOwner::is_active()) return Fail(file.error());
   const bool is_turned_off = is_valid && !config.routes.kill_switch;
   if (!is_wanted && !(is_turned_off && KillSwitch(paths.state).is_blocking())) return false;
   if (!runtime::check_no_ephemeral_daemon(paths)) return false;

@@ -27,12 +27,10 @@ const FileSyscalls& default_syscalls();
 
 struct WriteOptions {
   FileMode mode = 0644;        // not subject to the umask
-  bool preserve_mode = false;  // reuse the mode of an existing file; Linux only
+  bool preserve_mode = false;  // reuse the mode and owner of an existing file; Linux only
   const FileSyscalls& calls = default_syscalls();
 };
-// Atomically replaces `path`: write a temporary file, fsync, rename, fsync the directory. As root,
-// preserves the owner (a new file gets the directory's), so that one sudo command does not lock the
-// user out.
+// Atomically replaces `path`: write a temporary file, fsync, rename, fsync the directory.
 // Errors: kFile, kPermission.
 Result<void, Error> write_file(const std::filesystem::path& path, ConstBytes bytes,
                                const WriteOptions& options = {});
@@ -47,8 +45,8 @@ Result<ByteVector, Error> read_file(const std::filesystem::path& path,
 
 // Like `mkdir -p -m mode`. Leaves an existing directory unchanged. Errors: kFile, kPermission.
 Result<void, Error> make_directory(const std::filesystem::path& directory, FileMode mode);
-// Opens `path`, creating it if needed with the same ownership as write_file(). On failure, returns
-// an invalid Fd and sets errno. Linux only.
+// Opens `path`, creating it if needed. Neither follows a symbolic link nor waits for a FIFO. On
+// failure, returns an invalid Fd and sets errno. Linux only.
 Fd open_or_create(const std::filesystem::path& path, int flags, FileMode mode);
 
 // Returns false if the file exists or if that cannot be determined.

@@ -153,9 +153,18 @@ def test_every_file_with_every_command(attack, kind):
 def test_root_refuses_unless_it_can_become_the_only_owner(machine):
     machine.init()
     machine.run("chown -R ginnel /etc/ginnel /var/lib/ginnel")
+    assert "E_PERMISSION" in machine.call("chown root /etc/ginnel/ginnel.toml; ginnel up --block-only").stderr
     assert "cannot act as uid" in machine.call("setpriv --bounding-set -setuid ginnel config get").stderr
     machine.run(f"chown {CLIENT_UID} /etc/ginnel")
     assert f"but uid {CLIENT_UID} owns /etc/ginnel" in machine.call("ginnel config get").stderr
+
+
+def test_owner_cannot_trace_nft(machine):
+    machine.init()
+    machine.run("""chown -R ginnel /etc/ginnel /var/lib/ginnel; install -m 666 /dev/null /run/uids
+        printf '#!/bin/sh\\nid -u >> /run/uids; exit 1' > /run/nft; chmod 755 /run/nft; mount --bind /run/nft /usr/sbin/nft""")
+    machine.call("ginnel up && ginnel down")
+    assert set(machine.run("cat /run/uids").split()) == {"0"}
 
 
 def test_root_stops_its_own_daemon_after_the_directories_have_changed_hands(machine):
@@ -178,11 +187,12 @@ def test_service_does_not_take_over_linked_files(machine):
 def test_boot_unit_builds_the_kill_switch_itself(machine, plant):
     machine.init()
     machine.run(f"""printf '[routes]\\nkill_switch = true\\naccept = ["0.0.0.0/0 via exit"]\\n' >> /etc/ginnel/ginnel.toml
-        ginnel config check; cd /var/lib/ginnel/state; {plant}; chown -hR ginnel /etc/ginnel /var/lib/ginnel""")
+        ginnel config check; cd /var/lib/ginnel/state; {plant}; chown -hR ginnel /etc/ginnel /var/lib/ginnel
+        chown root /etc/ginnel/ginnel.toml""")
     unit = (SOURCE_DIR / "packaging/systemd/ginnel-kill-switch.service.in").read_text()
-    unit = re.sub(r"@\w+@/?", "", unit.replace("@state_dir@", "/var/lib/ginnel"))
+    unit = re.sub(r"@\w+@/?", "", unit.replace("@state_dir@", "/var/lib/ginnel").replace("@config_dir@", "/etc/ginnel"))
     caps = re.search(r"^CapabilityBoundingSet=(.*)", unit, re.M)[1].lower().replace("cap_", "+").replace(" ", ",")
     for line in re.findall(r"^ExecStart\w*=-?(.*)", unit, re.M):
-        machine.run(f"setpriv --no-new-privs --bounding-set -all,{caps} {line}")
+        machine.run(line[1:] if line[0] == "+" else f"setpriv --no-new-privs --bounding-set -all,{caps} {line}")
     assert re.fullmatch(r"table inet ginnel_\d+_kill_switch\n", machine.run("nft list tables"))
     assert not machine.run("ginnel down --unblock; nft list tables")

@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "base/reader.h"
+#include "io/as_invoker.h"
 #include "io/linux/child_process.h"
 #include "io/linux/netlink_message.h"
 #include "io/linux/privileges.h"
@@ -23,6 +24,8 @@ namespace {
 constexpr const char* kNftPaths[] = {"/usr/sbin/nft", "/sbin/nft"};
 
 Result<void, Error> run_nft(const std::string& script) {
+  // The owner of the node's directory could trace a child that runs as that user.
+  const io::AsInvoker invoker;
   for (const char* program : kNftPaths) {
     auto child =
         io::ChildProcess::spawn({program, "--file=-"}, {.mode = io::ChildProcess::Mode::kCapture,

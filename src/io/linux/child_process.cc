@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -11,6 +12,7 @@
 #include <array>
 #include <cerrno>
 
+#include "io/linux/as_owner.h"
 #include "io/linux/privileges.h"
 #include "io/system_error.h"
 
@@ -72,6 +74,13 @@ void redirect_stream(int stream, const Fd& target) {
   ::fcntl(stream, F_SETFD, 0);  // dup2() leaves FD_CLOEXEC set if both descriptors are equal
 }
 
+// After exec(), the owner can trace the child, so it must not keep root's terminal or directory.
+void detach_from_invoker() {
+  const Fd terminal(::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  if (terminal && ::ioctl(terminal.get(), TIOCNOTTY) != 0) ::_exit(127);
+  if (::chdir("/") != 0) ::_exit(127);
+}
+
 [[noreturn]] void exec_or_report(char* const* argv, char* const* envp, const Fd& error_pipe) {
   sigset_t none;
   sigemptyset(&none);
@@ -129,6 +138,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
       // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.
       ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
     }
+    if (AsOwner::is_active()) detach_from_invoker();
     if (options.capability) raise_ambient_capability(*options.capability);
     exec_or_report(argv.data(), envp.data(), exec_error.writer);
   }
