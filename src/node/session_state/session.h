@@ -279,7 +279,7 @@ struct Session {
   bool for_gossip = false;               // opened for gossip, and not used otherwise
   bool wanted = false;                   // used for more than gossip
   bool had_slow_handshake = false;       // implies a high RTT until that is measured
-  // If the peer opened the session, the IPv4 address or IPv6 /64 of its first handshake.
+  // If the peer opened the session, the IPv4 address or IPv6 /48 of its first handshake.
   std::optional<Address> origin;
 
   // --- Activity
