@@ -116,8 +116,11 @@ bool GossipAuthenticator::allow_own_write(Instant now, std::string_view owner, c
   if (!work_ || !self_.is_hub() || is_trusted(from)) return true;
   const Id payer = pins_.holder_of_name(owner).value_or(Id());
   if (work_->is_exhausted(now, payer, WorkClass::kMetadata)) return false;
+  // A value may have 1 MiB. Charged for each of hundreds of members, one such write would hold up
+  // its owner's next one for over an hour, so the budget limits the rate per member instead.
+  constexpr std::size_t kChargedMembersMax = 16;
   work_->charge(now, payer, WorkClass::kMetadata,
-                work_cost::fan_out(bytes, directory_.peers().size()));
+                work_cost::fan_out(bytes, std::min(directory_.peers().size(), kChargedMembersMax)));
   return true;
 }
 

@@ -321,6 +321,22 @@ TEST_P(RandomFlood, IsBoundedAndBlamesNobodyElse) {
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomFlood, ::testing::Range(0, sweep_size(2, 10)));
 
+// Mallory sends 1 MB of policies per second, in her own name and in the admin's.
+TEST_F(MemberFlood, PoliciesDoNotStopLocksOrTheStore) {
+  records::Policy policy{acl::Rules(1)};
+  const acl::PrincipalSelector member = *acl::PrincipalSelector::parse("a");
+  for (int i = 100; i < 356; ++i) policy.groups.push_back({"g" + std::to_string(i), {member}});
+  policy.rules[0].from.assign(4000, *acl::PrincipalSelector::parse("group:g355"));
+  const ByteVector own = forgery::transfer({forgery::sign(mallory_, {1, 1}, policy)});
+  const ByteVector forged =
+      forgery::transfer({forgery::tamper(*forgery::certificate_of(mallory_).invitation, policy)});
+  expect_bounded([&] {
+    attacker_->send(ControlType::kRecords, own);
+    attacker_->send(ControlType::kRecords, forged);
+  });
+  EXPECT_GT(count_warnings("mallory"), 0);
+}
+
 TEST_F(FloodTest, OwnMetadataKeysAreChargedToTheirOwnerAndConverge) {
   const auto writer = join_and_start("writer");
   run_for(3s);
