@@ -109,7 +109,9 @@ set_tests_properties(compare_named compare_random compare_blocked_restart compar
 add_executable(ginnel-sim chaos/ginnel_sim.cc)
 target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_crypto_memo)
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)
-set_tests_properties(chaos PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
+# A hub returns without its disk just after the other hubs have moved their sessions with it to relays.
+add_test(NAME chaos_relayed_hub_restart COMMAND ginnel-sim --seed=0x6b --minutes=2 --faults=4)
+set_tests_properties(chaos chaos_relayed_hub_restart PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 
 foreach(program ginnel-sim ginnel-sim-election ginnel-sim-gossip ginnel-sim-links ginnel-sim-mesh
                 ginnel-sim-nat)

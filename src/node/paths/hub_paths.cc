@@ -133,7 +133,14 @@ void PathManager::follow_frame(Instant now, Session& session, const wireguard::R
     }
     default: return;
   }
-  if (has_agent(session) || session.is_to_online_hub() || session.route == from) return;
+  // While a hub restarts, its direct path looks dead, so the session may move to a relay that the
+  // new process cannot use yet. Its HELLO on the direct path shows that the path was not at fault.
+  const bool is_direct_hello = frame.type == wire::FrameType::kHello && from.path == kSocket;
+  if (is_direct_hello && session.is_to_hub() && session.is_relayed()) {
+    close(now, session);
+  } else if (has_agent(session) || session.is_to_online_hub() || session.route == from) {
+    return;
+  }
   if (session.path.mtu_search) session.path.mtu_search->expire(now);
   session_control_->set_route(now, session, from);
 }
