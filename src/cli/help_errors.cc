@@ -216,7 +216,8 @@ constexpr std::array kChecks = {
     CheckParagraph{
         "E_LEVEL",
         "Every node has been upgraded, but the network still uses the formats of the previous "
-        "release. Once you no longer need to roll back, run `ginnel level raise` on a node with an "
+        "release. Once you no longer need to roll back, run `ginnel level --raise` on a node with "
+        "an "
         "admin key. Some features and security fixes take full effect only then."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "

@@ -54,15 +54,15 @@ def test_raising_the_level(ginnel, workdir):
     wait_for("the reminder", lambda: hub.health("E_LEVEL"))
     policy = Path(workdir, "policy.toml")
     policy.write_text(OWN_DEVICES)
-    assert "ginnel level raise" in hub.call("policy", "apply", str(policy), "--confirm").stderr
+    assert "ginnel level --raise" in hub.call("policy", "apply", str(policy), "--confirm").stderr
 
     Daemon(ginnel, f"{workdir}/bob").call("join", "--token-file", "-", "--name", "bob", input=hub.run("invite"))
-    refused = hub.call("level", "raise")
+    refused = hub.call("level", "--raise")
     assert refused.returncode == 1 and "bob: not seen" in refused.stdout and "alice" not in refused.stdout
     assert not hub.health("E_LEVEL")
     assert level(hub) == 1 and state_db.schema_version(alice.dir) == 3
 
-    assert "can still reach each other" in hub.run("level", "raise", "--force")
+    assert "can still reach each other" in hub.run("level", "--raise", "--force")
     wait_for("the level on the peer's disk", lambda: state_db.schema_version(alice.dir) == 4)
     hub.run("policy", "apply", str(policy), "--confirm")
 

@@ -173,12 +173,12 @@ def raise_level(network, administration, straggler, old, new):
         administration.apply_policy(hub, ALLOW_MEMBERS + ALLOW_OWNERS)
     eventually("only the straggler is too old", lambda: [(straggler.name, "too old")] == [
         (row["name"], row["state"]) for row in hub.json("level")["nodes"]])
-    refusal = hub.call("level", "raise")
+    refusal = hub.call("level", "--raise")
     assert refusal.returncode != 0 and straggler.name in refusal.stdout + refusal.stderr
     assert hub.json("level")["level"] == level["level"]
 
     token = hub.cli("invite")
-    hub.cli("level", "raise", "--force")
+    hub.cli("level", "--raise", "--force")
     for node in network.daemons:
         eventually(f"{node.name} is at the new level", lambda: node.json("level")["level"] == level["newest"])
     administration.apply_policy(hub, ALLOW_MEMBERS + ALLOW_OWNERS)

@@ -1,4 +1,4 @@
-// level, level raise.
+// level.
 #include "runtime/doc/level.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
@@ -39,21 +39,25 @@ std::string render_level(const doc::NetworkLevel& status) {
       (is_newest ? ", the newest\n"
                  : "; this release supports level " + std::to_string(status.newest) + "\n");
   if (!is_newest && status.nodes && status.nodes->empty())
-    out += "every node is ready; `ginnel level raise` finishes the upgrade and ends rollback\n";
+    out += "every node is ready; `ginnel level --raise` finishes the upgrade and ends rollback\n";
   return out + render_bound_hubs(status) + render_unready(status);
 }
 
-Outcome run_level(Context& context, const Arguments& arguments) {
+Outcome show_network_level(Context& context, const Arguments& arguments) {
   return show<doc::NetworkLevel>(context, arguments, {"GET", "/v1/level"}, render_level);
 }
 
-Outcome run_level_raise(Context& context, const Arguments& arguments) {
+Outcome run_level(Context& context, const Arguments& arguments) {
+  if (!arguments.has("--raise")) {
+    if (arguments.has("--force")) return Fail(usage("level", "--force needs --raise"));
+    return show_network_level(context, arguments);
+  }
   Outcome raised = show_as_admin<doc::NetworkLevel>(
       context, arguments, "/v1/level/raise", doc::RaiseLevelRequest{arguments.has("--force")},
       render_level);
   // An error has no space for the list of nodes.
   if (!raised && raised.error().code == Errc::kConflict && !arguments.json)
-    (void)run_level(context, arguments);
+    (void)show_network_level(context, arguments);
   return raised;
 }
 
@@ -62,24 +66,19 @@ Outcome run_level_raise(Context& context, const Arguments& arguments) {
 std::vector<Command> level_commands() {
   return {
       {.name = "level",
-       .summary = "Show the network level, and the nodes to upgrade",
-       .examples = {"ginnel level", "ginnel level --json"},
+       .summary = "Show or raise the network level after an upgrade",
+       .examples = {"ginnel level", "ginnel level --raise"},
+       .groups =
+           {{.title = "Admin",
+             .flags = {{.name = "--raise", .description = "enable the formats of this release"},
+                       {.name = "--force",
+                        .description = "even if some nodes are too old or have not been seen"}}}},
        .exits = {1, 3, 4, 5},
        .run = run_level,
        .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, and "
-                "2 for those of 0.4. Only hubs and nodes with an admin key list the other nodes."},
-      {.name = "level raise",
-       .summary = "Finish an upgrade of the network (admin)",
-       .examples = {"ginnel level raise", "ginnel level raise --force"},
-       .groups = {{.title = "Confirmation",
-                   .flags = {{.name = "--force",
-                              .description =
-                                  "even if some nodes are too old or have not been seen"}}}},
-       .exits = {1, 3, 4, 5},
-       .run = run_level_raise,
-       .notes =
-           "Enables the formats of this release. No node can be rolled back afterward. Nodes with "
-           "an older release are refused until they are upgraded, but need not join again."},
+                "2 for those of 0.4. Hubs and nodes with an admin key also list the nodes that are "
+                "not ready. After a raise, no node can be rolled back, and nodes with an older "
+                "release are refused until they are upgraded."},
   };
 }
 

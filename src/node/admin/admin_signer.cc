@@ -91,7 +91,7 @@ Result<void, Error> AdminSigner::check_level(const records::Body& body) const {
   return Fail(Error{Errc::kVersion,
                     "this change uses a feature of network level " + std::to_string(required) +
                         ", but the network is at level " + std::to_string(authority_.level()),
-                    "upgrade all nodes, then run `ginnel level raise`"});
+                    "upgrade all nodes, then run `ginnel level --raise`"});
 }
 
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,

@@ -64,7 +64,7 @@ std::optional<node::Notice> level_reminder(const node::Node& node, const std::ve
   return node::Notice{node::Notice::Level::kWarning, "E_LEVEL",
                       "every node is ready for network level " +
                           std::to_string(records::kNewestLevel) +
-                          "; an admin can finish the upgrade with `ginnel level raise`"};
+                          "; an admin can finish the upgrade with `ginnel level --raise`"};
 }
 
 // Replicas may share a bound token, so a suffix is a problem only if the policy uses the name.
