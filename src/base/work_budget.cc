@@ -10,7 +10,9 @@ namespace {
 constexpr std::size_t kChargedRecipientsMax = 256;
 // Work resumes in batches, since a timeout for each message would cost more than the message.
 constexpr Nanoseconds kResumeDelay = 20ms;
-constexpr Nanoseconds kAccountSweepInterval = 1s;
+// An ordinary message is paid for within milliseconds. Frequent sweeps therefore leave a hub with
+// accounts only for its debtors, instead of one for every active peer.
+constexpr Nanoseconds kAccountSweepInterval = 100ms;
 constexpr Nanoseconds kOffenderReportInterval = 1min;
 // Further offenders are reported later.
 constexpr TokenBucket kOffenderReportLimit{8, 10s};
