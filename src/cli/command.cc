@@ -50,17 +50,17 @@ std::vector<std::string> Arguments::all(std::string_view flag) const {
 
 std::span<const CommandGroup> command_groups() {
   static const std::vector<CommandGroup> kGroups = {
-      {"Setup", concatenate({setup_commands(), hub_moved_commands(), shutdown_commands()})},
+      {"Setup", concatenate({setup_commands(), hub_moved_commands(), shutdown_commands(),
+                             level_commands()})},
       {"Status", status_commands()},
       {"Election", concatenate({master_commands(), lock_commands()})},
       {"Connectivity", concatenate({connectivity_commands(), policy_commands()})},
       {"Diagnostics", concatenate({diagnostic_commands(), bugreport_commands()})},
       {"Messaging", concatenate({messaging_commands(), pubsub_commands(), request_commands(),
                                  forward_commands(), file_commands()})},
-      {"Administration",
-       concatenate({revoke_commands(), admin_key_commands(), nodes_commands(), level_commands(),
-                    backup_commands(), node_key_commands(), route_commands(), wg_commands(),
-                    config_commands(), help_commands()})},
+      {"Administration", concatenate({revoke_commands(), admin_key_commands(), nodes_commands(),
+                                      backup_commands(), node_key_commands(), route_commands(),
+                                      wg_commands(), config_commands(), help_commands()})},
       {"Stores", concatenate({kv_commands(), metadata_commands()})},
       {"Gossip", concatenate({gossip_commands(), cluster_commands(), cluster_key_commands()})}};
   return kGroups;
