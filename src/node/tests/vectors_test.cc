@@ -116,17 +116,19 @@ TEST(BodyVectors, AccessRules) {
 TEST(BodyVectors, EveryKindOfRecord) {
   const records::testing::Samples samples;
   records::Authority authority(samples.network, samples.hub_id);
+  // The digest is also a vector of 0.3.0, so it covers the records of that release. In `authority`,
+  // the departure voids the routes.
+  records::RecordSet digested;
   std::set<std::string> kinds;
   for (const records::RecordPtr& record : samples.all) {
     const std::string kind(record->kind_name());
     if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes());
-    // The digest is also a vector of 0.3.0, so it covers only the kinds of that release.
-    if (record->get_if<records::NetworkLevel>()) continue;
     EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
+    if (!record->get_if<records::NetworkLevel>())
+      digested.add({record, {}, {}, records::Audience::kHistory, {}});
   }
   EXPECT_EQ(kinds.size(), records::kKnownKinds);
-  expect_bytes("digest of the records",
-               bytes_of(authority.set().digest(records::Audience::kHistory)));
+  expect_bytes("digest of the records", bytes_of(digested.digest(records::Audience::kHistory)));
 }
 
 TEST(BodyVectors, Replication) {
