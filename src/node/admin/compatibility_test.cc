@@ -106,6 +106,7 @@ TEST_F(MixedReleases, OptionalRecordIsOnlyReported) {
 }
 
 TEST_F(MixedReleases, OperatorCanIgnoreRecordsButNotLaterOnes) {
+  sign_unreadable("admin", records::kind_of<records::PendingPolicy>());
   sign_unreadable("admin", 99);
   const std::string text = at("alice").replication().incompleteness().value().text;
   const std::string code = text.substr(text.rfind(' ') + 1, 16);
@@ -113,6 +114,9 @@ TEST_F(MixedReleases, OperatorCanIgnoreRecordsButNotLaterOnes) {
   wait(3s);
   EXPECT_TRUE(reaches("alice", "bob"));
   EXPECT_TRUE(at("bob").replication().ignored_records());
+  skip_ahead(2h);  // the trial ends
+  at("bob").change_settings({.ignore_unreadable = code});
+  EXPECT_FALSE(at("bob").replication().is_blocked());
   sign_unreadable("admin", 99);
   EXPECT_FALSE(reaches("alice", "bob"));
 }

@@ -47,9 +47,12 @@ std::vector<RecordPtr> critical_unreadable(const records::Authority& authority, 
   return out;
 }
 
-std::string set_id(const std::vector<RecordPtr>& list) {
+// Includes the trials that have ended, or the code would change while an operator relies on it.
+std::string override_code(const records::Authority& authority) {
   std::vector<records::Hash> hashes;
-  for (const RecordPtr& record : list) hashes.push_back(record->hash);
+  for (const RecordPtr& record : authority.unreadable_records()) {
+    if (!record->is_optional()) hashes.push_back(record->hash);
+  }
   return records::short_id(records::hash_of(records::encode(hashes)));
 }
 
@@ -232,7 +235,8 @@ void RecordService::update_completeness() {
 void RecordService::check_unreadable() {
   const std::vector<RecordPtr> critical = critical_unreadable(authority_, clock_.wall);
   const bool was_blocked = is_blocked();
-  const bool is_ignored = critical.empty() || set_id(critical) == config_.ignore_unreadable;
+  const bool is_ignored =
+      critical.empty() || override_code(authority_) == config_.ignore_unreadable;
   blocking_record_ = is_ignored ? nullptr : records::Authority::newest(critical);
   if (is_blocked() == was_blocked) return;
   changes_.affects_trust = true;
@@ -264,7 +268,7 @@ std::optional<Notice> RecordService::incompleteness() const {
                   describe_unreadable(authority_, *blocking_record_) +
                       "; all traffic is denied until this node is upgraded or the record is voided "
                       "(override code " +
-                      set_id(critical_unreadable(authority_, clock_.wall)) + ")",
+                      override_code(authority_) + ")",
                   true};
   }
   if (loss_ != PolicyLoss::kNone) {
