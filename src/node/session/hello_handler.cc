@@ -14,11 +14,12 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
   wire::Hello own;
   own.version_min = requirement_of(records_.level()).wire_version;
   const auto negotiated = wire::negotiate(own, *hello);
-  if (!negotiated) return reject_version(now, session, *hello);
-  if (!hello->has_certificate()) {  // an enrolling node; JOIN follows
-    if (!session.is_ready()) session.hello.set_negotiated(*negotiated);
+  // JOIN follows, and is rejected if there is no common version. Unlike this HELLO, it is metered.
+  if (!hello->has_certificate()) {
+    if (negotiated && !session.is_ready()) session.hello.set_negotiated(*negotiated);
     return;
   }
+  if (!negotiated) return reject_version(now, session, *hello);
 
   const bool has_proven_key = session.has_proven_key();
   auto record = admission_.admit(now, hello->chain, has_proven_key ? &session : nullptr);
