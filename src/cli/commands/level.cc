@@ -26,7 +26,7 @@ std::string render_unready(const doc::NetworkLevel& status) {
 std::string render_bound_hubs(const doc::NetworkLevel& status) {
   if (status.hubs.empty()) return "";
   std::string out =
-      "the raise signs these hubs' names and addresses; revoke any that you do not know:\n";
+      "level 2 fixes these hubs' names and addresses; revoke any that you do not know:\n";
   for (const doc::BoundHub& hub : status.hubs)
     out += "  " + hub.name + "  " + hub.address + "  " + hub.id + "\n";
   return out;

@@ -166,7 +166,7 @@ LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& reques
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
   // Compatibility with 0.3: its tokens for hubs may lack an address.
   if (request.id.is_hub() && !request.terms.ipv4 && authority_.requires_bound_hubs())
-    return refusal(RejectCode::kTokenExpired,
+    return refusal(RejectCode::kNotAllowed,
                    "this hub token is from before the network level was raised");
   // An admin's changes outlast the leases of an ephemeral node, and would override the token.
   const records::Tenure& invited = request.terms.tenure;
