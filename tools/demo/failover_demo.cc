@@ -34,7 +34,8 @@ Result<void, Error> FailoverDemo::start_hubs() {
   for (const DemoNode& hub : hubs_) {
     if (const DemoNode& first = hubs_.front(); &hub != &first) {
       const Args invite = {"invite", "--hub"};
-      if (auto result = console_.ginnel_to_file(first, invite, "hub-token"); !result) return result;
+      if (auto result = console_.ginnel_to_file(first, invite, hub.name + ".token"); !result)
+        return result;
     }
     if (auto started = start_hub(hub); !started) return started;
   }
@@ -46,10 +47,11 @@ Result<void, Error> FailoverDemo::start_hub(const DemoNode& hub) {
   if (!port) return Fail(port.error());
   const std::string endpoint = "127.0.0.1:" + std::to_string(*port);
   const bool is_first = &hub == &hubs_.front();
-  const Args args = is_first ? Args{"init",      "--hub", "--name",   hub.name,
-                                    "--network", "demo",  "--public", endpoint}
-                             : Args{"join",   "--hub",    "--token-file", "hub-token", "--name",
-                                    hub.name, "--no-tun", "--public",     endpoint};
+  const Args args =
+      is_first
+          ? Args{"init", "--hub", "--name", hub.name, "--network", "demo", "--public", endpoint}
+          : Args{"join",     "--hub",    "--token-file", hub.name + ".token", "--name", hub.name,
+                 "--no-tun", "--public", endpoint};
   if (const auto created = console_.ginnel(hub, args); !created) return Fail(created.error());
   if (is_first) {
     const auto set = console_.ginnel(hub, {"config", "set", "tun.enable", "no"});
