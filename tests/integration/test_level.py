@@ -83,11 +83,11 @@ def test_hub_that_is_rolled_back_onto_a_newer_record_starts_and_fails_closed(gin
         return alice.call("policy", "test", "hub-a", "alice", "tcp/22").returncode == 0
 
     assert not allows_ssh()
-    override = ("config", "set", "network.ignore_unreadable", re.search(r"override code (\w+)", problem["text"])[1])
-    assert "[[allow]]" in alice.call(*override).stderr
+    alice.run("config", "set", "network.ignore_unreadable", re.search(r"override code (\w+)", problem["text"])[1])
+    assert "[[allow]]" in alice.call("config", "reload").stderr
+    assert not allows_ssh()
     with open(Path(alice.dir, "ginnel.toml"), "a") as config:
         config.write('\n[[allow]]\nfrom = ["hub-a"]\nto = ["alice"]\nwhat = ["tcp/22"]\n')
-    alice.run(*override)
     alice.run("config", "reload")
     wait_for("access", allows_ssh)
     assert alice.health("E_UNREADABLE")["severity"] == "warning"
