@@ -75,7 +75,7 @@ class HubAuthorityTest : public AdministeredNetwork {
   }
 };
 
-TEST_F(HubAuthorityTest, HubsOfANewNetworkAreBoundFromTheStart) {
+TEST_F(HubAuthorityTest, HubsOfAFreshNetworkAreBoundFromTheStart) {
   ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{}));
   for (const char* hub : {"hub", "hub-b"}) expect_fixed_at_newcomer(hub);
   EXPECT_EQ(admin().invite(now(), {.role = Role::kHub, .uses = 2}).error().code, Errc::kUsage);

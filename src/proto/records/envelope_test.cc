@@ -69,7 +69,7 @@ TEST_F(NewerRecords, PolicyFromTheNetworkIsNotParsedOnArrival) {
   EXPECT_TRUE(peer_.current<Policy>());
 }
 
-TEST_F(NewerRecords, LinkTheirChainAndCannotBeWithheldFromANewNode) {
+TEST_F(NewerRecords, LinkTheirChainAndCannotBeWithheldFromNewNodes) {
   for (const std::size_t kind : {kind_of<Revocation>(), kind_of<Policy>(), kKnownKinds}) {
     Authority hub = samples_.authority_of(samples_.hub_id);
     const Hash first = samples_.all[1]->hash;
