@@ -31,7 +31,7 @@ bool Directory::set_record(const PeerRecord& record) {
     peer.record.chain = chain;
     peer.chain_hash = directory::hash_of(chain);
   }
-  index(record);
+  index(peers_.at(record.id));
   return true;
 }
 
@@ -128,31 +128,32 @@ std::vector<Id> Directory::claimants(const crypto::SessionPublic& key) const {
 
 const Peer* Directory::find_address(const Address& address) const {
   const auto it = by_address_.find(address);
-  return it == by_address_.end() ? nullptr : find(it->second);
+  return it == by_address_.end() ? nullptr : it->second;
 }
 
 const Peer* Directory::find_name(std::string_view name) const {
   const PeerSpec text = PeerSpec::parse(name, network_);
   if (text.id) return find(*text.id);
   if (text.address) return find_address(*text.address);
-  return by_name_.count(text.name) == 1 ? find(by_name_.find(text.name)->second) : nullptr;
+  return by_name_.count(text.name) == 1 ? by_name_.find(text.name)->second : nullptr;
 }
 
-void Directory::index(const PeerRecord& record) {
+void Directory::index(const Peer& peer) {
+  const PeerRecord& record = peer.record;
   by_session_key_.emplace(record.session_key, record.id);
-  for (const Address& address : record.addresses) by_address_[address] = record.id;
-  if (!record.name.empty()) by_name_.emplace(record.name, record.id);
+  for (const Address& address : record.addresses) by_address_[address] = &peer;
+  if (!record.name.empty()) by_name_.emplace(record.name, &peer);
 }
 
 void Directory::unindex(const PeerRecord& record) {
   by_session_key_.erase({record.session_key, record.id});
   for (const Address& address : record.addresses) {
     const auto it = by_address_.find(address);
-    if (it != by_address_.end() && it->second == record.id) by_address_.erase(it);
+    if (it != by_address_.end() && it->second->record.id == record.id) by_address_.erase(it);
   }
   const auto [first, last] = by_name_.equal_range(record.name);
-  const auto name =
-      std::find_if(first, last, [&](const auto& entry) { return entry.second == record.id; });
+  const auto name = std::find_if(
+      first, last, [&](const auto& entry) { return entry.second->record.id == record.id; });
   if (name != last) by_name_.erase(name);
 }
 

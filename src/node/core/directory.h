@@ -44,6 +44,9 @@ class Directory {
   // `network` is the network name, used to resolve fully qualified peer names.
   explicit Directory(std::string network = {}, const crypto::NetworkPublic& key = {})
       : network_(std::move(network)), network_key_(key) {}
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
+
   // Inserts or replaces a record. Returns false if the directory is full.
   bool set_record(const PeerRecord& record);
   // Ignored if the peer has no record.
@@ -83,7 +86,7 @@ class Directory {
   const std::set<Id>& relays() const { return relays_; }
 
  private:
-  void index(const PeerRecord& record);
+  void index(const Peer& peer);
   void unindex(const PeerRecord& record);
 
   std::string network_;
@@ -91,8 +94,9 @@ class Directory {
   std::map<Id, Peer> peers_;
   std::set<Id> relays_;
   std::set<std::pair<crypto::SessionPublic, Id>> by_session_key_;
-  std::map<Address, Id> by_address_;
-  std::multimap<std::string, Id, std::less<>> by_name_;
+  // These point into `peers_`, since a hub would hold copies for each of thousands of nodes.
+  std::map<Address, const Peer*> by_address_;
+  std::multimap<std::string_view, const Peer*> by_name_;
 };
 
 }  // namespace ginnel::node

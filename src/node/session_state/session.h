@@ -286,7 +286,8 @@ struct Session {
   std::optional<Instant> last_used;                  // excluding gossip
   Instant data_at{dataplane::PeerCounters::kNever};  // also excluding control traffic
   // Data plane counters, and their values at the last sweep.
-  std::shared_ptr<dataplane::PeerCounters> traffic = std::make_shared<dataplane::PeerCounters>();
+  // std::make_shared() would pad the reference counts to a cache line.
+  std::shared_ptr<dataplane::PeerCounters> traffic = std::make_unique<dataplane::PeerCounters>();
   std::int64_t swept_sent_ns = dataplane::PeerCounters::kNever;
   std::int64_t swept_received_ns = dataplane::PeerCounters::kNever;
   std::uint64_t rx_bytes = 0;  // received on the control thread

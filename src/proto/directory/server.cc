@@ -17,15 +17,6 @@ constexpr Nanoseconds kSnapshotCost = 5ms;
 // Paces a scan of names or addresses, most of which match no entry.
 constexpr Nanoseconds kLookupCost = 55us;
 
-std::vector<Id> ids_with(const std::set<std::pair<Key, Id>>& index, Key key,
-                         std::size_t count_max = SIZE_MAX) {
-  std::vector<Id> out;
-  auto entry = index.lower_bound({key, Id()});
-  for (; entry != index.end() && entry->first == key && out.size() < count_max; ++entry)
-    out.push_back(entry->second);
-  return out;
-}
-
 bool has_left(const std::optional<Profile>& profile) {
   return profile && profile->member && profile->member->has_left;
 }
@@ -39,6 +30,18 @@ std::size_t bytes_in(const Item& item) {
 }
 
 }  // namespace
+
+std::vector<Id> Server::ids_with(const Index& index, Key key, std::size_t count_max) {
+  std::vector<Id> out;
+  auto entry = index.lower_bound({key, Id()});
+  for (; entry != index.end() && entry->first == key && out.size() < count_max; ++entry)
+    out.push_back(entry->second);
+  return out;
+}
+
+void Server::add_row(Index& index, Key key, const Id& id) {
+  index.emplace(key, nodes_.find(id)->first);
+}
 
 // --- Entries
 
@@ -81,7 +84,7 @@ void Server::change(Instant now, const Id& id, Change what,
     if (is_watched(key)) pending.keys[key] = false;
   }
   for (const Key key : after) {
-    if (key != kAll) entries_.emplace(key, id);
+    if (key != kAll) add_row(entries_, key, id);
     if (is_watched(key)) pending.keys[key] |= !std::ranges::binary_search(before, key);
   }
   announce_when_affordable(now, id);
@@ -182,6 +185,7 @@ void Server::remove(Instant now, const Id& id, Removal::Reason reason) {
   stop_watching(id, found->second);
   unlist(now, id, reason);
   deferred_profiles_.stop(id);
+  next_profiles_.erase(id);
   nodes_.erase(found);
 }
 
@@ -192,20 +196,21 @@ void Server::unlist(Instant now, const Id& id, Removal::Reason reason) {
 
 bool Server::handle_profile(Instant now, const Id& id, ConstBytes body) {
   if (!parse_profile(body)) return false;
-  nodes_[id].next_profile = SharedBytes(body);
-  apply_profile(now, id);
+  apply_profile(now, id, SharedBytes(body));
   return true;
 }
 
-void Server::apply_profile(Instant now, const Id& id) {
-  Node& node = nodes_.at(id);
+void Server::apply_profile(Instant now, const Id& id, SharedBytes profile) {
+  Node& node = nodes_[id];
   deferred_profiles_.stop(id);
-  if (node.next_profile == node.profile) return void(node.next_profile = {});
-  if (work_.is_exhausted(now, id, WorkClass::kFanOut))
+  next_profiles_.erase(id);
+  if (profile == node.profile) return;
+  if (work_.is_exhausted(now, id, WorkClass::kFanOut)) {
+    next_profiles_[id] = std::move(profile);
     return deferred_profiles_.set(id, work_.ready_at(id, WorkClass::kFanOut));
-  node.profile_hash = hash_of(node.next_profile);
-  change(now, id, {kProfile},
-         [](Node& edited) { edited.profile = std::exchange(edited.next_profile, {}); });
+  }
+  node.profile_hash = hash_of(profile);
+  change(now, id, {kProfile}, [&](Node& edited) { edited.profile = std::move(profile); });
 }
 
 void Server::set_completeness(Instant now, Completeness completeness) {
@@ -231,7 +236,7 @@ void Server::start_watching(const Id& id, Node& node) {
   queue.needs_begin = true;
   queue.needs_synced = true;
   for (const auto& [key, is_limited] : node.watched) {
-    watchers_.emplace(key, id);
+    add_row(watchers_, key, id);
     queue.new_keys.emplace(key, 0);
   }
 }
@@ -280,7 +285,7 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
     for (const Key key : keys) {
       node.watched[key] = is_limited;
       if (!node.is_watching()) continue;
-      watchers_.emplace(key, id);
+      add_row(watchers_, key, id);
       queue_of(node).new_keys[key] |= parts;
     }
   };
@@ -399,7 +404,8 @@ void Server::wake_soon(Instant now) {
 }
 
 std::set<Id> Server::take_due(Instant now) {
-  while (const auto id = deferred_profiles_.take_expired(now)) apply_profile(now, *id);
+  while (const auto id = deferred_profiles_.take_expired(now))
+    apply_profile(now, *id, next_profiles_.at(*id));
   while (const auto id = deferred_announcements_.take_expired(now))
     announce_when_affordable(now, *id);
   std::set<Id> out;

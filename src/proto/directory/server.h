@@ -46,6 +46,8 @@ class Server {
   // merged while it cannot. It also pays for the entries that it requests, and the caller must hold
   // back its messages while that budget is exhausted.
   explicit Server(WorkBudget& work) : work_(work) {}
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
 
   // Until then, kAll counts as matching at least `nodes`. A restarted hub would otherwise look like
   // a small network to the first nodes that return.
@@ -99,7 +101,7 @@ class Server {
   struct Node {
     std::optional<Listing> listing;
     Hash certificate_hash{}, profile_hash{};
-    SharedBytes profile, next_profile;
+    SharedBytes profile;
     std::map<Key, bool> watched;  // whether each is limited
     std::unique_ptr<Queue> queue;
     std::uint32_t sequence = 0, limit = 0;
@@ -115,8 +117,11 @@ class Server {
     Parts fresh = 0;             // what the watchers receive, or will have to fetch
     std::map<Key, bool> keys{};  // whether the entry has gained each
   };
-  using Index = std::set<std::pair<Key, Id>>;
+  // Each node has several rows, so they refer to its Id in `nodes_` instead of copying it.
+  using Index = std::set<std::pair<Key, const Id&>>;
 
+  static std::vector<Id> ids_with(const Index& index, Key key, std::size_t count_max = SIZE_MAX);
+  void add_row(Index& index, Key key, const Id& id);
   static std::vector<Key> keys_of(const Node& node);
   static Queue& queue_of(Node& node);
   void change(Instant now, const Id& id, Change what, const std::function<void(Node&)>& edit);
@@ -126,7 +131,7 @@ class Server {
   void notify(Instant now, Key key, const Id& id, Change what, bool has_grown,
               std::set<Id>& notified);
   void unlist(Instant now, const Id& id, Removal::Reason reason);
-  void apply_profile(Instant now, const Id& id);
+  void apply_profile(Instant now, const Id& id, SharedBytes profile);
   void wake_soon(Instant now);
 
   void start_watching(const Id& id, Node& node);
@@ -146,6 +151,7 @@ class Server {
   std::pair<std::size_t, Instant> expected_;
   Completeness completeness_ = Completeness::kWaiting;
   std::map<Id, Announcement> announcements_;  // can outlive the entry
+  std::map<Id, SharedBytes> next_profiles_;   // for which their nodes cannot pay yet
   DeadlineQueue<Id> deferred_announcements_, deferred_profiles_;
   std::set<Id> due_;
   std::optional<Instant> wake_at_;

@@ -61,6 +61,7 @@ struct Peer {
   Nanoseconds rtt;
   Nanoseconds persistent_keepalive;
   bool is_provisional;
+  bool is_flushing = false;       // queued in Device::flushing_
   std::optional<Route> route;     // endpoint chosen by the caller
   std::optional<Route> reported;  // source of the last Authenticated event
   CookieJar cookies;
@@ -86,7 +87,6 @@ struct Peer {
   Nanoseconds new_handshake_jitter{};
   Instant persistent_since;      // when the persistent keepalive was armed
   std::list<ByteVector> staged;  // plaintexts awaiting a session
-  bool is_flushing = false;      // queued in Device::flushing_
 };
 
 }  // namespace ginnel::wireguard
