@@ -59,6 +59,11 @@ class HubScale {
         "hub", sites_,
         sites_.add_site(NatKind::kOpen, {.wan = symmetric_link({.delay = kScaleLinkDelay})}));
     world_.run_for(1s);
+    // Until glibc has freed a large block, it rounds such blocks up to pages. The first hub of a
+    // process would therefore seem larger than the one that it is compared with.
+    world_.crash(hub_);
+    world_.start(hub_);
+    world_.run_for(1s);
     empty_hub_ = crash_hub();
     world_.start(hub_);
     for (std::size_t i = 0; i < options_.peers; ++i) {

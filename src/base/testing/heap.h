@@ -2,6 +2,7 @@
 #pragma once
 #include <malloc.h>
 
+#include <array>
 #include <cstddef>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -23,7 +24,19 @@ int __sanitizer_install_malloc_and_free_hooks(void (*on_malloc)(const volatile v
 
 namespace ginnel::testing {
 
-// Bytes currently allocated by this process.
+// glibc keeps up to seven freed blocks of each small size in a cache for the thread, and reports
+// them as allocated. That is up to 240 kB, depending on what ran before. A full cache adds the same
+// amount to every reading.
+inline void fill_malloc_cache() {
+  constexpr std::size_t kCachedBytesMax = 1032;
+  for (std::size_t size = 24; size <= kCachedBytesMax; size += 16) {
+    std::array<void* volatile, 32> blocks{};  // malloc() may give some of them the next size
+    for (auto& block : blocks) block = malloc(size);
+    for (void* block : blocks) free(block);
+  }
+}
+
+// Bytes currently allocated by this process, plus a constant.
 inline std::size_t heap_bytes() {
 #ifdef GINNEL_SANITIZER_MALLOC
   return __sanitizer_get_current_allocated_bytes();
@@ -34,6 +47,7 @@ inline std::size_t heap_bytes() {
   }
   return total;
 #else
+  fill_malloc_cache();
   const auto heap = mallinfo2();
   return heap.uordblks + heap.hblkhd;
 #endif
