@@ -10,7 +10,7 @@
 #include "base/testing/sweep.h"
 #include "crypto/testing/memo.h"
 #include "node/kv/simulated_backend.h"
-#include "node/testing/network.h"
+#include "node/testing/administered_network.h"
 #include "proto/wire/channel_set.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/network_info.h"
@@ -380,6 +380,40 @@ TEST_F(FloodTest, SignerPaysForRecordsThatAnHonestPeerPassesOn) {
   EXPECT_GT(count_warnings(mallory_.id().text()), 0);
   run_for(5s);
   EXPECT_TRUE(hub_->node->authority().set().find(last->hash));
+}
+
+// --- Hubs
+
+class HubFlood : public AdministeredNetwork {};
+
+TEST_F(HubFlood, VotersThatHaveExhaustedTheirBudgetsStillElectTheMaster) {
+  std::vector<std::string> hubs{"hub", "hub-b", "hub-c"};
+  const auto is_master = [&](const std::string& hub) {
+    return at(hub).election_manager().is_master(now());
+  };
+  ByteVector garbage(1003);
+  Writer(garbage).u8(static_cast<std::uint8_t>(FrameType::kProof)).u16le(1000);
+  const auto flood_each_other = [&](Nanoseconds time) {
+    for (const Instant end = now() + time; now() < end; wait(20ms)) {
+      for (const std::size_t from : {0u, 1u}) {
+        auto& sessions = const_cast<SessionTable&>(at(hubs[from]).sessions());
+        Session& session = *sessions.find(id_of(hubs[1 - from]));
+        for (int i = 0; i < 15; ++i) (void)sessions.push_frame(session, garbage);
+      }
+    }
+  };
+  wait(30s);
+  const auto master = std::ranges::find_if(hubs, is_master);
+  ASSERT_NE(master, hubs.end());
+  std::swap(*master, hubs.back());
+
+  flood_each_other(20s);
+  ASSERT_TRUE(std::ranges::any_of(machines_[hubs[0]]->events, [](const Event& event) {
+    return std::holds_alternative<Notice>(event) && std::get<Notice>(event).code == "E_THROTTLED";
+  }));
+  stop(hubs.back());
+  flood_each_other(5s);
+  EXPECT_TRUE(is_master(hubs[0]) || is_master(hubs[1]));
 }
 
 // --- Unauthenticated senders
