@@ -42,7 +42,7 @@ std::vector<RecordPtr> critical_unreadable(const records::Authority& authority, 
   std::vector<RecordPtr> out = authority.unreadable_records();
   std::erase_if(out, [&](const RecordPtr& record) {
     if (record->kind() != records::kind_of<records::PendingPolicy>()) return record->is_optional();
-    return records::to_wall(record->time) + 2 * acl::kRollbackSecondsMax * 1s <= wall;
+    return !is_recent_trial(*record, wall);
   });
   return out;
 }
@@ -68,6 +68,10 @@ bool can_restore_access(const records::Record& record) {
 }
 
 }  // namespace
+
+bool is_recent_trial(const records::Record& trial, Wall wall) {
+  return wall < records::to_wall(trial.time) + 2 * acl::kRollbackSecondsMax * 1s;
+}
 
 void RecordService::start(Instant now, const PersistentState& stored) {
   is_new_ = stored.is_new() && !own_.uses_shared_secret();

@@ -13,6 +13,9 @@
 
 namespace ginnel::node {
 
+// Whether any node could still apply this PendingPolicy, which need not be readable.
+bool is_recent_trial(const records::Record& trial, Wall wall);
+
 // What changed since the last RecordService::take_changes().
 struct RecordChanges {
   std::vector<records::RecordPtr> records;  // added, erased, or in effect again

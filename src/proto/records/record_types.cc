@@ -16,9 +16,6 @@ bool is_any_of(const Record& record) {
   return (record.get_if<T>() || ...);
 }
 
-// These are large, so peers keep only the current one of each.
-bool is_setting(const Record& record) { return record.is_policy_change(); }
-
 const ByteVector& embedded_certificate(const Record& record) {
   const auto* routes = record.get_if<Routes>();
   return routes ? routes->certificate : record.as<Departure>().certificate;
@@ -87,7 +84,7 @@ Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> si
     rebuild();
   } else if (affects_authority(entry) || has_compacted) {
     rebuild();
-  } else if (is_setting(*record)) {
+  } else if (record->is_policy_change()) {
     update_audiences(set_.select(kind_of<Policy>()));
     update_audiences(set_.select(kind_of<PendingPolicy>()));
     update_audiences(set_.select(kind_of<Opaque>()));
@@ -327,7 +324,8 @@ Audience Authority::audience_of(const Record& record) const {
     return everyone_if(concerns_everyone(*invitation));
   if (const auto* lease = record.get_if<Lease>())
     return audience_of(*set_.get(lease->enrollment.invitation));
-  if (is_setting(record)) {
+  // These are large, so peers keep only the current one of each.
+  if (record.is_policy_change()) {
     const RecordPtr latest = current_setting(record.kind());
     return everyone_if(!latest || std::tie(latest->version, latest->hash) <=
                                       std::tie(record.version, record.hash));
