@@ -27,6 +27,7 @@ enum class WorkClass : std::uint8_t {
   kUrgent,  // frames, locks and `kv`
   kBulk,    // the other control messages, and the responses to them
   kGossip,
+  kDenied,    // messages and streams that the rules deny
   kFanOut,    // sending the payer's directory entry and records to other nodes
   kMetadata,  // likewise, its own metadata keys
 };

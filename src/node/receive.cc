@@ -262,6 +262,7 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
   FrameKinds kinds;
   bool has_ack = false, may_acknowledge = true;
   bool is_over_budget = false;
+  const std::int64_t denials_before = access_.inbound_denials();
   for (std::size_t position = 0; const auto frame = frames.next(); ++position) {
     const Nanoseconds cost = WorkMeter::cost_of(*frame, position);
     if (cost > 0ns && (is_over_budget || !meter_.allows_frame(now, session))) {
@@ -283,6 +284,12 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
       state_.out.count_drop(DropReason::kRequestLimit);  // too costly to repeat
       continue;
     }
+    const bool is_data = type == FrameType::kKcp || type == FrameType::kDatagram;
+    if (is_data && !meter_.allows_data(now, session)) {
+      state_.out.count_drop(DropReason::kRequestLimit);
+      may_acknowledge = false;
+      continue;
+    }
     // The sender discards acknowledged data, so a packet whose data was dropped must count as lost.
     if (type == FrameType::kNumbered && !std::exchange(may_acknowledge, false)) continue;
     kinds.add(type);
@@ -292,6 +299,7 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
       handle_metered_frame(now, session, from, *frame, cost);
     }
   }
+  meter_.charge_denials(now, session, access_.inbound_denials() - denials_before);
   if (frames.drop()) state_.out.count_drop(DropReason::kMalformed);
   if (!session.is_closed) cluster_.classify_packet(now, session, kinds);
 }

@@ -182,6 +182,7 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
   const auto set = rules.denied_by(attempt.from, attempt.to, attempt.service);
   if (!set) return std::nullopt;
   record_denial(attempt);
+  if (to == self_.id) ++inbound_denials_;
   return Error{Errc::kDenied, rules.explain(*set, attempt.from, attempt.to, attempt.service),
                "ginnel policy show"};
 }

@@ -26,6 +26,8 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
 
   // The [[allow]] of ginnel.toml; at most acl::kRulesMax.
   void set_local_rules(acl::Rules rules);
+  // How often check_stream() has denied another node.
+  std::int64_t inbound_denials() const { return inbound_denials_; }
   NetworkRules& network() { return network_; }
   const NetworkRules& network() const { return network_; }
   acl::Policy policy() const { return {network_.active(), local_rules_}; }
@@ -98,6 +100,7 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
 
   std::vector<Denial> unreported_;
   DenialLog log_;
+  std::int64_t inbound_denials_ = 0;
 };
 
 }  // namespace ginnel::node

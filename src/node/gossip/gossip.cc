@@ -48,6 +48,8 @@ swim::AgentConfig agent_config(const Gossip::Options& options, const LocalTags& 
   out.swim.advertise = {overlay_address(options.self), swim::kDefaultPort};
   out.swim.udp_buffer_bytes = kGossipDatagramBytes;
   out.swim.frame.compress = false;  // signatures and addresses do not compress
+  // A member pays for the bytes that it sends, which could expand a thousandfold.
+  out.swim.frame.accept_compressed = false;
   out.swim.incarnations_wrap = true;
   out.swim.is_ephemeral = options.self.is_ephemeral;
   out.swim.authenticator = &authenticator;

@@ -124,6 +124,19 @@ bool GossipAuthenticator::allow_own_write(Instant now, std::string_view owner, c
   return true;
 }
 
+// One frame can complete thousands of requests, so admitting the frame is not enough.
+bool GossipAuthenticator::allow_scan(Instant now, const Endpoint& from) const {
+  const Id payer = pins_.holder_of(from.address).value_or(Id());
+  return !work_ || !work_->is_overdrawn(now, payer, WorkClass::kGossip);
+}
+
+void GossipAuthenticator::record_scan(Instant now, const Endpoint& from, std::size_t entries) {
+  const Id payer = pins_.holder_of(from.address).value_or(Id());
+  if (work_)
+    work_->charge(now, payer, WorkClass::kGossip,
+                  work_cost::kMessage + work_cost::entries(entries));
+}
+
 // A sender that may write the key gains nothing from a replay.
 bool GossipAuthenticator::is_current(Instant now, const swim::metadata::Key& key,
                                      const Endpoint& from) {

@@ -56,6 +56,8 @@ class GossipAuthenticator final : public swim::Authenticator {
   bool allow_state_pull(Instant now, const Endpoint& from) override {
     return pulls_.try_consume(now, from.address);
   }
+  bool allow_scan(Instant now, const Endpoint& from) const override;
+  void record_scan(Instant now, const Endpoint& from, std::size_t entries) override;
   bool allow_delivery(Instant now, const swim::Access& access) override;
   bool allow_local_write(Instant now, const swim::metadata::Key& key) override {
     return allow_write(now, self_, key);

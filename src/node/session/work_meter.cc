@@ -22,9 +22,9 @@ std::optional<WorkClass> work_class_of(wire::ControlType type) {
   switch (type) {
     case kMessageAck:
     case kMessageNack:
-    case kCancel:
     case kKcpStreamReset:
     case kStreamReset: return std::nullopt;
+    case kCancel:
     case kLockRequest:
     case kLockResponse: return WorkClass::kUrgent;
     default: return WorkClass::kBulk;
@@ -34,6 +34,7 @@ std::optional<WorkClass> work_class_of(wire::ControlType type) {
 Nanoseconds control_cost(wire::ControlType type, std::size_t bytes) {
   using enum wire::ControlType;
   switch (type) {
+    case kCancel: return 8us;  // visits each incoming stream
     case kMaster: return signed_body_cost(bytes);
     case kResyncResponse: return 4 * work_cost::kSignature + plain_body_cost(bytes);
     case kRenew:
@@ -127,6 +128,18 @@ void WorkMeter::charge_frame(Instant now, const Session& session, Nanoseconds co
   if (work_.is_exhausted(now, kAllUnauthenticated, kClass))
     work_.charge(now, *session.origin, kClass, cost);
   work_.charge(now, kAllUnauthenticated, kClass, cost);
+}
+
+// --- Application data
+
+// The cost is in evaluating the rules, so the sender's permitted data has to wait as well.
+bool WorkMeter::allows_data(Instant now, const Session& session) const {
+  return !session.id || !work_.is_exhausted(now, *session.id, WorkClass::kDenied);
+}
+
+void WorkMeter::charge_denials(Instant now, const Session& session, std::int64_t count) {
+  if (count > 0 && session.id)
+    work_.charge(now, *session.id, WorkClass::kDenied, count * work_cost::kMessage);
 }
 
 // --- Control messages

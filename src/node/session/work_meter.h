@@ -20,6 +20,11 @@ class WorkMeter : Component {
   enum class Effect : std::uint8_t { kOther, kAddedRecord };
   void charge_frame(Instant now, const Session& session, Nanoseconds cost, Effect effect);
 
+  // --- Application data, which is free unless the rules deny it
+
+  bool allows_data(Instant now, const Session& session) const;
+  void charge_denials(Instant now, const Session& session, std::int64_t count);
+
   // --- Control messages, which have been acknowledged, and so wait in their stream
 
   bool allows_control(Instant now, const Session& session, wire::ControlType type) const;

@@ -51,6 +51,10 @@ class Authenticator {
   virtual bool verify(Instant now, const Claim& claim) = 0;
   // Rate-limits full state transfers. Each call counts as a request.
   virtual bool allow_state_pull(Instant now, const Endpoint& from) = 0;
+  // Rate-limits the comparison of metadata replicas, by the entries that it visits. A request that
+  // is refused is repeated by the next sync.
+  virtual bool allow_scan(Instant, const Endpoint& /*from*/) const { return true; }
+  virtual void record_scan(Instant, const Endpoint& /*from*/, std::size_t /*entries*/) {}
   virtual bool allow_delivery(Instant now, const Access& access) = 0;
   // Authorizes a write or deletion by the local member.
   virtual bool allow_local_write(Instant now, const metadata::Key& key) = 0;

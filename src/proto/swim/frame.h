@@ -21,6 +21,7 @@ struct FrameOptions {
   bool verify_incoming = true;  // reject plaintext if keys are installed
   bool verify_outgoing = true;  // encrypt if keys are installed
   bool compress = true;
+  bool accept_compressed = true;
 };
 
 class Framer {

@@ -48,7 +48,7 @@ Result<bool, Drop> StreamReader::read_sealed(Framer& framer) {
   const auto message = framer.open_stream(rest().first(kStreamHeaderBytes + size), scratch);
   if (!message) return Fail(message.error());
   if (message->empty()) return Fail(Drop::kEmpty);
-  return complete(*message);
+  return complete(framer, *message);
 }
 
 Result<bool, Drop> StreamReader::read_plain(Framer& framer) {
@@ -57,14 +57,15 @@ Result<bool, Drop> StreamReader::read_plain(Framer& framer) {
   }
   const auto scanned = scanner_.scan(rest());
   if (!scanned || !*scanned) return scanned;
-  return complete(rest());
+  return complete(framer, rest());
 }
 
-Result<bool, Drop> StreamReader::complete(ConstBytes message) {
+Result<bool, Drop> StreamReader::complete(const Framer& framer, ConstBytes message) {
   if (static_cast<MessageType>(message[0]) != MessageType::kCompress) {
     message_ = to_vector(message);
     return true;
   }
+  if (!framer.options().accept_compressed) return Fail(Drop::kBadCompression);
   auto plain = parse_compressed(message.subspan(1), kStreamPlainBytesMax);
   if (!plain) return Fail(plain.error());
   message_ = *std::move(plain);

@@ -28,7 +28,7 @@ class StreamReader {
   Result<bool, Drop> read_label(const Framer& framer);
   Result<bool, Drop> read_sealed(Framer& framer);
   Result<bool, Drop> read_plain(Framer& framer);
-  Result<bool, Drop> complete(ConstBytes message);
+  Result<bool, Drop> complete(const Framer& framer, ConstBytes message);
   ConstBytes rest() const { return ConstBytes(buffer_).subspan(offset_); }
 
   Framer::Side side_;

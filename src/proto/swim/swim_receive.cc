@@ -21,7 +21,7 @@ void Swim::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes
   const auto message = framer_.open_datagram(datagram, scratch);
   if (!message) return count_drop(message.error());
   DatagramVisitor visitor{*this, now, path, from};
-  Unpacker(visitor).unpack(*message);
+  Unpacker(visitor, framer_.options().accept_compressed).unpack(*message);
   arm_gossip(now);
 }
 

@@ -17,7 +17,8 @@ namespace ginnel::swim {
 template <class Visitor>
 class Unpacker {
  public:
-  explicit Unpacker(Visitor& visitor) : visitor_(visitor) {}
+  explicit Unpacker(Visitor& visitor, bool accept_compressed = true)
+      : visitor_(visitor), accept_compressed_(accept_compressed) {}
 
   void unpack(ConstBytes message, int depth = 0) {
     if (message.empty()) return visitor_.on_drop(Drop::kEmpty);
@@ -46,6 +47,7 @@ class Unpacker {
   }
 
   void unpack_compressed(ConstBytes body, int depth) {
+    if (!accept_compressed_) return visitor_.on_drop(Drop::kBadCompression);
     const auto plain = parse_compressed(body, plain_bytes_left_);
     if (!plain) return visitor_.on_drop(plain.error());
     plain_bytes_left_ -= plain->size();
@@ -53,6 +55,7 @@ class Unpacker {
   }
 
   Visitor& visitor_;
+  bool accept_compressed_;
   std::size_t plain_bytes_left_ = kDatagramPlainBytesMax;
 };
 

@@ -11,7 +11,9 @@
 #include "crypto/testing/memo.h"
 #include "node/kv/simulated_backend.h"
 #include "node/testing/administered_network.h"
+#include "proto/swim/metadata/wire.h"
 #include "proto/wire/channel_set.h"
+#include "proto/wire/datagram.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
@@ -335,6 +337,65 @@ TEST_F(MemberFlood, PoliciesDoNotStopLocksOrTheStore) {
     attacker_->send(ControlType::kRecords, forged);
   });
   EXPECT_GT(count_warnings("mallory"), 0);
+}
+
+TEST_F(MemberFlood, DeniedTrafficIsBoundedAndNamed) {
+  const auto select = [](const char* text) { return *acl::PrincipalSelector::parse(text); };
+  hub_->node->access().set_local_rules(
+      {{{select("alice")}, {select("*")}, {*acl::Service::parse("*")}}});
+  ByteVector packet(1200);
+  for (std::size_t size = 0; size < 1100;)
+    size += wire::write_frame(wire::Datagram{"c", {}}, Bytes(packet).subspan(size));
+  expect_bounded([&] {
+    for (int i = 0; i < 5; ++i) attacker_->send_packet(packet);
+  });
+  EXPECT_LT(hub_->node->access().inbound_denials(), (38 + 10) * 2500) << "income and savings";
+  EXPECT_GT(count_warnings("mallory"), 0);
+}
+
+TEST_F(MemberFlood, CancellationsAreBoundedAndNamed) {
+  expect_bounded([&] {
+    for (int i = 0; i < 1500; ++i) attacker_->send(wire::Cancel{++sequence_});
+  });
+  EXPECT_GT(count_warnings("mallory"), 0);
+}
+
+// A request of 50 bytes makes the hub compare all of its metadata entries.
+class MetadataScanFlood : public MemberFlood {
+ protected:
+  void SetUp() override {
+    MemberFlood::SetUp();
+    for (int i = 0; i < 500; ++i) {
+      const swim::metadata::Key key{swim::metadata::Keyspace::kMember, "hub", std::to_string(i)};
+      ASSERT_TRUE(hub_->node->cluster().agent()->put(now(), key, ByteVector(1)));
+    }
+    run_for(20s);
+    swim::metadata::Leaves leaves{.branches = {}, .entries = {}, .from = "mallory"};
+    leaves.branches.fill(true);
+    request_ = encode(leaves);
+    request_.insert(request_.begin(), static_cast<std::byte>(swim::MessageType::kUser));
+  }
+  // The datagrams themselves are well within the budget.
+  void flood_with(ConstBytes datagram) {
+    expect_bounded([&] {
+      for (int i = 0; i < 50; ++i)
+        attacker_->send(wire::Gossip{wire::Gossip::Kind::kDatagram, {}, datagram});
+    });
+  }
+
+  ByteVector request_;
+};
+
+TEST_F(MetadataScanFlood, IsChargedByTheEntriesVisited) {
+  flood_with(request_);
+  EXPECT_GT(count_warnings("mallory"), 0);
+}
+
+TEST_F(MetadataScanFlood, CompressedRequestsAreNotExpanded) {
+  ByteVector compressed;
+  swim::write_compressed(request_, compressed);
+  flood_with(compressed);
+  EXPECT_EQ(count_warnings("mallory"), 0) << "the hub has scanned its entries";
 }
 
 TEST_F(FloodTest, OwnMetadataKeysAreChargedToTheirOwnerAndConverge) {

@@ -201,6 +201,7 @@ void Metadata::handle(Instant now, const Endpoint& from, const Branches& message
   last_mismatch_ = now;
   timers_.stop(Timer::kCatchUp);
   if (!is_synced()) timers_.set(Timer::kCatchUp, now + kCatchUpRetryMax);
+  if (authenticator() != nullptr && !authenticator()->allow_scan(now, from)) return;
   Leaves leaves{.branches = {}, .entries = {}, .from = local_name()};
   bool differ = false;
   for (std::size_t b = 0; b < Store::kBranches; ++b) {
@@ -210,20 +211,24 @@ void Metadata::handle(Instant now, const Endpoint& from, const Branches& message
       leaves.entries.push_back({key, entry.version.time, entry.hash});
     });
   }
+  if (authenticator() != nullptr) authenticator()->record_scan(now, from, leaves.entries.size());
   if (differ || !is_synced()) send(now, message.from, encode(leaves));
 }
 
 // Entries with equal timestamps but different content are sent both ways, and Store::apply() breaks
 // the tie.
-void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
+void Metadata::handle(Instant now, const Endpoint& from, const Leaves& message) {
+  if (authenticator() != nullptr && !authenticator()->allow_scan(now, from)) return;
   std::map<std::uint64_t, const Leaf*> remote;
   for (const Leaf& leaf : message.entries) {
     if (message.branches[Store::branch_of(leaf.key_hash)]) remote[leaf.key_hash] = &leaf;
   }
   std::vector<const Entry*> newer_local;
+  std::size_t visited = remote.size();
   for (std::size_t b = 0; b < Store::kBranches; ++b) {
     if (!message.branches[b]) continue;
     store_.for_each_in_branch(b, [&](std::uint64_t key, const Entry& entry) {
+      ++visited;
       const auto it = remote.find(key);
       const Leaf* leaf = it == remote.end() ? nullptr : it->second;
       const bool same = leaf != nullptr && leaf->entry_hash == entry.hash;
@@ -232,6 +237,7 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
       if (leaf != nullptr && (same || leaf->time < entry.version.time)) remote.erase(it);
     });
   }
+  if (authenticator() != nullptr) authenticator()->record_scan(now, from, visited);
   Want want{.keys = {}, .from = local_name()};
   for (const auto& [key, leaf] : remote) {
     if (!store_.clock().is_ahead(now, leaf->time)) want.keys.push_back(key);
