@@ -284,10 +284,9 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
       state_.out.count_drop(DropReason::kRequestLimit);  // too costly to repeat
       continue;
     }
-    const bool is_data = type == FrameType::kKcp || type == FrameType::kDatagram;
-    if (is_data && !meter_.allows_data(now, session)) {
+    if (!meter_.allows_data(now, session, *frame)) {
       state_.out.count_drop(DropReason::kRequestLimit);
-      may_acknowledge = false;
+      if (type == FrameType::kKcp) may_acknowledge = false;
       continue;
     }
     // The sender discards acknowledged data, so a packet whose data was dropped must count as lost.

@@ -165,6 +165,12 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
   return {};
 }
 
+bool Channels::is_control_frame(ConstBytes body) {
+  Reader r(body);
+  r.u32le();  // the two epochs
+  return wire::is_control_stream(r.u32le());
+}
+
 Result<void, Channels::Drop> Channels::handle_window_segment(const kcp::Segment& segment) {
   KcpSendStream* kcp_stream = find_outgoing(segment.conv.value());
   if (!kcp_stream) return Fail(Drop::kUnknownStream);

@@ -163,6 +163,8 @@ class Channels {
   // Handles the body of a KCP or KCP_WINDOW frame. If a KCP frame is dropped, its packet must not
   // be acknowledged.
   Result<void, Drop> handle_kcp(Instant now, wire::FrameType type, ConstBytes body);
+  // Whether the body of a KCP frame belongs to a control stream.
+  static bool is_control_frame(ConstBytes body);
   void handle_timeout(Instant now);
   // Releases or retransmits what the packet carried. Returns false if that was nothing.
   bool handle_outcome(Instant now, const recovery::PacketOutcome& outcome);

@@ -351,14 +351,13 @@ bool GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes
     out_.count_drop(DropReason::kRequestLimit);
     return !is_stream;
   }
-  const std::int64_t checks_before = gossip_->signature_checks();
+  const Nanoseconds work_before = gossip_->work_done();
   const bool is_accepted = gossip_->handle_frame(now, *session.id, body);
   pump(now);
   // Streams mostly carry opaque values.
   const Nanoseconds cost = is_stream ? work_cost::copied(body.size())
                                      : work_cost::kMessage + work_cost::parsed(body.size());
-  work_.charge(now, payer, WorkClass::kGossip,
-               cost + (gossip_->signature_checks() - checks_before) * work_cost::kSignature);
+  work_.charge(now, payer, WorkClass::kGossip, cost + gossip_->work_done() - work_before);
   return is_accepted;
 }
 

@@ -40,6 +40,8 @@ inline constexpr std::size_t kGossipEventsMax = 4096;
 
 // Inbound streams beyond this are closed immediately, since all peers share Swim's limit.
 inline constexpr std::size_t kStreamsPerPeerMax = 32;
+// A peer can request responses and never close their streams. One large sync needs this many.
+inline constexpr std::size_t kOutboundStreamsPerPeerMax = swim::Swim::kStreamsMax / 2;
 
 class Gossip final : private swim::Topology {
  public:
@@ -80,7 +82,11 @@ class Gossip final : private swim::Topology {
   void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
   // The body of a GOSSIP frame from an accepted session. Returns false if KCP data was dropped.
   bool handle_frame(Instant now, const Id& from, ConstBytes body);
-  std::int64_t signature_checks() const { return authenticator_.signature_checks(); }
+  // The total cost of the work that the size of a frame does not show.
+  Nanoseconds work_done() const {
+    return authenticator_.signature_checks() * work_cost::kSignature +
+           stream_messages_ * work_cost::kMessage;
+  }
   // Applies what `hub` lists for the member `id`.
   void set_member(Instant now, const Id& hub, const Id& id, const directory::Member& member);
   // Call when a lookup may have been answered.
@@ -190,6 +196,7 @@ class Gossip final : private swim::Topology {
   std::set<Id> pending_peers_;
   std::deque<Event> events_;
   std::uint64_t dropped_ = 0;
+  std::int64_t stream_messages_ = 0;
   ByteVector buffer_;
   Instant now_;
   Timers<Timer> timers_;

@@ -21,7 +21,11 @@ bool Gossip::handle_stream(const swim::Event& event) {
 
 void Gossip::open_stream(const swim::StreamOpen& open) {
   const auto peer = id_of(open.to);
-  if (!peer || !has_direct_path(*peer)) {
+  const auto already_open = std::ranges::count_if(streams_, [&](const auto& entry) {
+    return entry.second.outbound && entry.second.peer == peer;
+  });
+  if (!peer || !has_direct_path(*peer) ||
+      already_open >= std::ptrdiff_t{kOutboundStreamsPerPeerMax}) {
     return agent_.handle_stream_closed(now_, open.stream, swim::StreamEnd::kFailed);
   }
   const Stream stream{.peer = *peer, .number = open.stream.value(), .outbound = true};
@@ -67,6 +71,7 @@ void Gossip::flood(ConstBytes datagram) {
 }
 
 void Gossip::handle_message(const Id& from, ConstBytes bytes) {
+  ++stream_messages_;
   const auto message = parse_stream_message(bytes);
   if (!message ||
       (message->op == StreamOp::kFlood && message->data.size() > kGossipDatagramBytes)) {

@@ -132,9 +132,15 @@ void WorkMeter::charge_frame(Instant now, const Session& session, Nanoseconds co
 
 // --- Application data
 
-// The cost is in evaluating the rules, so the sender's permitted data has to wait as well.
-bool WorkMeter::allows_data(Instant now, const Session& session) const {
-  return !session.id || !work_.is_exhausted(now, *session.id, WorkClass::kDenied);
+// The cost is in evaluating the rules, so the sender's permitted data is affected as well. An
+// honest sender cannot see this node's local rules, and nothing slows its datagrams down. They are
+// dropped first, so that they cannot starve its streams.
+bool WorkMeter::allows_data(Instant now, const Session& session, const wire::Frame& frame) const {
+  if (!session.id) return true;
+  if (frame.type == wire::FrameType::kDatagram)
+    return !work_.is_exhausted(now, *session.id, WorkClass::kDenied);
+  if (frame.type != wire::FrameType::kKcp || Channels::is_control_frame(frame.body)) return true;
+  return !work_.is_overdrawn(now, *session.id, WorkClass::kDenied);
 }
 
 void WorkMeter::charge_denials(Instant now, const Session& session, std::int64_t count) {

@@ -22,7 +22,7 @@ class WorkMeter : Component {
 
   // --- Application data, which is free unless the rules deny it
 
-  bool allows_data(Instant now, const Session& session) const;
+  bool allows_data(Instant now, const Session& session, const wire::Frame& frame) const;
   void charge_denials(Instant now, const Session& session, std::int64_t count);
 
   // --- Control messages, which have been acknowledged, and so wait in their stream

@@ -97,7 +97,6 @@ void Agent::join(Instant now, const Endpoint& to) {
     timers_.stop(Timer::kLeavePropagate);
     serf_.cancel_leave();
   }
-  if (uses_serf(app_)) serf_.refresh_user_state();
   await_sync(now);
   swim_.join(now, to);
   process_events(now);
@@ -227,7 +226,6 @@ void Agent::handle_datagram(Instant now, PathId path, const Endpoint& from, Byte
 }
 
 void Agent::handle_timeout(Instant now) {
-  if (uses_serf(app_) && swim_.is_push_pull_due(now)) serf_.refresh_user_state();
   if (timers_.take_expired(Timer::kLeavePropagate, now)) {
     swim_.leave(now, kLeaveTimeout - kLeavePropagateDelay);
   }
@@ -242,7 +240,6 @@ std::optional<StreamId> Agent::accept_stream(Instant now, const Endpoint& from) 
 }
 
 void Agent::handle_stream_data(Instant now, StreamId stream, ConstBytes bytes) {
-  if (uses_serf(app_)) serf_.refresh_user_state();
   swim_.handle_stream_data(now, stream, bytes);
   process_events(now);
 }

@@ -336,7 +336,7 @@ TEST(Cluster, PushPullCarriesUserState) {
   Cluster c;
   c.add();
   c.add();
-  c[0].set_user_state(to_vector(bytes_of("state of n0")));
+  c[0].set_user_state([] { return to_vector(bytes_of("state of n0")); });
   c.join(1, 0);
   c.run(1s);
   const auto got = c.events_of<RemoteState>(1);

@@ -65,11 +65,6 @@ void Swim::set_heartbeats(Instant now, bool on) {
   arm_gossip(now);
 }
 
-void Swim::set_user_state(ByteVector state) {
-  if (state.size() > kStreamBytesMax) state.clear();
-  user_state_ = std::move(state);
-}
-
 ByteVector Swim::user_message(ConstBytes message) {
   ByteVector out{static_cast<std::byte>(MessageType::kUser)};
   out.insert(out.end(), message.begin(), message.end());

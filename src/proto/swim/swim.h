@@ -87,12 +87,9 @@ class Swim {
   Result<void, Drop> set_meta(Instant now, ConstBytes meta);
   // memberlist's PingDelegate payload. nullopt is distinct from an empty payload.
   void set_ack_payload(std::optional<ByteVector> payload) { ack_payload_ = std::move(payload); }
-  // memberlist's LocalState. State larger than kStreamBytesMax is discarded.
-  void set_user_state(ByteVector state);
-  // Whether handle_timeout() may be about to send the user state.
-  bool is_push_pull_due(Instant now) const {
-    return timers_.deadline(Timer::kPushPull).value_or(now + 1ns) <= now;
-  }
+  // memberlist's LocalState, called only when a push/pull is sent. State larger than
+  // kStreamBytesMax is discarded.
+  void set_user_state(std::function<ByteVector()> state) { user_state_ = std::move(state); }
   // In a Star, members exchange their user state when the results of `summary` differ.
   void set_user_digest(std::function<std::uint64_t()> summary) {
     user_digest_ = std::move(summary);
@@ -383,7 +380,7 @@ class Swim {
   ByteVector sealed_;  // scratch buffer for poll_transmit()
 
   std::optional<ByteVector> ack_payload_;
-  ByteVector user_state_;
+  std::function<ByteVector()> user_state_;
   Delegate delegate_;
   std::map<StreamId, Stream> streams_;
   DeadlineQueue<StreamId> stream_deadlines_;

@@ -97,7 +97,8 @@ void Swim::push_pull_with(Instant now, const Endpoint& to, PushPull purpose) {
 
 // If both parts together are too large, the application's part is left out.
 ByteVector Swim::local_user_state(bool join) const {
-  ByteVector out = user_state_;
+  ByteVector out = user_state_ ? user_state_() : ByteVector();
+  if (out.size() > kStreamBytesMax) out.clear();
   if (!delegate_.local_state) return out;
   const ByteVector app_state = delegate_.local_state(join);
   if (out.size() + app_state.size() <= kStreamBytesMax)

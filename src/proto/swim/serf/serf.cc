@@ -26,8 +26,8 @@ void Serf::start(Instant now) {
   started_ = now;
   swim_.set_ack_payload(to_payload(coordinates_.coordinate()));
   swim_.set_user_digest([this] { return events_seen_.clock().time(); });
+  swim_.set_user_state([this] { return user_state(); });
   announce_join(now);
-  refresh_user_state();
 }
 
 void Serf::emit(SerfEvent event) {
@@ -294,8 +294,8 @@ bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event
 
 // ---- push/pull ----
 
-void Serf::refresh_user_state() {
-  if (!std::exchange(state_changed_, false)) return;
+const ByteVector& Serf::user_state() {
+  if (!std::exchange(state_changed_, false)) return user_state_;
   UserState state;
   state.ltime = intents_.clock().time();
   state.event_ltime = events_seen_.clock().time();
@@ -308,7 +308,8 @@ void Serf::refresh_user_state() {
       state.left_members.push_back(name);
   }
   for (const auto& [index, slot] : events_seen_.slots()) state.events.push_back(slot);
-  swim_.set_user_state(encode(state));
+  user_state_ = encode(state);
+  return user_state_;
 }
 
 // `remote_time` is the peer's next, still unused time.

@@ -132,9 +132,6 @@ class Serf {
   bool is_leaving(std::string_view name) const { return intents_.is_leaving(name); }
   const Coordinate& coordinate() const { return coordinates_.coordinate(); }
 
-  // Updates the state that push/pulls carry. Call it before anything that may start one.
-  void refresh_user_state();
-
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
     return earlier(deadlines_.next(), missing_intents_.next());
@@ -143,6 +140,9 @@ class Serf {
   std::uint64_t dropped() const { return dropped_; }  // invalid or undeliverable messages
 
  private:
+  // What push/pulls carry. It includes the recent events, so it can be large.
+  const ByteVector& user_state();
+
   using QueryKey = std::pair<Ltime, std::uint32_t>;
   struct PendingQuery {
     QueryNumber number;
@@ -209,8 +209,9 @@ class Serf {
   QueryBuffer queries_seen_;
   CoordinateClient coordinates_;
   bool leaving_ = false;
-  bool state_changed_ = true;
-  bool joined_ = false;  // the first join sets the minimum event time
+  ByteVector user_state_;
+  bool state_changed_ = true;  // since `user_state_` was encoded
+  bool joined_ = false;        // the first join sets the minimum event time
   std::map<QueryKey, PendingQuery> pending_;
   DeadlineQueue<QueryKey> deadlines_;           // one per pending query
   DeadlineQueue<std::string> missing_intents_;  // members that left without a leave intent
