@@ -26,7 +26,7 @@ endif()
 
 ginnel_module(io
   SOURCES ${platform_sources}
-    egress.cc event_loop.cc network_state.cc punched_sockets.cc system_error.cc
+    blocking.cc egress.cc event_loop.cc network_state.cc punched_sockets.cc system_error.cc
     udp_batch.cc sockets/resolve.cc sockets/socket_address.cc sockets/tcp.cc
     sockets/udp_socket.cc
   DEPS ginnel_base Threads::Threads ${platform_libraries}

@@ -6,6 +6,7 @@
 
 #include "api/completion.h"
 #include "api/inline_executor.h"
+#include "io/blocking.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
 
@@ -97,7 +98,10 @@ class ThreadedExecutor : public Executor {
   explicit ThreadedExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
 
   void start() override {
-    io_thread_ = io::thread_without_signals([this] { run_io(); });
+    io_thread_ = io::thread_without_signals([this] {
+      const io::DisallowBlocking control_thread;
+      run_io();
+    });
     handler_thread_ = io::thread_without_signals([this] { run_handlers(); });
   }
   void shutdown() override {

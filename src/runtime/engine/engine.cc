@@ -6,6 +6,7 @@
 #include "base/reader.h"
 #include "base/writer.h"
 #include "crypto/dh.h"
+#include "io/blocking.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/underlay.h"
@@ -285,6 +286,7 @@ Result<void, Error> Engine::start_forwarding(std::unique_ptr<Forwarder> forwarde
 
 void Engine::run() {
   pump();
+  const io::DisallowBlocking control_thread;
   loop_->run();
 }
 
