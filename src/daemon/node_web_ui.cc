@@ -30,6 +30,7 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
                        .handshakes = node.status().counters().handshakes,
                        .handshakes_failed = node.status().counters().handshakes_failed};
   out.relayed_bytes = engine.forwarding()->counters().relayed_bytes;
+  out.longest_turn = engine.loop().longest_turn();
   if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());

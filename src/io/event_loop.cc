@@ -1,7 +1,9 @@
 #include "io/event_loop.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <utility>
 
 #include "base/assert.h"
 #include "io/clock.h"
@@ -9,6 +11,9 @@
 
 namespace ginnel::io {
 namespace {
+
+// A monitor that polls once a minute sees every long turn.
+constexpr Nanoseconds kTurnWindow = std::chrono::minutes(1);
 
 std::uint64_t make_event_tag(int fd, std::uint32_t generation) {
   return std::uint64_t{generation} << 32 | static_cast<std::uint32_t>(fd);
@@ -125,11 +130,26 @@ void EventLoop::run() {
 void EventLoop::run_once(std::optional<Nanoseconds> max_wait) {
   arm_timer();
   std::array<Poller::Event, Poller::kEventsMax> events;
-  for (const auto& [tag, ready] : poller_->wait(events, max_wait)) dispatch(tag, ready);
+  const auto ready_events = poller_->wait(events, max_wait);
+  const Instant start = now();
+  for (const auto& [tag, ready] : ready_events) dispatch(tag, ready);
   if (is_forked()) return;  // a handler forked, and this is the child
   fire_alarms();
   run_posted();
   if (after_iteration_ && !is_forked()) after_iteration_();
+  record_turn(start, now());
+}
+
+void EventLoop::record_turn(Instant start, Instant end) {
+  if (end >= turn_window_end_) {
+    previous_longest_turn_ = std::exchange(longest_turn_, {});
+    turn_window_end_ = end + kTurnWindow;
+  }
+  longest_turn_ = std::max(longest_turn_, end - start);
+}
+
+Nanoseconds EventLoop::longest_turn() const {
+  return std::max(longest_turn_, previous_longest_turn_);
 }
 
 void EventLoop::arm_timer() {

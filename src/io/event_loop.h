@@ -81,6 +81,9 @@ class EventLoop {
   void arm_timer();
   std::optional<Instant> next_deadline() const { return deadlines_.next(); }
 
+  // The longest time that the handlers of one iteration have taken in the last one to two minutes.
+  Nanoseconds longest_turn() const;
+
  private:
   struct Watched {
     std::uint32_t generation = 0;  // detects stale events after fd reuse
@@ -93,6 +96,7 @@ class EventLoop {
   void dispatch(std::uint64_t tag, Ready ready);
   void fire_alarms();
   void run_posted();
+  void record_turn(Instant start, Instant end);
 
   std::unique_ptr<Timer> timer_;
   Wakeup wakeup_;
@@ -104,6 +108,8 @@ class EventLoop {
   std::uint64_t next_alarm_ = 1;
   std::optional<Instant> armed_;  // current deadline of timer_
   Task after_iteration_;
+  Instant turn_window_end_;
+  Nanoseconds longest_turn_{}, previous_longest_turn_{};  // in this window and the one before
   std::atomic<bool> stopped_{false};
   std::mutex posted_mutex_;
   std::vector<Task> posted_;  // guarded by posted_mutex_

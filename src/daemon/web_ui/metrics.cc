@@ -37,6 +37,8 @@ void add_self(MetricsText& out, const doc::Status& status, const Counters& count
               {"role", self.role},
               {"version", self.version}});
   out.family("uptime_seconds", "Time since the node started.").add(self.uptime.value_or(0));
+  out.family("longest_turn_seconds", "Longest recent turn of the control thread.");
+  out.add(std::chrono::duration<double>(counters.longest_turn).count());
 
   ProblemCounts problems;
   for (const doc::Problem& problem : status.health) ++problems[{problem.code, problem.severity}];

@@ -26,6 +26,7 @@ struct Counters {
   std::set<std::string> ephemeral_ids{};
   std::map<std::string, ProblemCounts> health{};  // on a hub, by node
   std::uint64_t relayed_bytes = 0;
+  Nanoseconds longest_turn{};
 };
 
 std::string metrics_text(const doc::Status& status, const doc::Members& members,
