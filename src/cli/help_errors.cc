@@ -191,7 +191,8 @@ constexpr std::array kChecks = {
                    "Another program changed host settings that the node manages: the TUN device's "
                    "addresses or MTU, routes, firewall tables, or names in /etc/hosts or "
                    "systemd-resolved. The node restores them and reports it in `ginnel events`. "
-                   "The check fails while it cannot. If another program keeps interfering, "
+                   "The check fails while it cannot, or while nft hangs. If another program keeps "
+                   "interfering, "
                    "configure it to ignore Ginnel's device and DNS settings."},
     CheckParagraph{
         "E_NAMES",

@@ -15,8 +15,8 @@ ginnel_module(daemon COLD
     diagnostics/leftovers.cc diagnostics/netcheck.cc
     diagnostics/node_facts.cc diagnostics/survey.cc diagnostics/tcp_survey.cc
     gossip_agent/gossip_api.cc gossip_agent/key_file.cc gossip_agent/member.cc
-    gossip_agent/metrics.cc log/log.cc
-    drop_log.cc forwarding_monitor.cc forwarding_plane.cc
+    gossip_agent/metrics.cc log/log.cc log/queued_sink.cc
+    drop_log.cc forwarding_monitor.cc forwarding_plane.cc network_applier.cc
     port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
     tun/tun_link.cc tun/tun_repair.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
@@ -44,16 +44,16 @@ target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
 ginnel_module(daemon_host COLD
   SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
     dns/name_publisher.cc dns/query_resolver.cc dns/resolver_probe.cc dns/short_names.cc
-    dns/split_monitor.cc
+    dns/name_applier.cc dns/split_monitor.cc
     dns/upstream_query.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc host_network/time_servers.cc
-    tun/persistent_device.cc
+    host_network/repair_log.cc tun/persistent_device.cc
   DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
-    host_network/time_servers_test.cc)
+    host_network/reconciler_test.cc host_network/time_servers_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)
   ginnel_module(systemd COLD

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "base/printable.h"
+#include "io/blocking.h"
 #include "runtime/api_server/routing.h"
 #include "runtime/local_api/json_util.h"
 
@@ -32,7 +33,8 @@ ApiRoles::ApiRoles(const config::Config::Control& control) {
 
 void ApiRoles::grant(const std::string& group_name, ApiRole role) {
   if (group_name.empty()) return;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up groups
+  io::assert_may_block("getgrnam");
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): groups are looked up only at startup
   const group* entry = getgrnam(group_name.c_str());
   if (!entry)
     return spdlog::error("{}: no such group: {} [E_CONFIG_VALUE]", group_key(role), group_name);

@@ -12,7 +12,6 @@
 #include "daemon/node_web_ui.h"
 #include "daemon/proxy_names.h"
 #include "daemon/proxy_streams.h"
-#include "daemon/tun/tun_repair.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
@@ -38,6 +37,8 @@ NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
 // Lets another program finish editing /etc/hosts or restarting systemd-resolved.
 constexpr Nanoseconds kNamesRepairDelay = 200ms;
+// A pass that takes longer is reported as a problem.
+constexpr Nanoseconds kPassDurationMax = 10s;
 
 // Returns true if the host may have traffic that would leak or stop with userspace networking.
 bool relies_on_tun(const runtime::Engine& engine) {
@@ -78,6 +79,8 @@ Daemon::Daemon(runtime::StartupState prepared, std::filesystem::path socket,
       socket_path_(std::move(socket)) {}
 
 Daemon::~Daemon() {
+  if (network_reconciler_) network_reconciler_->stop();
+  if (name_reconciler_) name_reconciler_->stop();
   event_lines_.finish();
   log_lines_.finish();
   // Destroy these servers first, because their threads post to the event loop.
@@ -95,7 +98,11 @@ Result<void, Error> Daemon::open() {
   if (const auto done = remove_stale_names(kHostsPath); !done)
     spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
   // Bind first, because naming the process that occupies a port needs full privileges.
-  const auto on_bound = [this] { return drop_privileges(engine_.startup_state()); };
+  const auto on_bound = [this] {
+    auto done = drop_privileges(engine_.startup_state());
+    if (done) log_thread_.emplace();  // an earlier thread would keep the privileges
+    return done;
+  };
   if (auto done = engine_.open(on_bound); !done) return done;
   admin_.emplace(engine_);
   if (auto done = open_tun(); !done) return done;
@@ -109,9 +116,9 @@ Result<void, Error> Daemon::open() {
   if (auto done = engine_.start_forwarding(*std::move(plane)); !done) return done;
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
+  if (auto done = start_reconcilers(); !done) return done;
   open_routes();
   if (auto done = activate_tun(); !done) return done;
-  start_reconciler();
   names_changed();
   ports_.emplace(*gateway_, socket_path_);
   update_gateway();
@@ -138,6 +145,12 @@ Result<void, Error> Daemon::open() {
 
 Daemon::Exit Daemon::run() {
   engine_.run();
+  // The kill switch outlives the daemon, so a change to it in the last moments must not be lost.
+  if (network_reconciler_ && network_reconciler_->has_pending_update()) {
+    network_reconciler_->stop();
+    const Reconciler::Work last_pass = plan_network();
+    last_pass();
+  }
   return exit_.value_or(Exit::kStop);
 }
 
@@ -168,7 +181,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   update_gateway();
-  if (routes_) routes_->update();
+  update_network();
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
@@ -182,6 +195,7 @@ void Daemon::reload_on_signal() {
     spdlog::error("reload: {} [{}]", plan.error().text, code_name(plan.error().code));
     return;
   }
+  pump();  // the forwarding threads must know of a new route before the firewall does
   for (const std::string& key : plan->changed) spdlog::info("reload: {} changed", key);
   for (const std::string& key : plan->restart) spdlog::warn("reload: {} needs a restart", key);
 }
@@ -225,7 +239,9 @@ Result<void, Error> Daemon::open_tun() {
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
   if (uses_kill_switch(engine_)) {
-    if (!apply_kill_switch_without_tun()) return Fail(std::move(error));
+    const auto blocked = kill_switch_.block(KillSwitch::Purpose::kConnect, config(),
+                                            engine_.startup_state().get_environment);
+    if (!blocked) return Fail(std::move(error));
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);
@@ -259,8 +275,13 @@ void Daemon::update_gateway() {
   if (is_userspace()) node().routes().set_policy(io::now(), {.accept = accept_rules(engine_)});
 }
 
+void Daemon::update_network() {
+  if (routes_) return routes_->update();
+  if (network_reconciler_) network_reconciler_->update();  // there may still be a kill switch
+}
+
 void Daemon::apply_policy() {
-  if (routes_) routes_->update();
+  update_network();
   if (is_userspace()) update_gateway();
   names_changed();
 }
@@ -280,7 +301,9 @@ Result<void, Error> Daemon::activate_tun() {
   }
   if (auto done = tun_->activate(); !done) return done;
   routes_->update();
+  network_reconciler_->flush();
   if (config().dns.names) open_names();
+  name_reconciler_->flush();
   return {};
 }
 
@@ -288,7 +311,7 @@ void Daemon::open_names() {
   if (!tun_) return;
   NamePublisherOptions options;
   options.link = tun_->device().index().value();
-  options.addresses = tun_->reachable(node().self().addresses);
+  options.addresses = tun_addresses();
   options.network = engine_.startup_state().identity.enrollment.network_name;
   options.id = node().self().id;
   options.name = node().self().name;
@@ -306,8 +329,7 @@ void Daemon::open_names() {
     // After a failure, the next run checks the names again.
     (void)store().put(kShortNamesRecord, records::encode(rows));
   };
-  names_ = std::make_unique<NamePublisher>(loop(), options,
-                                           [this] { request_repair(kNamesRepairDelay); });
+  names_ = std::make_unique<NamePublisher>(loop(), options, name_sources(), *name_reconciler_);
   names_changed();
 }
 
@@ -315,14 +337,16 @@ void Daemon::open_routes() {
   remember_assigned_exit(engine_);
   HostJournal::undo_leftovers(store().directory());
   if (!uses_kill_switch(engine_)) (void)kill_switch_.lift();
+  reported_kill_switch_ = kill_switch_;
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
     emit(NodeEvents::plain("route", text, event_time()));
   };
   routes_ = std::make_unique<RouteManager>(
-      engine_, *tun_, kill_switch_,
-      RouteManager::Callbacks{[this] { request_repair(0s); }, report_route});
+      engine_, *tun_, kill_switch_, *network_reconciler_, repairs_,
+      RouteManager::Callbacks{[this] { on_tun_addresses(); }, report_route});
+  network_reconciler_->flush();
 }
 
 // The forwarding threads, the gateway and DNS all refer to the device, so everything starts again.
@@ -333,16 +357,9 @@ void Daemon::on_tun_deleted() {
   exit_ = Exit::kRestart;
 }
 
-// Called when the node's overlay address changes.
-void Daemon::update_tun_addresses() {
-  names_changed();
-  if (!routes_) return;
-  routes_->update();  // protects the new address before it exists
-  if (const auto moved = tun_->change_addresses(node().self().addresses); !moved) {
-    spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
-                  code_name(moved.error().code));
-  }
-  routes_->update();
+// Servers can bind to the node's new address only once the device has it.
+void Daemon::on_tun_addresses() {
+  update_gateway();
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
@@ -372,10 +389,21 @@ void Daemon::sample_traffic() {
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
 
+NftCounters Daemon::sample_firewall_drops() {
+  NftCounters counts = routes_ ? routes_->firewall_drops() : NftCounters();
+  for (const auto& [reason, count] : kill_switch().drops()) counts[reason] += count;
+  // A pass may have replaced a table, whose earlier counts arrive only with the report.
+  if (network_reconciler_ && network_reconciler_->busy_since()) {
+    for (const auto& [reason, count] : firewall_drops_)
+      counts[reason] = std::max(counts[reason], count);
+  }
+  firewall_drops_ = counts;
+  return counts;
+}
+
 const DropLog& Daemon::sample_drops() {
   DropCounts counts = engine_drops(engine_);
-  if (routes_) counts.merge(routes_->firewall_drops());
-  for (const auto& [reason, count] : kill_switch_.drops()) counts[reason] += count;
+  for (const auto& [reason, count] : sample_firewall_drops()) counts[reason] += count;
   for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
   if (control_) counts["local_api_limit"] = control_->drops();
   if (web_ui_) counts["http_limit"] = web_ui_->drops();
@@ -405,7 +433,9 @@ void Daemon::handle(const node::Event& event) {
     if (const auto document = events_.from_notice(*notice, event_time())) emit(*document);
   } else {
     if (std::holds_alternative<node::SelfChanged>(event)) {
-      update_tun_addresses();
+      if (names_) names_->set_own_name(node().self().name);
+      names_changed();
+      if (routes_) routes_->update();
       update_gateway();
     }
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
@@ -472,7 +502,7 @@ void Daemon::watch_host() {
     if (const auto event = events_.update_addresses(addresses, event_time())) emit(*event);
   });
   engine_.on_network([this](const runtime::HostNetwork& network) {
-    request_repair(0s);
+    if (network_reconciler_) network_reconciler_->schedule();
     if (routes_) routes_->set_network(network);
     if (overlay_dns_.is_needed() != (overlay_dns_.server() != nullptr)) names_changed();
   });
@@ -485,33 +515,83 @@ void Daemon::watch_host() {
   });
 }
 
-// The firewall comes first, because it protects the device's addresses.
-void Daemon::start_reconciler() {
-  if (!tun_ && !tun_error_) return;  // tun.enable = "no" leaves the host alone
-  const auto repair_kill_switch = [this] {
-    if (!routes_) (void)apply_kill_switch_without_tun();  // otherwise the first step applies it
-    return kill_switch_.take_repair();
-  };
-  std::vector<Reconciler::Step> steps{
-      {"the firewall and routes", [this] { return routes_ ? routes_->repair() : Repair(); }},
-      {"the kill switch", repair_kill_switch},
-      {"the TUN device",
-       [this] { return routes_ ? repair_device(*tun_, routes_->network()) : Repair(); }},
-      {"peer names", [this] { return names_ ? names_->repair() : Repair(); }}};
-  reconciler_.emplace(loop(), std::move(steps), [this](const std::string& text) {
-    spdlog::warn("{} [{}]", text, kHostChanged);
-    emit(NodeEvents::plain("host_changed", text, event_time()));
+Result<void, Error> Daemon::start_reconcilers() {
+  if (!tun_ && !tun_error_) return {};  // tun.enable = "no" leaves the host alone
+  auto network = Reconciler::start(loop(), [this] { return plan_network(); });
+  if (!network) return Fail(network.error());
+  network_reconciler_ = *std::move(network);
+  if (ruleset_.emplace().fd() >= 0) {
+    (void)loop().watch(ruleset_->fd(), {.read = true}, [this](io::Ready) {
+      ruleset_->drain();
+      network_reconciler_->schedule();
+    });
+  }
+  if (!tun_) return {};
+  auto names = Reconciler::start(loop(), [this] { return plan_names(); });
+  if (!names) return Fail(names.error());
+  name_reconciler_ = *std::move(names);
+  name_applier_.emplace(name_reconciler_->own_loop(), [this] {
+    loop().post([this] { name_reconciler_->schedule(kNamesRepairDelay); });
   });
+  return {};
 }
 
-void Daemon::request_repair(Nanoseconds delay) {
-  if (reconciler_) reconciler_->schedule(delay);
+Reconciler::Work Daemon::plan_network() {
+  return [this, work = routes_ ? routes_->plan() : plan_kill_switch_without_tun()] {
+    const Reconciler::Report report = work();
+    const Repair repair = kill_switch_.take_repair();
+    return [this, report, repair, copy = kill_switch_] {
+      reported_kill_switch_ = copy;
+      report();
+      repairs_.record("the kill switch", repair);
+    };
+  };
 }
 
-Result<void, Error> Daemon::apply_kill_switch_without_tun() {
-  if (!uses_kill_switch(engine_)) return kill_switch_.lift();
-  return kill_switch_.block(KillSwitch::Purpose::kConnect, config(),
-                            engine_.startup_state().get_environment);
+Reconciler::Work Daemon::plan_kill_switch_without_tun() {
+  return [this, is_on = uses_kill_switch(engine_), settings = config(),
+          environment = engine_.startup_state().get_environment] {
+    (void)(is_on ? kill_switch_.block(KillSwitch::Purpose::kConnect, settings, environment)
+                 : kill_switch_.lift());
+    return [] {};  // plan_network() reports on the kill switch
+  };
+}
+
+Reconciler::Work Daemon::plan_names() {
+  return [this, desired = names_ ? std::optional(names_->plan()) : std::nullopt] {
+    if (!desired) name_applier_->withdraw();
+    return [this, report = desired ? name_applier_->apply(*desired) : NameApplier::Report()] {
+      repairs_.record("peer names", report.repair);
+      if (names_) names_->handle_report(report);
+    };
+  };
+}
+
+void Daemon::after_network_updates(const Reconciler::Task& task,
+                                   std::optional<Nanoseconds> timeout) {
+  if (!network_reconciler_) return task();
+  network_reconciler_->after_updates(task, timeout);
+}
+
+void Daemon::after_checking_names(const Reconciler::Task& task,
+                                  std::optional<Nanoseconds> timeout) {
+  if (!name_reconciler_) return task();
+  if (names_) names_->request_check();
+  name_reconciler_->after_updates(task, timeout);
+}
+
+void Daemon::report_host_change(const std::string& text) {
+  spdlog::warn("{} [{}]", text, kHostChanged);
+  emit(NodeEvents::plain("host_changed", text, event_time()));
+}
+
+std::vector<std::string> Daemon::host_problems() const {
+  std::vector<std::string> out = repairs_.problems();
+  const auto since = network_reconciler_ ? network_reconciler_->busy_since() : std::nullopt;
+  if (since && io::now() - *since > kPassDurationMax)
+    out.emplace_back(
+        "the firewall and routes: out of date, because nft or the disk does not respond");
+  return out;
 }
 
 void Daemon::leave() {
@@ -532,12 +612,15 @@ void Daemon::publish_names() {
   names_posted_ = false;
   overlay_dns_.invalidate();
   overlay_dns_.update(tun_addresses());
-  if (!names_) return;
+  if (names_) names_->set(name_sources());
+}
+
+NameTable::Sources Daemon::name_sources() const {
   NameTable::Sources sources = overlay_dns_.sources();
   for (auto& [name, member] : sources.members) member.addresses = tun_->reachable(member.addresses);
   std::erase_if(sources.overlay,
                 [&](const Prefix& range) { return tun_->reachable({range.address}).empty(); });
-  names_->set(std::move(sources));
+  return sources;
 }
 
 void Daemon::publish_name(const Id& peer) {
@@ -561,8 +644,7 @@ void Daemon::log(const node::Notice& notice) {
 }
 
 std::vector<Address> Daemon::tun_addresses() const {
-  if (!tun_) return {};
-  return tun_->reachable(node().self().addresses);
+  return routes_ ? routes_->device_addresses() : std::vector<Address>();
 }
 
 DaemonInfo Daemon::status_info(Nanoseconds delay) const {
@@ -586,12 +668,8 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   std::ranges::copy(route_coverage_.stale_rules(), std::back_inserter(out.route_problems));
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   std::ranges::copy(overlay_dns_.split_problems(), std::back_inserter(out.route_problems));
-  if (reconciler_) {
-    for (const Reconciler::Step& step : reconciler_->steps()) {
-      if (!step.problem.empty())
-        out.warnings.push_back({node::Notice::Level::kError, kHostChanged, step.problem});
-    }
-  }
+  for (const std::string& problem : host_problems())
+    out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
   if (web_ui_) web_ui_->describe(out);
   const config::Config& config = engine_.config();
   out.mtu = config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);

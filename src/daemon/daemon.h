@@ -11,6 +11,7 @@
 #include "daemon/dns/name_publisher.h"
 #include "daemon/drop_log.h"
 #include "daemon/etcd_backend.h"
+#include "daemon/log/log.h"
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
 #include "daemon/port_manager.h"
@@ -68,13 +69,18 @@ class Daemon {
   bool is_name_published(std::string_view peer) {
     return !names_ || (!names_posted_ && names_->is_published(peer));
   }
+  // These run `task` once the host reflects the changes so far; see Reconciler::after_updates().
+  void after_network_updates(const Reconciler::Task& task,
+                             std::optional<Nanoseconds> timeout = std::nullopt);
+  void after_checking_names(const Reconciler::Task& task,
+                            std::optional<Nanoseconds> timeout = std::nullopt);
   // Whether the userspace stack replaces the TUN device, on this node and on another.
   bool is_userspace() const { return !tun_; }
   bool is_userspace_peer(const Id& peer) const;
   gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
-  const KillSwitch& kill_switch() const { return kill_switch_; }
+  const KillSwitch& kill_switch() const { return reported_kill_switch_; }
   const NodeWebUi& web_ui() const { return *web_ui_; }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
   // Null if names are not published on this host.
@@ -111,7 +117,9 @@ class Daemon {
   Result<void, Error> open_gateway();
   void update_gateway();
   void apply_policy();
-  void update_tun_addresses();
+  void update_network();
+  void on_tun_addresses();
+  NftCounters sample_firewall_drops();
   void sample_traffic();
   void trim_memory();
   void handle(const node::Event& event);
@@ -122,9 +130,13 @@ class Daemon {
   void emit_master_event();
   void watch_host();
   void log_start() const;
-  void start_reconciler();
-  void request_repair(Nanoseconds delay);
-  Result<void, Error> apply_kill_switch_without_tun();
+  Result<void, Error> start_reconcilers();
+  Reconciler::Work plan_network();
+  Reconciler::Work plan_kill_switch_without_tun();
+  Reconciler::Work plan_names();
+  void report_host_change(const std::string& text);
+  std::vector<std::string> host_problems() const;
+  NameTable::Sources name_sources() const;
   void open_names();
   bool has_dns_server() const { return overlay_dns_.server() || (names_ && names_->server()); }
   void open_routes();
@@ -134,6 +146,7 @@ class Daemon {
   void publish_name(const Id& peer);
   void reload_on_signal();
 
+  std::optional<LogThread> log_thread_;  // first, so that it covers the destruction of the others
   local_api::LineRing log_lines_;
   local_api::LineRing event_lines_;
   std::optional<Id> master_;  // last one reported
@@ -156,15 +169,22 @@ class Daemon {
   EtcdBackend etcd_{engine_};
   std::optional<Error> tun_error_;
   std::optional<Exit> exit_;  // set while leaving
-  KillSwitch kill_switch_{store().directory()};
-  std::optional<Reconciler> reconciler_;
+  // There are two, so that a hung systemd-resolved cannot delay a repair of the firewall.
+  std::unique_ptr<Reconciler> network_reconciler_;  // null if tun.enable is "no"
+  std::unique_ptr<Reconciler> name_reconciler_;     // null without a TUN device
+  KillSwitch kill_switch_{store().directory()};     // belongs to the thread of the first
+  KillSwitch reported_kill_switch_ = kill_switch_;  // a copy, for queries
+  std::optional<NftMonitor> ruleset_;
+  NftCounters firewall_drops_;
+  RepairLog repairs_{[this](const std::string& text) { report_host_change(text); }};
   std::unique_ptr<RouteManager> routes_;  // null without a TUN device
   node::LookupWaiter lookups_;
   OverlayDns overlay_dns_{engine_, routes_, lookups_, [this] {
                             if (names_) names_->resume();
                           }};
-  std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
-  bool names_posted_ = false;             // publish_names() is pending
+  std::optional<NameApplier> name_applier_;  // belongs to name_reconciler_'s thread
+  std::unique_ptr<NamePublisher> names_;     // set while a TUN device is up and dns.names is on
+  bool names_posted_ = false;                // publish_names() is pending
   std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;

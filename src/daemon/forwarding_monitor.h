@@ -1,6 +1,6 @@
 // Finds out whether the host really forwards its advertised routes, whichever firewall it runs.
 // Writes a probe into the TUN device, and compares the counters of Firewall::main_table(). That
-// table drops the probe before it can leave the host. Event loop thread only.
+// table drops the probe before it can leave the host. Not thread-safe.
 #pragma once
 #include "base/instant.h"
 #include "daemon/host_network/firewall.h"

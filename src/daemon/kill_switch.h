@@ -2,7 +2,8 @@
 #pragma once
 #include "daemon/host_network/firewall.h"
 #include "daemon/host_network/host_routes.h"
-#include "daemon/host_network/reconciler.h"
+#include "daemon/host_network/nftables.h"
+#include "daemon/host_network/repair_log.h"
 #include "runtime/config_file.h"
 #include "runtime/setup.h"
 #include "runtime/store/state_paths.h"

@@ -109,6 +109,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
     return !is_exit(range) && covers(range, Prefix::host(resolver));
   };
   const auto is_routed = [&](const node::RouteEntry& entry) {
+    if (routes_ && !routes_->is_installed(entry.range)) return false;
     return is_in(entry.range) && is_in_use(node, entry);
   };
   const node::RoutePolicy& policy = node.routes().policy();

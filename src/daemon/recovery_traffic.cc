@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include "base/hub_errors.h"
-#include "daemon/host_network/time_servers.h"
 #include "daemon/route_manager.h"
 #include "io/clock.h"
 #include "runtime/status/peers.h"
@@ -56,7 +55,6 @@ RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewa
       scope.uses_exit ? !is_served(kAllIpv4) && !is_served(kAllIpv6) : !out.stranded.empty();
   out.needs_time = is_clock_wrong && is_cut_off;
   out.names = underlay_names(engine);
-  if (out.needs_time) out.names.merge(read_time_servers());
   out.user = ::geteuid();
   return out;
 }

@@ -5,7 +5,8 @@
 
 namespace ginnel::daemon {
 
-// `routers` holds the router in use for each range. Event loop thread only.
+// `routers` holds the router in use for each range. Omits the names of time servers. Event loop
+// thread only.
 RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewall,
                                  const std::map<Prefix, Id>& routers);
 

@@ -4,7 +4,6 @@
 #include "base/internet.h"
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
-#include "io/linux/port_owner.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -156,14 +155,15 @@ Error route_conflict_error(const Prefix& range, const node::LocalRange& local) {
           "if these are different subnets, renumber one of them"};
 }
 
-RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, KillSwitch& kill_switch,
-                           Callbacks callbacks)
+RouteManager::RouteManager(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
+                           Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks)
     : engine_(engine),
       tun_(tun),
-      kill_switch_(kill_switch),
+      reconciler_(reconciler),
+      repairs_(repairs),
       callbacks_(std::move(callbacks)),
-      host_(engine.startup_state().store.directory(), tun.device().name(), tun.is_persistent()),
-      monitor_(tun.device()) {
+      applier_(engine.startup_state().store.directory(), tun, kill_switch) {
+  report_.addresses = tun.addresses();
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
@@ -173,72 +173,92 @@ void RouteManager::set_network(const runtime::HostNetwork& network) {
 }
 
 void RouteManager::update() {
+  update_desired_state();
+  reconciler_.update();
+}
+
+void RouteManager::update_desired_state() {
   update_policy();
   report_router_changes();
+  addresses_ = engine_.node().self().addresses;
+  has_kill_switch_ = uses_kill_switch(engine_);
   firewall_ = desired_firewall();
-  reconcile();
+  firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
 }
 
 void RouteManager::members_changed() {
-  if (shares_overlay()) callbacks_.request_repair();
-}
-
-void RouteManager::reconcile() {
-  const bool had_failed = router_failure().has_value();
-  firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
-  update_guest_resolvers();
-  const bool has_kill_switch = uses_kill_switch(engine_);
-  outcome_ = host_.apply(firewall_, network_.interfaces,
-                         {.has_ipv6 = tun_.families().v6,
-                          .kill_switch = has_kill_switch,
-                          .has_addresses = tun_.is_active()});
-  // The main table now blocks new flows, so none can start after the kill switch has listed the
-  // TCP servers. A failure is reported by its own step of the Reconciler.
-  (void)(has_kill_switch ? kill_switch_.load(firewall_) : kill_switch_.unload());
-  report_side_effects();
-  if (router_failure().has_value() != had_failed) update_policy();
-  if (tun_.is_active() && !router_failure())
-    monitor_.check(firewall_, network_view(), host_.main_table());
-  Ranges blocked_ranges;
-  for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
-  engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
-  if (!outcome_.drift.empty()) drift_ = outcome_.drift;
-}
-
-Repair RouteManager::repair() {
-  if (shares_overlay()) {
-    update();
-  } else {
-    reconcile();
-  }
-  return {std::exchange(drift_, ""), outcome_.firewall ? outcome_.firewall : outcome_.routes};
+  if (shares_overlay()) reconciler_.schedule();
 }
 
 void RouteManager::set_dns_addresses(std::set<Address> addresses) {
   if (addresses == dns_addresses_) return;
   dns_addresses_ = std::move(addresses);
-  if (serves_guests()) callbacks_.request_repair();
+  if (serves_guests()) reconciler_.update();
 }
 
-// Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
-void RouteManager::update_guest_resolvers() {
-  firewall_.guest_resolvers.clear();
-  foreign_resolvers_.clear();
-  if (!serves_guests()) return;
-  for (const Address& address : dns_addresses_) {
-    if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
-      foreign_resolvers_.insert(address);
-    } else {
-      firewall_.guest_resolvers.insert(Prefix::host(address));
-    }
+Reconciler::Work RouteManager::plan() {
+  if (shares_overlay()) {
+    update_desired_state();
+  } else {
+    firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
   }
+  const NetworkApplier::Desired desired{
+      .firewall = firewall_,
+      .network = network_,
+      .addresses = addresses_,
+      .guest_dns_addresses = serves_guests() ? dns_addresses_ : std::set<Address>(),
+      .kill_switch = has_kill_switch_,
+      .requires_firewall = engine_.config().tun.require_firewall};
+  Ranges routed, advertised;
+  for (const auto& [range, router] : reported_routers_) routed.insert(range);
+  for (const AdvertisedRoute& route : firewall_.advertised) advertised.insert(route.range);
+  // During the pass, the kernel may be in the previous state or in the new one.
+  std::erase_if(installed_, [&](const Prefix& range) { return !routed.contains(range); });
+  forwarded_.insert(advertised.begin(), advertised.end());
+  return [this, desired, routed, advertised] {
+    return [this, routed, advertised, report = applier_.apply(desired)] {
+      if (!report.outcome.routes) installed_ = routed;
+      const bool has_withdrawn = std::exchange(forwarded_, advertised) != advertised;
+      handle_report(report);
+      if (has_withdrawn) update();
+    };
+  };
+}
+
+void RouteManager::handle_report(const NetworkApplier::Report& report) {
+  const bool had_failed = router_failure().has_value();
+  const bool has_new_addresses = report.addresses != report_.addresses;
+  report_ = report;
+  report_side_effects();
+  if (router_failure().has_value() != had_failed) update_policy();
+  Ranges blocked_ranges;
+  for (const auto& [range, error] : blocked()) blocked_ranges.insert(range);
+  engine_.node().health().set_blocked_routes(std::move(blocked_ranges));
+  const HostConfigurator::Outcome& outcome = report.outcome;
+  repairs_.record("the firewall and routes",
+                  {outcome.drift, outcome.firewall ? outcome.firewall : outcome.routes});
+  repairs_.record("the TUN device", report.device);
+  if (has_new_addresses) callbacks_.on_addresses();
+}
+
+NftCounters RouteManager::firewall_drops() const {
+  NftCounters out;
+  for (const NftTable& table : report_.filter_tables) {
+    for (const auto& [reason, packets] : table.drops()) out[reason] += packets;
+  }
+  return out;
 }
 
 void RouteManager::update_policy() {
   node::RoutePolicy policy{.accept = accept_rules(engine_)};
-  for (const AdvertisedRoute& route : engine_.config().routes.advertise) {
-    if (!router_failure()) policy.advertised.push_back(route.range);
+  for (const AdvertisedRoute& route : engine_.config().routes.advertise)
+    policy.advertised.push_back(route.range);
+  // The access rules take a public subnet that is not advertised for a part of the internet. A
+  // range must therefore stay advertised for as long as the firewall may accept packets for it.
+  for (const Prefix& range : forwarded_) {
+    if (std::ranges::count(policy.advertised, range) == 0) policy.advertised.push_back(range);
   }
+  if (router_failure()) policy.advertised.clear();
   const HostLayout layout = HostLayout::analyze(network_view(), tunnel_scope());
   for (const auto& [range, interface] : layout.local) {
     const bool is_configured = std::ranges::count(engine_.config().routes.local, range) > 0;
@@ -254,7 +274,7 @@ TunnelScope RouteManager::tunnel_scope() const {
   TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
   // Otherwise a LAN could capture their traffic by blocking the hubs.
   out.subnets = engine_.node().routes().pending_subnets();
-  const io::TunSetup setup = tun_.setup();
+  const io::TunSetup setup = tun_.setup_for(engine_.node().self().addresses);
   for (const auto& own : setup.addresses) out.overlay.insert(Prefix::make(own.address, own.length));
   for (const io::Route& route : setup.routes) out.subnets.insert(route.target);
   for (const auto& [range, router] : reported_routers_) {
@@ -343,13 +363,13 @@ std::vector<Error> RouteManager::side_effects() const {
                    range.text() + " is routed into the tunnel instead of " + interface,
                    "to reach it directly, add it to routes.local"});
   }
-  for (const std::string& interface : host_.loosened_interfaces()) {
+  for (const std::string& interface : report_.loosened_interfaces) {
     out.push_back(
         {Errc::kAddressInUse,
          "rp_filter on " + interface + " is loose while its LAN overlaps an accepted subnet",
          "if you trust this LAN, add its subnet to routes.local"});
   }
-  for (const Address& address : foreign_resolvers_) {
+  for (const Address& address : report_.foreign_resolvers) {
     out.push_back({Errc::kPortBusy,
                    "another DNS server answers containers and VMs on " + address.text(),
                    "for member names, make it forward ginnel.internal to port " +
@@ -385,13 +405,14 @@ std::optional<RouteManager::Origin> RouteManager::origin_of(const Address& addre
 
 std::optional<Error> RouteManager::router_failure() const {
   if (engine_.config().routes.advertise.empty()) return std::nullopt;
-  return error_with_context(outcome_.firewall ? outcome_.firewall : outcome_.forwarding,
-                            "cannot advertise routes");
+  return error_with_context(
+      report_.outcome.firewall ? report_.outcome.firewall : report_.outcome.forwarding,
+      "cannot advertise routes");
 }
 
 std::optional<Error> RouteManager::routes_failure() const {
-  const bool could_leak = firewall_.scope.uses_exit && outcome_.firewall;
-  return error_with_context(could_leak ? outcome_.firewall : outcome_.routes,
+  const bool could_leak = firewall_.scope.uses_exit && report_.outcome.firewall;
+  return error_with_context(could_leak ? report_.outcome.firewall : report_.outcome.routes,
                             "cannot install accepted routes");
 }
 
@@ -422,6 +443,7 @@ std::map<Prefix, Error> RouteManager::broken() const {
     if (range.address.is_v4() || tun_.families().v6) look_up(range, outside);
   }
   for (const auto& [range, router] : reported_routers_) {
+    if (!is_installed(range)) continue;
     look_up(range,
             is_exit(range) ? firewall_.host.exit_exceptions : firewall_.host.subnet_exceptions);
     if (!engine_.node().health().is_blocked(router, range)) continue;
@@ -435,14 +457,14 @@ std::map<Prefix, Error> RouteManager::broken() const {
 std::vector<Error> RouteManager::forwarding_problems(
     const std::map<Prefix, Error>& broken_routes) const {
   std::vector<Error> out;
-  for (const auto& failure :
-       {router_failure(), routes_failure(),
-        error_with_context(outcome_.firewall, "the overlay is not protected from the LAN")}) {
+  for (const auto& failure : {router_failure(), routes_failure(),
+                              error_with_context(report_.outcome.firewall,
+                                                 "the overlay is not protected from the LAN")}) {
     if (failure) out.push_back(*failure);
   }
   for (const auto& [range, error] : blocked()) out.push_back(error);
   for (const auto& [range, error] : broken_routes) out.push_back(error);
-  std::ranges::copy(monitor_.lan_problems(), std::back_inserter(out));
+  std::ranges::copy(report_.lan_problems, std::back_inserter(out));
   return out;
 }
 

@@ -1,15 +1,13 @@
-// Keeps the [routes] configuration, the node and the kernel in sync. A route is advertised only
-// while the host can forward it, and installed only while the node uses it.
+// Keeps the [routes] configuration, the node and the kernel in sync. A route is withdrawn if
+// the host cannot forward it, and installed only while the node uses it. This class decides, and
+// its NetworkApplier acts.
 //
 // Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
 // loop thread only.
 #pragma once
 #include "daemon/accept_rules.h"
-#include "daemon/forwarding_monitor.h"
-#include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
-#include "daemon/kill_switch.h"
-#include "daemon/tun/tun_link.h"
+#include "daemon/network_applier.h"
 #include "runtime/engine/engine.h"
 #include "runtime/hub_sources.h"
 
@@ -18,28 +16,32 @@ namespace ginnel::daemon {
 class RouteManager {
  public:
   struct Callbacks {
-    std::function<void()> request_repair;
+    std::function<void()> on_addresses;                       // device_addresses() has changed
     std::function<void(const std::string&)> on_route_change;  // a new router or side effect
   };
 
-  RouteManager(runtime::Engine& engine, const TunLink& tun, KillSwitch& kill_switch,
-               Callbacks callbacks);
+  // `reconciler` must call plan(), and must be stopped before this object is destroyed.
+  RouteManager(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
+               Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks);
 
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
-  // Call when a peer changes. Changes in one loop iteration are coalesced.
+  // Call when a peer changes.
   void members_changed();
-  // The Reconciler's step for the firewall, forwarding and routes.
-  Repair repair();
-  const runtime::HostNetwork& network() const { return network_; }
-  std::optional<Error> firewall_failure() const { return outcome_.firewall; }
-  NftCounters firewall_drops() const { return host_.drops(); }
+  Reconciler::Work plan();
+
+  // The node's addresses that the TUN device has.
+  std::vector<Address> device_addresses() const { return tun_.reachable(report_.addresses); }
+  // False from the selection of a router for `range` until the host has been configured for it.
+  bool is_installed(const Prefix& range) const { return installed_.contains(range); }
+  std::optional<Error> firewall_failure() const { return report_.outcome.firewall; }
+  NftCounters firewall_drops() const;
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
   std::optional<Error> routes_failure() const;
   // Advertised ranges that this host does not forward.
-  const std::map<Prefix, Error>& blocked() const { return monitor_.blocked(); }
+  const std::map<Prefix, Error>& blocked() const { return report_.blocked; }
   // Ranges that the kernel does not route into the tunnel, or that their router does not forward.
   std::map<Prefix, Error> broken() const;
   // Asks the kernel which interface it would use. Empty if there is no route.
@@ -76,23 +78,26 @@ class RouteManager {
   Firewall desired_firewall() const;
   bool shares_overlay() const { return !firewall_.host.overlay_lans.empty(); }
   void update_policy();
-  void update_guest_resolvers();
-  void reconcile();
+  void update_desired_state();
+  void handle_report(const NetworkApplier::Report& report);
   void report_router_changes();
   void report_side_effects();
 
   runtime::Engine& engine_;
   const TunLink& tun_;
-  KillSwitch& kill_switch_;
+  Reconciler& reconciler_;
+  RepairLog& repairs_;
   Callbacks callbacks_;
-  HostConfigurator host_;
-  ForwardingMonitor monitor_;
+  NetworkApplier applier_;         // belongs to the reconciler's thread
+  NetworkApplier::Report report_;  // the latest
   runtime::HostNetwork network_;
+  // These three are derived together, so that a pass never sees one ahead of the others.
   Firewall firewall_;
+  std::vector<Address> addresses_;
+  bool has_kill_switch_ = false;
   std::set<Address> dns_addresses_;
-  std::set<Address> foreign_resolvers_;  // those on which another program has port 53
-  HostConfigurator::Outcome outcome_;
-  std::string drift_;                       // found since the last repair()
+  Ranges installed_;                        // in both the latest report and the current pass
+  Ranges forwarded_;                        // advertised in either of them
   std::map<Prefix, Id> reported_routers_;   // as of the last event
   std::set<std::string> reported_effects_;  // likewise
 };

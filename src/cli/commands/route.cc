@@ -53,10 +53,11 @@ std::vector<Command> route_commands() {
        .examples = {"ginnel route ls", "ginnel route ls --json"},
        .exits = {1, 3, 4},
        .run = run_route_ls,
-       .notes = "States: own (advertised by this node), offered (advertised but not accepted), "
-                "refused (assigned by the policy, but in routes.refuse), active (in use), standby "
-                "(used if the active router fails), clash (conflicts with a local range), waiting "
-                "(accepted but not advertised), blocked (packets do not get through)."},
+       .notes =
+           "States: own (advertised by this node), offered (advertised but not accepted), "
+           "refused (assigned by the policy, but in routes.refuse), active (in use), standby "
+           "(used if the active router fails), clash (conflicts with a local range), waiting "
+           "(accepted but not advertised or installed yet), blocked (packets do not get through)."},
       {.name = "route add",
        .synopsis = "RANGE",
        .summary = "Advertise a subnet, or act as an exit node",

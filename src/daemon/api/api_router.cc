@@ -19,6 +19,9 @@
 namespace ginnel::daemon {
 namespace {
 
+// How long a reload waits for a hung systemd-resolved.
+constexpr Nanoseconds kReloadNamesTimeout = 5s;
+
 std::string connect_response(const Result<void, Error>& outcome) {
   if (outcome)
     return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
@@ -26,6 +29,12 @@ std::string connect_response(const Result<void, Error>& outcome) {
   return "HTTP/1.1 " + std::to_string(local_api::http_status(outcome.error().code)) +
          " \r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: " +
          std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+// These describe the node together with the host's routes and firewall, which follow a moment
+// later.
+bool describes_host(std::string_view path) {
+  return path == "/v1/status" || path == "/v1/routes" || path.starts_with("/v1/why/");
 }
 
 }  // namespace
@@ -72,7 +81,11 @@ void ApiRouter::look_up_and_handle(ApiRole role, const local_api::Request& reque
   const Responder caller =
       lookup.wants_all ? responder.holding(daemon_.node().directory_client().watch_all(io::now()))
                        : responder;
-  daemon_.after_lookup(lookup, [=, this] { handle_request(role, request, caller); });
+  const auto respond = [=, this] { handle_request(role, request, caller); };
+  if (!describes_host(local_api::path_of(request.target)))
+    return daemon_.after_lookup(lookup, respond);
+  daemon_.after_lookup(
+      lookup, [=, this] { daemon_.after_network_updates(respond, Reconciler::kQueryTimeout); });
 }
 
 void ApiRouter::handle(const node::Event& event) {
@@ -231,7 +244,11 @@ void ApiRouter::relocate_hubs(const doc::HubMovedRequest& request, const Respond
 void ApiRouter::reload(const Responder& responder) {
   const auto plan = daemon_.reload();
   if (!plan) return responder.fail(plan.error());
-  responder.ok(doc::encode(doc::Reloaded{plan->changed, plan->restart}));
+  const auto respond = [responder, body = doc::encode(doc::Reloaded{
+                                       plan->changed, plan->restart})] { responder.ok(body); };
+  // The caller may rely on a kill switch as soon as the command returns. Names protect nothing.
+  daemon_.after_network_updates(
+      [=, this] { daemon_.after_checking_names(respond, kReloadNamesTimeout); });
 }
 
 void ApiRouter::leave(const Responder& responder) {

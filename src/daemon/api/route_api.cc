@@ -65,9 +65,12 @@ bool follows_policy_in(const node::Node& node, config::Config::Routes routes,
                              [&](const AcceptRule& rule) { return scope.overlaps(*rule.range); });
 }
 
-doc::Route route_row(const node::Node& node, const node::RouteEntry& entry,
+doc::Route route_row(const Daemon& daemon, const node::RouteEntry& entry,
                      const std::map<Prefix, Error>& broken) {
+  const node::Node& node = daemon.node();
   const PeerInfo router = lookup_peer(node, entry.router);
+  if (is_in_use(node, entry) && daemon.routes() && !daemon.routes()->is_installed(entry.range))
+    return {entry.range.text(), router.name, "waiting", "this host has not installed it yet"};
   if (is_in_use(node, entry) && broken.contains(entry.range))
     return {entry.range.text(), router.name, "blocked", broken.at(entry.range).text};
   if (entry.is_accepted && !entry.conflict && is_router_down(node, router))
@@ -89,17 +92,17 @@ doc::Route route_row(const node::Node& node, const node::RouteEntry& entry,
 void RouteApi::list(const local_api::Responder& responder) { responder.ok(doc::encode(listing())); }
 
 void RouteApi::add_route(const doc::RouteChange& request, const local_api::Responder& responder) {
-  respond(change(Edit::kAdd, request), responder);
+  enqueue({Edit::kAdd, request, responder});
 }
 
 void RouteApi::accept_route(const doc::RouteChange& request,
                             const local_api::Responder& responder) {
-  respond(change(Edit::kAccept, request), responder);
+  enqueue({Edit::kAccept, request, responder});
 }
 
 void RouteApi::remove_route(const doc::RouteChange& request,
                             const local_api::Responder& responder) {
-  respond(change(Edit::kRemove, request), responder);
+  enqueue({Edit::kRemove, request, responder});
 }
 
 void RouteApi::respond(const Result<bool, Error>& changed,
@@ -140,7 +143,7 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
         {own.range.text(), node.self().name, state, own.masquerade ? "" : "no masquerading"});
   }
   for (const node::RouteEntry& entry : node.routes().entries()) {
-    doc::Route& route = out.emplace_back(route_row(node, entry, broken));
+    doc::Route& route = out.emplace_back(route_row(daemon_, entry, broken));
     const auto& advertised = daemon_.config().routes.advertise;
     if (entry.conflict &&
         std::ranges::count(advertised, entry.range, &AdvertisedRoute::range) > 0) {
@@ -182,7 +185,7 @@ std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& br
   }
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
     if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
-    const doc::Route route = route_row(daemon_.node(), entry, broken);
+    const doc::Route route = route_row(daemon_, entry, broken);
     out.via = route.via;
     if (out.state != "active") out.state = route.state;
   }
@@ -212,7 +215,7 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   Explanation out;
   if (best)
     out.route.advertised =
-        route_row(node, *best, manager ? manager->broken() : std::map<Prefix, Error>());
+        route_row(daemon_, *best, manager ? manager->broken() : std::map<Prefix, Error>());
   if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
   out.route.address = address->text();
   out.route.device = interface;
@@ -314,52 +317,74 @@ RouteApi::EditResult RouteApi::remove(const doc::RouteChange& request, Routes& r
             "`ginnel config get routes.accept` shows the rules"});
 }
 
+void RouteApi::enqueue(Change change) {
+  changes_.push_back(std::move(change));
+  if (changes_.size() == 1) start_change();
+}
+
+void RouteApi::finish_change(const Result<bool, Error>& changed) {
+  respond(changed, changes_.front().responder);
+  changes_.pop_front();
+  if (!changes_.empty()) start_change();
+}
+
 // Reloads first, in case the file was edited by hand.
-Result<bool, Error> RouteApi::change(Edit edit, const doc::RouteChange& request) {
+void RouteApi::start_change() {
+  if (changes_.front().responder.cancelled()) return finish_change(false);
+  const Edit edit = changes_.front().edit;
+  const doc::RouteChange& request = changes_.front().request;
   const RouteManager* manager = daemon_.routes();
   const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !daemon_.is_userspace());
   if (needs_tun && !manager) {
-    return Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
-                      "ginnel doctor"});
+    return finish_change(
+        Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
+                   "ginnel doctor"}));
   }
-  if (const auto loaded = daemon_.reload(); !loaded) return Fail(loaded.error());
+  if (const auto loaded = daemon_.reload(); !loaded) return finish_change(Fail(loaded.error()));
   const Routes before = daemon_.config().routes;
   Routes after = before;
   EditResult done = edit == Edit::kAdd      ? add(request, after)
                     : edit == Edit::kAccept ? accept(request, after)
                                             : remove(request, after);
-  if (done) done = store(after);
-  if (!done) return Fail(done.error());
+  if (!done) return finish_change(Fail(done.error()));
   const bool changed = after.advertise != before.advertise || after.accept != before.accept ||
                        after.refuse != before.refuse;
-  if (!manager || edit == Edit::kRemove) return changed;
-  const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
-  if (!failure) return changed;
-  (void)store(before);
-  return Fail(*failure);
+  store(after, [=, this](const EditResult& stored) {
+    if (!stored) return finish_change(Fail(stored.error()));
+    if (!manager || edit == Edit::kRemove) return finish_change(changed);
+    const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
+    if (!failure) return finish_change(changed);
+    store(before, [this, failure](const EditResult&) { finish_change(Fail(*failure)); });
+  });
 }
 
-RouteApi::EditResult RouteApi::store(const Routes& routes) {
+void RouteApi::store(const Routes& routes, const Done& done) {
   const std::filesystem::path& path = daemon_.config_path();
   auto text = runtime::read_config_text(path);
   // An ephemeral node can run without the file.
   std::error_code error;
   if (daemon_.store().is_discarding() && !std::filesystem::exists(path, error) && !error)
     text = std::string();
-  if (!text) return Fail(text.error());
+  if (!text) return done(Fail(text.error()));
   auto edited = config::set_key(*text, "routes.advertise", list_literal(routes.advertise));
   if (edited) edited = config::set_key(*edited, "routes.accept", list_literal(routes.accept));
   if (edited && routes.refuse != daemon_.config().routes.refuse)
     edited = config::set_key(*edited, "routes.refuse", list_literal(routes.refuse));
   if (!edited) {
-    return Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
-                      "edit [routes] manually, then run `ginnel config reload`"});
+    return done(Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
+                           "edit [routes] manually, then run `ginnel config reload`"}));
   }
-  if (auto written = runtime::write_config_text(path, *edited); !written) return written;
-  const auto loaded = daemon_.reload();
-  if (loaded) return {};
-  (void)runtime::write_config_text(path, *text);
-  return Fail(loaded.error());
+  write_config(*edited, [this, done, original = *text](const EditResult& written) {
+    if (!written) return done(written);
+    const auto loaded = daemon_.reload();
+    if (loaded) return daemon_.after_network_updates([done] { done({}); });
+    write_config(original,
+                 [done, failure = loaded.error()](const EditResult&) { done(Fail(failure)); });
+  });
+}
+
+void RouteApi::write_config(std::string text, Done done) {
+  done(runtime::write_config_text(daemon_.config_path(), text));
 }
 
 }  // namespace ginnel::daemon

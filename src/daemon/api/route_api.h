@@ -3,6 +3,8 @@
 #pragma once
 #include <ginnel/id.h>
 
+#include <deque>
+
 #include "runtime/api_server/message.h"
 #include "runtime/config/config.h"
 #include "runtime/doc/paths.h"
@@ -36,6 +38,12 @@ class RouteApi {
   using Routes = config::Config::Routes;
   using EditResult = Result<void, Error>;
   enum class Edit : std::uint8_t { kAdd, kAccept, kRemove };
+  using Done = std::function<void(const EditResult&)>;
+  struct Change {
+    Edit edit;
+    doc::RouteChange request;
+    local_api::Responder responder;
+  };
 
   doc::RouteList listing() const;
   void respond(const Result<bool, Error>& changed, const local_api::Responder& responder) const;
@@ -43,11 +51,15 @@ class RouteApi {
   EditResult accept(const doc::RouteChange& request, Routes& routes) const;
   EditResult remove(const doc::RouteChange& request, Routes& routes) const;
   Result<std::string, Error> find_sole_router(const AcceptRule& rule) const;
-  // Returns true if the configured routes changed.
-  Result<bool, Error> change(Edit edit, const doc::RouteChange& request);
-  EditResult store(const Routes& routes);
+  void enqueue(Change change);
+  void start_change();
+  // `changed` is true if the configured routes changed.
+  void finish_change(const Result<bool, Error>& changed);
+  void store(const Routes& routes, const Done& done);
+  void write_config(std::string text, Done done);
 
   Daemon& daemon_;
+  std::deque<Change> changes_;  // only the first is in progress, since each rewrites the file
 };
 
 }  // namespace ginnel::daemon

@@ -40,8 +40,14 @@ void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& 
   Condition condition{responder,  request.condition, request.peer,
                       request.at, std::nullopt,      now + kWaitNoticeDelay};
   if (request.timeout) condition.deadline = now + *request.timeout;
-  conditions_.push_back(std::move(condition));
-  check_all();
+  const auto start = [this, condition] {
+    conditions_.push_back(condition);
+    check_all();
+  };
+  if (condition.peer.empty()) return start();
+  // Another program may just have removed the peer's name.
+  const Nanoseconds timeout = request.timeout.value_or(Reconciler::kQueryTimeout);
+  daemon_.after_checking_names(start, std::min(timeout, Reconciler::kQueryTimeout));
 }
 
 void WaitApi::check_all() {
@@ -60,7 +66,9 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
   }
   condition.awaits_name = is_satisfied(condition, status);
   if (condition.awaits_name && are_names_ready(condition)) {
-    condition.responder.ok(R"({"v":1})");
+    // The peer or the rules may have brought routes, which the caller is about to use.
+    daemon_.after_network_updates([responder = condition.responder] { responder.ok(R"({"v":1})"); },
+                                  Reconciler::kQueryTimeout);
     return true;
   }
   if (PeerSpec::parse(condition.peer, status.network).has_foreign_domain()) {

@@ -12,6 +12,7 @@
 
 #include "daemon/dns/hosts_text.h"
 #include "io/as_invoker.h"
+#include "io/blocking.h"
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/linux/process_identity.h"
@@ -57,6 +58,7 @@ Result<void, Error> lock(int fd, const std::filesystem::path& path, int retries)
 // Replaces the contents with `edit(contents)` under an exclusive lock.
 Result<void, Error> edit_file(const std::filesystem::path& path, int flags, int lock_retries,
                               const std::function<std::string(const std::string&)>& edit) {
+  io::assert_may_block("editing the hosts file");
   const io::AsInvoker invoker;
   const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
   if (!fd) return Fail(file_error(path, errno));

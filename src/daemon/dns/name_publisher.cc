@@ -11,22 +11,25 @@
 namespace ginnel::daemon {
 namespace {
 
-// A check covers all names, so it is rare unless a notification or a failed lookup calls for it.
-constexpr Nanoseconds kCheckInterval = 60s;
-// Each call to a hung systemd-resolved blocks the event loop.
-constexpr Nanoseconds kResolvedRetryInterval = 5s;
 // Each write of /etc/hosts covers all names.
 constexpr TokenBucket kPublishLimit{16, 2s};
 
-void warn(const Error& error) { spdlog::warn("names: {} [{}]", error.text, code_name(error.code)); }
+HostsEntries entries_for(const HostsEntries& all, std::string_view name) {
+  HostsEntries out;
+  const auto has_name = [&](const auto& entry) { return entry.first == name; };
+  std::ranges::copy_if(all.primary, std::back_inserter(out.primary), has_name);
+  std::ranges::copy_if(all.others, std::back_inserter(out.others), has_name);
+  if (all.short_names.contains(std::string(name))) out.short_names.emplace(name);
+  return out;
+}
 
 }  // namespace
 
 NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& options,
-                             std::function<void()> request_repair)
+                             NameTable::Sources sources, Reconciler& reconciler)
     : loop_(loop),
       options_(options),
-      request_repair_(std::move(request_repair)),
+      reconciler_(reconciler),
       table_(options.network, {}),
       short_names_(
           loop,
@@ -37,45 +40,48 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
           std::bind_front(query_resolver, table_.search_domain()), options.remembered),
       probe_(loop, [this] { handle_failed_lookup(); }),
       settings_probe_(loop, [this] { handle_failed_lookup(); }) {
-  probe_.set_names({{options.name + "." + table_.domain(), options.addresses}});
+  set_own_name(options.name);
   publish_alarm_ = loop_.add_alarm([this] {
     kPublishLimit.try_consume(io::now(), publish_bucket_);
     publish();
   });
-  choose_backend();
-  next_check_ = io::now() + kCheckInterval;
+  desired_.id = options.id;
+  desired_.network = options.network;
+  desired_.link = options.link;
+  desired_.search_domain = table_.search_domain();
+  set(std::move(sources));
 }
 
 NamePublisher::~NamePublisher() {
-  close_resolved();
-  close_hosts();
   loop_.remove(publish_alarm_);
+  reconciler_.update();
 }
 
-// Returns true if the backend has changed.
-bool NamePublisher::choose_backend() {
-  if (hosts_ && io::now() < next_resolved_attempt_) return false;
-  auto resolved = Resolved::connect(read_system_file("/etc/resolv.conf"),
-                                    read_system_file("/etc/nsswitch.conf"));
-  if (resolved && resolved_ && resolved_->is_running()) return false;
-  if (resolved_) spdlog::warn("names: systemd-resolved is no longer available");
-  close_resolved();
-  if (resolved && !options_.addresses.empty()) {
-    const auto done = open_resolved(std::move(resolved));
-    if (done) {
-      close_hosts();
-      return true;
-    }
-    if (!hosts_) warn(done.error());
-    const bool is_denied = done.error().code == Errc::kPermission;
-    next_resolved_attempt_ = io::now() + (is_denied ? kCheckInterval : kResolvedRetryInterval);
+NameApplier::Desired NamePublisher::plan() {
+  has_planned_ = true;
+  NameApplier::Desired out = desired_;
+  desired_.doubt = NameApplier::Doubt::kNone;
+  return out;
+}
+
+void NamePublisher::handle_report(NameApplier::Report report) {
+  if (!has_planned_) return;  // the pass was for the publisher that this one has replaced
+  const bool has_switched = report.backend != report_.backend;
+  report_ = std::move(report);
+  if (!report_.needs_server) {
+    server_.reset();
+    desired_.server.reset();
+  } else if (!desired_.server) {
+    desired_.server = open_server();
+    reconciler_.update();
   }
-  if (hosts_) return false;
-  open_hosts();
-  return true;
+  if (has_switched) return publish();
+  // The host's search domains may have changed too.
+  if (report_.has_checked && update_entries()) reconciler_.schedule();
 }
 
-Result<void, Error> NamePublisher::open_resolved(std::unique_ptr<Resolved> resolved) {
+Result<Endpoint, Error> NamePublisher::open_server() {
+  if (options_.addresses.empty()) return Fail(Error{Errc::kNoTun, "no overlay address", ""});
   // The port is ephemeral, because other programs may bind port 53 on all addresses.
   const Address own = options_.addresses.front();
   auto server =
@@ -87,52 +93,22 @@ Result<void, Error> NamePublisher::open_resolved(std::unique_ptr<Resolved> resol
                               .on_no_response = options_.on_no_response,
                               .prepare = std::bind_front(&NamePublisher::prepare, this)});
   if (!server) return Fail(server.error());
-  if (const auto done = set_link(*resolved, **server); !done) return done;
-  resolved_ = std::move(resolved);
   server_ = *std::move(server);
-  (void)loop_.watch(resolved_->fd(), {.read = true}, [this](io::Ready) {
-    if (resolved_->take_changes()) suspect_drift();
-  });
-  return {};
-}
-
-void NamePublisher::close_resolved() {
-  if (resolved_) loop_.unwatch(resolved_->fd());
-  resolved_.reset();
-  server_.reset();
-}
-
-void NamePublisher::close_hosts() {
-  if (hosts_watch_) loop_.unwatch(hosts_watch_->fd());
-  hosts_watch_.reset();
-  hosts_.reset();
-  write_error_.reset();
-}
-
-Result<void, Error> NamePublisher::set_link(Resolved& resolved, const DnsServer& server) const {
-  return resolved.set_link(
-      {options_.link, server.local(), table_.routing_domains(), table_.search_domain()});
-}
-
-void NamePublisher::open_hosts() {
-  hosts_.emplace(kHostsPath, options_.id);
-  hosts_->request_access();
-  auto watch = io::FileWatch::open(kHostsPath);
-  if (!watch) return warn(watch.error());
-  hosts_watch_ = *std::move(watch);
-  (void)loop_.watch(hosts_watch_->fd(), {.read = true}, [this](io::Ready) {
-    if (hosts_watch_->poll_changed()) suspect_drift();
-  });
+  return server_->local();
 }
 
 void NamePublisher::set(NameTable::Sources sources) {
   split_domains_ = sources.settings.split;
-  const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
-  if (resolved_ && table_.routing_domains() != before.routing_domains()) {
-    if (const auto done = set_link(*resolved_, *server_); !done) warn(done.error());
-    suspect_drift();
+  table_ = NameTable(options_.network, std::move(sources));
+  if (auto domains = table_.routing_domains(); domains != desired_.domains) {
+    desired_.domains = std::move(domains);
+    reconciler_.update();
   }
   publish();
+}
+
+void NamePublisher::set_own_name(const std::string& name) {
+  probe_.set_names({{name + "." + table_.domain(), options_.addresses}});
 }
 
 void NamePublisher::set_member(const std::string& name, std::optional<NameTable::Member> member) {
@@ -141,10 +117,19 @@ void NamePublisher::set_member(const std::string& name, std::optional<NameTable:
 
 bool NamePublisher::is_published(std::string_view name) {
   publish();  // applies what is scheduled, and starts the checks for it
-  if (hosts_ && short_names_.is_pending(name)) return false;
-  if (name.empty()) return true;
-  const bool is_written = !hosts_ || (written_ && !write_error_);
-  return table_.names().contains(name) && is_written && is_intact().value_or(true);
+  if (uses_hosts_file() && short_names_.is_pending(name)) return false;
+  if (name.empty()) return !reconciler_.has_pending_update();
+  if (!table_.names().contains(name) || report_.repair.failure) return false;
+  if (!uses_hosts_file()) return report_.domains == desired_.domains;
+  // While many members join, the file may never be entirely up to date.
+  return report_.written &&
+         entries_for(*report_.written, name) == entries_for(*desired_.entries, name);
+}
+
+void NamePublisher::request_check() {
+  publish();
+  desired_.doubt = std::max(desired_.doubt, NameApplier::Doubt::kRequested);
+  reconciler_.update();
 }
 
 void NamePublisher::schedule_publish() {
@@ -152,8 +137,8 @@ void NamePublisher::schedule_publish() {
 }
 
 void NamePublisher::publish() {
-  if (hosts_) write_hosts(select_short_names());
-  settings_probe_.set_names(table_.check_names(resolved_ != nullptr));
+  if (update_entries()) reconciler_.update();
+  settings_probe_.set_names(table_.check_names(report_.backend == NameApplier::Backend::kResolved));
 }
 
 // Decides on a short name when systemd-resolved asks for it.
@@ -181,29 +166,32 @@ ShortNames::NameSet NamePublisher::select_short_names() {
     options_.remembered = short_names_.remembered();
     options_.remember(options_.remembered);
   }
-  for (const std::string& taken : names_in_hosts(read_system_file(kHostsPath), out))
-    out.erase(taken);
   return out;
 }
 
-// A reverse lookup returns the first line with the address.
-void NamePublisher::write_hosts(const std::set<std::string>& short_names) {
-  std::vector<std::pair<std::string, std::string>> primary, others;
-  for (const auto& [name, addresses] : table_.names()) {
-    for (const Address& address : addresses)
-      (table_.is_primary_name(name, address) ? primary : others).emplace_back(name, address.text());
+// Returns true if /etc/hosts must be written.
+bool NamePublisher::update_entries() {
+  if (!uses_hosts_file()) {
+    desired_.entries.reset();
+    return false;
   }
-  const auto done = hosts_->write(hosts_lines(options_.network, std::move(primary), short_names) +
-                                  hosts_lines(options_.network, std::move(others), short_names));
-  // `ginnel doctor` reports a file that was never writable.
-  written_ = written_ || done;
-  write_error_ = done || !written_ ? std::nullopt : std::optional(done.error());
+  HostsEntries entries;
+  entries.short_names = select_short_names();
+  for (const auto& [name, addresses] : table_.names()) {
+    for (const Address& address : addresses) {
+      auto& lines = table_.is_primary_name(name, address) ? entries.primary : entries.others;
+      lines.emplace_back(name, address.text());
+    }
+  }
+  if (desired_.entries && *desired_.entries == entries) return false;
+  desired_.entries = std::make_shared<const HostsEntries>(std::move(entries));
+  return true;
 }
 
 std::optional<Error> NamePublisher::conflict_error() const {
   constexpr std::size_t kShown = 3;
   const std::set<std::string> names =
-      hosts_ ? hosts_->conflicting_names() : short_names_.claimed_by_other_networks();
+      uses_hosts_file() ? report_.conflicting_names : short_names_.claimed_by_other_networks();
   if (names.empty()) return std::nullopt;
   const auto shown_end = std::ranges::next(names.begin(), kShown, names.end());
   std::string list = fmt::format("{}", fmt::join(names.begin(), shown_end, ", "));
@@ -219,15 +207,15 @@ std::optional<Error> NamePublisher::resolution_error() const {
   const char* hint =
       "check that the hosts line of /etc/nsswitch.conf starts with `files`, and that /etc/hosts "
       "has no other entry for this name";
-  if (!hosts_ && probe_.failure().empty()) {
+  if (!uses_hosts_file() && probe_.failure().empty()) {
     hint =
         "check that /etc/hosts, /etc/nsswitch.conf and `resolvectl domain` send this name nowhere "
         "else";
-  } else if (!hosts_) {
+  } else if (!uses_hosts_file()) {
     hint =
         "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
         "loopback traffic";
-  } else if (!written_ || write_error_) {
+  } else if (!report_.written) {
     hint =
         "make /etc/hosts writable for the daemon and unlocked (see lslocks), or set dns.names = "
         "\"off\"";
@@ -236,7 +224,7 @@ std::optional<Error> NamePublisher::resolution_error() const {
 }
 
 std::optional<Error> NamePublisher::split_domain_error() const {
-  if (!hosts_ || split_domains_.empty()) return std::nullopt;
+  if (!uses_hosts_file() || split_domains_.empty()) return std::nullopt;
   const std::vector<Endpoint> servers = read_resolv_conf("/etc/resolv.conf");
   const auto is_usable = [&](const Endpoint& resolver) {
     return !options_.addresses.empty() && options_.may_forward(options_.addresses[0], resolver);
@@ -251,44 +239,9 @@ std::optional<Error> NamePublisher::split_domain_error() const {
   return std::nullopt;
 }
 
-void NamePublisher::suspect_drift() {
-  next_check_ = {};
-  if (hosts_) hosts_->request_access();
-  request_repair_();
-}
-
 void NamePublisher::handle_failed_lookup() {
-  has_failed_lookup_ = true;
-  suspect_drift();
-}
-
-std::optional<bool> NamePublisher::is_intact() {
-  return hosts_ ? hosts_->is_intact() : resolved_->is_set();
-}
-
-Repair NamePublisher::repair() {
-  // A blocking call may have consumed the signal that would have made fd() readable.
-  const bool is_due =
-      (resolved_ && resolved_->take_changes()) || write_error_ || io::now() >= next_check_;
-  const bool has_switched = (is_due || hosts_) && choose_backend();
-  if (!is_due && !has_switched) return {};
-  Repair out;
-  const std::optional<bool> is_set = is_intact();
-  if (is_set == false) {
-    out.drift =
-        hosts_ ? "another program overwrote /etc/hosts" : "systemd-resolved lost its link settings";
-  }
-  // Only a lookup shows whether the link's other settings are in effect.
-  const bool is_suspect = std::exchange(has_failed_lookup_, false) && resolved_ && is_set == true;
-  if (is_set == false || is_suspect) {
-    if (auto done = hosts_ ? hosts_->rewrite() : set_link(*resolved_, *server_); !done)
-      out.failure = done.error();
-  }
-  publish();  // other hosts entries may have changed
-  if (write_error_ && !out.failure) out = {"/etc/hosts is out of date", write_error_};
-  if (out.failure && hosts_) hosts_->request_access();
-  if (!out.failure) next_check_ = io::now() + kCheckInterval;
-  return out;
+  desired_.doubt = NameApplier::Doubt::kFailedLookup;
+  reconciler_.schedule();
 }
 
 }  // namespace ginnel::daemon

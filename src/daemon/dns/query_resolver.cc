@@ -10,6 +10,7 @@
 #include <set>
 
 #include "daemon/dns/short_names.h"
+#include "io/blocking.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -56,6 +57,7 @@ class Resolver {
 
 NameStatus Resolver::query(const std::string& name, ns_type type, const std::vector<Address>& own) {
   std::array<unsigned char, kResponseBytesMax> response{};
+  io::assert_may_block("a DNS query");
   const int size = ::res_nquery(&state_, name.c_str(), ns_c_in, type, response.data(),
                                 static_cast<int>(response.size()));
   if (size < 0) return state_.res_h_errno == TRY_AGAIN ? NameStatus::kUnknown : NameStatus::kUnused;

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "io/as_invoker.h"
+#include "io/blocking.h"
 #include "io/system_error.h"
 
 namespace ginnel::daemon {
@@ -30,6 +31,7 @@ using Append = std::function<int(sd_bus_message*)>;
 // The first argument of each method is the link.
 Result<void, Error> call_for_link(sd_bus* bus, const char* method, std::uint32_t link,
                                   const Append& append) {
+  io::assert_may_block("D-Bus");
   sd_bus_message* message = nullptr;
   sd_bus_error error = SD_BUS_ERROR_NULL;
   int rc = sd_bus_message_new_method_call(bus, &message, kService, kPath, kManager, method);
@@ -97,6 +99,7 @@ std::unique_ptr<Resolved> Resolved::connect(std::string_view resolv_conf,
 }
 
 Resolved::Resolved(sd_bus* bus) : bus_(bus) {
+  io::assert_may_block("D-Bus");
   (void)sd_bus_set_method_call_timeout(bus, kCallTimeoutMicroseconds);
   (void)sd_bus_add_match(bus, nullptr, kRestartMatch, on_bus_signal, &changed_);
   (void)sd_bus_add_match(bus, nullptr, kSettingsMatch, on_bus_signal, &changed_);
@@ -136,6 +139,7 @@ bool Resolved::take_changes() {
 }
 
 bool Resolved::is_running() {
+  io::assert_may_block("D-Bus");
   sd_bus_message* reply = nullptr;
   int owned = 0;
   int rc =
@@ -148,6 +152,7 @@ bool Resolved::is_running() {
 
 // The Domains property lists (interface, domain, routing only) for all links.
 std::optional<bool> Resolved::is_set() {
+  io::assert_may_block("D-Bus");
   sd_bus_message* reply = nullptr;
   if (sd_bus_get_property(bus_, kService, kPath, kManager, "Domains", nullptr, &reply, "a(isb)") <
       0)

@@ -292,6 +292,7 @@ Result<int, Error> run_gossip(Options options) {
   }
   Member member(std::move(options));
   if (auto opened = member.open(); !opened) return Fail(opened.error());
+  const daemon::LogThread log_thread;
   return member.run();
 }
 

@@ -111,6 +111,7 @@ class TableWriter {
   enum class Lifetime : std::uint8_t { kDaemon, kPersistent };
   void egress(Lifetime lifetime);
   void address_guard();
+  void own_sources(const std::string& chain_name);
   void mark_bridged();
   void dns_port();
   void router();
@@ -360,15 +361,19 @@ void TableWriter::address_guard() {
   chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
   match(fmt::format("iifname != {}", tun_), "daddr", firewall_.own,
         "iif != lo iifname != \"ginnel*\" goto to_own");
+  own_sources("outbound");
+}
 
-  // Without a carrier, open connections and stacked tunnels would follow the default route.
+// Without a carrier, open connections and stacked tunnels would follow the default route. So would
+// replies to a subnet that the node has accepted, until its route is installed.
+void TableWriter::own_sources(const std::string& chain_name) {
   std::set<io::InterfaceIndex> allowed = host_.internal;
   allowed.insert(host_.trusted.begin(), host_.trusted.end());
   allowed.insert(scope_.device);
   chain("from_own");
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" " + drop("overlay_leak"));
   rule("oifname != {} {}", names_of(allowed), drop("overlay_leak"));
-  chain("outbound", "filter", "postrouting", kLast);
+  chain(chain_name, "filter", "postrouting", kLast);
   match(fmt::format("oifname != {}", tun_), "saddr", firewall_.own, "goto from_own");
 }
 
@@ -651,6 +656,7 @@ std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
   table.egress(TableWriter::Lifetime::kDaemon);
+  if (!has_guard_table) table.own_sources("own_sources");
   if (!wg_clients.empty() || !guest_resolvers.empty()) table.dns_port();
   if (!advertised.empty()) {
     table.router();

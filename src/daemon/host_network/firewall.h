@@ -49,6 +49,7 @@ struct Firewall {
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   Ranges routed_lans;                   // other nodes' routes that cover an address of this host
   RecoveryTraffic recovery;
+  bool has_guard_table = true;  // otherwise, main_table() includes its outbound rules
   // Connection tracking takes the direction of a flow that predates the kill switch from whichever
   // packet it sees first, so only the port shows that it is incoming.
   std::set<std::uint16_t> tcp_servers;  // those that listened when the kill switch was turned on

@@ -36,6 +36,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Firewall& firewall,
   for (const NftTable* table : {&main_, &forwarding_, &guard_, &bridge_}) {
     if (table->is_damaged()) out.drift = "the nftables table " + table->name() + " was changed";
   }
+  firewall.has_guard_table = needs_guard_;
   firewall.guarded = router_.prepare(firewall, interfaces);
   routes_.plan(firewall.scope, firewall.host, options);
   if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
@@ -65,14 +66,6 @@ Result<void, Error> HostConfigurator::load_tables(const Firewall& firewall,
   if (auto done = main_.load(firewall.main_table()); !done) return done;
   if (auto done = forwarding_.load(firewall.forwarding_table()); !done) return done;
   return guard_.load(needs_guard_ ? firewall.guard_table() : "");
-}
-
-NftCounters HostConfigurator::drops() const {
-  NftCounters out = main_.drops();
-  for (const NftTable* table : {&forwarding_, &guard_}) {
-    for (const auto& [reason, packets] : table->drops()) out[reason] += packets;
-  }
-  return out;
 }
 
 // Only a strict rp_filter needs this, and it breaks programs that deliver marked packets locally,

@@ -20,12 +20,12 @@ class HostConfigurator {
                    bool is_persistent);
   ~HostConfigurator();
 
-  // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded`.
+  // Idempotent, and cheap if nothing has changed. Fills in `guarded` and `has_guard_table`.
   Outcome apply(Firewall& firewall, std::span<const io::Interface> interfaces,
                 HostRoutes::Options options);
   const NftTable& main_table() const { return main_; }
-  // The packets that the tables have dropped, by reason.
-  NftCounters drops() const;
+  // Copies of the tables that drop packets, with which another thread can read their counters.
+  std::vector<NftTable> filter_tables() const { return {main_, forwarding_, guard_}; }
   // The interfaces whose strict rp_filter is currently overridden.
   const std::set<std::string>& loosened_interfaces() const { return loosened_; }
 

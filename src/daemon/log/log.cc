@@ -3,15 +3,17 @@
 #include <spdlog/details/null_mutex.h>
 #include <spdlog/formatter.h>
 #include <spdlog/sinks/base_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 
+#include "base/assert.h"
 #include "base/printable.h"
 #include "base/rfc3339.h"
+#include "daemon/log/queued_sink.h"
 #include "daemon/systemd/systemd.h"
 #include "runtime/doc/events.h"
 
@@ -83,29 +85,50 @@ class RingSink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   local_api::LineRing ring_;
 };
 
-std::shared_ptr<spdlog::logger> make_logger(LogFormat format) {
+// Bypasses stdio. A thread that is blocked in fwrite() holds a lock for which exit() would wait.
+class StderrSink : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    for (std::string_view rest(line.data(), line.size()); !rest.empty();) {
+      const ssize_t size = ::write(STDERR_FILENO, rest.data(), rest.size());
+      if (size < 0 && errno == EINTR) continue;
+      if (size <= 0) return;
+      rest.remove_prefix(static_cast<std::size_t>(size));
+    }
+  }
+  void flush_() override {}
+};
+
+spdlog::sink_ptr make_output_sink(LogFormat format) {
   if (format == LogFormat::kAuto && stderr_is_the_journal()) format = LogFormat::kJournald;
   if (format == LogFormat::kJournald) {
-    if (auto sink = systemd::journal_sink())
-      return std::make_shared<spdlog::logger>("ginnel", std::move(sink));
+    if (auto sink = systemd::journal_sink()) return sink;
   }
-  auto sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
-  auto logger = std::make_shared<spdlog::logger>("ginnel", std::move(sink));
-  logger->set_formatter(std::make_unique<LineFormatter>(format == LogFormat::kJson));
-  return logger;
+  auto sink = std::make_shared<StderrSink>();
+  sink->set_formatter(std::make_unique<LineFormatter>(format == LogFormat::kJson));
+  return sink;
 }
 
 }  // namespace
 
 void open_log(const config::Config::Log& log, const local_api::LineRing* ring) {
-  auto logger = make_logger(log.format);
+  auto logger = std::make_shared<spdlog::logger>(
+      "ginnel", std::make_shared<QueuedSink>(make_output_sink(log.format)));
   if (ring) logger->sinks().push_back(std::make_shared<RingSink>(*ring));
-  logger->flush_on(spdlog::level::info);
   spdlog::set_default_logger(std::move(logger));
   set_log_level(log.level);
 }
 
 void set_log_level(LogLevel level) { spdlog::set_level(to_spdlog_level(level)); }
+
+LogThread::LogThread()
+    : sink_(std::dynamic_pointer_cast<QueuedSink>(spdlog::default_logger()->sinks().front())) {
+  GINNEL_ASSERT(sink_);
+  sink_->start();
+}
+
+LogThread::~LogThread() { sink_->stop(); }
 
 std::string json_log_line(std::string_view time, std::string_view level, std::string_view text) {
   return doc::encode_output(doc::LogLine{std::string(time), std::string(level), std::string(text)});

@@ -17,10 +17,11 @@ Prefix range_of(const TunLinkOptions& options, const Address& address) {
 }
 
 // Routes not already implied by the device's addresses.
-std::vector<Prefix> extra_routes(const TunLinkOptions& options) {
+std::vector<Prefix> extra_routes(const TunLinkOptions& options,
+                                 const std::vector<Address>& addresses) {
   std::vector<Prefix> out;
   for (const Prefix& route : options.routes) {
-    const bool covered = std::ranges::any_of(options.addresses, [&](const Address& address) {
+    const bool covered = std::ranges::any_of(addresses, [&](const Address& address) {
       const Prefix range = range_of(options, address);
       return range.length <= route.length && range.contains(route.address);
     });
@@ -71,7 +72,7 @@ void TunLink::skip_conflicting_ranges(const runtime::HostNetwork& network) {
         range_conflict_error(options_.overlay_v4, "the overlay is IPv6-only", *conflict,
                              "free up the range, or create the network with a different --cidr"));
   }
-  for (const Prefix& range : extra_routes(options_)) {
+  for (const Prefix& range : extra_routes(options_, addresses_)) {
     const auto conflict = conflict_for(range);
     if (!conflict) continue;
     std::erase(options_.routes, range);
@@ -81,13 +82,14 @@ void TunLink::skip_conflicting_ranges(const runtime::HostNetwork& network) {
   }
 }
 
-io::TunSetup TunLink::setup() const {
+io::TunSetup TunLink::setup_for(const std::vector<Address>& addresses) const {
   io::TunSetup out;
   out.mtu_bytes = options_.mtu_bytes;
-  for (const Address& address : reachable(options_.addresses)) {
+  for (const Address& address : reachable(addresses)) {
     out.addresses.push_back({.address = address, .length = range_of(options_, address).length});
   }
-  for (const Prefix& route : extra_routes(options_)) out.routes.push_back({.target = route});
+  for (const Prefix& route : extra_routes(options_, addresses))
+    out.routes.push_back({.target = route});
   return out;
 }
 
@@ -158,10 +160,8 @@ Result<void, Error> TunLink::activate() {
 Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addresses) {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  // Store skipped addresses too: extra_routes() needs the network's range either way.
-  const auto before = reachable(std::exchange(options_.addresses, addresses));
-  if (auto done = tun_->configure(**netlink, setup()); !done) return done;
-  for (const Address& address : before) {
+  if (auto done = tun_->configure(**netlink, setup_for(addresses)); !done) return done;
+  for (const Address& address : reachable(std::exchange(addresses_, addresses))) {
     if (std::ranges::count(addresses, address) > 0) continue;
     (void)(*netlink)->remove_address(
         {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});

@@ -3,6 +3,9 @@
 //
 // Ranges already in use on the host are skipped. If that includes the overlay's IPv4 range, the
 // overlay is IPv6-only on this host.
+//
+// addresses(), setup() and change_addresses() belong to the reconciler's thread. All other state is
+// constant after activate().
 #pragma once
 #include <memory>
 #include <string>
@@ -43,7 +46,9 @@ class TunLink {
   bool is_persistent() const { return options_.persistence.has_value(); }
   const io::Tun& device() const { return *tun_; }
   // The desired configuration. IPv6 settings apply only if the host has IPv6.
-  io::TunSetup setup() const;
+  io::TunSetup setup() const { return setup_for(addresses_); }
+  io::TunSetup setup_for(const std::vector<Address>& addresses) const;
+  const std::vector<Address>& addresses() const { return addresses_; }
   // Replaces the node's overlay addresses. Errors: as Netlink.
   Result<void, Error> change_addresses(const std::vector<Address>& addresses);
   // One kAddressInUse error per skipped range, naming the conflicting interface.
@@ -53,11 +58,13 @@ class TunLink {
   std::vector<Address> reachable(std::vector<Address> addresses) const;
 
  private:
-  explicit TunLink(TunLinkOptions options) : options_(std::move(options)) {}
+  explicit TunLink(TunLinkOptions options)
+      : options_(std::move(options)), addresses_(options_.addresses) {}
   Result<void, Error> attach(const std::vector<io::Interface>& interfaces);
   void skip_conflicting_ranges(const runtime::HostNetwork& network);
 
   TunLinkOptions options_;
+  std::vector<Address> addresses_;  // including skipped ones
   std::unique_ptr<io::Tun> tun_;
   std::vector<Error> skipped_ranges_;
   bool has_ipv4_ = true;

@@ -1,6 +1,6 @@
-// The Reconciler's step for the TUN device's addresses, routes, MTU and link state.
+// Restores the TUN device's addresses, routes, MTU and link state.
 #pragma once
-#include "daemon/host_network/reconciler.h"
+#include "daemon/host_network/repair_log.h"
 #include "daemon/tun/tun_link.h"
 #include "runtime/engine/host_network.h"
 
