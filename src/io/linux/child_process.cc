@@ -12,6 +12,7 @@
 #include <array>
 #include <cerrno>
 
+#include "io/blocking.h"
 #include "io/linux/as_owner.h"
 #include "io/linux/privileges.h"
 #include "io/system_error.h"
@@ -101,6 +102,7 @@ ExitStatus ExitStatus::from_wait_status(int status) {
 // Uses fork() because posix_spawn() cannot set PR_SET_PDEATHSIG.
 Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& arguments,
                                                 const Options& options) {
+  assert_may_block("a child process");
   const auto failure = [&](int error) {
     return Fail(Error{Errc::kFile, arguments[0] + ": " + errno_text(error), ""});
   };

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <fstream>
 
+#include "io/blocking.h"
 #include "io/linux/netlink_message.h"
 #include "io/linux/network_parse.h"
 #include "io/system_error.h"
@@ -126,6 +127,7 @@ Netlink::Reply Netlink::exchange(NetlinkRequest& request, Visit&& visit) {
 
 Result<void, Error> Netlink::change(NetlinkRequest& request, const std::string& operation,
                                     int ignored_errno) {
+  assert_may_block("a change to the network configuration");
   const Reply reply = exchange(request, [](std::uint16_t, ConstBytes) {});
   if (reply.error_number == 0 || reply.error_number == ignored_errno) return {};
   return Fail(netlink_error(reply.error_number, operation));

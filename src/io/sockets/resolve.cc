@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "io/blocking.h"
 #include "io/sockets/native.h"
 
 namespace ginnel::io {
@@ -21,6 +22,7 @@ Endpoint endpoint_from_sockaddr(const sockaddr& address, std::uint16_t port) {
 
 std::vector<Endpoint> resolve(const std::string& host, std::uint16_t port) {
   if (const auto literal = Address::parse(host)) return {{*literal, port}};
+  assert_may_block("getaddrinfo");
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_DGRAM;
