@@ -679,7 +679,7 @@ def test_kill_switch_without_a_tun_device(lab):
     configure(laptop, "routes.kill_switch", "false")
     wait_for("it can be turned off", lambda: lab.leaks(*WEB) == WEB)
     configure(laptop, "routes.kill_switch", "true")
-    wait_for("and on again", lambda: laptop.status()["exit"]["kill_switch"])
+    assert laptop.status()["exit"]["kill_switch"], "it is on again when the reload returns"
     laptop.stop()
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
