@@ -218,7 +218,9 @@ Reconciler::Work RouteManager::plan() {
   return [this, desired, routed, advertised] {
     return [this, routed, advertised, report = applier_.apply(desired)] {
       if (!report.outcome.routes) installed_ = routed;
-      const bool has_withdrawn = std::exchange(forwarded_, advertised) != advertised;
+      // If nft has failed, the previous table is still in place.
+      const bool has_withdrawn =
+          !report.outcome.firewall && std::exchange(forwarded_, advertised) != advertised;
       handle_report(report);
       if (has_withdrawn) update();
     };
@@ -253,11 +255,10 @@ void RouteManager::update_policy() {
   node::RoutePolicy policy{.accept = accept_rules(engine_)};
   for (const AdvertisedRoute& route : engine_.config().routes.advertise)
     policy.advertised.push_back(route.range);
-  // The access rules take a public subnet that is not advertised for a part of the internet. A
-  // range must therefore stay advertised for as long as the firewall may accept packets for it.
-  for (const Prefix& range : forwarded_) {
-    if (std::ranges::count(policy.advertised, range) == 0) policy.advertised.push_back(range);
-  }
+  // The next pass adds the configured ranges to the firewall.
+  Ranges forwarded = forwarded_;
+  forwarded.insert(policy.advertised.begin(), policy.advertised.end());
+  policy.forwarded.assign(forwarded.begin(), forwarded.end());
   if (router_failure()) policy.advertised.clear();
   const HostLayout layout = HostLayout::analyze(network_view(), tunnel_scope());
   for (const auto& [range, interface] : layout.local) {

@@ -97,7 +97,7 @@ class RouteManager {
   bool has_kill_switch_ = false;
   std::set<Address> dns_addresses_;
   Ranges installed_;                        // in both the latest report and the current pass
-  Ranges forwarded_;                        // advertised in either of them
+  Ranges forwarded_;                        // see RoutePolicy::forwarded
   std::map<Prefix, Id> reported_routers_;   // as of the last event
   std::set<std::string> reported_effects_;  // likewise
 };

@@ -23,6 +23,9 @@ acl::HostRanges ForwardingTableBuilder::host_ranges() const {
     out.exit_nodes.insert(out.exit_nodes.end(), router.addresses.begin(), router.addresses.end());
   };
   for (const Prefix& range : out.advertised) add_route(range, self_);
+  for (const Prefix& range : routes_.policy().forwarded) {
+    if (!is_exit(range)) out.subnets.push_back(range);
+  }
   for (const RouteEntry& entry : routes_.entries()) {
     const Peer* router = entry.is_accepted ? directory_.find(entry.router) : nullptr;
     if (router) add_route(entry.range, router->record);

@@ -17,6 +17,9 @@ struct RoutePolicy {
   std::vector<Prefix> advertised{};
   std::vector<AcceptRule> accept{};
   std::vector<LocalRange> local{};
+  // The ranges that the host's firewall may still accept, even if they are no longer advertised.
+  // The access rules must not take a public subnet among them for a part of the internet.
+  std::vector<Prefix> forwarded{};
 
   // Only the most specific matching rules apply, so a router trusted with 10.0.0.0/8 cannot take
   // over a subnet assigned to another router.
