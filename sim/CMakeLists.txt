@@ -105,6 +105,12 @@ add_test(NAME compare_longer_path COMMAND ginnel-sim-compare --seed=880198)
 set_tests_properties(compare_named compare_random compare_blocked_restart compare_longer_path
   PROPERTIES LABELS sim TIMEOUT 900 PROCESSORS 2)
 
+# Ginnel against a plain tunnel. `./dev soak scorecard` runs the validation set.
+add_executable(ginnel-sim-scorecard compare/ginnel_sim_scorecard.cc compare/uplink_experiment.cc
+  compare/uplink_scenario.cc)
+target_link_libraries(ginnel-sim-scorecard PRIVATE ginnel_sim_links)
+ginnel_compile_as(hot ginnel-sim-scorecard)
+
 # Seeded fault injection for `./dev sim`, with a short run in CTest.
 add_executable(ginnel-sim chaos/ginnel_sim.cc)
 target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_crypto_memo)

@@ -23,9 +23,10 @@ class WorldTunnel final : public NodeTunnel, Workload {
     run([] {});
   }
 
-  void push(ConstBytes packet, bool is_far) override {
+  void push(ConstBytes packet, bool is_far, std::size_t near_index) override {
     constexpr std::size_t kSourceOffset = 12;
-    const MachineId from = is_far ? far_ : near_, to = is_far ? near_ : far_;
+    const MachineId peer = near_[near_index];
+    const MachineId from = is_far ? far_ : peer, to = is_far ? peer : far_;
     ByteVector bytes = to_vector(packet);
     Writer(Bytes(bytes).subspan(kSourceOffset))
         .put(network_.overlay(from)->wire())
@@ -34,13 +35,16 @@ class WorldTunnel final : public NodeTunnel, Workload {
   }
   void send_messages() override {
     run([&] {
-      while (network_.send(near_, far_, "bulk", message_)) {
+      while (network_.send(near_[0], far_, "bulk", message_)) {
       }
     });
   }
   std::uint64_t message_bytes() const override { return message_bytes_; }
   PeerInfo peer() override {
-    return network_.node(near_)->status().peer_info(world_.now(), network_.host(far_).id()).value();
+    return network_.node(near_[0])
+        ->status()
+        .peer_info(world_.now(), network_.host(far_).id())
+        .value();
   }
 
  private:
@@ -48,14 +52,17 @@ class WorldTunnel final : public NodeTunnel, Workload {
     const NatKind nat =
         config_.route == Route::kRelayed ? NatKind::kSymmetric : NatKind::kPortrestricted;
     network_.set_repair(config_.repair);
-    near_ = network_.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen));
+    const MachineId hub = network_.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen));
     world_.run_for(100ms);
-    if (config_.route != Route::kHub)
-      near_ = network_.add_peer("near", sites_, sites_.add_site(nat));
+    if (config_.route == Route::kHub) near_.push_back(hub);
+    while (near_.size() < config_.near_nodes) {
+      const std::string name = near_.empty() ? "near" : "near" + std::to_string(near_.size());
+      near_.push_back(network_.add_peer(name, sites_, sites_.add_site(nat)));
+    }
     far_ = network_.add_peer("far", sites_,
                              sites_.add_site(nat, {.wan = symmetric_link({.delay = delay})}));
     GINNEL_ASSERT(network_.wait(30s, [&] { return network_.all_peers_online(); }, 100ms));
-    network_.send(near_, far_, "hello", {});
+    for (const MachineId peer : near_) network_.send(peer, far_, "hello", {});
     world_.run_for(10s);
   }
   Link::Model model_of(LossyLink& link) {
@@ -87,7 +94,8 @@ class WorldTunnel final : public NodeTunnel, Workload {
   SiteBuilder sites_{world_};
   Network network_{world_, *this};
   Timer timer_;
-  MachineId near_, far_;
+  std::vector<MachineId> near_;
+  MachineId far_;
   Nanoseconds offset_{0};
   const ByteVector message_ = ByteVector(16'000);
   std::uint64_t message_bytes_ = 0;

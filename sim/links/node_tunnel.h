@@ -24,13 +24,14 @@ class NodeTunnel {
     bool repair = true;
     std::uint64_t seed = 1;
     std::function<void(ConstBytes packet, bool is_far)> deliver;
+    std::size_t near_nodes = 1;  // peers of the far node
   };
   static std::unique_ptr<NodeTunnel> make(Scheduler& scheduler, LossyLink& to_far,
                                           LossyLink& to_near, Config config);
   virtual ~NodeTunnel() = default;
 
   // Sends an IPv4 packet to the other node, replacing its addresses.
-  virtual void push(ConstBytes packet, bool is_far) = 0;
+  virtual void push(ConstBytes packet, bool is_far, std::size_t near_index = 0) = 0;
   // Fills the near node's send window with messages.
   virtual void send_messages() = 0;
   virtual std::uint64_t message_bytes() const = 0;  // received

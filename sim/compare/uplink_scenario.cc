@@ -1,0 +1,108 @@
+#include "sim/compare/uplink_scenario.h"
+
+#include <array>
+#include <cmath>
+#include <sstream>
+
+#include "base/rng.h"
+
+namespace ginnel::sim::compare {
+namespace {
+
+constexpr Stream kVoice{.name = "voice", .interval = 20ms, .frame_bytes = 160, .slack = 100ms};
+constexpr Stream kTelemetry{.name = "telemetry", .interval = 1s, .frame_bytes = 60, .slack = 500ms};
+
+Stream camera(double mbits) {
+  return {.name = "camera",
+          .interval = 40ms,
+          .frame_bytes = 3750 * mbits,
+          .key_frame_bytes = 65'000 * mbits,
+          .slack = 200ms};
+}
+
+Stream game(double mbits) {
+  return {.name = "game",
+          .interval = 16'667us,
+          .frame_bytes = 1736 * mbits,
+          .parity = 0.2,
+          .slack = 25ms};
+}
+
+enum class Mix { kBulk, kMedia, kMediaAndBulk, kMediaAndPages, kCount };
+
+}  // namespace
+
+UplinkScenario random_uplink_scenario(std::uint64_t seed) {
+  Rng rng = Rng::from_seed(seed).fork("uplink");
+  const auto draw = [&](double low, double high) {
+    return low * std::pow(high / low, rng.uniform());
+  };
+  UplinkScenario out{.name = "random",
+                     .seed = seed,
+                     .mbits = draw(3, 12),
+                     .rtt = 1ms * std::lround(draw(20, 150)),
+                     .queue = 1ms * std::lround(draw(25, 250)),
+                     .jitter = rng.chance(0.5) ? rng.between(1ms, 10ms) : 0ns,
+                     .peers = static_cast<std::size_t>(draw(1, 13)),
+                     .is_upload = rng.chance(0.6),
+                     .has_bystander = rng.chance(0.5)};
+  const auto mix = static_cast<Mix>(rng.below(static_cast<int>(Mix::kCount)));
+  if (mix != Mix::kBulk) {
+    const double mbits = out.mbits * draw(0.1, 0.4);
+    out.streams.push_back(rng.chance(0.5) ? camera(mbits) : game(mbits));
+  }
+  if (mix == Mix::kMediaAndPages) out.transfers = {Transfer::kPages};
+  if (mix == Mix::kBulk || mix == Mix::kMediaAndBulk)
+    out.transfers.assign(out.peers, rng.chance(0.2) ? Transfer::kQuic : Transfer::kTcp);
+  if (rng.chance(0.4)) out.streams.push_back(kVoice);
+  while (out.streams.size() < out.peers) out.streams.push_back(kTelemetry);
+  return out;
+}
+
+std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
+  using enum Transfer;
+  std::vector<UplinkScenario> out = {
+      {.name = "camera", .rtt = 60ms, .queue = 150ms, .jitter = 8ms, .streams = {camera(2)}},
+      {.name = "game", .mbits = 50, .rtt = 40ms, .loss = 0.005, .streams = {game(9)}},
+      {.name = "housemate", .peers = 3, .transfers = std::vector(3, kTcp), .has_bystander = true},
+      {.name = "eight-uploads",
+       .peers = 8,
+       .transfers = std::vector(8, kTcp),
+       .queue_loss_max = 0.05,
+       .goodput_ratio_min = 0.9},
+      {.name = "eight-downloads",
+       .peers = 8,
+       .is_upload = false,
+       .transfers = std::vector(8, kTcp),
+       .queue_loss_max = 0.05,
+       .goodput_ratio_min = 0.9},
+      {.name = "lossy-quic",
+       .rtt = 100ms,
+       .loss = 0.02,
+       .transfers = {kQuic},
+       .goodput_ratio_min = 2},
+      {.name = "flood", .mbits = 4, .streams = {camera(0.5), kVoice}, .flood_mbits = 8},
+      {.name = "call", .streams = {kVoice}},
+  };
+  for (UplinkScenario& scenario : out) scenario.seed = seed;
+  return out;
+}
+
+std::string describe(const UplinkScenario& scenario) {
+  constexpr std::array kTransfers = {"TCP", "QUIC", "pages"};
+  std::ostringstream out;
+  out.precision(3);
+  out << scenario.mbits << " Mbit/s " << scenario.rtt / 1ms << "+" << scenario.queue / 1ms
+      << " ms, jitter " << scenario.jitter / 1ms << " ms, "
+      << (scenario.is_upload ? "to " : "from ") << scenario.peers << " peers:";
+  if (!scenario.transfers.empty())
+    out << " " << kTransfers[static_cast<std::size_t>(scenario.transfers.front())];
+  std::string_view previous;
+  for (const Stream& stream : scenario.streams) {
+    if (stream.name != previous) out << " " << stream.name;
+    previous = stream.name;
+  }
+  return out.str();
+}
+
+}  // namespace ginnel::sim::compare
