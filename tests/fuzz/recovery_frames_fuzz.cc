@@ -40,7 +40,8 @@ void feed(ConstBytes input) {
     if ((control & 8) != 0) path.handle_timeout(now);
     for (unsigned i = 0; i < control >> 4 && path.may_send(now); ++i) {
       const auto number = path.next_number();
-      const std::size_t bytes = sender.write(now, number, slot);
+      std::size_t bytes = sender.write_real_time(now, number, slot);
+      if (bytes == 0) bytes = sender.write(now, number, slot);
       if (bytes == 0) break;
       path.on_packet_sent(now, bytes, false);
     }

@@ -86,6 +86,12 @@ std::size_t PeerLink::write_repaired(Instant now, Bytes out, std::size_t overhea
                                      bool defer_bulk) {
   if (!sender_) return 0;
   std::size_t body = 0;
+  if (!defer_bulk && path_.may_send_unpaced())
+    body = sender_->write_real_time(now, path_.next_number(), body_of(out));
+  if (body > 0) {
+    on_packet_sent(now, tunnel_arq::Sender::kRealTimeCharge);
+    return write_header(FrameType::kRepaired, body, out);
+  }
   if ((!defer_bulk && path_.may_send(now)) ||
       (sender_->is_urgent(now) && path_.may_send_urgent(now)))
     body = sender_->write(now, path_.next_number(), body_of(out));

@@ -45,6 +45,8 @@ class PathTransport {
   bool may_send(Instant now) const { return next_send(now) == now; }
   // Whether a small latency-sensitive packet may be sent ahead of schedule, delaying later packets.
   bool may_send_urgent(Instant now) const;
+  // Whether a packet that is exempt from congestion control may be sent.
+  bool may_send_unpaced() const { return !sent_packets_.is_full(); }
   // Whether the probe timeout (PTO) has expired. The caller should send one numbered packet, even
   // an empty one, regardless of may_send().
   bool wants_probe() const { return wants_probe_; }

@@ -1,5 +1,8 @@
 #include "proto/tunnel_arq/inner_packet.h"
 
+#include <algorithm>
+#include <array>
+
 namespace ginnel::tunnel_arq {
 namespace {
 
@@ -8,6 +11,7 @@ constexpr std::uint8_t kUdp = 17;
 constexpr std::size_t kIpv4HeaderMin = 20;
 constexpr std::size_t kIpv6Header = 40;
 constexpr std::size_t kTcpHeaderMin = 20;
+constexpr std::size_t kUdpHeader = 8;
 constexpr unsigned kTcpAckOnly = 0x10;
 constexpr unsigned kTcpFlags = 0x17;  // FIN, SYN, RST, ACK
 constexpr unsigned kEcnCe = 3;        // RFC 3168 section 5; 0 is Not-ECT
@@ -64,6 +68,20 @@ bool is_pure_tcp_ack(ConstBytes tcp) {
   return header == tcp.size() && (byte_at(tcp, 13) & kTcpFlags) == kTcpAckOnly;
 }
 
+bool is_tunnel_protocol(std::uint8_t protocol) {
+  constexpr std::array kProtocols = {4, 41, 47, 50};  // IPv4, IPv6, GRE and ESP
+  return std::ranges::count(kProtocols, protocol) > 0;
+}
+
+bool is_udp_tunnel(ConstBytes udp) {
+  // OpenVPN, IPsec, VXLAN, Geneve, Linux's VXLAN and WireGuard.
+  constexpr std::array kPorts = {1194u, 4500u, 4789u, 6081u, 8472u, 51820u};
+  const unsigned source = byte_at(udp, 0) << 8 | byte_at(udp, 1);
+  const unsigned target = byte_at(udp, 2) << 8 | byte_at(udp, 3);
+  return std::ranges::any_of(kPorts,
+                             [&](unsigned port) { return port == source || port == target; });
+}
+
 }  // namespace
 
 std::optional<InnerPacket> InnerPacket::parse(ConstBytes packet) {
@@ -72,10 +90,16 @@ std::optional<InnerPacket> InnerPacket::parse(ConstBytes packet) {
   InnerPacket out;
   out.flow = hash_words(header->protocol, header->addresses);
   const ConstBytes body = packet.first(header->size).subspan(header->bytes);
-  if (header->is_fragment || body.size() < 8) return out;
+  out.is_tunnel = is_tunnel_protocol(header->protocol);
+  if (header->is_fragment || body.size() < kUdpHeader) return out;
   if (header->protocol != kTcp && header->protocol != kUdp) return out;
   out.flow = hash_words(out.flow, body.first(4));
-  if (header->protocol != kTcp || body.size() < kTcpHeaderMin) return out;
+  if (header->protocol == kUdp) {
+    out.is_tunnel = is_udp_tunnel(body);
+    out.udp_payload = body.subspan(kUdpHeader);
+    return out;
+  }
+  if (body.size() < kTcpHeaderMin) return out;
   out.order = Ordering::kLongWait;
   if (is_pure_tcp_ack(body)) {
     out.is_pure_ack = true;

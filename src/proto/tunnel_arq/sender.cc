@@ -85,6 +85,15 @@ std::size_t Sender::write(Instant now, recovery::PacketNumber number, Bytes out)
   return size;
 }
 
+std::size_t Sender::write_real_time(Instant now, recovery::PacketNumber number, Bytes out) {
+  // The first packets of a burst are sparse, and must not be overtaken.
+  if (real_time_.empty() || !urgent_.empty()) return 0;
+  const std::size_t size = transmit(now, number, real_time_.front(), out);
+  if (size == 0) return 0;
+  store_.meta(pop_real_time()).is_unpaced = true;
+  return size;
+}
+
 // The queue's reference to the slot passes to the transmission.
 Slot Sender::next_slot(Instant now) {
   if (sparse_debt_ < kTunables.queue.sparse_burst_bytes) {
@@ -119,7 +128,10 @@ Slot Sender::next_bulk(Instant now) {
   if (const Slot copy = next_copy(now, copies_.back()); copy != kNoSlot) return copy;
   while (!retransmit_.empty()) {
     const Slot slot = retransmit_.pop();
-    if (!is_obsolete(slot)) return slot;
+    // A flood can lose far more packets than the path could retransmit in time.
+    const bool is_late = is_too_old(now, store_.meta(slot));
+    if (!is_late && !is_obsolete(slot)) return slot;
+    stats_.abandoned += is_late;
     release(slot);
   }
   return next_from_queues(now);
@@ -262,6 +274,7 @@ void Sender::discard_all(Instant now) {
   stats_.abandoned += store_.size();
   store_ = PacketStore<Meta>(capacity_);
   urgent_ = {};
+  real_time_ = {};
   retransmit_ = {};
   held_acks_ = {};
   copies_ = {};
@@ -273,6 +286,7 @@ void Sender::discard_all(Instant now) {
   for (Flow& flow : flows_) {
     flow.held_ack = kNoSlot;
     flow.urgent = 0;
+    flow.real_time = 0;
     // Skip far enough ahead that the receiver resynchronizes.
     if (!has_discarded_) flow.next_seq = (flow.next_seq + kPacketsMax) % Frame::kSeqModulus;
   }
@@ -291,6 +305,7 @@ void Sender::handle_outcome(Instant now, const recovery::PacketOutcome& outcome)
   if (slot == kNoSlot) return;
   Meta& meta = store_.meta(slot);
   --meta.in_flight;
+  if (std::exchange(meta.is_unpaced, false)) overload_.on_outcome(now, outcome.is_lost);
   const bool was_recovered = meta.is_recovered();
   meta.is_acked |= !outcome.is_lost;
   meta.first_was_lost |=
@@ -334,10 +349,14 @@ bool Sender::is_last(const Meta& meta) const {
 bool Sender::should_retransmit(Instant now, const Meta& meta) const {
   if (meta.retransmits >= kRetransmitsMax) return false;
   if (meta.is_pure_ack) return is_last(meta) && !is_stale(now, meta.enqueued_at);
+  return !is_too_old(now, meta);
+}
+
+bool Sender::is_too_old(Instant now, const Meta& meta) const {
   const Nanoseconds age = now - meta.enqueued_at;
-  return age < (meta.order == Ordering::kLongWait
-                    ? kTunables.arq.retransmit_age_max
-                    : path_.rtt * 5 / 2 + kTunables.arq.retransmit_slack);
+  return age >= (meta.order == Ordering::kLongWait
+                     ? kTunables.arq.retransmit_age_max
+                     : path_.rtt * 5 / 2 + kTunables.arq.retransmit_slack);
 }
 
 void Sender::release(Slot slot) {

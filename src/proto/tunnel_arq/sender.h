@@ -2,6 +2,7 @@
 //
 //   Sender sender;
 //   if (!sender.push(now, packet)) ... dropped: not IP, too large, or the queue is full ...
+//   ... before each of the following packets, drain write_real_time() ...
 //   while (path.may_send(now) || (sender.is_urgent(now) && path.may_send_urgent(now))) {
 //     const auto number = path.next_number();
 //     const std::size_t size = sender.write(now, number, out);
@@ -15,6 +16,10 @@
 // Sparse flows (ssh, ping, DNS, connection setup) have priority for up to 3/4 of the bandwidth, and
 // their packets are duplicated according to the loss rate (duplication.h). Bulk flows are
 // fair-queued, with CoDel marking or dropping to keep the queues short.
+//
+// Real-time flows (video, games) do not slow down when their packets wait. Unless they have a
+// lasting backlog, they leave through write_real_time(), outside congestion control, as in a plain
+// tunnel.
 //
 // Use one instance per session, across all paths. Not thread-safe. Uses 300 KB, plus up to 8192
 // queued or in-flight packets.
@@ -30,8 +35,10 @@
 #include "proto/tunnel_arq/fec_scheduler.h"
 #include "proto/tunnel_arq/flow_queues.h"
 #include "proto/tunnel_arq/frame.h"
+#include "proto/tunnel_arq/overload_detector.h"
 #include "proto/tunnel_arq/packet_store.h"
 #include "proto/tunnel_arq/redundancy_budget.h"
+#include "proto/tunnel_arq/transport_detector.h"
 
 namespace ginnel::tunnel_arq {
 
@@ -40,6 +47,10 @@ class Sender {
   static constexpr std::size_t kPacketsMax = 1 << 13;
   static constexpr std::size_t kPacketBytesMax = 1520;
   static constexpr std::size_t kOverheadBytes = Frame::kHeaderBytes;
+  // The path tracks a real-time packet like any other, but the packet must not use up the window
+  // and pacing rate of the other flows. It therefore counts as the smallest possible size, in
+  // bytes.
+  static constexpr std::size_t kRealTimeCharge = 1;
 
   struct PathParams {
     double rate = 0;  // bytes per second; 0 if unknown
@@ -85,6 +96,9 @@ class Sender {
   // Writes the next frame (frame.h) and returns its size. Returns 0 if there is none, or if it does
   // not fit, in which case it stays queued.
   std::size_t write(Instant now, recovery::PacketNumber number, Bytes out);
+  // The same for real-time packets. Call it first, whenever the path permits unpaced packets, and
+  // report kRealTimeCharge to the path instead of the size.
+  std::size_t write_real_time(Instant now, recovery::PacketNumber number, Bytes out);
   // Retransmits the latest in-flight packet as a PTO probe, at most twice per packet. Returns 0 if
   // there is none.
   std::size_t write_probe(Instant now, recovery::PacketNumber number, Bytes out);
@@ -120,6 +134,7 @@ class Sender {
     std::uint8_t probes = 0;
     bool is_sparse = false;
     bool is_low_rate = false;  // low-rate flow, but queued in queues_
+    bool is_unpaced = false;   // sent by write_real_time(), and without an outcome
     bool is_pure_ack = false;
     bool has_seq = false;  // sent at least once
     bool is_acked = false;
@@ -134,8 +149,10 @@ class Sender {
     std::uint32_t urgent = 0;          // unsent non-ACK packets in urgent_
     Instant loaded_at{};
     CoDel codel;
-    Slot held_ack = kNoSlot;  // pure ACK that a later one may supersede
-    Instant acked_at{};       // when the last pure ACK was sent
+    Slot held_ack = kNoSlot;      // pure ACK that a later one may supersede
+    std::uint16_t real_time = 0;  // packets in real_time_
+    TransportDetector transport;
+    Instant acked_at{};  // when the last pure ACK was sent
   };
   struct ScheduledPacket {
     Instant at{};
@@ -147,6 +164,8 @@ class Sender {
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
+  void demote_lasting_backlog(Instant now);
+  Slot pop_real_time();
   bool update_flow_rate(Instant now, Flow& flow, std::size_t bytes) const;
   CoDel::Params codel_params(Ordering order) const;
   bool can_enqueue(std::uint16_t flow, Ordering order, std::size_t bytes) const;
@@ -166,6 +185,7 @@ class Sender {
   bool needs_copy(const Meta& meta) const;
   bool is_last(const Meta& meta) const;
   bool should_retransmit(Instant now, const Meta& meta) const;
+  bool is_too_old(Instant now, const Meta& meta) const;
   void release(Slot slot);
 
   std::uint8_t incarnation_;
@@ -175,6 +195,8 @@ class Sender {
   std::array<Flow, Frame::kFlows> flows_{};
   Fifo<Slot> urgent_;            // sparse packets
   std::size_t sparse_debt_ = 0;  // sparse bytes not yet offset by bulk bytes
+  Fifo<Slot> real_time_;
+  OverloadDetector overload_;
   Fifo<ScheduledPacket> held_acks_;
   Fifo<Slot> retransmit_;  // lost bulk packets
   FecScheduler fec_;

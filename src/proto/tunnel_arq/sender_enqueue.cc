@@ -12,6 +12,10 @@ constexpr std::size_t kLowRateQueuedMax = 1024;  // reserves the rest for bulk f
 // Beyond this, sparse packets go to their per-flow queues, so that a flood of small flows cannot
 // block the priority queue.
 constexpr std::size_t kUrgentMax = 32;
+// Real-time packets wait only if the caller cannot send, for example to a rate-limited relay. A
+// backlog that is older or larger than this is more than a key frame.
+constexpr Nanoseconds kBurstTimeMax = 250ms;
+constexpr std::size_t kBurstPacketsMax = 1024;
 
 }  // namespace
 
@@ -21,8 +25,13 @@ bool Sender::push(Instant now, ConstBytes packet) {
   if (unacked_since_ && is_stale(now, *unacked_since_)) discard_all(now);
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_pure_ack && hold_ack(now, id, packet, *inner)) return true;
-  const bool is_low_rate = update_flow_rate(now, flows_[id], packet.size());
-  const bool sparse = is_low_rate && queues_.bytes(id) == 0;  // preserves the flow's order
+  Flow& flow = flows_[id];
+  const bool is_low_rate = update_flow_rate(now, flow, packet.size());
+  const bool is_datagram = inner->order == Ordering::kShortWait;
+  const bool is_real_time = is_datagram && !flow.transport.update(*inner);
+  // A packet must not overtake those of its flow that wait in a queue of lower priority.
+  const bool has_backlog = queues_.bytes(id) > 0;
+  const bool sparse = is_low_rate && !has_backlog && flow.real_time == 0;
   const bool fits = sparse || (can_enqueue(id, inner->order, packet.size()) &&
                                (!is_low_rate || low_rate_queued_ < kLowRateQueuedMax));
   const Slot slot = fits ? store_.add(packet) : kNoSlot;
@@ -32,21 +41,43 @@ bool Sender::push(Instant now, ConstBytes packet) {
   }
   Meta& meta = store_.meta(slot);
   meta.flow = id;
-  meta.order = sparse && inner->order == Ordering::kShortWait ? Ordering::kUnordered : inner->order;
+  meta.order = is_real_time || (sparse && is_datagram) ? Ordering::kUnordered : inner->order;
   meta.refs = 1;
   meta.is_sparse = sparse;
   meta.is_pure_ack = inner->is_pure_ack;
   meta.enqueued_at = now;
   if (sparse && urgent_.size() < kUrgentMax) {
-    flows_[id].urgent += !meta.is_pure_ack;
+    flow.urgent += !meta.is_pure_ack;
     urgent_.push(slot);
+  } else if (is_real_time && !sparse && !has_backlog) {
+    ++flow.real_time;
+    real_time_.push(slot);
+    demote_lasting_backlog(now);
   } else {
     meta.is_low_rate = is_low_rate;
     low_rate_queued_ += is_low_rate;
-    queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())},
-                 inner->order != Ordering::kShortWait);
+    queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())}, !is_datagram);
   }
   return true;
+}
+
+// If real-time flows send more than the path carries, their packets move to the per-flow queues. A
+// flow within its fair share soon empties its queue and is unpaced again. A flood never does.
+void Sender::demote_lasting_backlog(Instant now) {
+  const Nanoseconds sojourn = now - store_.meta(real_time_.front()).enqueued_at;
+  const bool is_burst = sojourn < kBurstTimeMax && real_time_.size() < kBurstPacketsMax;
+  if (is_burst && !overload_.is_overloaded(now)) return;
+  while (!real_time_.empty()) {
+    const Slot slot = pop_real_time();
+    const auto bytes = static_cast<std::uint32_t>(store_.packet(slot).size());
+    queues_.push(store_.meta(slot).flow, {slot, bytes}, /*is_tcp=*/false);
+  }
+}
+
+Slot Sender::pop_real_time() {
+  const Slot slot = real_time_.pop();
+  --flows_[store_.meta(slot).flow].real_time;
+  return slot;
 }
 
 // Returns false if the ACK should be queued normally.

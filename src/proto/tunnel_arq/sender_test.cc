@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/reader.h"
+#include "base/rng.h"
 #include "base/testing/heap.h"
 #include "proto/tunnel_arq/testing/packets.h"
 
@@ -14,6 +15,7 @@ using testing::tcp;
 using testing::udp;
 
 constexpr Instant kBegin{};
+constexpr std::uint16_t kVxlanPort = 4789;
 
 struct SenderHarness {
   Sender sender;
@@ -21,10 +23,14 @@ struct SenderHarness {
 
   // Returns the next frame, or an empty one.
   Frame write(Instant now = kBegin) {
-    const std::size_t size = sender.write(now, next++, buffer);
+    std::size_t size = sender.write_real_time(now, next, buffer);
+    was_unpaced = size > 0;
+    if (size == 0) size = sender.write(now, next, buffer);
+    ++next;
     return size == 0 ? Frame{} : *Frame::parse(ConstBytes(buffer).first(size));
   }
   std::array<std::byte, 1600> buffer{};
+  bool was_unpaced = false;  // the last frame
 };
 
 int mark(const Frame& frame) {
@@ -91,10 +97,63 @@ TEST(ArqSender, PrioritizesSparseFlows) {
 TEST(ArqSender, UdpFlowGetsAsMuchAsAllTcpFlows) {
   SenderHarness harness;
   for (std::uint16_t port = 1; port <= 8; ++port) fill(harness, port, 100);
-  for (int i = 0; i < 300; ++i) ASSERT_TRUE(harness.sender.push(kBegin, udp(9, 200, 1392)));
+  for (int i = 0; i < 300; ++i)
+    ASSERT_TRUE(harness.sender.push(kBegin, udp(kVxlanPort, 200, 1392)));
   int call_packets = 0;
   for (int i = 0; i < 500; ++i) call_packets += mark(harness.write()) == 200;
   EXPECT_NEAR(call_packets, 235, 30);
+}
+
+TEST(ArqSender, SendsKeyFrameUnpacedAndInOrder) {
+  SenderHarness harness;
+  harness.sender.set_path({.rate = 1e4, .rtt = 20ms});
+  for (std::uint8_t i = 1; i <= 120; ++i) ASSERT_TRUE(harness.sender.push(kBegin, udp(9, i, 1200)));
+  for (int i = 1; i <= 120; ++i) {
+    const bool is_sparse = harness.sender.is_urgent(kBegin);
+    ASSERT_EQ(mark(harness.write()), i);
+    EXPECT_TRUE(is_sparse || harness.was_unpaced);
+  }
+}
+
+TEST(ArqSender, OrdersOnlyUdpThatCarriesReliableTransport) {
+  Rng rng = Rng::from_seed(1);
+  const auto ordered = [](std::uint16_t port, auto first_byte) {
+    SenderHarness harness;
+    int count = 0;
+    for (int i = 0; i < 1000; ++i) {
+      (void)harness.sender.push(kBegin, udp(port, static_cast<std::uint8_t>(first_byte(i)), 1200));
+      count += harness.write().order == Ordering::kShortWait;
+    }
+    return count;
+  };
+  EXPECT_GT(ordered(kVxlanPort, [](int) { return 8; }), 980);
+  EXPECT_GT(ordered(9, [&](int) { return 0x40 + rng.below(32); }), 980) << "QUIC";
+  EXPECT_GT(ordered(9, [&](int) { return rng.below(128); }), 980) << "QUIC with RFC 9287";
+  EXPECT_EQ(ordered(9, [](int) { return 0x80; }), 0) << "RTP";
+  EXPECT_EQ(ordered(9, [](int) { return 0x47; }), 0) << "MPEG-TS";
+  EXPECT_EQ(ordered(9, [](int i) { return i; }), 0) << "a counter";
+  EXPECT_LT(ordered(9, [&](int) { return rng.below(256); }), 5) << "encrypted";
+}
+
+TEST(ArqSender, PacesRealTimeFlowOnlyDuringLastingOverload) {
+  SenderHarness harness;
+  Instant now = kBegin;
+  const auto is_paced_after = [&](Nanoseconds time, bool loses_half) {
+    bool is_paced = false;
+    for (int i = 0; i < time / 5ms; ++i, now = now + 5ms) {
+      EXPECT_TRUE(harness.sender.push(now, udp(9, 1, 1200)));
+      harness.write(now);
+      is_paced = !harness.was_unpaced;
+      harness.sender.handle_outcome(
+          now, {.number = harness.next - 1, .is_lost = loses_half && i % 2 == 0});
+      while (mark(harness.write(now)) != 0) harness.sender.handle_outcome(now, {harness.next - 1});
+    }
+    return is_paced;
+  };
+  EXPECT_FALSE(is_paced_after(500ms, true));
+  EXPECT_FALSE(is_paced_after(1s, false));
+  EXPECT_TRUE(is_paced_after(1500ms, true));
+  EXPECT_FALSE(is_paced_after(3s, false));
 }
 
 TEST(ArqSender, DuplicatesSparsePacketOnLossyPath) {
