@@ -408,6 +408,20 @@ TEST(Links, RecoversAfterRttIncrease) {
   EXPECT_GE(measure(experiment, 3s).mbits, 15);
 }
 
+// A higher RTT with loss looks like a queue that another flow has filled.
+TEST(Links, RecoversWhenRouteBecomesLongerAndLossy) {
+  for (const Nanoseconds jitter : {0ms, 10ms}) {
+    for (const double loss : {0.01, 0.08}) {
+      LinkExperiment experiment({.link = {.rate = 1e6, .delay = 30ms}, .load = Load::kGreedy});
+      experiment.run(4s);
+      experiment.uplink.link.set(
+          {.rate = 1e6, .delay = 90ms, .jitter = jitter, .preserves_order = true, .loss = loss});
+      experiment.run(10s);
+      EXPECT_GE(measure(experiment, 10s).mbits, 5.5) << jitter / 1ms << " ms, " << loss;
+    }
+  }
+}
+
 // The whole first flight is lost before any path estimate exists.
 TEST(Links, RecoversFromInitialOutage) {
   LinkExperiment experiment(

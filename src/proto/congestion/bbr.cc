@@ -10,36 +10,78 @@ namespace ginnel::congestion {
 std::uint8_t Bbr::mark() const { return pacing_gain() < 1 || state_ == State::kProbeRtt; }
 
 void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
-  if (is_queue_full()) last_at_full_queue_ = std::max(last_at_full_queue_, outcome.number);
+  if (is_queue_full(latest_rtt_))
+    last_at_full_queue_ = std::max(last_at_full_queue_, outcome.number);
   // The last drops of a burst are detected only after the queue has drained.
+  const bool was_queue_full = outcome.number <= last_at_full_queue_;
   random_loss_.add({.is_lost = outcome.is_lost,
                     .was_slow = outcome.mark != 0,
-                    .was_queue_full = outcome.number <= last_at_full_queue_});
+                    .was_queue_full = was_queue_full,
+                    .rtt = latest_rtt_});
   policer_.add(outcome.is_lost);
-  if (is_queue_full() && state_ != State::kStartup && state_ != State::kDrain)
-    inflight_hi_.add(outcome.is_lost, recent_bw() * to_seconds(latest_rtt_));
+  if (was_queue_full && state_ != State::kStartup && state_ != State::kDrain)
+    inflight_hi_.add(outcome.is_lost, random_loss_.proven_rate());
 }
 
 void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in_flight) {
   const auto acked = static_cast<double>(sample.newly_acked);
   rounds_in_state_ += sample.is_round_start;
-  inflight_hi_.expire(now);
   // Deviation: TCP in the tunnel stalls whenever the path drops its bursts, so it can look
   // app-limited while it overloads the path. A queue or unusual loss shows that the path is the
   // limit.
-  const bool is_congested = has_unusual_loss() || sample.rtt > round_time() * kParams.probe_up_gain;
+  const bool is_queued = sample.rtt > round_time() * kParams.probe_up_gain &&
+                         queue_.exceeds_jitter(*sample.rtt - round_time());
+  const bool is_congested = has_unusual_loss() || is_queued;
   is_app_limited_ =
       sample.is_app_limited && !(is_congested && sample.rate * to_seconds(round_time()) >
                                                      kParams.min_pipe_cwnd * (1 - sample.loss));
   if (sample.is_round_start)
     app_limited_flight_ = is_app_limited_ ? static_cast<double>(in_flight) + acked : 0;
-  if (sample.rtt) update_min_rtt(now, sample, static_cast<double>(in_flight));
+  if (sample.rtt) {
+    update_queue_model(now, sample);
+    update_min_rtt(now, sample, static_cast<double>(in_flight));
+  }
+  update_inflight_hi(now, sample, static_cast<double>(in_flight));
   update_max_bw(now, sample);
   update_ack_aggregation(now, acked);
   if (state_ == State::kStartup && sample.is_round_start && !is_app_limited_)
     check_full_bw_reached(now, sample.loss);
   update_state(now, static_cast<double>(in_flight));
   update_cwnd(acked);
+}
+
+void Bbr::update_queue_model(Instant now, const recovery::RateSample& sample) {
+  latest_rtt_ = *sample.rtt;
+  const bool is_new_base = latest_rtt_ < queue_.base_rtt();
+  if (sample.is_round_start) queue_.on_round_start();
+  queue_.add(now, latest_rtt_);
+  // A sender that starts behind a full queue takes the drops for random loss, until it sees a lower
+  // RTT. Jitter yields a lower one now and then too, but does not keep the mean near the maximum.
+  if (!is_new_base) return;
+  const Nanoseconds rtt = random_loss_.rtt_with_room();
+  if (is_queue_full(rtt) && queue_.fill_level(rtt) > kParams.hidden_queue_ratio) random_loss_ = {};
+}
+
+void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, double in_flight) {
+  const auto acked = static_cast<double>(sample.newly_acked);
+  inflight_hi_.on_ack(now, acked);
+  if (!inflight_hi_.take_congestion_event(now, latest_rtt_) || is_app_limited_) return;
+  queue_.on_congestion_event();
+  // A queue shrinks when its senders yield. If the RTT does not move, the route has become longer,
+  // and the loss is random. Heavy loss is more likely due to senders that have yet to yield.
+  if (queue_.is_steady() && policer_.last_loss() < kParams.heavy_loss_thresh) {
+    queue_.reset_base(now);
+    inflight_hi_ = {};
+    return;
+  }
+  const double base_bdp = max_bw_.get() * to_seconds(queue_.base_rtt());
+  // Deviation: a competitor that ignores loss, such as BBRv1, would push the limit down to a few
+  // packets. A transfer therefore keeps a part of what it had before the congestion began. One that
+  // has always lost packets started during the congestion, and took its bandwidth from others.
+  const double floor = random_loss_.is_clean() ? kParams.retained_bdp * base_bdp : 0;
+  const double before_loss = (in_flight + acked) * (1 + sample.loss);
+  inflight_hi_.reduce(now, {.inflight = before_loss, .bdp = base_bdp, .floor = floor});
+  random_loss_.on_congestion_event();
 }
 
 void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
@@ -67,7 +109,8 @@ void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
 // Loss that continues after we have yielded is probably random, or due to a flow that ignores loss.
 // Yielding again each time would starve the path.
 void Bbr::handle_excess_loss(Instant now, double random_loss) {
-  if (inflight_hi_.is_set()) return inflight_hi_.suspend(now);
+  // Real-time packets count as lost but not as delivered, and a lower rate would not slow them.
+  if (is_app_limited_ && bw_previous_ * to_seconds(round_time()) < kParams.drained_cwnd) return;
   const bool is_heavy = policer_.last_loss() > random_loss + kParams.heavy_loss_thresh;
   if (now >= policed_until_ || is_heavy || !has_queue()) back_off(now, bw_previous_);
 }
@@ -113,20 +156,20 @@ void Bbr::check_full_bw_reached(Instant now, double loss) {
   if (full_bw_count_ < kParams.full_bw_rounds && !is_flooding) return;
   full_bw_reached_ = true;
   // Deviation: Drain would keep an inherited queue, because every RTT sample so far includes it.
-  if (inherits_queue_) return enter_probe_rtt(now);
+  if (inherits_queue_ || may_have_hidden_queue()) return enter_probe_rtt(now);
   enter(now, State::kDrain);
 }
 
 void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight) {
-  latest_rtt_ = *sample.rtt;
-  if (sample.is_round_start) max_rtt_.advance();
-  max_rtt_.add(to_seconds(latest_rtt_));
   // An app-limited sample near the minimum confirms it, and spares the next transfer a ProbeRTT.
   if (!min_rtt_stamp_ || (is_app_limited_ && latest_rtt_ <= round_time())) min_rtt_stamp_ = now;
   // Deviation: min_rtt expires early if the RTT is more than our own window explains. After a route
   // change or behind another flow's queue, max_bw and the window would shrink each other.
   high_rtt_rounds_ += sample.is_round_start;
-  if (max_bw_.get() * to_seconds(latest_rtt_) <= kParams.full_bw_growth * cwnd_ ||
+  // A window that is small because of inflight_hi says nothing about min_rtt.
+  const double window =
+      inflight_hi_.is_set() ? std::max(cwnd_, inflight(kParams.cwnd_gain)) : cwnd_;
+  if (max_bw_.get() * to_seconds(latest_rtt_) <= kParams.full_bw_growth * window ||
       sample.is_app_limited || state_ == State::kProbeRtt) {
     high_rtt_since_ = now;
     high_rtt_rounds_ = 0;
@@ -138,7 +181,16 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   // Deviation: an app-limited sender has no queue to drain, so it skips ProbeRTT and waits for a
   // low sample. A high one may be due to its own bypassed packets.
   if (min_rtt_ && is_app_limited_ && latest_rtt_ > round_time()) return;
-  if (is_expired && in_flight > 0 && !is_app_limited_) enter_probe_rtt(now);
+  // Deviation: several senders that overload a queue can only drain it together. A new minimum
+  // means that another one has begun.
+  const bool may_probe = full_bw_reached_ && state_ != State::kProbeRtt &&
+                         now - *min_rtt_stamp_ >= kParams.probe_rtt_gap_min;
+  const bool joins_probe = may_probe && may_have_hidden_queue();
+  if ((is_expired || joins_probe) && in_flight > 0 && !is_app_limited_) enter_probe_rtt(now);
+  // While the queue overflows, other flows refill it during ProbeRTT, so a higher RTT is less
+  // likely to mean a longer route.
+  const bool keeps_base = inflight_hi_.is_set() && !queue_.is_base_stale(now);
+  if (is_expired && !keeps_base) queue_.reset_base(now);
   min_rtt_ = latest_rtt_;
   min_rtt_stamp_ = now;
 }
@@ -180,13 +232,6 @@ void Bbr::finish_probe(Instant now) {
   const bool has_grown =
       state_ != State::kBackoff && max_bw_.get() >= full_bw_ * kParams.probe_growth;
   successful_probes_ = has_grown ? successful_probes_ + 1 : 0;
-  // Only a flow with a small share gains much from a probe, and it need not make room for others.
-  if (has_grown) {
-    inflight_hi_.discard_samples();
-  } else if (inflight_hi_.set_if_overflowed(now, random_loss_.rate_with_room(),
-                                            inflight(kParams.policed_gain))) {
-    policer_ = {};  // the loss so far has had its response
-  }
   // On a congested path, the gain came at the expense of other flows.
   const bool is_congested = has_queue() || now < policed_until_ + kParams.policer_probe_wait;
   if (successful_probes_ < kParams.probes_before_startup || is_congested)
@@ -214,11 +259,18 @@ void Bbr::enter(Instant now, State state) {
 
 void Bbr::enter_probe_rtt(Instant now) {
   inherits_queue_ = false;
+  full_bw_count_ = 0;  // a stale min_rtt may have kept Startup from growing
   // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
   const double recent_bdp = recent_bw() * to_seconds(round_time());
   const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
   probe_rtt_cwnd_ = std::max(gain * recent_bdp, kParams.drained_cwnd);
+  if (may_have_hidden_queue()) probe_rtt_cwnd_ = kParams.drained_cwnd;
   enter(now, State::kProbeRtt);
+}
+
+// A queue that other flows have kept full from the start looks like a longer path with heavy loss.
+bool Bbr::may_have_hidden_queue() const {
+  return random_loss_.rate_with_room() > kParams.hidden_queue_loss;
 }
 
 // Excess loss is not enough, because the random loss is first measured after Startup.
@@ -232,10 +284,15 @@ bool Bbr::has_queue() const {
   return max_bw_.get() * to_seconds(latest_rtt_ - round_time()) > kParams.queue_thresh;
 }
 
-// An overflowing queue holds the RTT at its maximum, unlike jitter or a queue with room to spare.
-bool Bbr::is_queue_full() const {
-  return has_queue() && to_seconds(latest_rtt_) > std::lerp(to_seconds(*min_rtt_), max_rtt_.get(),
-                                                            kParams.full_queue_ratio);
+bool Bbr::is_queue_full(Nanoseconds rtt) const {
+  const Nanoseconds delay = rtt - queue_.base_rtt();
+  if (!queue_.exceeds_jitter(delay) || queue_.fill_level(rtt) <= kParams.full_queue_ratio)
+    return false;
+  // A sender with a small share has less than a packet in the queue, and must go by the delay
+  // alone. The eighth is the threshold of HyStart++ (RFC 9406).
+  const bool is_delayed =
+      delay > queue_.base_rtt() / 8 + recovery::ReceivedPacketTracker::kMaxAckDelay;
+  return has_queue() || is_delayed;
 }
 
 double Bbr::pacing_gain() const {

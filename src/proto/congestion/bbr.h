@@ -7,11 +7,12 @@
 // allocates.
 #pragma once
 #include <algorithm>
-#include <array>
 
 #include "proto/congestion/congestion_controller.h"
+#include "proto/congestion/inflight_hi.h"
 #include "proto/congestion/loss_model.h"
 #include "proto/congestion/params.h"
+#include "proto/congestion/queue_model.h"
 
 namespace ginnel::congestion {
 
@@ -42,40 +43,24 @@ class Bbr final : public CongestionController {
     kProbeRtt
   };
 
-  // The maximum over the last rounds.
-  class MaxFilter {
-   public:
-    double get() const { return max_; }
-    void add(double value) {
-      rounds_[0] = std::max(rounds_[0], value);
-      max_ = std::max(max_, value);
-    }
-    void advance() {
-      std::shift_right(rounds_.begin(), rounds_.end(), 1);
-      rounds_[0] = 0;
-      max_ = std::ranges::max(rounds_);
-    }
-
-   private:
-    std::array<double, kParams.max_bw_filter_rounds> rounds_{};
-    double max_ = 0;
-  };
-
   void update_max_bw(Instant now, const recovery::RateSample& sample);
   void handle_excess_loss(Instant now, double random_loss);
   void back_off(Instant now, double bw);
   void update_ack_aggregation(Instant now, double acked);
   void check_full_bw_reached(Instant now, double loss);
   void update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight);
+  void update_queue_model(Instant now, const recovery::RateSample& sample);
+  void update_inflight_hi(Instant now, const recovery::RateSample& sample, double in_flight);
   void update_state(Instant now, double in_flight);
   void finish_probe(Instant now);
   void update_cwnd(double acked);
   void enter(Instant now, State state);
   void enter_probe_rtt(Instant now);
 
+  bool may_have_hidden_queue() const;
   bool has_unusual_loss() const;
   bool has_queue() const;
-  bool is_queue_full() const;
+  bool is_queue_full(Nanoseconds rtt) const;
   double pacing_gain() const;
   Nanoseconds round_time() const;
   double recent_bw() const { return std::max(bw_latest_, bw_previous_); }
@@ -100,7 +85,7 @@ class Bbr final : public CongestionController {
   std::optional<Instant> min_rtt_stamp_;
   bool inherits_queue_;  // until the first ProbeRTT
   Nanoseconds latest_rtt_{0};
-  MaxFilter max_rtt_;  // seconds
+  QueueModel queue_{min_rtt_};
   // How long the RTT has been too high for the window to sustain max_bw.
   Instant high_rtt_since_{};
   int high_rtt_rounds_ = 0;

@@ -10,7 +10,10 @@ namespace ginnel::congestion {
 
 void RandomLossEstimator::add(const Packet& packet) {
   quiet_.add(packet.is_lost);
-  if (!packet.was_queue_full) with_room_.add(packet.is_lost);
+  if (!packet.was_queue_full) {
+    with_room_.add(packet.is_lost);
+    rtt_with_room_ += (packet.rtt - rtt_with_room_) / std::lround(with_room_.packets);
+  }
   if (with_room_.packets >= 2 * kParams.loss_memory)
     with_room_ = {with_room_.packets / 2, with_room_.lost / 2};
   // The gap before the first slow packet was still that of the higher rate.
@@ -33,6 +36,18 @@ void RandomLossEstimator::on_round_end(Instant now) {
   rate_ = std::lerp(rate_.value_or(sample), sample, gain);
 }
 
+double RandomLossEstimator::proven_rate() const {
+  return with_room_.lost / (with_room_.packets + kParams.clean_prior);
+}
+
+bool RandomLossEstimator::is_clean() const {
+  return with_room_.packets > kParams.clean_packets_min && rate_with_room() < kParams.loss_thresh;
+}
+
+void RandomLossEstimator::on_congestion_event() {
+  with_room_ = {std::max(kParams.beta * with_room_.packets, 1.), kParams.beta * with_room_.lost};
+}
+
 // The loss at any sending rate is an upper bound on the random loss.
 void RandomLossEstimator::check_overestimate() {
   const double expected = quiet_.packets * rate_.value_or(0);
@@ -53,32 +68,6 @@ bool PolicerDetector::on_round_end(double random_loss) {
   last_loss_ = std::exchange(interval_, {}).rate();
   lossy_intervals_ = excess > 0 ? lossy_intervals_ + 1 : 0;
   return lossy_intervals_ > 0 && lossy_intervals_ % kParams.policer_intervals == 0;
-}
-
-void InflightHi::add(bool is_lost, double inflight) {
-  if (is_set()) return;
-  at_full_queue_.add(is_lost);
-  if (is_lost) inflight_at_loss_ = inflight;
-}
-
-bool InflightHi::set_if_overflowed(Instant now, double loss_with_room, double bytes_min) {
-  const LossCount count = std::exchange(at_full_queue_, {});
-  // On a lossy path, loss-based flows could not use the headroom.
-  if (now < until_ || loss_with_room >= kParams.loss_thresh) return false;
-  const double expected = count.packets * loss_with_room;
-  if (count.lost <= expected + kParams.excess_loss_sigmas * std::sqrt(expected + 1)) return false;
-  bytes_ = std::max((1 - kParams.headroom) * inflight_at_loss_, bytes_min);
-  until_ = now + kParams.inflight_hi_duration;
-  return true;
-}
-
-void InflightHi::expire(Instant now) {
-  if (now >= until_) bytes_.reset();
-}
-
-void InflightHi::suspend(Instant now) {
-  bytes_.reset();
-  until_ = now + kParams.policer_probe_wait;
 }
 
 }  // namespace ginnel::congestion

@@ -1,6 +1,5 @@
 // Separates random loss, which the controller tolerates, from loss that its own rate causes.
 #pragma once
-#include <limits>
 #include <optional>
 
 #include "base/instant.h"
@@ -27,6 +26,7 @@ class RandomLossEstimator {
     bool is_lost = false;
     bool was_slow = false;
     bool was_queue_full = false;
+    Nanoseconds rtt{0};
   };
   void add(const Packet& packet);
   void on_round_end(Instant now);
@@ -36,6 +36,16 @@ class RandomLossEstimator {
   // The same, but 1 if unknown. Unlike rate(), it follows loss that is sudden or depends on the
   // load.
   double fec_rate() const { return with_room_.packets > 0 ? with_room_.rate() : 1; }
+  // The same, but near 0 while there are few samples.
+  double proven_rate() const;
+  // Whether there are enough samples, with little loss.
+  bool is_clean() const;
+  // The mean RTT of those samples.
+  Nanoseconds rtt_with_room() const { return rtt_with_room_; }
+  // A queue that stays full yields no new samples, so overflows that were once taken for random
+  // loss would never be forgotten. Each congestion event therefore reduces the weight of the old
+  // ones.
+  void on_congestion_event();
 
  private:
   void check_overestimate();
@@ -44,6 +54,7 @@ class RandomLossEstimator {
   double slow_overflows_ = 0;  // packets lost while the queue was full
   LossCount quiet_;            // all packets, while their loss is far below the estimate
   LossCount with_room_;        // recent packets that met no full queue
+  Nanoseconds rtt_with_room_{0};
   bool was_last_slow_ = false;
   Instant updated_at_{};
   std::optional<double> rate_;
@@ -64,33 +75,6 @@ class PolicerDetector {
   LossCount interval_;
   int lossy_intervals_ = 0;
   double last_loss_ = 0;
-};
-
-// BBRv3's inflight_hi, less its headroom: a limit on the window after the queue has overflowed.
-// Without it, every probe overflows a short queue, and loss-based flows never recover.
-//
-// Deviation: any significant overflow sets the limit, because CUBIC starves at far less than 2%
-// loss. The limit then stays constant until it expires, because BBRv1 would keep pushing it down.
-class InflightHi {
- public:
-  // Adds a packet that met a full queue while the path held `inflight` bytes of ours.
-  void add(bool is_lost, double inflight);
-  void discard_samples() { at_full_queue_ = {}; }
-  // Consumes the samples. If their loss is well above `loss_with_room`, sets a limit of at least
-  // `bytes_min` and returns true.
-  bool set_if_overflowed(Instant now, double loss_with_room, double bytes_min);
-  void expire(Instant now);
-  // Removes a limit that has not stopped the loss, and sets no new one for a while.
-  void suspend(Instant now);
-
-  bool is_set() const { return bytes_.has_value(); }
-  double bytes() const { return bytes_.value_or(std::numeric_limits<double>::infinity()); }
-
- private:
-  LossCount at_full_queue_;
-  double inflight_at_loss_ = 0;
-  std::optional<double> bytes_;
-  Instant until_{};  // the end of the limit or of its suspension
 };
 
 }  // namespace ginnel::congestion

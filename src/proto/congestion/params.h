@@ -19,7 +19,13 @@ struct Params {
   Nanoseconds min_rtt_filter_len = 10s;   // BBRv1 RTpropFilterLen
   Nanoseconds extra_acked_max = 100ms;    // Linux bbr_extra_acked_max_us
   double queue_thresh = kPacketBytes;     // bytes; Ginnel: less is only serialization delay
-  double full_queue_ratio = 0.75;         // of the recent maximum delay; Ginnel: allows for noise
+  double full_queue_ratio = 0.5;          // of the recent maximum delay; Ginnel: allows for noise
+  double hidden_queue_ratio = 0.65;       // the same; Ginnel: more than the mean of jitter
+  double jitter_gain = 1. / 16;           // RFC 3550 section 6.4.1
+  double jitter_margin = 6;  // Ginnel: the delay that jitter can explain, as a multiple
+  Nanoseconds base_rtt_filter_len = 60s;  // Ginnel: several ProbeRTTs
+  int steady_events = 5;                  // Ginnel: reductions that must have moved a queue
+  Nanoseconds steady_range_min = 500us;   // Ginnel: timer noise
 
   // --- Startup and Drain
   double initial_cwnd = 32 * kPacketBytes;  // bytes; Chromium's QUIC
@@ -47,6 +53,7 @@ struct Params {
   double probe_rtt_cwnd_gain = 0.5;        // BBRv3 ProbeRTTCwndGain
   double probe_rtt_queued_gain = 0.25;     // Ginnel: behind a queue, min_rtt may be inflated too
   Nanoseconds probe_rtt_duration = 200ms;  // BBRv1 ProbeRTTDuration
+  Nanoseconds probe_rtt_gap_min = 1s;      // Ginnel: before joining that of another flow
   Nanoseconds stale_rtt_time = 1s;         // Ginnel: longer than a scheduling delay
   int stale_rtt_rounds = 4;                // Ginnel: longer than a pause and its burst
 
@@ -67,8 +74,18 @@ struct Params {
   double policer_bw_ratio = 0.25;  // Ginnel: twice Linux bbr_lt_bw_ratio, for shorter intervals
   double beta = 0.7;               // BBRv3 Beta
   double policed_gain = 0.9;       // BBRv3 ProbeBW_DOWN pacing gain
-  double headroom = 0.2;           // Ginnel: the share left to CUBIC; BBRv3 Headroom is 0.15
-  Nanoseconds inflight_hi_duration = 10s;  // Ginnel: long enough for CUBIC to regain its window
+
+  // --- Queue overflow
+  double cubic_c = 0.4 * kPacketBytes;       // bytes per second cubed; RFC 9438 C
+  double cubic_alpha = 0.53 * kPacketBytes;  // bytes per round; RFC 9438 section 4.3
+  double drained_bdp = 0.9;         // Ginnel: below 1, because max_bw overestimates a share
+  double retained_bdp = 0.45;       // Ginnel: keeps about a fifth of a link against BBRv1
+  double random_loss_margin = 2;    // Ginnel: the random loss is only an estimate
+  double overflow_losses = 10;      // packets; Ginnel: more than most bursts of random loss
+  double clean_prior = 20;          // packets; Ginnel: a few samples do not prove random loss
+  double clean_packets_min = 100;   // Ginnel: enough to rule out heavy loss
+  double hidden_queue_loss = 0.13;  // Ginnel: more is rarely random
+  Nanoseconds inflight_hi_duration = 10s;  // after the last overflow; Ginnel
 
   // --- Pacing
   Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum

@@ -1,0 +1,43 @@
+// Tells from RTT samples whether the bottleneck's queue is full, no matter who has filled it.
+#pragma once
+#include <optional>
+
+#include "base/instant.h"
+#include "proto/congestion/max_filter.h"
+
+namespace ginnel::congestion {
+
+class QueueModel {
+ public:
+  explicit QueueModel(std::optional<Nanoseconds> rtt)
+      : base_rtt_(rtt.value_or(Nanoseconds::max())) {}
+
+  void add(Instant now, Nanoseconds rtt);
+  void on_round_start() { max_rtt_.advance(); }
+  void on_congestion_event() { ++steady_events_; }
+  // Takes the latest sample as the base RTT.
+  void reset_base(Instant now);
+
+  // The RTT without any queue. Unlike BBR's min_rtt, it does not follow the queue of other flows.
+  Nanoseconds base_rtt() const { return base_rtt_; }
+  bool is_base_stale(Instant now) const;
+  // Whether the RTT has not moved during the last several congestion events.
+  bool is_steady() const { return steady_events_ > kParams.steady_events; }
+  bool exceeds_jitter(Nanoseconds delay) const;
+  // Where `rtt` lies between the base (0) and the recent maximum (1), at which an overflowing queue
+  // holds it.
+  double fill_level(Nanoseconds rtt) const;
+
+ private:
+  Nanoseconds base_rtt_;
+  std::optional<Instant> base_rtt_stamp_;
+  Nanoseconds latest_rtt_{0};
+  // In seconds.
+  MaxFilter max_rtt_;
+  double mean_rtt_ = 0;
+  double jitter_ = 0;  // the mean difference between consecutive samples
+  double steady_rtt_ = 0;
+  int steady_events_ = 0;  // congestion events while mean_rtt_ has stayed near steady_rtt_
+};
+
+}  // namespace ginnel::congestion
