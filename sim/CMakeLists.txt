@@ -110,6 +110,10 @@ add_executable(ginnel-sim-scorecard compare/ginnel_sim_scorecard.cc compare/upli
   compare/uplink_scenario.cc)
 target_link_libraries(ginnel-sim-scorecard PRIVATE ginnel_sim_links)
 ginnel_compile_as(hot ginnel-sim-scorecard)
+foreach(name camera game housemate eight-uploads lossy-quic flood)
+  add_test(NAME scorecard_${name} COMMAND ginnel-sim-scorecard --transport --named=${name})
+  set_tests_properties(scorecard_${name} PROPERTIES LABELS sim TIMEOUT 300)
+endforeach()
 
 # Seeded fault injection for `./dev sim`, with a short run in CTest.
 add_executable(ginnel-sim chaos/ginnel_sim.cc)

@@ -1,4 +1,5 @@
 // Checks that Ginnel does no harm to traffic that a plain tunnel carries well.
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <span>
@@ -23,7 +24,8 @@ constexpr std::uint64_t kFirstValidationSeed = 1'000'001;
 std::string missed_targets(const UplinkScenario& scenario, const Scorecard& own,
                            const Scorecard& plain) {
   std::string out;
-  if (own.late > plain.late + 0.01) out += " late";
+  if (own.late > std::min(plain.late + 0.01, scenario.late_max)) out += " late";
+  if (own.damaged_key_frames > plain.damaged_key_frames) out += " key-frames";
   if (own.wire_bytes > 1.15 * plain.wire_bytes) out += " bytes";
   if (own.bystander_rate < 0.7 * plain.bystander_rate) out += " bystander";
   if (own.queue_loss > scenario.queue_loss_max) out += " loss";

@@ -52,6 +52,9 @@ class UplinkExperiment {
     scheduler_.run_until(end_ + 1s);  // the last frames are still in flight
     for (const auto& [name, frames] : frames_by_kind_)
       out.late = std::max(out.late, 1 - ratio(frames.on_time, frames.sent));
+    out.damaged_key_frames = std::ranges::count_if(frames_, [](const Frame& frame) {
+      return frame.counts && frame.is_key && frame.missing_packets > 0;
+    });
     for (const Page& page : pages_)
       out.page_seconds += ratio(to_seconds(page.end - page.start), pages_.size());
     return out;
@@ -73,6 +76,7 @@ class UplinkExperiment {
     Instant deadline;
     int missing_packets = 0;
     FrameCounts* counts = nullptr;  // null if not scored
+    bool is_key = false;
   };
   struct Page {
     Instant start, end;
@@ -217,7 +221,7 @@ class UplinkExperiment {
     for (int i = 0; i < packets; ++i)
       send(port, links::make_ip_packet(kUdp, port, false, size, frames_.size()),
            Direction::kForward);
-    frames_.push_back({scheduler_.now() + on_idle_link + stream.slack, needed});
+    frames_.push_back({scheduler_.now() + on_idle_link + stream.slack, needed, nullptr, is_key});
     if (is_scoring()) {
       frames_.back().counts = &frames_by_kind_[stream.name];
       ++frames_.back().counts->sent;

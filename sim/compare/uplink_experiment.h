@@ -14,9 +14,10 @@ enum class Tunnel {
 struct Scorecard {
   double goodput = 0;
   double late = 0;  // the fraction of frames that were late or lost, for the worst kind of stream
-  double page_seconds = 0;  // the mean
-  double wire_bytes = 0;    // in both directions, per delivered byte
-  double queue_loss = 0;    // at the bottleneck
+  std::ptrdiff_t damaged_key_frames = 0;  // too few to show in `late`
+  double page_seconds = 0;                // the mean
+  double wire_bytes = 0;                  // in both directions, per delivered byte
+  double queue_loss = 0;                  // at the bottleneck
   double bystander_rate = 0;
   double bystander_loss = 0;
 };

@@ -62,7 +62,8 @@ UplinkScenario random_uplink_scenario(std::uint64_t seed) {
 std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
   using enum Transfer;
   std::vector<UplinkScenario> out = {
-      {.name = "camera", .rtt = 60ms, .queue = 150ms, .jitter = 8ms, .streams = {camera(2)}},
+      // Each direction takes 30 ms, give or take 8.
+      {.name = "camera", .rtt = 44ms, .queue = 150ms, .jitter = 16ms, .streams = {camera(2)}},
       {.name = "game", .mbits = 50, .rtt = 40ms, .loss = 0.005, .streams = {game(9)}},
       {.name = "housemate", .peers = 3, .transfers = std::vector(3, kTcp), .has_bystander = true},
       {.name = "eight-uploads",
@@ -80,8 +81,19 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
        .rtt = 100ms,
        .loss = 0.02,
        .transfers = {kQuic},
-       .goodput_ratio_min = 2},
-      {.name = "flood", .mbits = 4, .streams = {camera(0.5), kVoice}, .flood_mbits = 8},
+       .goodput_ratio_min = 2.35},
+      {.name = "flood",
+       .mbits = 4,
+       .streams = {camera(0.5), kVoice},
+       .flood_mbits = 8,
+       .late_max = 0.01},
+      {.name = "flood-slight",
+       .mbits = 4,
+       .queue = 300ms,
+       .transfers = {kTcp},
+       .streams = {kVoice},
+       .flood_mbits = 4.1,
+       .late_max = 0.01},
       {.name = "call", .streams = {kVoice}},
   };
   for (UplinkScenario& scenario : out) scenario.seed = seed;

@@ -38,9 +38,10 @@ struct UplinkScenario {
   double flood_mbits = 0;      // UDP to the first peer, which is not scored
   bool has_bystander = false;  // a CUBIC transfer in the same direction, outside the tunnel
   Nanoseconds settling = 10s, duration = 30s;
-  // Targets beyond those that all scenarios have.
+  // Targets that differ between scenarios.
+  double late_max = 1;
   double queue_loss_max = 1;
-  double goodput_ratio_min = 0;  // to the plain tunnel
+  double goodput_ratio_min = 0.7;  // to the plain tunnel
 };
 
 // The link has no random loss.
