@@ -129,6 +129,15 @@ def test_node_starts_while_the_preferred_uplink_is_dead(ginnel):
         assert "uplink eth0 is down" in diagnosis and "not responding" not in diagnosis
 
 
+def test_node_starts_while_the_dead_uplink_keeps_its_hub_from_resolving(ginnel):
+    with uplink_lab(ginnel) as lab:
+        lab.alice.stop()
+        lab.alice.cli("config", "set", "network.hubs", '["hub.example.test:7700"]')
+        lab.fail("eth0")
+        lab.alice.up()
+        wait_for("a reply", lambda: can_ping(lab))
+
+
 def test_node_enrolls_while_the_preferred_uplink_is_dead(ginnel):
     with uplink_lab(ginnel, prepare=lambda lab: lab.fail("eth0")) as lab:
         wait_for("a reply", lambda: can_ping(lab))

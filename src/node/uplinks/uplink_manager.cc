@@ -312,10 +312,30 @@ std::vector<Endpoint> UplinkManager::targets_of(std::size_t index, const Session
   if (hub.udp_endpoint()) prefer(*hub.udp_endpoint());
   if (std::ranges::count(out, entries_[index].responder) > 0) prefer(entries_[index].responder);
   std::erase_if(out, [&](const Endpoint& at) {
-    return !local_endpoints_.uplinks()[index].source_for(at.address) ||
-           !local_endpoints_.is_beyond_uplink(at.address) || hub_client_.is_unvalidated(at);
+    const bool is_validated = at == entries_[index].responder || !hub_client_.is_unvalidated(at);
+    return !is_validated || !can_reach(index, at);
   });
   return out;
+}
+
+// A node that starts with a dead uplink cannot resolve its hubs' names, and has only the addresses
+// in their records. A hub could list a victim's address there, so a standby probes them only while
+// no hub is online, and at most once per trial.
+std::vector<Endpoint> UplinkManager::unvalidated_targets(Instant now, std::size_t index) const {
+  if (index == selected_ || hub_client_.has_online_hub()) return {};
+  if (entries_[index].monitor.last_probe() > now - kUplinkTrial) return {};
+  std::vector<Endpoint> out;
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    for (const Endpoint& at : HubClient::endpoints_of(*hub)) {
+      if (hub_client_.is_unvalidated(at) && can_reach(index, at)) out.push_back(at);
+    }
+  }
+  return out;
+}
+
+bool UplinkManager::can_reach(std::size_t index, const Endpoint& at) const {
+  return local_endpoints_.is_beyond_uplink(at.address) &&
+         local_endpoints_.uplinks()[index].source_for(at.address);
 }
 
 std::optional<Endpoint> UplinkManager::endpoint_of(const Session& hub) const {
@@ -355,10 +375,9 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
     }
   }
   for (const Endpoint& at : hub_client_.unidentified_endpoints()) {
-    if (local_endpoints_.is_beyond_uplink(at.address) &&
-        local_endpoints_.uplinks()[index].source_for(at.address))
-      targets.push_back(at);
+    if (can_reach(index, at)) targets.push_back(at);
   }
+  if (targets.empty()) targets = unvalidated_targets(now, index);
   if (targets.empty()) return;
   std::rotate(targets.begin(), targets.begin() + monitor.unanswered() % std::ssize(targets),
               targets.end());

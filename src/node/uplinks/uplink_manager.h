@@ -59,6 +59,8 @@ class UplinkManager : Component {
   void move_to(Instant now, std::size_t index, path::Verdict verdict);
   Nanoseconds probe_interval(Instant now, std::size_t index);
   std::vector<Endpoint> targets_of(std::size_t index, const Session& hub) const;
+  std::vector<Endpoint> unvalidated_targets(Instant now, std::size_t index) const;
+  bool can_reach(std::size_t index, const Endpoint& at) const;
   bool can_probe() const;
   void probe(Instant now, std::size_t index, std::size_t padded_bytes);
 
